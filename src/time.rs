@@ -69,7 +69,7 @@ impl Instant {
     }
 }
 
-/// Seconds with six decimals.
+/// Formats as seconds, to six decimal places.
 impl fmt::Display for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{:06}", self.0 / 1_000_000, self.0 % 1_000_000)

@@ -1,5 +1,5 @@
-//! Tests a node whose caller writes the journal: which records it produces, and what state it
-//! restores from them.
+//! Tests journaling without file I/O: which records a node produces, and what state it restores
+//! from them.
 
 use std::collections::BTreeSet;
 
@@ -105,7 +105,7 @@ fn a_restart_restores_items_and_sends_a_digest_immediately() {
 }
 
 #[test]
-fn a_new_epoch_exceeds_the_last_and_never_trails_the_clock() {
+fn epochs_always_increase_and_never_lag_the_clock() {
     let mut epochs = BTreeSet::new();
     let memory = MemoryDisk::with([]);
     for clock in [1000, 5, 3000] {

@@ -45,7 +45,7 @@ impl DataDir {
         std::fs::write(self.journal(), bytes).expect("a journal");
     }
 
-    /// Restarts the node, and returns the values from a read and the log.
+    /// Restarts the node, and returns the values it holds and its log.
     fn restart_node(&self) -> (String, String) {
         let output = self.run_node(&request(9, r#""type":"read""#));
         let (stdout, log) = (text(&output.stdout), text(&output.stderr));
@@ -54,7 +54,7 @@ impl DataDir {
         (values.trim_end_matches("}}\n").to_owned(), log)
     }
 
-    /// Restarts the node on a damaged journal, and returns the values from a read and the warning.
+    /// Restarts the node on a damaged journal, and returns the surviving values and the warning.
     fn repair_journal(&self, damaged: &[u8]) -> (String, String) {
         self.write_journal(damaged);
         let (values, log) = self.restart_node();
@@ -144,7 +144,7 @@ fn each_turn_writes_one_record_and_long_journals_are_compacted() {
 /// The size of a disk page, in bytes.
 const PAGE: usize = 4096;
 
-/// Returns a synced journal that holds the value 3, and a next record that spans several pages. A
+/// Returns a synced journal containing the value 3, and a multi-page record to append to it. A
 /// crash before the next sync may leave any subset of those pages.
 fn synced_journal_and_next_turn(test: &str) -> (DataDir, Vec<u8>, Vec<u8>) {
     let dir = DataDir::new(test);
@@ -167,8 +167,8 @@ fn find_last(word: &str, bytes: &[u8]) -> usize {
 #[test]
 fn an_incomplete_last_record_is_dropped_with_a_warning() {
     let (dir, synced, turn) = synced_journal_and_next_turn("torn");
-    let shorter = [&synced, &turn[..17]].concat();
-    let (values, warning) = dir.repair_journal(&shorter);
+    let truncated = [&synced, &turn[..17]].concat();
+    let (values, warning) = dir.repair_journal(&truncated);
     assert_eq!(values, "[3]");
     let text = "level=warn event=torn journal=\"line 5: it does not end in a newline; the last 17 \
                 bytes were discarded because no sync marker covers them\"";
@@ -189,10 +189,10 @@ fn tolerates_losing_any_page_written_after_the_last_sync() {
     let whole = [&synced[..], &turn, &turn].concat();
     let pages = whole.len() / PAGE;
     for missing in 0..pages {
-        let mut left = whole.clone();
+        let mut on_disk = whole.clone();
         let start = (missing * PAGE).max(synced.len());
-        left[start..(missing + 1) * PAGE].fill(0);
-        let (values, warning) = dir.repair_journal(&left);
+        on_disk[start..(missing + 1) * PAGE].fill(0);
+        let (values, warning) = dir.repair_journal(&on_disk);
         // If a page of the second turn is missing, the first turn is complete.
         let is_first_complete = start >= synced.len() + turn.len();
         let expected = if is_first_complete { 2001 } else { 1 };
@@ -202,17 +202,17 @@ fn tolerates_losing_any_page_written_after_the_last_sync() {
 }
 
 #[test]
-fn tolerates_any_gap_in_a_new_journal_before_its_first_sync() {
+fn tolerates_any_data_loss_before_a_journals_first_sync() {
     let (dir, synced, turn) = synced_journal_and_next_turn("first");
     let mut lines = synced.split_inclusive(|&byte| byte == b'\n');
     let (head, start) = (lines.next().unwrap(), lines.next().unwrap());
     let first = [head, start, &turn].concat();
     let without = |range: Range<usize>| {
-        let mut left = first.clone();
-        left[range].fill(0);
-        left
+        let mut on_disk = first.clone();
+        on_disk[range].fill(0);
+        on_disk
     };
-    for left in [
+    for on_disk in [
         without(0..PAGE),
         without(0..first.len()),
         without(PAGE..2 * PAGE),
@@ -220,7 +220,7 @@ fn tolerates_any_gap_in_a_new_journal_before_its_first_sync() {
         first[..20].to_vec(),
         vec![0],
     ] {
-        let (values, warning) = dir.repair_journal(&left);
+        let (values, warning) = dir.repair_journal(&on_disk);
         assert_eq!(values, "[]");
         assert!(warning.contains("level=warn"), "{warning}");
         assert!(dir.read_journal().starts_with(head), "a new journal");
@@ -230,15 +230,15 @@ fn tolerates_any_gap_in_a_new_journal_before_its_first_sync() {
 #[test]
 fn damage_before_a_sync_marker_is_always_rejected() {
     let (dir, synced, turn) = synced_journal_and_next_turn("covered");
-    let place = find_last("items", &synced);
+    let offset = find_last("items", &synced);
     for after in [&[][..], &turn[..100], &[0; PAGE]] {
-        let mut left = [&synced[..], after].concat();
-        left[place] = 0;
-        dir.write_journal(&left);
+        let mut on_disk = [&synced[..], after].concat();
+        on_disk[offset] = 0;
+        dir.write_journal(&on_disk);
         let reason = dir.expect_rejection("n1");
         let text = "n1.journal, line 3: it contains NUL bytes, but the sync marker at byte ";
         assert!(reason.contains(text), "{reason}");
-        assert_eq!(dir.read_journal(), left, "the file is unchanged");
+        assert_eq!(dir.read_journal(), on_disk, "the file is unchanged");
     }
 }
 
@@ -248,8 +248,8 @@ fn a_flipped_bit_is_reported_with_its_file_and_line() {
     let values = broadcast(3) + &broadcast(4);
     dir.run_node(&values);
     let mut bytes = dir.read_journal();
-    let place = find_last("items", &bytes);
-    bytes[place] ^= 1;
+    let offset = find_last("items", &bytes);
+    bytes[offset] ^= 1;
     dir.write_journal(&bytes);
     let reason = dir.expect_rejection("n1");
     assert!(
@@ -428,8 +428,8 @@ fn a_full_disk_stops_the_node_before_it_acknowledges() {
     );
 }
 
-/// Broadcasts each value times 1000, in batches of a hundred. With such gaps, a snapshot is barely
-/// shorter than the records.
+/// Broadcasts each value multiplied by 1000, in batches of 100. The values are so sparse that a
+/// snapshot is barely shorter than the records.
 #[cfg(target_os = "linux")]
 fn broadcast_with_gaps(values: Range<i64>, node: &mut RunningNode) {
     let values: Vec<String> = values.map(|value| broadcast(value * 1000)).collect();
@@ -451,8 +451,8 @@ fn compaction_on_a_full_disk_warns_once_and_retries_later() {
     std::os::unix::fs::symlink("/dev/full", &new).unwrap();
     broadcast_with_gaps(0..9000, &mut node);
     assert!(std::fs::symlink_metadata(&new).is_err(), "it is removed");
-    let long = dir.read_journal().len();
-    assert!(long > 64 << 10 && !text(&dir.read_journal()).contains("holds"));
+    let length = dir.read_journal().len();
+    assert!(length > 64 << 10 && !text(&dir.read_journal()).contains("holds"));
     broadcast_with_gaps(9000..18_000, &mut node);
     assert!(
         text(&dir.read_journal()).contains("holds"),

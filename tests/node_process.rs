@@ -27,11 +27,11 @@ fn a_message_may_arrive_in_pieces() {
     let mut node = RunningNode::start(&mut hubcast(&["--log", "error"]));
     let echo = request(2, r#""type":"echo","echo":"häppchen""#);
     // Split once inside a key, and once inside a two-byte character.
-    let cut = echo.find('ä').unwrap() + 1;
+    let split = echo.find('ä').unwrap() + 1;
     for piece in [
         &echo.as_bytes()[..9],
-        &echo.as_bytes()[9..cut],
-        &echo.as_bytes()[cut..],
+        &echo.as_bytes()[9..split],
+        &echo.as_bytes()[split..],
     ] {
         node.send(piece);
         std::thread::sleep(Duration::from_millis(20));
@@ -142,7 +142,7 @@ fn drops_log_records_instead_of_blocking_on_an_unread_stderr() {
         .recv_timeout(Duration::from_secs(60))
         .expect("a reply");
     assert_eq!(line.trim_end(), INIT_OK);
-    // Once the log is read, the node reports the dropped records without further input.
+    // Once stderr is drained, the node reports the dropped records without needing more input.
     let mut log = BufReader::new(stderr).lines().map(Result::unwrap);
     let mut rejected = 0;
     let dropped: usize = loop {
@@ -245,7 +245,7 @@ fn a_500_node_hub_forwards_8000_values_in_under_16_mib() {
 /// Writes many keys to a node with a journal, then restarts it. `body` builds the request for a
 /// key. Returns the peak bytes per key, before and after the restart.
 #[cfg(target_os = "linux")]
-fn measure_key(workload: &str, body: impl Fn(i64) -> String) -> [u64; 2] {
+fn measure_bytes_per_key(workload: &str, body: impl Fn(i64) -> String) -> [u64; 2] {
     const KEYS: i64 = 20_000;
     const TURN: i64 = 500;
     let dir = empty_dir(workload);
@@ -272,28 +272,31 @@ fn measure_key(workload: &str, body: impl Fn(i64) -> String) -> [u64; 2] {
     [end(node), end(start())].map(|peak| (peak - before) * 1024 / KEYS as u64)
 }
 
-/// A `BTreeMap` of the same strings takes 150 bytes per key, 260 with a list per key, and 210 with
-/// the origins of log entries.
+/// For comparison, a `BTreeMap` of the same strings takes 150 bytes per key, 260 with a list per
+/// key, and 210 if it also stores each log entry's origin.
 #[test]
 #[cfg(target_os = "linux")]
-fn memory_per_key_is_at_most_about_double_a_plain_map() {
+fn keys_use_at_most_about_twice_the_memory_of_a_plain_map() {
     let write = |key| format!(r#""type":"txn","txn":[["w",{key},7]]"#);
     let append = |key| format!(r#""type":"txn","txn":[["append",{key},7]]"#);
     let set = |key| format!(r#""type":"write","key":{key},"value":7"#);
     let send = |key| format!(r#""type":"send","key":"{key}","msg":7"#);
     let bytes = [
-        measure_key("txn-rw-register", write),
-        measure_key("lin-kv", set),
-        measure_key("txn-list-append", append),
-        measure_key("kafka", send),
+        measure_bytes_per_key("txn-rw-register", write),
+        measure_bytes_per_key("lin-kv", set),
+        measure_bytes_per_key("txn-list-append", append),
+        measure_bytes_per_key("kafka", send),
     ];
     let limits = [350, 350, 550, 450];
     // Reading the longest journal lines takes about 2 MB, however many keys there are.
-    let is_within = bytes
+    let is_within_limits = bytes
         .iter()
         .zip(limits)
         .all(|([loaded, restarted], limit)| *loaded < limit && *restarted < limit + 150);
-    assert!(is_within, "{bytes:?} bytes, and not less than {limits:?}");
+    assert!(
+        is_within_limits,
+        "{bytes:?} bytes, and not less than {limits:?}"
+    );
 }
 
 #[test]

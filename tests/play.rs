@@ -59,7 +59,7 @@ impl Session {
     }
 
     /// Sends a request as the playground does, and returns the JSON response.
-    fn ask(&self, first: &str, body: &str) -> Json<'static> {
+    fn request_json(&self, first: &str, body: &str) -> Json<'static> {
         let host = format!("Host: {0}\r\nOrigin: http://{0}\r\n", self.address);
         let response = self.send(first, &host, body);
         let (head, body) = response.split_once("\r\n\r\n").expect("a head");
@@ -69,11 +69,11 @@ impl Session {
 
     /// Adds a step at `time`. Returns the new story and the recording, or the error.
     fn act(&self, time: &str, step: &str, story: &str) -> Result<(String, Json<'static>), String> {
-        let response = self.ask("POST /step", &format!("{time} {step}\n{story}"));
+        let response = self.request_json("POST /step", &format!("{time} {step}\n{story}"));
         match response.get("error").and_then(Json::as_str) {
             Some(error) => Err(error.into()),
             None => Ok((
-                word(&response, "story").into(),
+                str_field(&response, "story").into(),
                 response.get("run").map_or(Json::Null, Json::to_static),
             )),
         }
@@ -88,11 +88,11 @@ impl Session {
         (shown, output.status.code())
     }
 
-    /// Polls the session's state until `test` accepts it.
+    /// Polls the session's state until `test` returns true.
     fn wait(&self, test: impl Fn(&str) -> bool) -> String {
         let begin = Instant::now();
         loop {
-            let state = self.ask("GET /lines/0/0", "").to_string();
+            let state = self.request_json("GET /lines/0/0", "").to_string();
             if test(&state) {
                 return state;
             }
@@ -114,35 +114,35 @@ impl Drop for Session {
     }
 }
 
-fn word<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
+fn str_field<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
     json.get(name).and_then(Json::as_str).unwrap_or_default()
 }
 
-fn int(json: &Json<'_>, name: &str) -> Option<i64> {
+fn int_field(json: &Json<'_>, name: &str) -> Option<i64> {
     json.get(name)?.as_int()
 }
 
 /// What the playground shows at the end of a recording.
 #[derive(Default)]
-struct Shown {
+struct FinalState {
     accepted: Vec<i64>,
     /// The number of unanswered requests. Any increment among them may have taken effect.
     unanswered: usize,
     values: [Vec<i64>; 5],
     is_down: [bool; 5],
-    /// Each message between nodes: its `id`, and when its flight starts and ends.
+    /// Each message between nodes: its `id`, when it was sent, and when it arrived or was dropped.
     flights: Vec<(i64, i64, i64)>,
 }
 
-impl Shown {
-    fn new(run: &Json<'_>) -> Shown {
-        let mut shown = Shown::default();
+impl FinalState {
+    fn new(run: &Json<'_>) -> FinalState {
+        let mut shown = FinalState::default();
         let (mut requests, mut begin) = (Vec::new(), 0);
         let lines = run.get("lines").and_then(Json::as_array).expect("lines");
         for line in lines {
-            let at = int(line, "t").expect("a time") - begin;
+            let at = int_field(line, "t").expect("a time") - begin;
             let node = |name: &str| line.get(name).and_then(Json::as_count).unwrap_or(0) as usize;
-            match word(line, "event") {
+            match str_field(line, "event") {
                 "begin" => begin += at,
                 "values" => {
                     let values = line.get("values").and_then(Json::as_array).expect("values");
@@ -157,33 +157,33 @@ impl Shown {
                 }
                 "send" => {
                     let message = line.get("message").expect("a message");
-                    let (src, dest) = (word(message, "src"), word(message, "dest"));
+                    let (src, dest) = (str_field(message, "src"), str_field(message, "dest"));
                     let body = message.get("body").expect("a body");
                     let value = ["message", "msg", "delta"]
                         .iter()
-                        .find_map(|name| int(body, name));
-                    match word(body, "type") {
+                        .find_map(|name| int_field(body, name));
+                    match str_field(body, "type") {
                         "broadcast" | "send" | "add" if src.starts_with('c') => requests.push((
                             src.to_owned(),
-                            int(body, "msg_id"),
+                            int_field(body, "msg_id"),
                             value.expect("a value"),
                         )),
                         "broadcast_ok" | "send_ok" | "add_ok" if dest.starts_with('c') => {
-                            let id = int(body, "in_reply_to");
-                            let own =
+                            let id = int_field(body, "in_reply_to");
+                            let is_match =
                                 |each: &(String, Option<i64>, i64)| each.0 == dest && each.1 == id;
-                            let request = requests.iter().rposition(own).expect("a request");
+                            let request = requests.iter().rposition(is_match).expect("a request");
                             shown.accepted.push(requests.remove(request).2);
                         }
                         _ if src.starts_with('n') && dest.starts_with('n') => {
-                            let id = int(line, "id").expect("an id");
+                            let id = int_field(line, "id").expect("an id");
                             shown.flights.push((id, at, i64::MAX));
                         }
                         _ => {}
                     }
                 }
                 "recv" | "drop" => {
-                    let id = int(line, "id");
+                    let id = int_field(line, "id");
                     let flight = shown.flights.iter_mut().find(|each| Some(each.0) == id);
                     flight.into_iter().for_each(|flight| flight.2 = at);
                 }
@@ -215,9 +215,10 @@ impl Shown {
         };
         for node in (0..5).filter(|node| !self.is_down[*node]) {
             if step == "add" {
-                let (sum, right) = (self.values[node].first().unwrap_or(&0), self.accepted.len());
-                if !(right..=right + self.unanswered).contains(&(*sum as usize)) {
-                    add(node, format!("returned {sum} instead of {right}"));
+                let (sum, expected_sum) =
+                    (self.values[node].first().unwrap_or(&0), self.accepted.len());
+                if !(expected_sum..=expected_sum + self.unanswered).contains(&(*sum as usize)) {
+                    add(node, format!("returned {sum} instead of {expected_sum}"));
                 }
                 continue;
             }
@@ -257,23 +258,24 @@ impl Shown {
     }
 }
 
-/// Plays random sessions in which clients write with `step`, and compares the playground with
-/// `trace` on the saved story. Returns how many stories failed and how many messages were dropped.
-fn play_random_sessions(args: &str, step: &str, games: u64) -> (u32, u32) {
+/// Plays random sessions that use `step` for client writes, and checks that the playground agrees
+/// with `trace` on the saved story. Returns how many stories failed and how many messages were
+/// dropped.
+fn play_random_sessions(args: &str, step: &str, session_count: u64) -> (u32, u32) {
     let name = format!("random-{step}{}", args.replace("--bin ", "-"));
     let session = Session::start(&name, args);
     let write = step;
     let (mut failed, mut dropped) = (0, 0);
-    for seed in 0..games {
+    for seed in 0..session_count {
         let mut random = random::Random(seed * 2 + 1);
         let mut draw = |end| random.below(end);
         let (mut story, mut time, mut value) = ("nodes 5\n".to_owned(), 0, 10);
-        let mut shown = Shown::default();
+        let mut shown = FinalState::default();
         for _ in 0..8 {
             let (node, other) = (draw(5), draw(4));
             let other = if other >= node { other + 1 } else { other };
-            let flying = |&&(_, sent, end): &&(i64, i64, i64)| sent <= time && time < end;
-            let flying: Vec<_> = shown.flights.iter().filter(flying).collect();
+            let in_flight = |&&(_, sent, end): &&(i64, i64, i64)| sent <= time && time < end;
+            let in_flight: Vec<_> = shown.flights.iter().filter(in_flight).collect();
             let step = match draw(10) {
                 0 => format!("cut n{node}"),
                 1 => format!("cut n{node} n{other} both"),
@@ -281,8 +283,8 @@ fn play_random_sessions(args: &str, step: &str, games: u64) -> (u32, u32) {
                 3 => format!("heal n{node} n{other}"),
                 4 => format!("kill n{node}"),
                 5 => format!("start n{node}"),
-                6 | 7 if !flying.is_empty() => {
-                    format!("lose {}", flying[draw(flying.len())].0)
+                6 | 7 if !in_flight.is_empty() => {
+                    format!("lose {}", in_flight[draw(in_flight.len())].0)
                 }
                 _ => {
                     value += 1;
@@ -295,13 +297,13 @@ fn play_random_sessions(args: &str, step: &str, games: u64) -> (u32, u32) {
                 if let Some(id) = step.strip_prefix("lose ") {
                     let id = id.parse().expect("an id");
                     let before = shown.flights.iter().find(|each| each.0 == id);
-                    let after = Shown::new(&run);
+                    let after = FinalState::new(&run);
                     let lost = after.flights.iter().find(|each| each.0 == id);
                     let (sent, lost) = (before.expect("a message").1, lost.expect("a message"));
                     dropped += 1;
                     assert_eq!((lost.1, lost.2), (sent, sent), "{step}:\n{next}");
                 }
-                (story, shown) = (next, Shown::new(&run));
+                (story, shown) = (next, FinalState::new(&run));
             }
             time += draw(400_000) as i64;
         }
@@ -322,7 +324,7 @@ fn play_random_sessions(args: &str, step: &str, games: u64) -> (u32, u32) {
 #[test]
 fn the_playground_and_trace_agree_on_random_sessions() {
     // GAMES=100 plays more.
-    let games = std::env::var("GAMES").map_or(20, |games| games.parse().expect("a number"));
+    let session_count = std::env::var("GAMES").map_or(20, |count| count.parse().expect("a number"));
     let kinds = [
         ("", "broadcast"),
         ("--bin star", "broadcast"),
@@ -330,7 +332,7 @@ fn the_playground_and_trace_agree_on_random_sessions() {
         ("", "add"),
         ("", "send"),
     ];
-    let play = |(args, step)| move || play_random_sessions(args, step, games / 5);
+    let play = |(args, step)| move || play_random_sessions(args, step, session_count / 5);
     let results = std::thread::scope(|scope| {
         kinds
             .map(|kind| scope.spawn(play(kind)))
@@ -377,9 +379,9 @@ fn a_transcript_shows_what_reads_and_transactions_returned() {
 #[test]
 fn the_playground_explains_why_a_node_is_missing_a_value() {
     let session = Session::start("why", "");
-    session.ask("POST /story", "nodes 5\n0 cut n3\n0 broadcast n1 11\n");
-    let why = session.ask("GET /why/11", "");
-    let text = word(&why, "text");
+    session.request_json("POST /story", "nodes 5\n0 cut n3\n0 broadcast n1 11\n");
+    let why = session.request_json("GET /why/11", "");
+    let text = str_field(&why, "text");
     assert!(text.starts_with("n0 sent it to n3 "), "{why}");
     assert!(
         text.contains("none arrived; a partition dropped the last"),
@@ -441,9 +443,9 @@ fn a_story_cannot_inject_markup() {
     assert!(error.is_err_and(|text| text.contains("unknown event 'shout'")));
 }
 
-/// Writes a node that sends each value once to the others, and crashes on `deadly`. Each process
-/// appends its ID to `pids` in the same directory.
-fn write_node(path: &Path, deadly: i64) {
+/// Writes a node that sends each value once to the others, and crashes on `fatal_value`. Each
+/// process appends its ID to `pids` in the same directory.
+fn write_node(path: &Path, fatal_value: i64) {
     let cases = r#"
     *'"topology"'*) body='"type":"topology_ok"' ;;
     *'"read"'*) body="\"type\":\"read_ok\",\"messages\":[${values#,}]" ;;
@@ -458,7 +460,7 @@ fn write_node(path: &Path, deadly: i64) {
         body='"type":"broadcast_ok"'
         ;;"#;
     let pids = path.with_file_name("pids");
-    let node = shell_node(&cases.replace("DEADLY", &deadly.to_string()));
+    let node = shell_node(&cases.replace("DEADLY", &fatal_value.to_string()));
     write_script(path, &format!("echo $$ >>{}\n{node}", pids.display()));
 }
 
@@ -479,19 +481,19 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     // One of its two messages is dropped, and the node does not retransmit.
     let is_message = |line: &&Json<'_>| {
         line.get("message")
-            .is_some_and(|each| word(each, "src") == "n0" && word(each, "dest") == "n2")
+            .is_some_and(|each| str_field(each, "src") == "n0" && str_field(each, "dest") == "n2")
     };
     let state = session.wait(|state| state.contains(r#""src":"n0","dest":"n2""#));
     let state = Json::parse(state.as_bytes()).expect("JSON");
     let lines = state.get("lines").and_then(Json::as_array).expect("lines");
     let message = lines.iter().find(is_message).expect("a message");
-    let id = int(message, "id").expect("an id");
+    let id = int_field(message, "id").expect("an id");
     let story = act(&format!("lose {id}"), &story);
     assert!(story.contains("\n0 lose n0 n2\n"), "{story}");
     let again = session.act("now", &format!("lose {id}"), &story);
     assert!(again.is_err_and(|error| error.contains("already arrived")));
     session.wait(|state| state.contains(r#""event":"values","node":1,"values":[11]"#));
-    let why = session.ask("GET /why/11", "").to_string();
+    let why = session.request_json("GET /why/11", "").to_string();
     assert!(why.contains("n2") && why.contains("dropped"), "{why}");
     let bin = format!("--bin {}", node.display());
     let (output, status) = session.trace(&format!("{story}expect all\n"), &bin);
@@ -505,7 +507,7 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     assert!(state.contains("13 is too much"), "{state}");
     assert!(state.contains(r#"\"message\":13"#), "{state}");
     write_node(&node, 14);
-    session.ask("POST /story", &story);
+    session.request_json("POST /story", &story);
     session.wait(|state| state.contains(r#""event":"values","node":0,"values":[11,13]"#));
 
     drop(session);
@@ -516,7 +518,7 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
 
 /// Returns a command that plays a story with a node that never replies to broadcasts, and is slow
 /// to exit once its stdin closes.
-fn mute_node_command(name: &str, story: &str) -> Command {
+fn unresponsive_node_command(name: &str, story: &str) -> Command {
     let dir = empty_dir(name);
     let cases = r#"*'"topology"'*) body='"type":"topology_ok"' ;; *) continue ;;"#;
     write_script(&dir.join("node.sh"), &(shell_node(cases) + "\nsleep 5"));
@@ -528,7 +530,7 @@ fn mute_node_command(name: &str, story: &str) -> Command {
 fn every_request_is_sent_or_rejected_with_a_reason() {
     let steps = (1..=120).map(|value| format!("0 broadcast n1 {value}\n"));
     let story = "nodes 2\n".to_owned() + &steps.collect::<String>();
-    let session = Session::spawn(mute_node_command("busy", &story));
+    let session = Session::spawn(unresponsive_node_command("busy", &story));
     session.wait(|state| state.contains(r#""message":120"#));
     // The clients wait five seconds for a reply.
     let rejected = (121..200)
@@ -543,18 +545,18 @@ fn every_request_is_sent_or_rejected_with_a_reason() {
 #[test]
 fn a_client_that_missed_a_restart_never_gets_a_partial_line() {
     let story = "nodes 2\n0 broadcast n1 11\n";
-    let session = Session::spawn(mute_node_command("restart", story));
+    let session = Session::spawn(unresponsive_node_command("restart", story));
     session.wait(|state| state.contains(r#""message":11"#));
-    session.ask("POST /story", story);
+    session.request_json("POST /story", story);
     session.wait(|state| state.contains(r#""run":2"#) && state.contains(r#""message":11"#));
-    let news = session.ask("GET /lines/7/0/1", "");
-    assert_eq!(int(&news, "run"), Some(2));
-    assert_eq!(news.get("lines"), Some(&Json::Array(Vec::new())));
+    let response_json = session.request_json("GET /lines/7/0/1", "");
+    assert_eq!(int_field(&response_json, "run"), Some(2));
+    assert_eq!(response_json.get("lines"), Some(&Json::Array(Vec::new())));
 }
 
 #[test]
 fn ctrl_c_ends_a_session_quietly_even_if_the_nodes_linger() {
-    let mut command = mute_node_command("quiet-end", "nodes 2\n0 broadcast n1 11\n");
+    let mut command = unresponsive_node_command("quiet-end", "nodes 2\n0 broadcast n1 11\n");
     command.stderr(Stdio::piped());
     let mut session = Session::spawn(command);
     session.wait(|state| state.contains(r#""message":11"#));
@@ -592,10 +594,10 @@ fn every_example_is_a_valid_story_for_its_workload() {
         assert!(examples.is_some_and(|all| all.len() >= 3), "{workload}");
         for example in examples.unwrap_or_default() {
             let story = example.as_array().and_then(|pair| pair[1].as_str());
-            let response = parser.ask("POST /story", story.expect("a story"));
+            let response = parser.request_json("POST /story", story.expect("a story"));
             let parsed = response.get("parsed").expect("a valid story");
-            assert_eq!(word(parsed, "workload"), workload);
-            assert_ne!(word(parsed, "about"), "", "{example}");
+            assert_eq!(str_field(parsed, "workload"), workload);
+            assert_ne!(str_field(parsed, "about"), "", "{example}");
         }
     }
 }

@@ -14,7 +14,7 @@ fn root() -> PathBuf {
 }
 
 /// Creates a `PATH` directory with every tool the script needs except cargo.
-fn make_tools(name: &str) -> PathBuf {
+fn make_tools_dir(name: &str) -> PathBuf {
     let tools = empty_dir(&format!("{name}-tools"));
     for tool in ["sh", "dirname", "readlink", "find"] {
         let found = ["/bin", "/usr/bin"]
@@ -34,7 +34,7 @@ fn command(name: &str, script: &Path, args: &[&str]) -> Command {
 
 /// Like [`command`], with the shell line `stub` as cargo.
 fn command_with_cargo(name: &str, script: &Path, args: &[&str], stub: &str) -> Command {
-    let tools = make_tools(name);
+    let tools = make_tools_dir(name);
     write_program(&tools.join("cargo"), &format!("#!/bin/sh\n{stub}\n"));
     let mut command = Command::new(script);
     command.args(args).env("PATH", tools).current_dir("/");
@@ -101,7 +101,7 @@ fn run_sh_ignores_cdpath() {
 #[test]
 fn run_sh_without_cargo_points_to_rustup() {
     let mut command = Command::new(root().join("run.sh"));
-    command.arg("efficient").env("PATH", make_tools("bare"));
+    command.arg("efficient").env("PATH", make_tools_dir("bare"));
     let output = run(command);
     assert_eq!(output.status.code(), Some(127));
     let stderr = text(&output.stderr);
@@ -280,7 +280,7 @@ fn run_sh_prints_the_same_help_as_the_testbed() {
         testbed.args(["help", topic]).env("RUN_SH", &script);
         let from_testbed = text(&run(testbed).stdout);
         let extra = from_script.strip_prefix(&from_testbed).expect(topic);
-        // Only these two pages mention commands for working on the source.
+        // Only these two help topics mention development commands.
         assert_eq!(
             extra.is_empty(),
             !["help", "test"].contains(&topic),

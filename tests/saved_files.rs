@@ -1,4 +1,4 @@
-//! Input as saved by editors, Windows and other programs.
+//! Input in the encodings and line endings that editors, Windows and other tools produce.
 
 use std::path::Path;
 use std::process::Command;
@@ -25,14 +25,14 @@ fn a_story_is_read_in_any_common_encoding() {
     assert!(expected.contains("Hé, all"), "{expected}");
     let utf16 = format!("\u{feff}{STORY}").replace('\n', "\r\n");
     let utf16 = utf16.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    for (form, bytes) in [
+    for (variant, bytes) in [
         ("mark", format!("\u{feff}{STORY}").into_bytes()),
         ("crlf", STORY.replace('\n', "\r\n").into_bytes()),
         ("cr", STORY.replace('\n', "\r").into_bytes()),
         ("utf16", utf16),
     ] {
-        let [transcript, error] = trace(form, &bytes);
-        assert_eq!(transcript, expected, "{form}: {error}");
+        let [transcript, error] = trace(variant, &bytes);
+        assert_eq!(transcript, expected, "{variant}: {error}");
     }
 }
 
@@ -44,14 +44,14 @@ fn a_story_may_consist_only_of_settings() {
 
 #[test]
 fn an_invalid_story_is_rejected_with_a_reason() {
-    for (form, bytes, cause) in [
+    for (variant, bytes, cause) in [
         ("empty", &b""[..], "line 1: the story has no events"),
         ("latin-1", b"0 say H\xe9\n", "line 1 is not UTF-8; save the"),
     ] {
-        let [transcript, error] = trace(form, bytes);
+        let [transcript, error] = trace(variant, bytes);
         assert!(
             transcript.is_empty() && error.contains(cause),
-            "{form}: {error}"
+            "{variant}: {error}"
         );
     }
 }
@@ -68,7 +68,7 @@ fn a_node_accepts_byte_order_marks_and_crlf() {
     for input in [
         format!("\u{feff}{init}"),
         format!("\u{feff}{}", init.replace('\n', "\r\n")),
-        // Concatenated files have several marks.
+        // Concatenated files have several byte-order marks.
         format!("\u{feff}{init}\u{feff}\n\u{feff}"),
     ] {
         let [replies, log] = run_node(input.as_bytes());

@@ -94,25 +94,24 @@ fn tracing_a_value_before_any_run_reports_that_none_exist() {
 fn transcripts_match_their_golden_files_and_fit_80_columns() {
     let refresh = std::env::var_os("REFRESH").is_some();
     let mut changed = Vec::new();
-    for (name, path, now) in run_stories() {
-        let too_long = now.lines().find(|line| line.chars().count() > MAX_WIDTH);
+    for (name, path, actual) in run_stories() {
+        let too_long = actual.lines().find(|line| line.chars().count() > MAX_WIDTH);
         assert_eq!(too_long, None, "{name}");
         let path = stories()
             .join(path.file_name().expect("a name"))
             .with_extension("txt");
         if refresh {
-            std::fs::write(&path, &now).expect("a file");
+            std::fs::write(&path, &actual).expect("a file");
             continue;
         }
-        let before = std::fs::read_to_string(&path).unwrap_or_default();
-        if before != now {
-            let first = now
+        let golden = std::fs::read_to_string(&path).unwrap_or_default();
+        if golden != actual {
+            let first = actual
                 .lines()
-                .zip(before.lines())
-                .into_iter()
-                .find(|(now, before)| now != before);
-            let (now, before) = first.unwrap_or(("(its end)", "(its end)"));
-            changed.push(format!("{name}, before:\n{before}\nnow:\n{now}"));
+                .zip(golden.lines())
+                .find(|(actual, golden)| actual != golden);
+            let (actual, golden) = first.unwrap_or(("(its end)", "(its end)"));
+            changed.push(format!("{name}, before:\n{golden}\nnow:\n{actual}"));
         }
     }
     assert!(
@@ -129,22 +128,22 @@ fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
     for path in pictures {
         let story = path.with_extension("story");
         let (_, dir) = trace_in_dir(&[&story]);
-        let now = dir.join("target/runs/trace/story.svg");
-        let now = std::fs::read_to_string(now).expect("trace draws it");
+        let actual = dir.join("target/runs/trace/story.svg");
+        let actual = std::fs::read_to_string(actual).expect("trace draws it");
         if std::env::var_os("REFRESH").is_some() {
-            std::fs::write(&path, &now).expect("a file");
+            std::fs::write(&path, &actual).expect("a file");
         }
-        let before = std::fs::read_to_string(&path).expect("a picture");
+        let golden = std::fs::read_to_string(&path).expect("a picture");
         let name = path.display();
         assert!(
-            before == now,
+            golden == actual,
             "{name} has changed. If this is intended: \
              REFRESH=1 cargo test --test stories"
         );
         // A README shows the picture 900 pixels wide, as an image that cannot load other files.
-        let width = number_after("width=", &now.replace('"', " ").replace("= ", "="));
+        let width = number_after("width=", &actual.replace('"', " ").replace("= ", "="));
         assert!(width.is_some_and(|width| width <= 900.0), "{name}");
-        for size in now.split("font-size=\"").skip(1) {
+        for size in actual.split("font-size=\"").skip(1) {
             let size = size.split('"').next().and_then(|size| size.parse().ok());
             assert!(
                 size.is_some_and(|size: f64| size >= 14.0),
@@ -152,7 +151,7 @@ fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
             );
         }
         for word in ["<script", "href", "url(", "@import", "<foreignObject"] {
-            assert!(!now.contains(word), "{name}: {word}");
+            assert!(!actual.contains(word), "{name}: {word}");
         }
     }
 }
@@ -170,7 +169,7 @@ struct Action {
 
 /// Returns the node decisions and story events in a transcript.
 fn parse_actions(transcript: &str) -> Vec<Action> {
-    // Explanations start in the column where the header names the hub.
+    // Explanations are aligned with the header's "n0 is the hub".
     let column = transcript
         .lines()
         .find_map(|line| line.find("n0 is the hub"))
@@ -339,8 +338,8 @@ fn lesson_nodes_reject_stories_for_other_workloads() {
 #[test]
 fn a_transaction_story_reports_no_anomalies() {
     let (output, _) = trace_text("nodes 3\n0 txn n1 r 1 w 1 6\n500 txn n2 r 1\n", &[]);
-    let way = "T1: n2 acknowledged it, and it is in none of the reported anomalies.";
-    assert!(text(&output.stdout).contains(way), "{output:?}");
+    let summary = "T1: n2 acknowledged it, and it is in none of the reported anomalies.";
+    assert!(text(&output.stdout).contains(summary), "{output:?}");
 }
 
 #[test]
@@ -388,12 +387,12 @@ fn trace_without_a_file_runs_the_default_story() {
 }
 
 #[test]
-fn stories_trace_each_value_for_other_programs_too() {
+fn values_are_traced_for_other_programs_too() {
     let story = stories().join("hole.story");
     let output = trace(&[&story, Path::new("--bin"), Path::new("flood")]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    let way = "value 11: reached all 5 nodes in 200 ms; n3 was last, via n1 -> n4 -> n3.";
-    assert!(text(&output.stdout).contains(way), "{output:?}");
+    let summary = "value 11: reached all 5 nodes in 200 ms; n3 was last, via n1 -> n4 -> n3.";
+    assert!(text(&output.stdout).contains(summary), "{output:?}");
 }
 
 #[test]

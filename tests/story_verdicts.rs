@@ -7,13 +7,13 @@ mod processes;
 use processes::{empty_dir, shell_node, testbed, text, write_script};
 
 /// The exit status of `trace`, its output as one line, and its working directory.
-struct Traced {
+struct TraceResult {
     status: Option<i32>,
     output: String,
     dir: PathBuf,
 }
 
-impl Traced {
+impl TraceResult {
     #[track_caller]
     fn assert(&self, status: i32, words: &str) {
         assert!(self.output.contains(words), "{}", self.output);
@@ -29,7 +29,7 @@ impl Traced {
 }
 
 /// Traces a story on hubcast, or on a shell node with these `case` branches.
-fn trace(name: &str, story: &str, cases: Option<&str>) -> Traced {
+fn trace(name: &str, story: &str, cases: Option<&str>) -> TraceResult {
     let dir = empty_dir(name);
     std::fs::write(dir.join("my.story"), story).expect("a story");
     let mut command = testbed(&dir, "trace my.story");
@@ -39,14 +39,14 @@ fn trace(name: &str, story: &str, cases: Option<&str>) -> Traced {
     }
     let output = command.output().expect("the testbed starts");
     let printed = text(&output.stdout) + &text(&output.stderr);
-    Traced {
+    TraceResult {
         status: output.status.code(),
         output: printed.split_whitespace().collect::<Vec<_>>().join(" "),
         dir,
     }
 }
 
-/// Writes a node that logs each request to a file named after it.
+/// Writes a node that logs its requests to a file named after the node.
 fn write_node(dir: &Path, cases: &str) {
     let cases = format!(
         r#"*) printf '%s\n' "$line" >>"{}/$node"
@@ -60,14 +60,14 @@ fn write_node(dir: &Path, cases: &str) {
 }
 
 const ACCEPTS: &str = r#"*'"broadcast"'*) body='"type":"broadcast_ok"' ;;"#;
-const SHOWS_11: &str = r#"*) body='"type":"read_ok","messages":[11]' ;;"#;
+const READS_11: &str = r#"*) body='"type":"read_ok","messages":[11]' ;;"#;
 const REJECTS: &str = r#"*) body='"type":"error","code":11' ;;"#;
 
 #[test]
 fn a_node_gets_only_scripted_requests_and_one_final_read() {
     let story = "nodes 2\nexpect all\n0 cut n1\n0 broadcast n0 11\n0 broadcast n0 11\n\
                  1200 heal\n1500 end";
-    let traced = trace("requests", story, Some(&[ACCEPTS, SHOWS_11].concat()));
+    let traced = trace("requests", story, Some(&[ACCEPTS, READS_11].concat()));
     traced.assert(0, "warning: '0 cut n1' had no effect");
     let expected = ["topology", "broadcast", "broadcast", "read"];
     assert_eq!(traced.requests("n0"), expected);
@@ -106,7 +106,7 @@ fn the_checker_rejects_a_shared_offset_but_not_a_second_read() {
 #[test]
 fn a_value_that_nobody_sent_fails_a_story() {
     let story = "nodes 1\nexpect all\n0 broadcast n0 11\n100 end";
-    let cases = [ACCEPTS, &SHOWS_11.replace("[11]", "[11,99]")].concat();
+    let cases = [ACCEPTS, &READS_11.replace("[11]", "[11,99]")].concat();
     let traced = trace("invented", story, Some(&cases));
     traced.assert(1, "FAIL: ");
     traced.assert(1, "99");
@@ -115,7 +115,7 @@ fn a_value_that_nobody_sent_fails_a_story() {
 #[test]
 fn a_request_that_hangs_without_a_fault_fails_a_story() {
     let story = "nodes 1\nexpect all\n0 broadcast n0 11\n100 broadcast n0 12\n5500 end";
-    let cases = [r#"*'"message":12'*) continue ;;"#, ACCEPTS, SHOWS_11].concat();
+    let cases = [r#"*'"message":12'*) continue ;;"#, ACCEPTS, READS_11].concat();
     let words = "FAIL: n0 did not reply within 5 s to the broadcast at 0.1";
     trace("hangs", story, Some(&cases)).assert(1, words);
 }
@@ -135,10 +135,15 @@ fn a_forgotten_commit_fails_on_its_own_node_but_warns_on_others() {
     traced.assert(1, "n0 listed no committed offset for key 0");
     traced.assert(1, r#"c0 -> n0 commit_offsets offsets={"0":0}"#);
     traced.assert(1, "n0 -> c0 list_committed_offsets_ok offsets={}");
-    let greets = r#"*'"hello"'*) continue ;; *'"send"'*) body='"type":"send_ok","offset":0'
+    let sends_hello = r#"*'"hello"'*) continue ;; *'"send"'*) body='"type":"send_ok","offset":0'
         echo '{"src":"n0","dest":"n1","body":{"type":"hello"}}' ;;"#;
     let words = "warning: n1 did not list offset 0 as committed";
-    trace("stale", &story("n1"), Some(&[greets, forgets].concat())).assert(0, words);
+    trace(
+        "stale",
+        &story("n1"),
+        Some(&[sends_hello, forgets].concat()),
+    )
+    .assert(0, words);
     trace("commits", &story("n0"), None).assert(0, "the committed offset 0");
 }
 

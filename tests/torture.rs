@@ -85,9 +85,9 @@ fn torture_log(name: &str, on_send: &str, on_poll: &str) -> String {
 
 #[test]
 fn a_correct_but_delayed_node_is_reported_as_late() {
-    let greets = r#"echo '{"src":"n1","dest":"n0","body":{"type":"hello"}}'"#;
+    let sends_hello = r#"echo '{"src":"n1","dest":"n0","body":{"type":"hello"}}'"#;
     let hides_for_30_s = "[ $(($(date +%s) - born)) -ge 30 ] || from=99";
-    let verdict = torture_log("late", greets, hides_for_30_s);
+    let verdict = torture_log("late", sends_hello, hides_for_30_s);
     assert!(
         verdict.starts_with("LATE: in 'one' (no fault), "),
         "{verdict}"
@@ -96,14 +96,14 @@ fn a_correct_but_delayed_node_is_reported_as_late() {
 
 #[test]
 fn timeouts_too_short_for_the_latency_are_reported_as_slow() {
-    // It gives up if 15 calls to lin-kv take more than a second or two.
-    let is_impatient = r#"began=$(date +%s)
+    // The node gives up if 15 calls to lin-kv take more than a second or two.
+    let short_timeout = r#"began=$(date +%s)
         for call in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15; do
             echo '{"src":"n1","dest":"lin-kv","body":{"type":"read","key":0,"msg_id":1}}'
             read -r reply
         done
         [ $(($(date +%s) - began)) -lt 2 ] || body='"type":"error","code":0'"#;
-    let verdict = torture_log("slow", is_impatient, ":");
+    let verdict = torture_log("slow", short_timeout, ":");
     assert!(
         verdict.starts_with("SLOW: in 'one' (no fault), "),
         "{verdict}"

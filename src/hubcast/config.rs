@@ -21,7 +21,7 @@ const SEE_HELP: &str = "see `hubcast help node`";
 
 /// The maximum for any time option: one hour, in milliseconds.
 ///
-/// Longer times are useless, and the cap keeps sums from overflowing.
+/// Nothing needs longer, and the cap keeps sums from overflowing.
 pub const MAX_MS: u64 = 3_600_000;
 
 /// The maximum value of `--hubs`.
@@ -90,7 +90,7 @@ pub enum Command {
     Run(Config),
     /// Print [`HELP`].
     Help,
-    /// Print name and version.
+    /// Print the name and version.
     Version,
 }
 
@@ -110,7 +110,7 @@ impl std::error::Error for UsageError {}
 ///
 /// # Errors
 ///
-/// [`UsageError`] for an unknown option, and for a missing or invalid value.
+/// [`UsageError`] for an unknown option, or a missing or invalid value.
 pub fn parse_args(args: &[String]) -> Result<Command, UsageError> {
     let mut config = Config::default();
     let mut args = args.iter();
@@ -186,23 +186,23 @@ pub fn find_similar<'a>(
 ) -> Option<&'a str> {
     let edit_distance = |name: &str| {
         // The edit distance from the prefix of `mistyped` read so far to each prefix of `name`.
-        let mut counts: Vec<usize> = (0..=name.chars().count()).collect();
+        let mut distances: Vec<usize> = (0..=name.chars().count()).collect();
         for (row, typed) in mistyped.chars().enumerate() {
-            let mut diagonal = std::mem::replace(&mut counts[0], row + 1);
-            for (column, wanted) in name.chars().enumerate() {
-                let replaced = diagonal + usize::from(typed != wanted);
-                diagonal = counts[column + 1];
-                counts[column + 1] = replaced.min(diagonal + 1).min(counts[column] + 1);
+            let mut diagonal = std::mem::replace(&mut distances[0], row + 1);
+            for (column, expected) in name.chars().enumerate() {
+                let substitution = diagonal + usize::from(typed != expected);
+                diagonal = distances[column + 1];
+                distances[column + 1] = substitution.min(diagonal + 1).min(distances[column] + 1);
             }
         }
-        counts[counts.len() - 1]
+        distances[distances.len() - 1]
     };
-    let (differences, name) = names
+    let (edits, name) = names
         .into_iter()
         .map(|name| (edit_distance(name), name))
-        .min_by_key(|(differences, _)| *differences)?;
+        .min_by_key(|(edits, _)| *edits)?;
     // Short names tolerate fewer edits.
-    (differences <= 2 && 2 * differences <= name.chars().count()).then_some(name)
+    (edits <= 2 && 2 * edits <= name.chars().count()).then_some(name)
 }
 
 fn parse_choice<T: Copy>(

@@ -28,7 +28,7 @@ pub enum Level {
 }
 
 impl Level {
-    /// All levels and their names, from quietest to most verbose.
+    /// All levels and their names, from least to most verbose.
     pub const ALL: [(&'static str, Level); 4] = [
         ("error", Level::Error),
         ("warn", Level::Warn),
@@ -124,8 +124,8 @@ pub enum Event {
     /// The node discarded a torn write at the end of the journal: the line and what was wrong with
     /// it. No sent message depended on that write.
     Torn(String),
-    /// Compaction failed: the reason. The node keeps the long journal, and retries once it has
-    /// doubled. Reported by the driver, not the core.
+    /// Compaction failed: the reason. The node keeps the uncompacted journal, and retries once it
+    /// has doubled in size. Reported by the driver, not the core.
     NotRewritten(String),
     /// A line was rejected as invalid: the reason, the start of the line.
     Refused(String, String),
@@ -253,7 +253,7 @@ impl Display for Event {
 /// driver that never polls reaches the limit.
 const MAX_QUEUED: usize = 10_000;
 
-/// Events that the driver has not taken yet.
+/// Events waiting for the driver to collect them.
 #[derive(Clone, Debug)]
 pub struct Events {
     /// The most verbose level to queue.

@@ -19,7 +19,7 @@ const SHOWN_ROUNDS: usize = 12;
 /// A description of what went wrong.
 pub type Violation = String;
 
-/// A system with its bounds.
+/// The system under test, and the bounds of the search.
 pub trait Model: Debug + Sync {
     type State: Clone + Display + Send + Sync;
     type Step: Copy + Debug;
@@ -40,7 +40,7 @@ pub trait Model: Debug + Sync {
         step: Self::Step,
     ) -> Result<Option<Self::State>, Violation>;
 
-    /// Checks the invariants of a state.
+    /// Checks a state's invariants.
     fn check(&self, _state: &Self::State) -> Result<(), Violation> {
         Ok(())
     }
@@ -235,7 +235,7 @@ fn catch<T>(act: impl FnOnce() -> Result<T, Violation>) -> Result<T, Violation> 
 #[derive(Debug)]
 struct Numbers {
     forbidden: u8,
-    /// The lowest final number.
+    /// Numbers at or above this are final.
     end: u8,
 }
 

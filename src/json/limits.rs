@@ -1,4 +1,4 @@
-//! Limits for untrusted input: the depth bounds the stack, and the number of values bounds the memory.
+//! Limits for untrusted input: nesting depth bounds stack use, and value count bounds memory use.
 
 /// The maximum nesting depth. It protects the stack, where each level takes under 1 KiB.
 /// Maelstrom's messages need at most 4 (`topology`).
@@ -13,10 +13,10 @@ pub const MAX_VALUES: usize = 2 << 20;
 
 /// After this many values, arrays and objects no longer get [`INITIAL_CAPACITY`]. A normal message
 /// has two objects and an array or two, but with a million arrays the spare capacity would add up.
-const VALUES_WITH_CAPACITY: usize = 64;
+const MAX_PREALLOCATED_VALUES: usize = 64;
 
-/// A delta has at most eleven members. Growing to that size would cost as much as parsing two of
-/// them.
+/// A delta has at most eleven members. Growing a `Vec` to that size would cost as much as parsing
+/// two of them.
 const INITIAL_CAPACITY: usize = 12;
 
 /// The limits for one document, and its value count so far.
@@ -74,8 +74,8 @@ impl Limits {
 
     /// Allocates for an array or object. A line may hold a million small arrays, so only the first
     /// few get spare capacity.
-    pub fn create_list<T>(&self) -> Vec<T> {
-        let is_early = self.values <= VALUES_WITH_CAPACITY;
+    pub fn allocate_list<T>(&self) -> Vec<T> {
+        let is_early = self.values <= MAX_PREALLOCATED_VALUES;
         Vec::with_capacity(if is_early { INITIAL_CAPACITY } else { 1 })
     }
 }

@@ -1,5 +1,5 @@
-//! Numbers: integers are exact, and all others keep their text. Writing is fast, because a reply may
-//! contain a million integers.
+//! Numbers. Integers are parsed exactly, and other numbers are kept as text. Writing has to be
+//! fast, because a reply may contain a million integers.
 
 use std::borrow::Cow;
 
@@ -55,7 +55,8 @@ impl<'a> Parser<'a> {
 /// Appends `int` in decimal.
 ///
 /// A `read` reply may hold a million integers, so this writes eight digits at a time, which is more
-/// than twice as fast as one by one. Without inlining, calls would take 7% of such a reply's time.
+/// than twice as fast as one by one. Without inlining, call overhead would be 7% of the time to
+/// write such a reply.
 #[inline(always)]
 pub fn encode_int(int: i64, out: &mut Vec<u8>) {
     if int < 0 {
@@ -64,12 +65,12 @@ pub fn encode_int(int: i64, out: &mut Vec<u8>) {
     let magnitude = int.unsigned_abs();
     let (high, low) = (magnitude / EIGHT_DIGITS, magnitude % EIGHT_DIGITS);
     if high == 0 {
-        encode_first_digits(low, out);
+        encode_leading_digits(low, out);
     } else if high < EIGHT_DIGITS {
-        encode_first_digits(high, out);
+        encode_leading_digits(high, out);
         out.extend_from_slice(&eight_digits(low));
     } else {
-        encode_first_digits(high / EIGHT_DIGITS, out);
+        encode_leading_digits(high / EIGHT_DIGITS, out);
         out.extend_from_slice(&eight_digits(high % EIGHT_DIGITS));
         out.extend_from_slice(&eight_digits(low));
     }
@@ -103,7 +104,7 @@ fn eight_digits(number: u64) -> [u8; 8] {
 ///
 /// The digits form a `u64` with the first in its lowest byte, so a shift removes the zeros. All
 /// eight bytes are copied at once, and the excess is truncated.
-fn encode_first_digits(number: u64, out: &mut Vec<u8>) {
+fn encode_leading_digits(number: u64, out: &mut Vec<u8>) {
     let text = u64::from_le_bytes(eight_digits(number));
     let non_zero_digits = text ^ u64::from_le_bytes(*b"00000000");
     // Always keep the last digit, so that 0 is written.

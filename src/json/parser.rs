@@ -10,15 +10,15 @@ use super::Json;
 use super::limits::Limits;
 
 impl<'a> Json<'a> {
-    /// Parses `text`, which must contain one JSON value and may have whitespace around it.
+    /// Parses `text`, which must be a single JSON value, optionally surrounded by whitespace.
     ///
     /// # Errors
     ///
     /// [`JsonError`] if `text` is not JSON, exceeds [`MAX_DEPTH`](super::MAX_DEPTH) or
-    /// [`MAX_VALUES`](super::MAX_VALUES), or continues after the value. The encoding must be UTF-8
+    /// [`MAX_VALUES`](super::MAX_VALUES), or has trailing characters. The encoding must be UTF-8
     /// without a byte order mark.
     pub fn parse(text: &'a [u8]) -> Result<Json<'a>, JsonError> {
-        Json::parse_within(Limits::default(), text)
+        Json::parse_with_limits(Limits::default(), text)
     }
 
     /// Like [`parse`](Json::parse), but with `max_depth` in place of
@@ -30,15 +30,15 @@ impl<'a> Json<'a> {
     ///
     /// See [`parse`](Json::parse).
     pub fn parse_nested(text: &'a [u8], max_depth: usize) -> Result<Json<'a>, JsonError> {
-        Json::parse_within(Limits::with_depth(max_depth), text)
+        Json::parse_with_limits(Limits::with_depth(max_depth), text)
     }
 
     /// Parses JSON that this program wrote, with no limit on values.
     pub(crate) fn parse_own(text: &'a [u8]) -> Result<Json<'a>, JsonError> {
-        Json::parse_within(Limits::trusted(), text)
+        Json::parse_with_limits(Limits::trusted(), text)
     }
 
-    fn parse_within(limits: Limits, text: &'a [u8]) -> Result<Json<'a>, JsonError> {
+    fn parse_with_limits(limits: Limits, text: &'a [u8]) -> Result<Json<'a>, JsonError> {
         let text = std::str::from_utf8(text).map_err(|error| JsonError {
             at: error.valid_up_to(),
             expected: UTF_8,
@@ -195,7 +195,7 @@ impl<'a> Parser<'a> {
         if self.skip(close) {
             return Ok(Vec::new());
         }
-        let mut list = self.limits.create_list();
+        let mut list = self.limits.allocate_list();
         loop {
             list.push(parse_one(self, depth + 1)?);
             self.skip_whitespace();

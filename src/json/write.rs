@@ -1,5 +1,5 @@
 //! Writing JSON. These functions append to the output directly, without building a [`Json`] value.
-//! All JSON that a node writes comes from them.
+//! All of a node's JSON output goes through them.
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ pub const MAX_COUNT: u64 = i64::MAX.unsigned_abs();
 
 /// Appends an unsigned integer so that [`Json::as_count`] can read it.
 ///
-/// A count above [`MAX_COUNT`] is a bug in the caller. Debug builds panic, and others write
+/// A count above [`MAX_COUNT`] is a bug in the caller. Debug builds panic. Release builds write
 /// `MAX_COUNT`, because one unreadable number would invalidate its whole message or journal.
 pub fn encode_count(count: impl TryInto<u64>, out: &mut Vec<u8>) {
     let count = count.try_into().ok().filter(|count| *count <= MAX_COUNT);

@@ -1,8 +1,8 @@
 //! The lesson: when may a node say ok? It begins with an empty file, and ends with a vote.
 //!
 //! The chapters are Markdown files in `src/lesson/`, and the reference pages are in `src/docs/`.
-//! Their links point to files. For `cargo doc`, each page is prefixed with `rustdoc-links.txt`, whose
-//! link definitions take precedence; `tests/lesson/links.rs` generates it. `cargo doc` does not copy
+//! They link to files. For `cargo doc`, each page is prefixed with `rustdoc-links.txt`, whose link
+//! definitions take precedence; `tests/lesson/links.rs` generates it. `cargo doc` does not copy
 //! images, so it shows their alt text instead.
 //!
 // Only `cargo doc` reads the pages, so editing one triggers no rebuild.

@@ -31,11 +31,11 @@ pub struct Message<'a> {
     pub src: &'a str,
     /// The receiver's name.
     pub dest: &'a str,
-    /// The request's number, exactly as received; `None` if the sender wants no reply. A node
-    /// rejects non-integers, but echoes them in the error so that the client can match it.
+    /// The request's ID, exactly as received; `None` if the sender wants no reply. A node rejects
+    /// non-integers, but echoes them in the error so that the client can match it.
     pub msg_id: Option<&'a Json<'a>>,
-    /// Whether the body has `in_reply_to`, and so is a reply, whatever its type. A node ignores it,
-    /// because replying to replies could loop forever.
+    /// Whether the body has `in_reply_to`, which makes it a reply whatever its type. Nodes ignore
+    /// replies, because replying to them could loop forever.
     pub is_reply: bool,
     /// The body's fields.
     pub body: Fields<'a>,
@@ -72,7 +72,7 @@ impl<'a> Message<'a> {
     }
 }
 
-/// Appends a message to `out`, with its line break. `fields` writes the body.
+/// Appends a message and a newline to `out`. `fields` writes the body.
 pub fn write(out: &mut Vec<u8>, src: &str, dest: &str, fields: impl FnOnce(&mut json::Object<'_>)) {
     json::object(out, |envelope| {
         envelope.text("src", src);

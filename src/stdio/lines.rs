@@ -8,7 +8,7 @@ use std::io::{self, Read};
 /// huge cluster's `topology`.
 pub const MAX_LINE: usize = 16 << 20;
 
-/// The maximum bytes per read. A Linux pipe holds 64 KiB.
+/// The maximum number of bytes per read. A Linux pipe holds 64 KiB.
 const READ_SIZE: usize = 64 << 10;
 
 /// A line of input.

@@ -13,14 +13,14 @@ use super::{is_temporary, unbuffered};
 /// pipe and the read buffer, and holds the warnings for one turn of invalid lines.
 const MAX_LOG: usize = 64 << 10;
 
-/// The maximum bytes to write once poll(2) reports room. POSIX guarantees that a writable pipe
-/// accepts PIPE_BUF bytes without blocking: 512 on macOS, the smallest, and 4096 on Linux.
-const LOG_WRITE: usize = 512;
+/// The maximum number of bytes to write once poll(2) reports room. POSIX guarantees that a writable
+/// pipe accepts PIPE_BUF bytes without blocking: 512 on macOS, the smallest, and 4096 on Linux.
+const MAX_WRITE_SIZE: usize = 512;
 
 /// Standard error, for a log that never waits for its reader.
 ///
-/// An unread log must not delay replies, so it is written after them, and only as far as the pipe
-/// has room. Dropped records are counted.
+/// A log that nobody reads must not delay replies, so it is written after them, and only while the
+/// pipe has room. Dropped records are counted.
 ///
 /// The descriptor stays blocking, because the parent process shares it and may rely on that.
 /// Instead, poll(2) checks for room before each small write.
@@ -83,7 +83,7 @@ impl LogOutput {
                 return;
             }
             let (bytes, _) = self.queue.as_slices();
-            let bytes = &bytes[..bytes.len().min(LOG_WRITE)];
+            let bytes = &bytes[..bytes.len().min(MAX_WRITE_SIZE)];
             match has_room.and_then(|_| self.file.write(bytes)) {
                 Ok(written) => drop(self.queue.drain(..written)),
                 // Interrupted by a signal, or another process filled the pipe. The next flush

@@ -15,12 +15,12 @@ struct PollFd {
 }
 
 #[cfg(target_os = "linux")]
-type NumberOfFds = std::ffi::c_ulong;
+type Nfds = std::ffi::c_ulong;
 #[cfg(not(target_os = "linux"))]
-type NumberOfFds = std::ffi::c_uint;
+type Nfds = std::ffi::c_uint;
 
 unsafe extern "C" {
-    fn poll(fds: *mut PollFd, count: NumberOfFds, timeout: c_int) -> c_int;
+    fn poll(fds: *mut PollFd, count: Nfds, timeout: c_int) -> c_int;
 }
 
 /// Input is available. These values are the same on Linux, macOS and the BSDs.
@@ -47,7 +47,7 @@ pub fn wait_until_ready<const N: usize>(
     });
     // SAFETY: `entries` are N valid pollfds with the layout of <poll.h>, and the count is N. They
     // outlive the call, and nothing else uses them during the call.
-    let ready = unsafe { poll(entries.as_mut_ptr(), N as NumberOfFds, timeout) };
+    let ready = unsafe { poll(entries.as_mut_ptr(), N as Nfds, timeout) };
     if ready >= 0 {
         return Ok(entries.map(|entry| entry.revents != 0));
     }

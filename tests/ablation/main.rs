@@ -18,8 +18,8 @@ use patched::{Copy, MECHANISMS, Patch};
 use runs::{Group, WITH_FAULTS, WITHOUT_FAULTS};
 use table::{Cell, Row, format_table};
 
-/// The number of seeds per command, starting at 1. A cell averages the message counts and medians,
-/// and takes the largest maximum.
+/// Each command runs with seeds 1 through this. Message counts and medians are averaged across
+/// seeds; for maxima, the worst is shown.
 const SEEDS: u64 = 3;
 
 const TORTURE_RUNS: u32 = 150;
@@ -90,7 +90,7 @@ impl Group {
 #[test]
 #[ignore = "takes minutes: ./run.sh ablation"]
 fn measure_the_runs_without_each_mechanism() {
-    let patches = patched::chosen(MECHANISMS.iter(), |patch| patch);
+    let patches = patched::selected(MECHANISMS.iter(), |patch| patch);
     let patches: Vec<Option<&Patch>> = std::iter::once(None).chain(patches.map(Some)).collect();
     let (next, started) = (AtomicUsize::new(0), Instant::now());
     // Two copies work in parallel, because builds and runs are both mostly single-threaded.
@@ -121,11 +121,11 @@ fn measure_the_runs_without_each_mechanism() {
     });
     rows.sort_by_key(|(index, _)| *index);
     let rows: Vec<Row> = rows.into_iter().map(|(_, row)| row).collect();
-    let first_of_second_table = WITHOUT_FAULTS.iter().map(|group| group.columns.len()).sum();
+    let second_table_start = WITHOUT_FAULTS.iter().map(|group| group.columns.len()).sum();
     println!("{}", format_table(WITHOUT_FAULTS, "", 0, &rows));
     println!(
         "{}",
-        format_table(WITH_FAULTS, "  runs", first_of_second_table, &rows)
+        format_table(WITH_FAULTS, "  runs", second_table_start, &rows)
     );
     println!("msgs: messages per operation. back, max: median and maximum recovery, in ms.");
     println!("hub, ring: the slowest value while the hub is away. inf: some never arrive.");

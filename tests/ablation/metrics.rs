@@ -2,7 +2,7 @@
 
 use hubcast::json::Json;
 
-/// Something measured in a run. Times are in milliseconds.
+/// A per-run measurement. Times are in milliseconds.
 #[derive(Clone, Copy)]
 pub enum Metric {
     /// Messages per operation.
@@ -13,7 +13,7 @@ pub enum Metric {
     P99,
     /// The median time from the end of a fault until every node has every value.
     Recovery,
-    /// The maximum of those times.
+    /// The longest recovery time.
     MaxRecovery,
     /// The longest any value takes to reach its whole component during a fault, or infinity if one
     /// never does.
@@ -33,7 +33,7 @@ fn number(json: &Json<'_>, path: &[&str]) -> Option<f64> {
 }
 
 /// Returns a metric's maximum across a run's faults.
-fn max_of_faults(results: &Json<'_>, metric: impl Fn(&Json<'_>) -> Option<f64>) -> Option<f64> {
+fn max_across_faults(results: &Json<'_>, metric: impl Fn(&Json<'_>) -> Option<f64>) -> Option<f64> {
     let faults = results.get("faults").and_then(Json::as_array)?;
     faults.iter().filter_map(metric).reduce(f64::max)
 }
@@ -45,8 +45,8 @@ impl Metric {
             Metric::Max => number(results, &["stable_latency_ms", "p100"]),
             Metric::P99 => number(results, &["stable_latency_ms", "p99"]),
             Metric::Recovery => number(results, &["median_recovery_ms"]),
-            Metric::MaxRecovery => max_of_faults(results, |f| number(f, &["recovery_ms"])),
-            Metric::Spread => max_of_faults(results, |f| {
+            Metric::MaxRecovery => max_across_faults(results, |f| number(f, &["recovery_ms"])),
+            Metric::Spread => max_across_faults(results, |f| {
                 let has_reached_all = number(f, &["reached"])? == number(f, &["given"])?;
                 if has_reached_all {
                     number(f, &["spread_max_ms"])
@@ -58,12 +58,12 @@ impl Metric {
     }
 
     /// Combines the values from all seeds.
-    pub fn combine(self, each: &[f64]) -> Option<f64> {
+    pub fn combine(self, values: &[f64]) -> Option<f64> {
         match self {
             Metric::Max | Metric::MaxRecovery | Metric::Spread => {
-                each.iter().copied().reduce(f64::max)
+                values.iter().copied().reduce(f64::max)
             }
-            _ => (!each.is_empty()).then(|| each.iter().sum::<f64>() / each.len() as f64),
+            _ => (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64),
         }
     }
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use crate::runs::Group;
 
-/// Results within this relative distance of the baseline count as equal to it.
+/// Results within this fraction of the baseline count as unchanged.
 const TOLERANCE: f64 = 0.02;
 
 #[derive(Clone, Copy)]
@@ -28,7 +28,7 @@ impl Cell {
         };
         match value {
             _ if is_same => format!("={mark}"),
-            // Only messages per operation are this small.
+            // A value this small can only be messages per operation.
             _ if value.fract() != 0.0 && value < 100.0 => format!("{value:.2}{mark}"),
             _ => format!("{value:.0}{mark}"),
         }
@@ -56,8 +56,8 @@ pub fn format_table(groups: &[Group], last: &str, from: usize, rows: &[Row]) -> 
     let count = groups
         .iter()
         .map(|group| group.columns.len())
-        .sum::<usize>();
-    let count = count + usize::from(!last.is_empty());
+        .sum::<usize>()
+        + usize::from(!last.is_empty());
     for (index, (name, cells)) in rows.iter().enumerate() {
         let _ = write!(text, "{name:<54}");
         if cells.is_empty() {

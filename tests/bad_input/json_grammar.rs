@@ -1,10 +1,10 @@
-//! Valid and invalid JSON, ordered by section of RFC 8259. Each verdict comes from the RFC or from
-//! the table in the `hubcast::json` docs.
+//! Valid and invalid JSON, ordered by section of RFC 8259. Each case is classified according to the
+//! RFC or the table in the `hubcast::json` docs.
 
 use hubcast::json::Json;
 
 const VALID_JSON: &[&[u8]] = &[
-    // Structure and white space.
+    // Structure and whitespace.
     b"[]",
     b"{}",
     b" [ ] ",

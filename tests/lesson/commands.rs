@@ -23,7 +23,7 @@ fn find_command(line: &str) -> Option<&str> {
         .map(|start| &line[start..])
 }
 
-/// zsh would pass the comment on as arguments.
+/// Interactive zsh would treat the comment as extra arguments.
 #[test]
 fn no_command_ends_in_a_comment() {
     let pages = lesson().into_iter().chain(["README.md".into()]);

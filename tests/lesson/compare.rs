@@ -9,8 +9,7 @@ pub enum Tolerance {
     Nothing,
     /// Times, because the nodes share a real machine.
     Times,
-    /// Any time may differ, and other figures by up to 25%, because many clients share a real
-    /// machine.
+    /// Times, and other figures by up to 25%, because many clients share a real machine.
     Figures,
 }
 
@@ -53,22 +52,22 @@ fn note_indent(line: &str) -> Option<usize> {
 /// skipped.
 pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Vec<Sentence> {
     let mut sentences: Vec<Sentence> = Vec::new();
-    // The indentation the next line needs in order to continue the current sentence.
+    // A line with this indentation continues the current sentence.
     let mut open_indent = None;
     for (index, line) in (first_index..).zip(lines) {
         let is_gap = line.trim() == "...";
         let line = if is_gap { "" } else { line.trim_end() }.to_owned();
         let indent = line.len() - line.trim_start().len();
-        let is_about_value = line.trim_start().starts_with("value ");
-        let begins = is_about_value || line.contains(" trace ");
-        let is_wrapped = open_indent == Some(indent) && !begins && !line.is_empty();
+        let is_value_line = line.trim_start().starts_with("value ");
+        let starts_sentence = is_value_line || line.contains(" trace ");
+        let is_wrapped = open_indent == Some(indent) && !starts_sentence && !line.is_empty();
         if (is_wrapped || continuation(&line).is_some())
             && let Some(last) = sentences.last_mut()
         {
             last.lines.push(line);
             continue;
         }
-        open_indent = is_about_value.then_some(indent).or(note_indent(&line));
+        open_indent = is_value_line.then_some(indent).or(note_indent(&line));
         if !line.is_empty() {
             let lines = vec![line];
             sentences.push(Sentence { index, lines });
@@ -80,7 +79,7 @@ pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Ve
 /// A sentence shown on a page.
 pub struct Match {
     shown: Sentence,
-    /// The printed sentence that matches, or failing that the most similar one.
+    /// The matching sentence in the real output, or else the closest one.
     printed: Option<Sentence>,
     pub is_same: bool,
 }
@@ -97,7 +96,7 @@ impl fmt::Display for Match {
     }
 }
 
-/// Finds each shown sentence in the printed output. A page may omit sentences, but not reorder
+/// Finds each documented sentence in the real output. A page may omit sentences, but not reorder
 /// them.
 pub fn compare(shown: &[Sentence], printed: &[Sentence], tolerance: Tolerance) -> Vec<Match> {
     let mut rest = printed;
@@ -126,7 +125,7 @@ pub fn compare(shown: &[Sentence], printed: &[Sentence], tolerance: Tolerance) -
     matches
 }
 
-/// Replaces the shown sentences in a page's `lines` with the printed ones.
+/// Updates a page's `lines` to match the real output.
 pub fn correct(lines: &mut Vec<String>, matches: Vec<Match>) {
     for Match { shown, printed, .. } in matches.into_iter().rev() {
         if let Some(printed) = printed {
@@ -181,7 +180,7 @@ fn is_same(shown: &str, printed: &str, tolerance: Tolerance) -> bool {
     let is_same_word = |index: usize| {
         let (one, other) = (&shown[index], &printed[index]);
         let (Some(expected), Some(found)) = (number(one), number(other)) else {
-            // So do the contents of a message.
+            // Message contents depend on the machine too.
             let is_json = |word: &str| tolerance == Tolerance::Figures && word.starts_with('{');
             return one == other || is_json(one) && is_json(other);
         };

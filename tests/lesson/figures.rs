@@ -1,32 +1,34 @@
-//! Checks each figure in a page's prose against the mark that gives its source.
+//! Checks each figure in a page's prose against the marker that says where it comes from.
 
-/// A figure with its mark.
+/// A figure and its marker.
 pub struct Figure<'a> {
     /// The number's byte offset in the page.
     pub start: usize,
     pub number: &'a str,
-    /// The mark without its brackets: `out`, or a formula after `=`.
-    pub mark: &'a str,
+    /// The marker's contents: `out`, or a formula after `=`.
+    pub marker: &'a str,
 }
 
 pub fn find_figures(text: &str) -> Vec<Figure<'_>> {
     let mut figures = Vec::new();
-    for (mark_start, _) in text.match_indices("<!--") {
-        let rest = &text[mark_start + 4..];
-        // Code block marks start with a space.
+    for (marker_start, _) in text.match_indices("<!--") {
+        let rest = &text[marker_start + 4..];
+        // Code block markers start with a space.
         if rest.starts_with(' ') {
             continue;
         }
-        let (mark, _) = rest.split_once("-->").expect("the end of a mark");
-        let before = &text[..mark_start];
+        let (marker, _) = rest.split_once("-->").expect("the end of a mark");
+        let before = &text[..marker_start];
         let last_digit = before.rfind(|c: char| c.is_ascii_digit());
         let end = last_digit.expect("a figure before its mark") + 1;
-        let is_part = |c: char| c.is_ascii_digit() || c == '.';
-        let start = text[..end].rfind(|c| !is_part(c)).map_or(0, |at| at + 1);
+        let is_number_char = |c: char| c.is_ascii_digit() || c == '.';
+        let start = text[..end]
+            .rfind(|c| !is_number_char(c))
+            .map_or(0, |at| at + 1);
         figures.push(Figure {
             start,
             number: &text[start..end],
-            mark: mark.trim(),
+            marker: marker.trim(),
         });
     }
     figures
@@ -35,24 +37,24 @@ pub fn find_figures(text: &str) -> Vec<Figure<'_>> {
 /// A figure that doesn't match the printed output.
 pub struct Mismatch {
     pub reason: String,
-    /// The correct number, if the mark is a formula.
-    pub right_number: Option<String>,
+    /// The correct number, if the marker is a formula.
+    pub correct_number: Option<String>,
 }
 
 /// Checks a figure against `printed`, the output of all the page's commands.
 pub fn check_figure(figure: &Figure<'_>, printed: &str) -> Option<Mismatch> {
-    let Some(formula) = figure.mark.strip_prefix('=') else {
-        assert_eq!(figure.mark, "out", "a mark is out or a formula");
+    let Some(formula) = figure.marker.strip_prefix('=') else {
+        assert_eq!(figure.marker, "out", "a mark is out or a formula");
         return (!has_number(printed, figure.number)).then(|| Mismatch {
             reason: "is not printed".into(),
-            right_number: None,
+            correct_number: None,
         });
     };
     let rest = formula.trim();
     match (Formula { rest, printed }).sum() {
         Err(reason) => Some(Mismatch {
             reason,
-            right_number: None,
+            correct_number: None,
         }),
         Ok(result) => {
             let decimals = figure.number.split_once('.');
@@ -60,7 +62,7 @@ pub fn check_figure(figure: &Figure<'_>, printed: &str) -> Option<Mismatch> {
             let result = format!("{result:.decimals$}");
             (result != figure.number).then(|| Mismatch {
                 reason: format!("is {result}"),
-                right_number: Some(result),
+                correct_number: Some(result),
             })
         }
     }
@@ -68,27 +70,27 @@ pub fn check_figure(figure: &Figure<'_>, printed: &str) -> Option<Mismatch> {
 
 /// Whether `text` contains `number`, other than as part of a longer one.
 fn has_number(text: &str, number: &str) -> bool {
-    let is_no_digit = |c: char| !c.is_ascii_digit();
+    let is_non_digit = |c: char| !c.is_ascii_digit();
     text.match_indices(number).any(|(at, _)| {
         let (before, after) = (&text[..at], &text[at + number.len()..]);
         let last = before.chars().next_back();
         let next = after.strip_prefix('.').unwrap_or(after).chars().next();
-        last.is_none_or(|c| is_no_digit(c) && c != '.') && next.is_none_or(is_no_digit)
+        last.is_none_or(|c| is_non_digit(c) && c != '.') && next.is_none_or(is_non_digit)
     })
 }
 
 /// Evaluates arithmetic with `+ - * /` and parentheses. A number in braces must appear in
 /// `printed`.
 struct Formula<'a> {
-    /// The input still to evaluate.
+    /// The remaining input.
     rest: &'a str,
     printed: &'a str,
 }
 
 impl Formula<'_> {
-    /// Consumes `sign` if it comes next, and returns whether it did.
-    fn skip(&mut self, sign: char) -> bool {
-        let rest = self.rest.trim_start().strip_prefix(sign);
+    /// Consumes `symbol` if it comes next, and returns whether it did.
+    fn skip(&mut self, symbol: char) -> bool {
+        let rest = self.rest.trim_start().strip_prefix(symbol);
         self.rest = rest.unwrap_or(self.rest);
         rest.is_some()
     }

@@ -6,13 +6,13 @@
 //! | `./run.sh lesson` | each program's stories, all commands in virtual time, and the links in `cargo doc` |
 //! | `./run.sh lesson challenges` | the challenges and the chapters' other slow runs |
 //!
-//! - **Chapters.** Each program, story and output has a hidden mark; `programs.rs` lists them. An
-//!   output may omit lines, and only its times may differ.
-//! - **Reference pages and the README.** An `sh` block holds commands, and the `text` block after it
-//!   holds lines that the last one prints, in order. Virtual time makes these runs deterministic.
-//! - **Figures** in these pages' prose have marks too. `1.65<!--out-->` means that a command on the
-//!   page prints the figure. `56<!--= 2*40 - {24} -->` means that it is the result of this formula,
-//!   in which numbers in braces must be printed.
+//! - **Chapters.** Each program, story and output has a hidden marker; see `programs.rs`. A
+//!   listing may omit lines of output, but otherwise only times may differ.
+//! - **Reference pages and the README.** An `sh` block holds commands, and the next `text` block
+//!   shows output from the last one, in order. Virtual time makes these runs deterministic.
+//! - **Figures** in the prose have markers too. `1.65<!--out-->` means that a command on the page
+//!   prints the figure. `56<!--= 2*40 - {24} -->` gives a formula for it; numbers in braces must
+//!   appear in the output.
 //! - **Commands** must be safe to paste into any shell, so none ends in a comment.
 //! - **Pictures** have complete alt text, because that is all `cargo doc` shows.
 //! - **Links** are relative paths, for people who read the source. `cargo doc` resolves the same

@@ -13,7 +13,7 @@ pub static RUNS: Mutex<()> = Mutex::new(());
 
 /// A command on a page, and the output shown for it.
 pub struct Example {
-    /// The index of the command's line in the page.
+    /// The command's line index within the page.
     pub line: usize,
     pub command: String,
     pub output: Vec<Sentence>,
@@ -48,8 +48,8 @@ fn numbered_lines<'a>(block: &CodeBlock<'a>) -> impl Iterator<Item = (usize, &'a
         .filter(|(_, line)| !line.trim().is_empty())
 }
 
-/// Finds the commands in a page's `sh` blocks. If the next block is `text`, it holds the output of the
-/// last command.
+/// Finds the commands in a page's `sh` blocks. If a `text` block follows, it is the last command's
+/// output.
 pub fn find_examples(text: &str) -> Vec<Example> {
     let blocks = code_blocks(text);
     let mut examples = Vec::new();
@@ -137,10 +137,10 @@ impl Comparison {
             };
             self.differences += 1;
             let line = text[..figure.start].matches('\n').count() + 1;
-            let (number, mark) = (figure.number, figure.mark);
-            println!("  {path}:{line}: {number} {} ({mark})", mismatch.reason);
-            if let Some(right) = mismatch.right_number {
-                corrected.replace_range(figure.start..figure.start + number.len(), &right);
+            let (number, marker) = (figure.number, figure.marker);
+            println!("  {path}:{line}: {number} {} ({marker})", mismatch.reason);
+            if let Some(expected) = mismatch.correct_number {
+                corrected.replace_range(figure.start..figure.start + number.len(), &expected);
             }
         }
         corrected
@@ -150,7 +150,7 @@ impl Comparison {
 #[test]
 #[ignore = "runs every command of the pages: ./run.sh lesson"]
 fn documented_outputs_and_figures_match_the_commands() {
-    let _alone = RUNS.lock();
+    let _lock = RUNS.lock();
     let mut all = Comparison::default();
     for path in reference() {
         let corrected = all.check_page(&path);

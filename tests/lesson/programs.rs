@@ -1,19 +1,20 @@
 //! Checks the chapters' programs and stories, and the output shown for them.
 //!
-//! A hidden mark above each code block says what it holds:
+//! A hidden marker above each code block says what it contains:
 //!
-//! | mark | content of the block |
+//! | marker | block contents |
 //! |---|---|
 //! | `program FILE`, `story FILE` | the whole file |
 //! | `part FILE` | some paragraphs of this program |
-//! | `run STORY PROGRAM...` | what `hubcast trace` prints if any of these programs plays the story |
-//! | `log STORY PROGRAM NODE` | what this node then writes to stderr |
-//! | `break STORY PROGRAM` | what chapter 12's program prints about this one |
-//! | `hubcast ARGUMENTS` | what this command prints |
+//! | `run STORY PROGRAM...` | `hubcast trace` output for the story, with each of these programs |
+//! | `log STORY PROGRAM NODE` | this node's stderr during the story |
+//! | `break STORY PROGRAM` | the output of chapter 12's tester for this program |
+//! | `hubcast ARGUMENTS` | this command's output |
 //! | `excerpt` | code that needs a package, and so is not tested here |
 //!
-//! An output may be an excerpt, with `...` in place of the lines it leaves out. `break` and `hubcast`
-//! marks that run in real time are slow, so only `./run.sh lesson challenges` checks them.
+//! An output may be an excerpt, with `...` in place of the lines it leaves out. `break` and
+//! `hubcast` blocks that run in real time are slow, so only `./run.sh lesson challenges` checks
+//! them.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,12 +31,12 @@ const PROGRAMS: &str = "src/lesson/programs";
 const STORIES: &str = "src/lesson/stories";
 
 /// How many stories run concurrently. Their nodes mostly wait for messages.
-const PLAYERS: usize = 12;
+const JOBS: usize = 12;
 
-/// A code block with a mark.
+/// A marked code block.
 struct Block {
     page: String,
-    mark: Vec<String>,
+    marker: Vec<String>,
     /// The index of the first line in the page.
     start: usize,
     lines: Vec<String>,
@@ -55,15 +56,18 @@ fn blocks() -> Vec<Block> {
     let mut blocks = Vec::new();
     for page in [chapters(), reference()].concat() {
         for block in code_blocks(&read(&page)) {
-            let mark = block.line_above.strip_prefix("<!-- ");
-            let mark = mark.and_then(|mark| mark.strip_suffix(" -->"));
-            let needs_mark = page.starts_with("src/lesson")
+            let marker = block.line_above.strip_prefix("<!-- ");
+            let marker = marker.and_then(|marker| marker.strip_suffix(" -->"));
+            let needs_marker = page.starts_with("src/lesson")
                 && ["python", "js", "go", "text"].contains(&block.language);
-            let place = format!("{page}:{}", block.start);
-            assert!(mark.is_some() || !needs_mark, "{place}: no mark above it");
-            blocks.extend(mark.map(|mark| Block {
+            let location = format!("{page}:{}", block.start);
+            assert!(
+                marker.is_some() || !needs_marker,
+                "{location}: no mark above it"
+            );
+            blocks.extend(marker.map(|marker| Block {
                 page: page.clone(),
-                mark: mark.split_whitespace().map(str::to_owned).collect(),
+                marker: marker.split_whitespace().map(str::to_owned).collect(),
                 start: block.start,
                 lines: block.lines.iter().map(|line| format!("{line}\n")).collect(),
             }));
@@ -78,7 +82,7 @@ fn each_listing_matches_the_tested_file() {
     files.extend(find_files(STORIES));
     let mut differences = Vec::new();
     for block in blocks() {
-        let [kind, words @ ..] = &block.mark[..] else {
+        let [kind, words @ ..] = &block.marker[..] else {
             panic!("{}: an empty mark", block.page);
         };
         for word in words {
@@ -112,7 +116,7 @@ fn passed_challenges(blocks: &[Block], page: &str) -> BTreeSet<String> {
     blocks
         .iter()
         .filter(|block| {
-            block.page == page && block.mark.join(" ").starts_with("hubcast challenges ")
+            block.page == page && block.marker.join(" ").starts_with("hubcast challenges ")
         })
         .flat_map(|block| &block.lines)
         .filter_map(|line| line.strip_prefix("PASS "))
@@ -130,8 +134,11 @@ fn the_contents_list_only_challenges_each_chapter_passes() {
         .take_while(|line| line.starts_with('|'))
         .map(|row| Vec::from_iter(row.split('|').map(str::trim)));
     let header = rows.next().expect("a table of contents");
-    let is_solves = |title: &&str| title.to_lowercase().contains("solves");
-    let column = header.iter().position(is_solves).expect("a solves column");
+    let is_solves_column = |title: &&str| title.to_lowercase().contains("solves");
+    let column = header
+        .iter()
+        .position(is_solves_column)
+        .expect("a solves column");
     let mut count = 0;
     for row in rows {
         let Ok(number) = row[1].parse::<usize>() else {
@@ -192,10 +199,10 @@ fn search_path() -> &'static OsStr {
         let dirs = programs
             .iter()
             .filter_map(|program| Path::new(program).parent());
-        let present = std::env::var_os("PATH").unwrap_or_default();
+        let inherited = std::env::var_os("PATH").unwrap_or_default();
         let dirs = dirs
             .map(Path::to_owned)
-            .chain(std::env::split_paths(&present));
+            .chain(std::env::split_paths(&inherited));
         std::env::join_paths(dirs).expect("no colon in a path")
     })
 }
@@ -214,7 +221,7 @@ fn execute(dir: &Path, command: &[String]) -> String {
     String::from_utf8_lossy(&printed).into_owned()
 }
 
-/// A run whose output a block shows.
+/// The run that produces a block's output.
 struct Run<'a> {
     block: &'a Block,
     command: Vec<String>,
@@ -232,14 +239,14 @@ impl Run<'_> {
     fn check(&self, dir: &Path) -> Result<(), String> {
         let _ = std::fs::remove_dir_all(dir);
         std::fs::create_dir_all(dir).expect("a folder");
-        let mark = &self.block.mark;
-        if mark[0] == "break" {
-            let program = root().join(PROGRAMS).join(&mark[2]);
+        let marker = &self.block.marker;
+        if marker[0] == "break" {
+            let program = root().join(PROGRAMS).join(&marker[2]);
             std::fs::copy(program, dir.join("node.py")).expect("a program");
         }
         let mut printed = execute(dir, &self.command);
-        if mark[0] == "log" {
-            let log = format!("store/trace/latest/node-logs/{}.log", mark[3]);
+        if marker[0] == "log" {
+            let log = format!("store/trace/latest/node-logs/{}.log", marker[3]);
             printed = std::fs::read_to_string(dir.join(log)).unwrap_or(printed);
         }
         let matches = self.find_matches(&printed);
@@ -248,16 +255,12 @@ impl Run<'_> {
     }
 }
 
-/// Checks the runs, `players` at a time. Returns those that differ, with their output.
-fn find_failures<'a>(
-    dir: &Path,
-    runs: &[&'a Run<'a>],
-    players: usize,
-) -> Vec<(&'a Run<'a>, String)> {
+/// Checks the runs, `jobs` at a time. Returns those that differ, with their output.
+fn find_failures<'a>(dir: &Path, runs: &[&'a Run<'a>], jobs: usize) -> Vec<(&'a Run<'a>, String)> {
     let next = Mutex::new(runs.iter().enumerate());
     let failures = Mutex::new(Vec::new());
     std::thread::scope(|scope| {
-        for _ in 0..players.min(runs.len()) {
+        for _ in 0..jobs.min(runs.len()) {
             scope.spawn(|| {
                 loop {
                     let Some((index, run)) = next.lock().expect("no panic").next() else {
@@ -274,7 +277,7 @@ fn find_failures<'a>(
 }
 
 /// Expands a lesson file's name to its path, and leaves other arguments alone.
-fn find_argument(word: &str) -> String {
+fn expand_argument(word: &str) -> String {
     let dir = match word.rsplit_once('.') {
         Some((_, "story")) => STORIES,
         Some((_, "py" | "js")) => PROGRAMS,
@@ -284,23 +287,23 @@ fn find_argument(word: &str) -> String {
 }
 
 /// Checks the runs concurrently. With `REFRESH=1`, updates the pages to match.
-fn check_all(name: &str, runs: &[Run<'_>], players: usize) {
+fn check_all(name: &str, runs: &[Run<'_>], jobs: usize) {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     let all: Vec<&Run<'_>> = runs.iter().collect();
-    let mut failures = find_failures(&dir, &all, players);
+    let mut failures = find_failures(&dir, &all, jobs);
     // The nodes may have slowed each other down, so retry with less concurrency.
-    for players in [4, 1] {
-        let is_real = |run: &&Run<'_>| run.tolerance != Tolerance::Nothing;
-        let again: Vec<&Run<'_>> = failures
+    for jobs in [4, 1] {
+        let is_real_time = |run: &&Run<'_>| run.tolerance != Tolerance::Nothing;
+        let retries: Vec<&Run<'_>> = failures
             .iter()
             .map(|(run, _)| *run)
-            .filter(is_real)
+            .filter(is_real_time)
             .collect();
-        for run in &again {
+        for run in &retries {
             println!("differs, so it runs again: {}", run.command.join(" "));
         }
-        failures.retain(|(run, _)| !is_real(run));
-        failures.extend(find_failures(&dir, &again, players));
+        failures.retain(|(run, _)| !is_real_time(run));
+        failures.extend(find_failures(&dir, &retries, jobs));
     }
     // Work backwards, because a correction can shift what follows it.
     failures.sort_by_key(|(run, _)| Reverse((&run.block.page, run.block.start)));
@@ -327,7 +330,7 @@ fn check_all(name: &str, runs: &[Run<'_>], players: usize) {
     );
 }
 
-/// Plays the stories for every program with this extension. `tool` is needed to run them.
+/// Runs the stories against every program with this extension. Requires `tool`.
 fn play_stories(extension: &str, tool: &str, min_runs: usize) {
     if !require(
         tool,
@@ -339,10 +342,10 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
     let mut paths = BTreeMap::new();
     let mut runs = Vec::new();
     for block in &blocks {
-        // One output may belong to several programs.
-        let programs = match block.mark[0].as_str() {
-            "run" => &block.mark[2..],
-            "log" => &block.mark[2..3],
+        // Several programs may share one output block.
+        let programs = match block.marker[0].as_str() {
+            "run" => &block.marker[2..],
+            "log" => &block.marker[2..3],
             _ => continue,
         };
         for program in programs {
@@ -355,7 +358,7 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
                 continue;
             }
             let path = paths.entry(program).or_insert_with(|| prepare(program));
-            let (story, path) = (find_argument(&block.mark[1]), path.to_string_lossy());
+            let (story, path) = (expand_argument(&block.marker[1]), path.to_string_lossy());
             let words = ["hubcast", "trace", &story, "--bin", &path];
             runs.push(Run {
                 block,
@@ -365,7 +368,7 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
         }
     }
     assert!(runs.len() >= min_runs, "only {} runs", runs.len());
-    check_all(&format!("stories-{extension}"), &runs, PLAYERS);
+    check_all(&format!("stories-{extension}"), &runs, JOBS);
 }
 
 #[test]
@@ -386,17 +389,17 @@ fn go_story_output_matches_the_lesson() {
     play_stories("go", "go", 2);
 }
 
-/// Runs the chapters' commands whose tolerance `is_chosen` accepts.
-fn run_commands(name: &str, players: usize, is_chosen: impl Fn(Tolerance) -> bool) {
+/// Runs the chapters' commands, filtered by tolerance.
+fn run_commands(name: &str, jobs: usize, is_selected: impl Fn(Tolerance) -> bool) {
     let blocks = blocks();
     let runs = blocks.iter().filter_map(|block| {
-        let words = block.mark.iter().map(|word| find_argument(word));
-        let command: Vec<String> = match block.mark[0].as_str() {
+        let words = block.marker.iter().map(|word| expand_argument(word));
+        let command: Vec<String> = match block.marker[0].as_str() {
             "hubcast" => words.collect(),
             "break" => vec![
                 "python3".into(),
-                find_argument("12-break.py"),
-                find_argument(&block.mark[1]),
+                expand_argument("12-break.py"),
+                expand_argument(&block.marker[1]),
             ],
             _ => return None,
         };
@@ -408,14 +411,14 @@ fn run_commands(name: &str, players: usize, is_chosen: impl Fn(Tolerance) -> boo
         } else {
             Tolerance::Figures
         };
-        let can_run = || command[0] != "python3" || require("python3", &block.mark.join(" "));
-        (is_chosen(tolerance) && can_run()).then_some(Run {
+        let can_run = || command[0] != "python3" || require("python3", &block.marker.join(" "));
+        (is_selected(tolerance) && can_run()).then_some(Run {
             block,
             command,
             tolerance,
         })
     });
-    check_all(name, &runs.collect::<Vec<_>>(), players);
+    check_all(name, &runs.collect::<Vec<_>>(), jobs);
 }
 
 #[test]

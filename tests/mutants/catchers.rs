@@ -30,7 +30,7 @@ pub enum Catcher {
 /// The failure that exposed a mutant.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub enum Catch {
-    /// A test in this binary failed. The name is missing if it took down the whole process.
+    /// A test in this binary failed. The name is `None` if the whole process crashed.
     Test(&'static [&'static str], Option<String>),
     /// The number of the torture run that failed, and why.
     Torture(u32, String),
@@ -40,12 +40,14 @@ pub enum Catch {
 pub type Outcome = Result<Option<Catch>, String>;
 
 /// Runs the catchers on a patched copy: regular tests first, then the long ones.
-pub fn hunt(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> Outcome {
-    for long in [false, true] {
+pub fn try_to_catch(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> Outcome {
+    for is_long in [false, true] {
         for catcher in catchers {
             let catch = match *catcher {
-                Catcher::Tests(target, filters) => run_tests(copy, mutant, target, filters, long)?,
-                Catcher::Torture if long => None,
+                Catcher::Tests(target, filters) => {
+                    run_tests(copy, mutant, target, filters, is_long)?
+                }
+                Catcher::Torture if is_long => None,
                 Catcher::Torture => run_torture_test(copy, TORTURE_RUNS)?,
             };
             if catch.is_some() {
@@ -58,7 +60,7 @@ pub fn hunt(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> Outcome {
 
 impl Catch {
     /// Reruns the test. It must pass without the mutant, or its failure proved nothing.
-    pub fn repeat(&self, copy: &Copy) -> Outcome {
+    pub fn rerun(&self, copy: &Copy) -> Outcome {
         match self {
             Catch::Test(target, Some(name)) => {
                 let binary = build(copy, target)?;
@@ -95,7 +97,7 @@ fn run_tests(
     mutant: &Patch,
     target: &'static [&'static str],
     filters: &[&str],
-    long: bool,
+    is_long: bool,
 ) -> Outcome {
     let binary = build(copy, target)?;
     let list = |options: &[&str]| -> Vec<String> {
@@ -124,7 +126,7 @@ fn run_tests(
     }
     let ignored = list(&["--list", "--ignored"]);
     let mut groups: BTreeMap<_, Vec<&String>> = BTreeMap::new();
-    for name in all.iter().filter(|name| ignored.contains(name) == long) {
+    for name in all.iter().filter(|name| ignored.contains(name) == is_long) {
         let is_slow = SLOW_MODULES.iter().any(|module| name.contains(module));
         let rank = (is_slow, Reverse(shared_modules(mutant.file, name)));
         groups.entry(rank).or_default().push(name);

@@ -27,9 +27,9 @@ pub fn examples() -> Vec<Example> {
         .collect()
 }
 
-/// Returns the arguments that the lesson passes to `./run.sh mutants`. Each is part of a mutant's
-/// name.
-pub fn names_in_the_lesson() -> Vec<String> {
+/// Returns the arguments that the lesson passes to `./run.sh mutants`. Each is a substring of a
+/// mutant's name.
+pub fn names_in_lesson() -> Vec<String> {
     let text: String = std::fs::read_dir(patched::root().join("src/lesson"))
         .expect("a lesson")
         .map(|file| file.expect("a file").path())
@@ -73,14 +73,14 @@ pub fn print_comparison(copy: &Copy, mutant: &Patch) {
 }
 
 fn print_differences(command: &str, original: &str, mutated: &str) {
-    let missing_in = |other: &str, text: &str| -> Vec<String> {
+    let missing_from = |other: &str, text: &str| -> Vec<String> {
         text.lines()
-            .filter(|&line| other.lines().all(|present| present != line))
+            .filter(|&line| other.lines().all(|other_line| other_line != line))
             .map(str::to_owned)
             .collect()
     };
-    let left = missing_in(mutated, original);
-    let right = missing_in(original, mutated);
+    let left = missing_from(mutated, original);
+    let right = missing_from(original, mutated);
     let width = left
         .iter()
         .map(|line| line.chars().count() + 2)

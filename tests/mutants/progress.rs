@@ -1,5 +1,5 @@
-//! Bugs that stall the replicated log on a broken, slow or narrow network, or make catching up
-//! expensive. The transport tests and the whole-node tests must catch them.
+//! Bugs that stall the replicated log on a broken, slow or low-bandwidth network, or make catching
+//! up expensive. The transport tests and the whole-node tests must catch them.
 
 use crate::patched::Patch;
 

@@ -1,7 +1,7 @@
 //! Tests the report and the playground in a real browser: `./run.sh test-page`.
 //!
-//! The tests generate pages, mostly from virtual runs, and use them in headless Chromium as a
-//! reader would: playing, scrubbing, stepping and picking. Some checks repeat in light and dark
+//! The tests generate reports, mostly from virtual runs, and drive them in headless Chromium as a
+//! user would: playing, scrubbing, stepping and selecting. Some checks repeat in light and dark
 //! mode, and in wide and narrow windows. They need a browser, so `cargo test` ignores them by
 //! default.
 
@@ -31,7 +31,7 @@ use play::*;
 use replay::*;
 use story::*;
 use strange::*;
-use talk::check_talk_mode;
+use talk::check_presentation_mode;
 use test_size::full_or_reduced;
 
 /// Allows one browser at a time, and tracks whether the screenshot directory has been cleared.
@@ -39,13 +39,13 @@ static BROWSER: Mutex<bool> = Mutex::new(false);
 
 /// Starts the browser, once the previous test has ended.
 fn start_browser() -> (MutexGuard<'static, bool>, Page) {
-    let mut is_new = BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
-    if !*is_new {
+    let mut is_cleared = BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
+    if !*is_cleared {
         let _ = fs::remove_dir_all(DIR);
         fs::create_dir_all(DIR).expect("a folder for pages and screenshots");
     }
-    *is_new = true;
-    (is_new, Page::start())
+    *is_cleared = true;
+    (is_cleared, Page::start())
 }
 
 #[test]
@@ -53,8 +53,8 @@ fn start_browser() -> (MutexGuard<'static, bool>, Page) {
 fn a_person_can_play_in_a_browser() {
     let (_lock, mut page) = start_browser();
     check_play(&mut page);
-    check_play_with_own_node(&mut page);
-    check_play_with_own_counter(&mut page);
+    check_play_with_user_node(&mut page);
+    check_play_with_user_counter(&mut page);
     page.open("story", "trace");
     check_story(&mut page);
     page.finish();
@@ -114,20 +114,20 @@ fn the_report_works_in_a_browser() {
     let size = page.open("efficient", "efficient --virtual --seed 1");
     let what = "the page of the standard run is even smaller";
     page.check_range(what, size, 0.0..0.6, "MB");
-    page.save_picture("efficient-light");
-    check_first_screen(&mut page, "efficient");
+    page.save_full_page("efficient-light");
+    check_above_the_fold(&mut page, "efficient");
     page.check(
         "each headline figure names the limits of 3d and 3e",
         "all('#figures .limit').filter(each => /3d: <.*3e: </.test(each.textContent)).length === 3",
     );
-    check_playing(&mut page);
+    check_playback(&mut page);
     check_stepping(&mut page);
     check_links(&mut page);
     check_batches(&mut page);
     check_keyboard_in_charts(&mut page);
-    check_picking_a_value(&mut page);
-    check_picking_a_message(&mut page);
-    check_picking_a_node(&mut page);
+    check_value_selection(&mut page);
+    check_message_selection(&mut page);
+    check_node_selection(&mut page);
     check_names_and_tables(&mut page);
     check_dark_and_reduced_motion(&mut page);
     check_narrow_window(&mut page, "efficient");
@@ -144,10 +144,10 @@ fn the_report_works_in_a_browser() {
 fn the_report_shows_a_partition() {
     let (_lock, mut page) = start_browser();
     page.open("partition", "partition --virtual --seed 1");
-    check_first_screen(&mut page, "partition");
+    check_above_the_fold(&mut page, "partition");
     check_partition(&mut page);
     let (lanes, from) = (9, "hubcast.cuts[0][0] + 1750000");
-    check_talk_mode(&mut page, "partition", lanes, from, "$('next')");
+    check_presentation_mode(&mut page, "partition", lanes, from, "$('next')");
     page.call("Emulation.setDeviceMetricsOverride", WIDE);
     check_suspects(&mut page);
     check_contrast(&mut page, "light");
@@ -173,10 +173,10 @@ fn the_report_shows_flush_schedules_kafka_and_crashes() {
 
     page.open("crash", "crash --virtual --seed 1 --loss 0.01");
     check_restarts(&mut page);
-    check_message_fates(&mut page);
+    check_message_outcomes(&mut page);
 
     page.open("small-crash", "crash --virtual --seed 2 --node-count 5");
-    check_faults_of_some_nodes(&mut page);
+    check_multi_node_faults(&mut page);
     page.finish();
 }
 
@@ -210,7 +210,7 @@ fn the_report_shows_real_processes_and_other_programs() {
     let run = "workload echo --node-count 5 --time-limit 1 --bin";
     page.open_failed("dead-node", &format!("{run} {node}"));
     check_dead_node(&mut page);
-    check_first_screen(&mut page, "dead-node");
+    check_above_the_fold(&mut page, "dead-node");
 
     let run =
         "workload broadcast --virtual --latency 0 --node-count 5 --rate 20 --time-limit 5 --bin";
@@ -219,7 +219,7 @@ fn the_report_shows_real_processes_and_other_programs() {
 
     let run = "partition --virtual --node-count 5 --rate 10 --topology line --bin";
     page.open_failed("lost", &format!("{run} {flood}"));
-    check_first_screen(&mut page, "lost");
+    check_above_the_fold(&mut page, "lost");
     check_lost_values(&mut page);
     check_narrow_window(&mut page, "lost");
     page.finish();
@@ -229,14 +229,14 @@ fn the_report_shows_real_processes_and_other_programs() {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_shows_large_runs() {
     let (_lock, mut page) = start_browser();
-    // A shorter run would fit on the page.
+    // Long enough that the report has to truncate it.
     page.open_large("long", "efficient --virtual --seed 1 --time-limit 240");
     check_long_run(&mut page);
 
     let rate = full_or_reduced(100, 20);
     let run = format!("partition --virtual --node-count 60 --seed 2 --rate {rate}");
     page.open_large("hubs", &run);
-    page.save_picture("hubs-light");
+    page.save_full_page("hubs-light");
     check_narrow_window(&mut page, "hubs");
     page.finish();
 }

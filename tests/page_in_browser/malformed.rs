@@ -11,7 +11,7 @@ use crate::play::{open_session, write_node};
 const NAME: &str = "<img>.py";
 
 /// Visits every event of a story, and opens every message and every "why?".
-const TOUR_OF_STORY: &str = "(async () => {
+const STORY_TOUR: &str = "(async () => {
   for (let index = 0; index < run.sentences.length; index++) {
     showEvent(index);
     if (index % 10 === 0 || !run.sentences[index].message) drawAll();
@@ -24,7 +24,7 @@ const TOUR_OF_STORY: &str = "(async () => {
 })()";
 
 /// Visits every message and problem in a report.
-const TOUR_OF_REPORT: &str = "(async () => {
+const REPORT_TOUR: &str = "(async () => {
   hubcast.seek(0);
   for (let step = 0; step < 60; step++) { $('step').click(); await frame(); }
   for (let message = 0; message < hubcast.messageCount; message++) hubcast.pickMessage(message);
@@ -72,7 +72,7 @@ pub fn check_pages(page: &mut Page) {
         fs::write(format!("{DIR}/malformed.story"), story).expect("a file");
         let session = open_session(page, &format!("--bin {node} --story malformed.story"));
         page.eval("until(() => run.requests.length >= 24 && liveNow() > 1000)");
-        check_page(page, &format!("play, {workload}"), TOUR_OF_STORY);
+        check_page(page, &format!("play, {workload}"), STORY_TOUR);
         session.close(page);
 
         let options = "--node-count 2 --time-limit 1 --rate 60 --quiet 0";
@@ -85,7 +85,7 @@ pub fn check_pages(page: &mut Page) {
             .expect("a run");
         assert_eq!(output.status.code(), Some(1), "{output:?}");
         open_file(page, &format!("store/{workload}/latest/report.html"));
-        check_page(page, &format!("report, {workload}"), TOUR_OF_REPORT);
+        check_page(page, &format!("report, {workload}"), REPORT_TOUR);
     }
     open_file(page, "store/index.html");
     let has_name = "document.body.textContent.includes('<img>.py')";

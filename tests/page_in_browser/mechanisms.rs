@@ -56,9 +56,9 @@ pub fn check_slots(page: &mut Page) {
         "$('lamporttip').offsetHeight > 0 && $('lamporttip').textContent === hint
            || [$('lamporttip').textContent, hint]",
     );
-    page.save_picture("timetable-light");
+    page.save_full_page("timetable-light");
     page.set_media("dark", "no-preference");
-    page.save_picture("timetable-dark");
+    page.save_full_page("timetable-dark");
     page.check_console();
 }
 
@@ -114,7 +114,7 @@ pub fn check_suspects(page: &mut Page) {
            && hubcast.state.note === +document.activeElement.dataset.note
            || [document.activeElement.outerHTML, hubcast.state.note]",
     );
-    page.save_picture("partition-event");
+    page.save_full_page("partition-event");
     page.eval("document.activeElement.blur()");
     page.seek("0");
     page.press("h");
@@ -156,12 +156,12 @@ pub fn check_restarts(page: &mut Page) {
              dir.batches.filter(batch => batch.start < end && batch.end > start))))",
     );
     page.eval("hubcast.seek(hubcast.notes.find(note => note.what === 'restarted').t); drawn()");
-    page.save_picture("crash-light");
+    page.save_full_page("crash-light");
     page.check_console();
 }
 
 /// Checks a sentence that starts with several node names.
-pub fn check_faults_of_some_nodes(page: &mut Page) {
+pub fn check_multi_node_faults(page: &mut Page) {
     page.check(
         "the names of nodes keep their small letters at the beginning of a sentence",
         "(async () => { const texts = []; hubcast.seek(0);
@@ -174,16 +174,16 @@ pub fn check_faults_of_some_nodes(page: &mut Page) {
     );
 }
 
-/// Checks how the diagram and the text show each possible fate of a message.
-pub fn check_message_fates(page: &mut Page) {
-    for (fate, dest, colour, words) in [
+/// Checks how the diagram and the text show each delivery outcome.
+pub fn check_message_outcomes(page: &mut Page) {
+    for (outcome, dest, colour, words) in [
         (1, "there", "delta", "received at"),
         (2, "there", "cut", "the link is cut"),
         (2, "absent", "cut", "and ten messages wait for it already"),
         (3, "there", "cut", "the network loses it"),
     ] {
-        // The tip of a message's stroke is coloured by its fate, and is only visible if no other
-        // stroke ends there.
+        // The tip of a message's line is coloured by outcome, and is only visible if no other line
+        // ends there.
         page.check(
             &format!("a message has the colour of its fate and the explanation: {words}"),
             &format!(
@@ -195,7 +195,7 @@ pub fn check_message_fates(page: &mut Page) {
                      hubcast.seek(t); await drawn();
                      const ends = hubcast.diagramMarks.filter(mark => mark.message >= 0), inside = mark => mark.x2 > 60 && mark.x2 < canvas.clientWidth - 60;
                      const alone = mark => ends.every(other => other === mark || Math.hypot(other.x2 - mark.x2, other.y2 - mark.y2) > 9);
-                     for (const mark of ends.filter(({{message: i}}) => hubcast.fates[i] === {fate} && hubcast.messageKinds[i] === 0)) {{
+                     for (const mark of ends.filter(({{message: i}}) => hubcast.fates[i] === {outcome} && hubcast.messageKinds[i] === 0)) {{
                        const {{dest, t: arrive}} = hubcast.arrivalOf(mark.message);
                        const absent = hubcast.absences[dest].some(each => each.start <= arrive && arrive < each.end);
                        if (absent !== ('{dest}' === 'absent') || !inside(mark) || !alone(mark)) continue;
@@ -249,7 +249,7 @@ pub fn check_real_nodes(page: &mut Page) {
          batches.length >= 4 && slots.length >= 4 || [batches.length, slots]",
     );
     page.eval("hubcast.seek(hubcast.notes.find(note => note.what === 'suspect').t); drawn()");
-    page.save_picture("real-light");
+    page.save_full_page("real-light");
     page.check_console();
 }
 
@@ -279,9 +279,9 @@ pub fn check_other_program(page: &mut Page) {
          /Its last read, at .* showed \\d+ values? of the \\d+/.test($('picked').textContent)
            || $('picked').textContent",
     );
-    page.save_picture("flood-light");
+    page.save_full_page("flood-light");
     page.set_media("dark", "no-preference");
-    page.save_picture("flood-dark");
+    page.save_full_page("flood-dark");
     page.set_media("light", "no-preference");
     page.check_console();
 }
@@ -299,8 +299,8 @@ pub fn check_kafka_run(page: &mut Page) {
     );
     page.eval("$('clear').click()");
     page.seek("6.2e6");
-    page.save_picture("kafka-light");
+    page.save_full_page("kafka-light");
     page.set_media("dark", "no-preference");
-    page.save_picture("kafka-dark");
+    page.save_full_page("kafka-dark");
     page.check_console();
 }

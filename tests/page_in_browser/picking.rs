@@ -1,8 +1,8 @@
-//! Checks picking with the mouse and the keyboard, and the labels for screen readers.
+//! Checks mouse and keyboard selection, and screen reader labels.
 
 use crate::page::Page;
 
-pub fn check_picking_a_value(page: &mut Page) {
+pub fn check_value_selection(page: &mut Page) {
     page.eval("$('value').focus()");
     for key in ["4", "2", "Enter"] {
         page.press(key);
@@ -16,13 +16,13 @@ pub fn check_picking_a_value(page: &mut Page) {
         "all('#spread tbody tr').length === 25 || all('#spread tbody tr').length",
     );
     page.seek("hubcast.time + 290000");
-    page.save_picture("efficient-value");
+    page.save_full_page("efficient-value");
     page.press("Escape");
     page.check("Escape clears the choice", "hubcast.state.item === null");
 }
 
-pub fn check_picking_a_message(page: &mut Page) {
-    // Find a message with no other within 20 pixels, so that the click is unambiguous.
+pub fn check_message_selection(page: &mut Page) {
+    // Find a message at least 20 pixels from any other, so that the click is unambiguous.
     page.eval(
         "(async () => {
            for (let t = 6e6; !window.mark; t += 2e4) {
@@ -49,7 +49,7 @@ pub fn check_picking_a_message(page: &mut Page) {
         "['src', 'dest', ...Object.keys(json.body)].filter(name => !all('.fields dt').some(term =>
            term.textContent.startsWith(name + ':') && term.nextSibling.textContent.length > 8))",
     );
-    page.save_picture("efficient-message");
+    page.save_full_page("efficient-message");
     page.eval(
         "const first = all('#underway button')[0];
          first.scrollIntoView({block: 'center', behavior: 'instant'}); first.focus()",
@@ -61,7 +61,7 @@ pub fn check_picking_a_message(page: &mut Page) {
     );
 }
 
-pub fn check_picking_a_node(page: &mut Page) {
+pub fn check_node_selection(page: &mut Page) {
     page.seek("6.34e6");
     page.click_at("tree", "hubcast.positionOf(5)");
     page.check(
@@ -79,7 +79,7 @@ pub fn check_picking_a_node(page: &mut Page) {
         "the hub has a link to each leaf",
         "all('#links tbody tr').length === 24 || all('#links tbody tr').length",
     );
-    page.save_picture("efficient-node");
+    page.save_full_page("efficient-node");
     page.press("Escape");
 }
 

@@ -13,8 +13,8 @@ use crate::page::{DIR, NARROW, Page, WIDE};
 pub struct Session(Child);
 
 impl Session {
-    /// Leaves the page before the server stops. Otherwise its polls would fail, and the errors would
-    /// count against the next page.
+    /// Leaves the page before the server stops. Otherwise its polls would fail, and the errors
+    /// would count against the next page.
     pub fn close(self, page: &mut Page) {
         page.call("Page.navigate", r#"{"url":"about:blank"}"#);
         page.eval("until(() => location.href === 'about:blank')");
@@ -24,7 +24,8 @@ impl Session {
 
 impl Drop for Session {
     fn drop(&mut self) {
-        // Lets the server stop its nodes. SIGINT won't work, because background jobs ignore it.
+        // SIGTERM lets the server stop its nodes. SIGINT won't work, because background jobs ignore
+        // it.
         let id = self.0.id().to_string();
         let _ = Command::new("kill").args(["-TERM", &id]).status();
         let _ = self.0.wait();
@@ -105,7 +106,7 @@ fn check_narrow(page: &mut Page, name: &str) {
         "nonEmpty(all('.tool')).map(each => [each.id, each.getBoundingClientRect()])
            .filter(([, box]) => box.height < 24 || box.left < 0 || box.right > 390).map(([id, box]) => [id, box.height])",
     );
-    page.save_picture(name);
+    page.save_full_page(name);
     page.call("Emulation.setDeviceMetricsOverride", WIDE);
 }
 
@@ -132,7 +133,7 @@ pub fn open_example(page: &mut Page, title: &str, moment: &str) {
     ));
 }
 
-/// Checks that the playground shows what hubcast's nodes are doing at the displayed time.
+/// Checks that the playground shows each hubcast node's state at the selected time.
 fn check_protocol(page: &mut Page) {
     page.eval(
         "submit('nodes 5\\n0 cut n4\\n0 broadcast n1 11').then(() => goTo(1085)).then(drawn)",
@@ -187,7 +188,7 @@ pub fn check_play(page: &mut Page) {
         "until(() => t > 150).then(drawn).then(() => /\\n0 broadcast n1 11\\n/.test($('story').value)
            && all('.message').length > 0 || $('story').value)",
     );
-    page.save_screen("play-value");
+    page.save_viewport("play-value");
     page.check(
         "play: the table says when all nodes have it",
         "until(() => /all, \\d+ ms/.test($('values').textContent))",
@@ -212,7 +213,7 @@ pub fn check_play(page: &mut Page) {
         "play: the hub is killed, and a value still reaches all leaves",
         "until(() => [1, 2, 3, 4].every(node => valuesAt(node, t).values.includes(13)))",
     );
-    page.save_screen("play-dead-hub");
+    page.save_viewport("play-dead-hub");
     check_saved_story(
         page,
         "dead-hub",
@@ -255,7 +256,7 @@ pub fn check_play(page: &mut Page) {
         "until(() => run.nodes === 3).then(() => run.latency === 50 && run.requests.length === 1)",
     );
     page.set_media("dark", "no-preference");
-    page.save_screen("play-dark");
+    page.save_viewport("play-dark");
     page.set_media("light", "no-preference");
     check_narrow(page, "play-narrow");
     check_protocol(page);
@@ -263,7 +264,7 @@ pub fn check_play(page: &mut Page) {
 }
 
 /// A session with a user's node that sends each value only once.
-pub fn check_play_with_own_node(page: &mut Page) {
+pub fn check_play_with_user_node(page: &mut Page) {
     let node = write_node("forgetful.py", NODE);
     // Slow enough for this test to click messages on a busy machine.
     let story = format!("{DIR}/slow.story");
@@ -280,7 +281,7 @@ pub fn check_play_with_own_node(page: &mut Page) {
         "play: 'why?' says so",
         "until(() => $('answer').textContent.includes('.') && $('answer').textContent).then(text => /^n2 sent it to n0 at 0\\.\\d+ s, but the network dropped/.test(text) || text)",
     );
-    page.save_screen("play-own-node");
+    page.save_viewport("play-own-node");
     page.check(
         "play: stderr is hidden at first",
         "!/has [0-9]+ values/.test($('log').textContent) || $('log').textContent",
@@ -307,7 +308,7 @@ pub fn check_play_with_own_node(page: &mut Page) {
         "until(() => /Traceback/.test($('error').textContent) && $('error').textContent)
            .then(text => /ValueError: 13/.test(text) && /\"message\":13/.test(text) || text)",
     );
-    page.save_screen("play-crash");
+    page.save_viewport("play-crash");
     fs::write(&node, NODE.replace("== 13", "== 99")).expect("a file");
     page.click("again");
     page.check(
@@ -324,7 +325,7 @@ pub fn check_play_with_own_node(page: &mut Page) {
 }
 
 /// A session with a user's counter, and the page saved from it.
-pub fn check_play_with_own_counter(page: &mut Page) {
+pub fn check_play_with_user_counter(page: &mut Page) {
     let node = write_node("counter.py", COUNTER);
     let story = format!("{DIR}/counter.story");
     fs::write(&story, "workload g-counter\nnodes 3\nlatency 2000\n").expect("a file");
@@ -362,14 +363,14 @@ pub fn check_play_with_own_counter(page: &mut Page) {
         "goTo(run.end); drawn().then(() => $('values').querySelector('[data-why=n0]').click()).then(drawn)
            .then(() => /^n0's .*read returned 0/.test($('answer').textContent) || $('answer').textContent)",
     );
-    page.save_screen("play-saved");
+    page.save_viewport("play-saved");
     page.check_console();
     check_play_with_service(page);
 }
 
 /// A session with a counter that uses `seq-kv`, retransmits quickly, and never replies to a read.
 fn check_play_with_service(page: &mut Page) {
-    let node = write_node("hasty.py", HASTY);
+    let node = write_node("hasty.py", SEQ_KV_COUNTER);
     let session = open_session(page, &format!("--bin {node} -w g-counter"));
     page.click("node-1");
     page.check(
@@ -394,7 +395,7 @@ fn check_play_with_service(page: &mut Page) {
     session.close(page);
 }
 
-const HASTY: &str = r#"#!/usr/bin/env python3
+const SEQ_KV_COUNTER: &str = r#"#!/usr/bin/env python3
 import json, sys
 
 def send(dest, **body):

@@ -1,10 +1,10 @@
-//! Checks that `play` is usable with a mouse: its speed, its links, and a layout that hides
-//! nothing.
+//! Checks that `play` is usable with a mouse: playback speed, clickable links, and nothing
+//! obscured.
 
 use crate::page::Page;
 use crate::play::{open_example, open_session, write_node};
 
-/// A laptop's window.
+/// A laptop-sized window.
 const SMALL: &str = r#"{"width":1280,"height":800,"deviceScaleFactor":1,"mobile":false}"#;
 
 /// Lists the buttons and status lines that overlap a link or fall outside the graph.
@@ -81,7 +81,7 @@ pub fn check_layout(page: &mut Page) {
         "the story's buttons stay in view while a message is open",
         "$('savepage').getBoundingClientRect().bottom <= document.querySelector('aside').getBoundingClientRect().bottom",
     );
-    page.save_screen("play-partition");
+    page.save_viewport("play-partition");
     for nodes in 2..=7 {
         let steps = (0..nodes).map(|node| format!("\\n0 broadcast n{node} 1{node}"));
         let story = format!("nodes {nodes}{}", steps.collect::<String>());

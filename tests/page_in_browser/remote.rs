@@ -152,7 +152,7 @@ pub fn check_serve(page: &mut Page) {
     follow(page, "report.html", "test -w echo");
     follow(page, "All runs", "all runs");
     page.set_media("dark", "no-preference");
-    page.save_picture("runs-dark");
+    page.save_full_page("runs-dark");
     check_narrow_window(page, "runs");
 }
 

@@ -2,8 +2,8 @@
 
 use crate::page::{NARROW, Page, WIDE};
 
-/// Checks what a laptop shows without scrolling.
-pub fn check_first_screen(page: &mut Page, name: &str) {
+/// Checks what is visible on a laptop without scrolling.
+pub fn check_above_the_fold(page: &mut Page, name: &str) {
     page.call(
         "Emulation.setDeviceMetricsOverride",
         &WIDE.replace("900", "800"),
@@ -26,12 +26,12 @@ pub fn check_first_screen(page: &mut Page, name: &str) {
         "the verdict is not repeated among the problems",
         "!$('problems').textContent.toLowerCase().includes($('verdict').textContent.toLowerCase().slice(0, -1))",
     );
-    page.save_screen(&format!("{name}-first-screen"));
+    page.save_viewport(&format!("{name}-first-screen"));
     page.call("Emulation.setDeviceMetricsOverride", WIDE);
     page.eval("until(() => innerHeight === 900).then(drawn)");
 }
 
-pub fn check_playing(page: &mut Page) {
+pub fn check_playback(page: &mut Page) {
     page.eval("choose('speed', '1')");
     page.click("play");
     page.check("Play starts the replay", "hubcast.state.isPlaying");
@@ -127,23 +127,23 @@ pub fn check_partition(page: &mut Page) {
         "the list of moments leads to the partition",
         "Math.abs(hubcast.time - hubcast.cuts[0][0]) < 200000 || hubcast.time",
     );
-    check_playing(page);
+    check_playback(page);
     page.seek("hubcast.cuts[0][0] + 1750000");
     page.check(
         "the picture's label names the partition",
         "const label = $('tree').getAttribute('aria-label');
          /partition [a-z -]+ with/.test(label) || label",
     );
-    page.save_picture("partition-light");
+    page.save_full_page("partition-light");
     page.set_media("dark", "no-preference");
     page.eval("choose('node', '0')");
     page.check(
         "the list of the hub's links shows the suspects",
         "all('#links td').some(cell => cell.textContent === 'suspect')",
     );
-    page.save_picture("partition-cut-dark");
+    page.save_full_page("partition-cut-dark");
     page.seek("hubcast.cuts[0][1] + 300000");
-    page.save_picture("partition-heal-dark");
+    page.save_full_page("partition-heal-dark");
     page.check_console();
     page.seek("hubcast.cuts[0][0] + 1750000");
 }
@@ -156,7 +156,7 @@ pub fn check_long_run(page: &mut Page) {
            || [hubcast.messageCount, $('leftout').textContent]",
     );
     page.seek("30e6");
-    check_playing(page);
+    check_playback(page);
     page.eval(
         "$('lamport').scrollIntoView({block: 'center', behavior: 'instant'});
          document.activeElement.blur()",
@@ -176,7 +176,7 @@ pub fn check_dark_and_reduced_motion(page: &mut Page) {
          Math.max(...colour.match(/\\d+/g).map(Number)) < 60 || colour",
     );
     page.seek("6.05e6");
-    page.save_picture("efficient-dark");
+    page.save_full_page("efficient-dark");
     page.set_media("light", "reduce");
     page.click("play");
     page.eval("watch()");
@@ -200,6 +200,6 @@ pub fn check_narrow_window(page: &mut Page, name: &str) {
         "document.documentElement.scrollWidth <= 390 || all('body *').filter(each =>
            each.getBoundingClientRect().right > 391).slice(0, 5).map(each => each.outerHTML.slice(0, 60))",
     );
-    page.save_picture(&format!("{name}-narrow"));
+    page.save_full_page(&format!("{name}-narrow"));
     page.check_console();
 }

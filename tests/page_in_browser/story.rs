@@ -62,7 +62,7 @@ pub fn check_story(page: &mut Page) {
                    return true;
                  })()",
             );
-            page.save_screen(&format!("talk-story-{width}-{scheme}"));
+            page.save_viewport(&format!("talk-story-{width}-{scheme}"));
         }
     }
     page.press("Escape");
@@ -73,12 +73,12 @@ pub fn check_story(page: &mut Page) {
         "a saved story fits a telephone",
         "drawn().then(() => document.documentElement.scrollWidth <= 390 || document.documentElement.scrollWidth)",
     );
-    page.save_picture("story-narrow");
+    page.save_full_page("story-narrow");
     page.call("Emulation.setDeviceMetricsOverride", WIDE);
     page.check_console();
 }
 
-/// Checks the report for another program that lost values.
+/// Checks the report for a third-party node that lost values.
 pub fn check_lost_values(page: &mut Page) {
     page.check(
         "a failed run opens with the story of a lost value, and its cause stands on top",
@@ -102,7 +102,7 @@ pub fn check_lost_values(page: &mut Page) {
            return texts.length > 3 && dropped > 0 && /never retransmitted/.test(texts.at(-1)) || [texts, dropped];
          })()",
     );
-    page.save_picture("lost");
+    page.save_full_page("lost");
     page.press("Escape");
     page.check(
         "Escape leaves the story",

@@ -49,7 +49,7 @@ pub fn check_strange_node(page: &mut Page) {
          const shown = all('#notes button').map(each => each.textContent);
          shown.length === 6 && sentences.every((sentence, k) => shown[k].startsWith(sentence)) || shown",
     );
-    page.save_picture("strange-light");
+    page.save_full_page("strange-light");
     page.check_console();
 }
 
@@ -63,7 +63,7 @@ pub fn check_dead_node(page: &mut Page) {
     );
 }
 
-/// Checks the report for another program on a network without latency.
+/// Checks the report for a third-party node on a zero-latency network.
 pub fn check_run_without_latency(page: &mut Page) {
     page.seek("2.5e6");
     page.check(
@@ -84,6 +84,6 @@ pub fn check_run_without_latency(page: &mut Page) {
            return seen.every((message, k) => message >= 0 && (!k || message === seen[k - 1] + 1)) || seen;
          })()",
     );
-    page.save_picture("no-latency");
+    page.save_full_page("no-latency");
     page.check_console();
 }

@@ -8,7 +8,7 @@ const SCREENS: [(u32, u32); 2] = [(1280, 800), (1920, 1080)];
 
 /// Checks presentation mode on each screen, at time `from` and after each of many steps. `step` is
 /// an expression for the button that advances it.
-pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, step: &str) {
+pub fn check_presentation_mode(page: &mut Page, name: &str, lanes: usize, from: &str, step: &str) {
     let steps = full_or_reduced(140, 30);
     page.click("present");
     page.click("leave");
@@ -18,7 +18,7 @@ pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, st
     );
     page.eval("document.activeElement.blur()");
     page.press("t");
-    page.eval(TALK);
+    page.eval(TEXT_RECORDER);
     for (width, height) in SCREENS {
         for scheme in ["light", "dark"] {
             page.set_media(scheme, "no-preference");
@@ -62,7 +62,7 @@ pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, st
             for _ in 0..6 {
                 page.press("ArrowRight");
             }
-            page.save_screen(&format!("talk-{name}-{width}-{scheme}"));
+            page.save_viewport(&format!("talk-{name}-{width}-{scheme}"));
         }
     }
     page.press("t");
@@ -84,7 +84,7 @@ pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, st
 }
 
 /// JavaScript that records the position, size and canvas of all drawn text.
-const TALK: &str = r"
+const TEXT_RECORDER: &str = r"
 window.written = [];
 const fill = CanvasRenderingContext2D.prototype.fillText;
 CanvasRenderingContext2D.prototype.fillText = function (text, x, y) {

@@ -99,7 +99,7 @@ pub fn text(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).expect("UTF-8")
 }
 
-/// Returns the command `testbed ARGS`, without input and without Maelstrom.
+/// Returns the command `testbed ARGS`, with no stdin and `MAELSTROM` unset.
 pub fn testbed(dir: &Path, args: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_testbed"));
     command
@@ -179,7 +179,7 @@ impl RunningNode {
         node
     }
 
-    /// Writes lines, or part of one.
+    /// Writes raw input, which may end mid-line.
     pub fn send(&mut self, input: &[u8]) {
         self.stdin.write_all(input).expect("the node reads");
     }

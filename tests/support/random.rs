@@ -1,4 +1,4 @@
-//! Repeatable randomness for tests. The integration tests include this file too.
+//! Deterministic randomness for tests. The integration tests include this file too.
 
 /// Pseudo-random numbers from a seed (xorshift).
 pub struct Random(pub u64);

@@ -1,4 +1,4 @@
-//! The size of the long tests, shared by the unit tests and the browser tests.
+//! Scales down the long tests. Shared by the unit tests and the browser tests.
 
 /// Returns `reduced` if `REDUCED=1` is set, as it is in CI, and `full` otherwise.
 pub fn full_or_reduced<T>(full: T, reduced: T) -> T {

@@ -1,6 +1,6 @@
 //! Nodes that misbehave as processes: they exit, write half a line, or never reply.
 //!
-//! What a node *says* is tested in virtual time, in `src/testbed/tests/misbehaving/`. Each test
+//! Bad message contents are tested in virtual time, in `src/testbed/tests/misbehaving/`. Each test
 //! here notes why it needs a real process. A busy machine makes these runs slower, but does not
 //! change their outcome.
 
@@ -51,7 +51,7 @@ fn a_crash_report_shows_the_error_last_message_and_log_path() {
     expect("crashes", &node, ECHO, 1, log);
 }
 
-/// Only a process has an exit status, and sees the end of its input.
+/// Only a process has an exit status and sees EOF on stdin.
 #[test]
 fn node_exit_status_is_ignored_once_the_run_is_over() {
     let node = echo_node() + "\nexit 1";
@@ -72,7 +72,7 @@ fn a_node_that_closes_its_stdout_ends_the_run() {
     expect("closes-stdout", &node, ECHO, 1, text);
 }
 
-/// Only the operating system knows that a process is still running.
+/// Only a process can be reported as still running.
 #[test]
 fn a_malformed_line_ends_the_run_and_is_shown() {
     let node = "read line; echo 'I am ready'; cat >/dev/null";

@@ -19,7 +19,7 @@ fn start(command: &mut Command) -> Child {
         .unwrap()
 }
 
-fn send(signal: &str, child: &Child) {
+fn send_signal(signal: &str, child: &Child) {
     let status = Command::new("kill")
         .args([signal, &child.id().to_string()])
         .status();
@@ -38,9 +38,9 @@ fn trace_with_suspension(name: &str, node: &str) -> (Option<i32>, String) {
     wait_until(|| {
         fs::read_to_string(dir.join("input")).is_ok_and(|input| input.contains("\"broadcast\""))
     });
-    send("-STOP", &child);
+    send_signal("-STOP", &child);
     std::thread::sleep(Duration::from_secs(6));
-    send("-CONT", &child);
+    send_signal("-CONT", &child);
     let output = child.wait_with_output().unwrap();
     (output.status.code(), text(&output.stdout))
 }
@@ -75,9 +75,9 @@ fn no_node_outlives_a_fatal_signal() {
         let script = format!("echo $$ >>{}; exec sleep 600", pids.display());
         let node = write_script("fatal", &script);
         let args = format!("torture -w broadcast --bin {node}");
-        let mut child = start(&mut limited(&dir, "-c 0", &args));
+        let mut child = start(&mut testbed_with_ulimit(&dir, "-c 0", &args));
         wait_until(|| pids.exists());
-        send(signal, &child);
+        send_signal(signal, &child);
         assert!(!child.wait().unwrap().success());
         for pid in fs::read_to_string(pids).unwrap().lines() {
             wait_for_exit(pid);
@@ -106,13 +106,13 @@ fn interrupting_play_leaves_no_temporary_files() {
     .unwrap();
     let count_files = || fs::read_dir(&dir).unwrap().count();
     wait_until(|| count_files() > 0);
-    send("-INT", &child);
+    send_signal("-INT", &child);
     assert_eq!(child.wait().unwrap().signal(), Some(2));
     assert_eq!(count_files(), 0);
 }
 
 /// The command `testbed ARGS` after `ulimit LIMIT`, without core dumps.
-fn limited(dir: &Path, limit: &str, args: &str) -> Command {
+fn testbed_with_ulimit(dir: &Path, limit: &str, args: &str) -> Command {
     let script = format!("ulimit -c 0; ulimit {limit}; exec \"$0\" {args}");
     let mut command = Command::new("sh");
     command.args(["-c", &script, env!("CARGO_BIN_EXE_testbed")]);
@@ -128,14 +128,16 @@ fn limited(dir: &Path, limit: &str, args: &str) -> Command {
 fn reports_a_memory_limit_that_is_too_low() {
     let dir = empty_dir("memory-limit");
     let args = "test -w echo --node-count 25 --time-limit 1";
-    run_command(0, limited(&dir, "-v 1000000", args));
+    run_command(0, testbed_with_ulimit(&dir, "-v 1000000", args));
     let node = write_script("memory-limit", "exit 1");
     for args in [
         args,
         "efficient --virtual --node-count 10000",
         &format!("test -w echo --node-count 1 --bin {node}"),
     ] {
-        let output = limited(&dir, "-v 80000", args).output().unwrap();
+        let output = testbed_with_ulimit(&dir, "-v 80000", args)
+            .output()
+            .unwrap();
         let stderr = text(&output.stderr);
         assert!(
             !output.status.success() && stderr.contains("ulimit -v 80000"),

@@ -1,4 +1,4 @@
-//! Runs on Maelstrom instead of the testbed's own network.
+//! Tests runs that use Maelstrom instead of the testbed's own network.
 
 use std::process::Command;
 
@@ -81,12 +81,12 @@ fn reports_a_crashed_or_missing_maelstrom() {
 
 #[test]
 fn explains_when_maelstrom_rejects_kill_and_pause() {
-    let said = r#"Failed to validate "--nemesis partition,kill,pause": Must be one of partition"#;
-    let script = format!("echo '{said}'; exit 254");
+    let error = r#"Failed to validate "--nemesis partition,kill,pause": Must be one of partition"#;
+    let script = format!("echo '{error}'; exit 254");
     let command = testbed_with_maelstrom("old-maelstrom", "crash --maelstrom", &script);
     let (_, stderr) = run_command(1, command);
     let stderr = stderr.split_whitespace().collect::<Vec<_>>().join(" ");
-    for part in ["newer than 0.2.4", "Add --nemesis partition", said] {
+    for part in ["newer than 0.2.4", "Add --nemesis partition", error] {
         assert!(stderr.contains(part), "{stderr}");
     }
 }
@@ -182,17 +182,17 @@ fn custom_node_names_are_used_for_nodes_and_their_logs() {
 
 #[test]
 fn the_maelstrom_variable_may_point_to_hubcast_itself() {
-    let own = env!("CARGO_BIN_EXE_hubcast");
+    let hubcast_path = env!("CARGO_BIN_EXE_hubcast");
     let args = "test -w echo --virtual --time-limit 1";
     let real_time = "test -w echo --node-count 1 --time-limit 1";
     for args in [args, real_time] {
         let mut command = testbed(&empty_dir("itself"), args);
-        command.env("MAELSTROM", own);
+        command.env("MAELSTROM", hubcast_path);
         let (stdout, _) = run_command(0, command);
         assert!(!stdout.contains("on Maelstrom"), "{stdout}");
     }
     let mut command = testbed(&empty_dir("itself"), &format!("{real_time} --maelstrom"));
-    command.env("MAELSTROM", own);
+    command.env("MAELSTROM", hubcast_path);
     let (_, stderr) = run_command(1, command);
     assert!(stderr.contains("is hubcast itself"), "{stderr}");
 }

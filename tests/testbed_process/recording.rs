@@ -1,4 +1,4 @@
-//! What a recording says about the testbed's own actions, and what it costs to read one.
+//! How the testbed records its own actions, and how much memory reading a recording takes.
 
 use std::fmt::Write;
 use std::path::Path;

@@ -77,11 +77,12 @@ fn star_loses_no_values_to_partitions_or_packet_loss() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_target_is_shown_and_met_on_slow_nodes_and_networks() {
+fn reports_the_latency_target_on_slow_nodes_and_networks() {
     for (args, row) in [
         ("", " 400 ms  met\n"),
         ("--service-ms 0.5", " 400 ms  met (412 ms allowed)\n"),
-        // Announcing a slot takes four periods, so the children aim at slots in the past.
+        // A slot announcement takes four periods to arrive, so children target slots that have
+        // already passed.
         (
             "--latency 400 --seed 3 -- --within-ms 1000",
             " 1000 ms  met\n",

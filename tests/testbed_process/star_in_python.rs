@@ -23,12 +23,12 @@ fn python_star_loses_no_values_in_a_partition() {
 #[test]
 fn python_star_survives_odd_requests() {
     if require("python3", "the test of star.py") {
-        let unnumbered = r#"{"src":"c1","dest":"n1","body":{"type":"broadcast","message":7}}"#;
+        let without_msg_id = r#"{"src":"c1","dest":"n1","body":{"type":"broadcast","message":7}}"#;
         let (unknown, read) = (
             request(2, r#""type":"fly""#),
             request(3, r#""type":"read""#),
         );
-        let input = format!("{}{unnumbered}\n{unknown}{read}", init("n1"));
+        let input = format!("{}{without_msg_id}\n{unknown}{read}", init("n1"));
         let mut python = Command::new("python3");
         python.args(["-c", include_str!("../../src/star.py")]);
         let output = run_with_input(&mut python, input.as_bytes());

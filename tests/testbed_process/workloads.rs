@@ -74,10 +74,10 @@ fn every_workload_passes_with_partitions_kills_and_pauses() {
 
 #[test]
 fn a_late_reply_after_a_pause_silences_a_node_in_quirks_mode() {
-    let output = |fault: &str, accidents: &str| {
+    let output = |fault: &str, quirks: &str| {
         let args = format!(
             "workload broadcast --virtual --node-count 5 --time-limit 30 --nemesis {fault} \
-             --nemesis-interval 6 --seed 1 {accidents}"
+             --nemesis-interval 6 --seed 1 {quirks}"
         );
         let mut command = testbed(&empty_dir("late"), &args);
         let stdout = text(&command.output().unwrap().stdout);
@@ -112,7 +112,7 @@ fn test_count_repeats_the_run_with_new_seeds_until_one_fails() {
         assert!(stdout.contains(&format!(", seed {seed})\n")), "{stdout}");
     }
     assert_eq!(stdout.matches("\nPASS: ").count(), 3, "{stdout}");
-    // With no values, none can become stable.
+    // This fails, because no value is sent and so none becomes stable.
     let args = format!("test -w broadcast --rate 0 {args}");
     let (stdout, _) = run(1, "test-count", &args);
     assert!(stdout.contains("run 1 of 3\n"), "{stdout}");

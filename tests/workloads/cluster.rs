@@ -16,7 +16,7 @@ use crate::memory_disk::MemoryDisk;
 
 pub struct LocalCluster<W: Workload> {
     pub nodes: Vec<Node<W>>,
-    /// One per node, or empty.
+    /// One journal per node, or empty if journaling is off.
     journals: Vec<Journal>,
     now: Instant,
     /// The length of the longest message so far, in bytes.
@@ -25,7 +25,7 @@ pub struct LocalCluster<W: Workload> {
     pub faults: Vec<Event>,
     /// Nodes whose messages are dropped in both directions.
     pub cut_off: Vec<usize>,
-    /// The bodies of the replies that clients have received.
+    /// The bodies of replies to clients.
     replies: Vec<String>,
     in_flight: VecDeque<Packet>,
 }
@@ -101,7 +101,7 @@ impl<W: Workload> LocalCluster<W> {
         self.send_init(node, self.nodes.len());
     }
 
-    /// Delivers a client's request. `body` has all fields except the `msg_id`.
+    /// Delivers a client's request. `body` contains every field except `msg_id`.
     fn deliver(&mut self, node: usize, body: &str) {
         let line = format!(r#"{{"src":"c1","dest":"n{node}","body":{{{body},"msg_id":7}}}}"#);
         self.nodes[node].handle_line(self.now, line.as_bytes());
@@ -113,7 +113,7 @@ impl<W: Workload> LocalCluster<W> {
         self.run_turn(node);
     }
 
-    /// Like [`LocalCluster::send`], and returns the reply, which must come in the same turn.
+    /// Like [`LocalCluster::send`], but also returns the reply, which must come in the same turn.
     pub fn request(&mut self, node: usize, body: &str) -> String {
         let count = self.replies.len();
         self.send(node, body);

@@ -27,7 +27,7 @@ fn a_g_set_rejects_broadcasts_as_unsupported() {
 }
 
 #[test]
-fn increments_on_both_sides_of_a_volatile_restart_are_counted() {
+fn increments_before_and_after_a_volatile_restart_are_counted() {
     let mut cluster = LocalCluster::<PnCounter>::new(3);
     cluster.send(1, r#""type":"add","delta":10"#);
     cluster.send(2, r#""type":"add","delta":-4"#);

@@ -7,7 +7,7 @@ use hubcast::workload::unique_ids::UniqueIds;
 use crate::memory_disk::MemoryDisk;
 use crate::{CLOCK, EARLIER_CLOCK, LocalCluster};
 
-/// Requests an id. All ids are strings of the same length, because some clients round large numbers.
+/// Requests an ID. IDs are fixed-length strings, because some clients round large numbers.
 fn generate(cluster: &mut LocalCluster<UniqueIds>, node: usize) -> String {
     let reply = cluster.request(node, r#""type":"generate""#);
     let json = Json::parse(reply.as_bytes()).expect(&reply);

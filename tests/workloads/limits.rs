@@ -1,4 +1,5 @@
-//! Random clusters with long values: whatever clients store, nodes can read back what they write.
+//! Randomised tests with large values. Whatever clients store, nodes must be able to parse their
+//! own messages and journals.
 
 use hubcast::config::Config;
 use hubcast::json::Json;
@@ -65,7 +66,7 @@ fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String)
             .any(|reply| reply.contains("_ok"))
     );
     cluster.run_ms(20_000);
-    // The lines written are far shorter than the readers' limit.
+    // Every line stays well below the length that a reader accepts.
     assert!(
         cluster.longest_line < MAX_LINE / 4,
         "{} bytes",

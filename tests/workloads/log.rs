@@ -16,8 +16,8 @@ const POLL: &str = r#""type":"poll","offsets":{"k":0}"#;
 fn check_polls(cluster: &mut LocalCluster<Log>, logs: &[&str]) {
     for node in 0..cluster.nodes.len() {
         let polled = cluster.request(node, POLL);
-        let is_right = |log: &&str| polled.contains(&format!(r#""msgs":{{"k":{log}}}"#));
-        assert!(logs.iter().any(is_right), "n{node}: {polled}");
+        let is_expected = |log: &&str| polled.contains(&format!(r#""msgs":{{"k":{log}}}"#));
+        assert!(logs.iter().any(is_expected), "n{node}: {polled}");
     }
 }
 

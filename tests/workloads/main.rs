@@ -22,5 +22,5 @@ use cluster::LocalCluster;
 /// A node's clock reading at its first start, in microseconds.
 const CLOCK: u64 = 1_800_000_000_000_000;
 
-/// The reading after the clock is set back.
+/// The node's time after its clock is set back.
 const EARLIER_CLOCK: u64 = 1_700_000_000_000_000;

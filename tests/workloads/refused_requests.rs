@@ -19,7 +19,7 @@ fn check_rejections<W: Workload>(cases: &[(&str, &str)]) {
 }
 
 /// Returns the error messages for a missing field and for an invalid one.
-fn texts(field: &str, must_be: &str) -> [String; 2] {
+fn error_messages(field: &str, must_be: &str) -> [String; 2] {
     [
         format!("{field} is missing; it must be {must_be}"),
         format!("{field} must be {must_be}"),
@@ -29,7 +29,7 @@ fn texts(field: &str, must_be: &str) -> [String; 2] {
 #[test]
 fn kafka_errors_name_the_missing_or_invalid_field() {
     let object = "an object that maps keys to non-negative integer offsets";
-    let [missing, invalid] = texts("offsets", object);
+    let [missing, invalid] = error_messages("offsets", object);
     check_rejections::<Log>(&[
         (r#""type":"poll""#, &missing),
         (r#""type":"poll","offsets":[1]"#, &invalid),
@@ -57,7 +57,7 @@ fn kafka_errors_name_the_missing_or_invalid_field() {
 #[test]
 fn txn_rw_register_errors_name_the_missing_or_invalid_field() {
     let operation = r#"[\"r\", key, null] or [\"w\", key, value]"#;
-    let [missing, invalid] = texts(
+    let [missing, invalid] = error_messages(
         "txn",
         &format!("an array in which each element is {operation}"),
     );
@@ -73,7 +73,7 @@ fn txn_rw_register_errors_name_the_missing_or_invalid_field() {
 
 #[test]
 fn lin_kv_errors_name_the_missing_field() {
-    let missing = |field| texts(field, "any JSON value")[0].clone();
+    let missing = |field| error_messages(field, "any JSON value")[0].clone();
     check_rejections::<LinKv>(&[
         (r#""type":"read""#, &missing("key")),
         (r#""type":"write","key":1"#, &missing("value")),

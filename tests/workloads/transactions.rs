@@ -56,12 +56,13 @@ fn a_transaction_reads_its_own_writes_and_publishes_only_the_last() {
     let mut cluster = LocalCluster::<Txn>::new(2);
     let operations = r#"["r",1,null],["w",1,"a"],["r",1,null],["w",1,"b"],["w",[2],{"c":1.50}]"#;
     let reply = cluster.request(0, &txn(operations));
-    let done = r#""txn":[["r",1,null],["w",1,"a"],["r",1,"a"],["w",1,"b"],["w",[2],{"c":1.50}]]"#;
-    assert!(reply.contains(done), "{reply}");
+    let expected =
+        r#""txn":[["r",1,null],["w",1,"a"],["r",1,"a"],["w",1,"b"],["w",[2],{"c":1.50}]]"#;
+    assert!(reply.contains(expected), "{reply}");
     cluster.run_ms(1000);
     let reply = cluster.request(1, &txn(r#"["r",[2],null],["r",1,null]"#));
-    let done = r#""txn":[["r",[2],{"c":1.50}],["r",1,"b"]]"#;
-    assert!(reply.contains(done), "{reply}");
+    let expected = r#""txn":[["r",[2],{"c":1.50}],["r",1,"b"]]"#;
+    assert!(reply.contains(expected), "{reply}");
 }
 
 #[test]
@@ -97,14 +98,14 @@ fn a_transaction_with_an_oversized_reply_writes_nothing() {
     let value = format!(r#""{}""#, "x".repeat(99_998));
     cluster.request(0, &txn(&format!(r#"["w",1,{value}]"#)));
     let reads = |key: u8| vec![format!(r#"["r",{key},null]"#); 160].join(",");
-    // A stored value, and one that the transaction itself writes.
+    // Key 1 is already stored; key 2 is written by the transaction itself.
     for key in [1, 2] {
         let reply = cluster.request(0, &txn(&format!(r#"["w",2,{value}],{}"#, reads(key))));
         assert!(reply.contains("reads too much: 16000000 bytes"), "{key}");
     }
     let reply = cluster.request(0, &txn(r#"["r",2,null]"#));
     assert!(reply.contains(r#"["r",2,null]"#));
-    // What counts is the value at the time of the read.
+    // The limit applies to the value at the time of the read.
     let reply = cluster.request(0, &txn(&format!(r#"["w",1,5],{}"#, reads(1))));
     assert_eq!(reply.matches(r#"["r",1,5]"#).count(), 160);
 }

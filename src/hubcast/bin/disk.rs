@@ -65,18 +65,18 @@ impl Files {
         let path_of = |extension: &str| dir.join(format!("{node}.{extension}"));
         let lock_path = path_of("lock");
         let (lock, lock_error) = lock(&lock_path)?;
-        let warn = |lacks: &str, error: io::Error, so: &str| {
-            format!("the file system {lacks} ({error}): {so}")
+        let warn = |problem: &str, error: io::Error, risk: &str| {
+            format!("the file system {problem} ({error}): {risk}")
         };
         let mut warnings = Vec::new();
         warnings.extend(lock_error.map(|error| {
-            let so = "nothing stops a second process from opening this journal and corrupting it";
-            warn("does not support locks", error, so)
+            let risk = "nothing stops a second process from opening this journal and corrupting it";
+            warn("does not support locks", error, risk)
         }));
         warnings.extend(sync_dir(dir)?.map(|error| {
-            let so = "if the machine crashes, a new journal may vanish or an old one reappear. If \
-                      only the node crashes, nothing is lost";
-            warn("cannot sync directories", error, so)
+            let risk = "if the machine crashes, a new journal may vanish or an old one reappear. \
+                      If only the node crashes, nothing is lost";
+            warn("cannot sync directories", error, risk)
         }));
         let path = path_of("journal");
         let opened = OpenOptions::new()
@@ -101,8 +101,8 @@ impl Files {
         &self.path
     }
 
-    /// The file being written and its path: the replacement if any, otherwise the journal.
-    fn written_file(&self) -> (&File, &Path) {
+    /// The file being written and its path: the replacement if there is one, or else the journal.
+    fn current_file(&self) -> (&File, &Path) {
         match &self.replacement {
             Some(replacement) => (replacement, &self.replacement_path),
             None => (self.file.get_ref(), &self.path),
@@ -225,12 +225,12 @@ impl Disk for Files {
     }
 
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        let (mut file, path) = self.written_file();
+        let (mut file, path) = self.current_file();
         file.write_all(bytes).map_err(describe("write", path))
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        let (file, path) = self.written_file();
+        let (file, path) = self.current_file();
         sync_with_fallback(file, File::sync_data).map_err(describe("sync", path))?;
         self.check_paths()
     }

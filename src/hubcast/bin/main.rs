@@ -34,7 +34,7 @@ const FLUSH_AT: usize = 1 << 20;
 /// stalled one must not keep the process alive. The testbed allows two seconds to exit.
 const FINAL_LOG_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// Explains a damaged journal and how to recover.
+/// The advice printed for a damaged journal.
 const DAMAGED: &str = "The journal is missing data that this node acknowledged. If most of the \
     other nodes still have their journals, move the file away and the node will recover from them. \
     Never remove the journals of several nodes at once";
@@ -246,11 +246,11 @@ impl Process {
             .node
             .open_journal(now, Box::new(files), MIN_COMPACTION_LENGTH)
             .map_err(|error| {
-                let is_about_content = error
+                let is_bad_record = error
                     .get_ref()
                     .is_some_and(|cause| cause.is::<CorruptRecord>());
                 match error.kind() {
-                    _ if !is_about_content => error,
+                    _ if !is_bad_record => error,
                     ErrorKind::InvalidData => {
                         io::Error::other(format!("{}, {error}. {DAMAGED}", path.display()))
                     }
@@ -289,7 +289,7 @@ impl Process {
         self.store_records()?;
         self.stdout.write_all(&self.output)?;
         self.output.clear();
-        // Free the memory left by a huge reply.
+        // Release the memory used by a huge reply.
         self.output.shrink_to(FLUSH_AT);
         Ok(())
     }

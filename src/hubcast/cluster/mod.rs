@@ -4,14 +4,14 @@
 //! others are wiped. Its log then looks like any other, and if it is longer it wins the next
 //! election. So a cluster with journals commits an ID [before its first
 //! command](crate::consensus#founding). Each node stores the ID and sends it with every message. A
-//! node without an ID adopts the first one it hears, and a message with another ID is never handled.
+//! node without an ID adopts the first one it hears, and never handles a message with another ID.
 //!
 //! Such a message starts a [`Census`]: the node asks the voters which ID they hold.
 //!
 //! | if a majority holds | the node |
 //! |---|---|
 //! | its own ID | carries on |
-//! | another ID | sets its journal aside, and rejoins without its memory |
+//! | another ID | sets its journal aside, and rejoins with no state |
 //! | no ID | stops serving, and keeps asking |
 //!
 //! The majority must hold under *every* node list involved. Shrink a cluster from five nodes to
@@ -31,9 +31,9 @@ use crate::time::Instant;
 const FIRST_ROUND: Duration = Duration::from_secs(1);
 
 /// Each round is twice as long as the last, up to this cap, which must exceed the round trip.
-const LONGEST_ROUND: Duration = Duration::from_secs(8);
+const MAX_ROUND: Duration = Duration::from_secs(8);
 
-/// The ID of a cluster: 48 bits, written as 12 hexadecimal digits.
+/// A cluster ID: 48 bits, written as 12 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClusterId(pub(crate) u64);
 
@@ -46,7 +46,7 @@ impl ClusterId {
         ClusterId(process.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 16)
     }
 
-    /// Reads an ID from a JSON string. Returns `None` if it is not one.
+    /// Reads an ID from a JSON string. Returns `None` if it is invalid.
     pub(crate) fn read(json: &Json<'_>) -> Option<ClusterId> {
         let text = json.as_str()?;
         let id = ClusterId(u64::from_str_radix(text, 16).ok()?);
@@ -65,7 +65,7 @@ impl fmt::Display for ClusterId {
 pub struct Claim {
     /// The node's cluster ID.
     pub id: ClusterId,
-    /// The voter counts of its current node list and any earlier ones its log still depends on.
+    /// The voter counts of its current node list and of any earlier ones that its log depends on.
     pub lists: BTreeSet<usize>,
     /// Whether it counts towards a majority. A voter that has lost its memory does not, because it
     /// merely repeats an ID that it has heard.
@@ -133,19 +133,19 @@ pub struct Census {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Conflict {
     /// The nodes whose last message carried another ID.
-    strangers: BTreeMap<usize, ClusterId>,
+    foreign_nodes: BTreeMap<usize, ClusterId>,
     /// The node lists that other nodes have reported.
     lists: BTreeSet<usize>,
     /// When this round began, and how long it lasts; `None` before the first.
     round: Option<(Instant, Duration)>,
     /// This round's replies. Older ones do not count, because their senders may have moved on.
     replies: BTreeMap<usize, Claim>,
-    /// Whether a round has ended without a majority.
+    /// Whether any round has ended without a majority.
     is_stuck: bool,
 }
 
 impl Census {
-    /// Creates a census for node `own` in a cluster with this many voters.
+    /// Creates a census for node `own` in a cluster of `voters` voters.
     pub fn new(own: usize, voters: usize) -> Census {
         Census {
             own,
@@ -163,11 +163,11 @@ impl Census {
     pub fn handle_stranger(&mut self, from: usize, id: ClusterId) {
         if self.winner.is_none() {
             let conflict = self.conflict.get_or_insert_default();
-            conflict.strangers.insert(from, id);
+            conflict.foreign_nodes.insert(from, id);
         }
     }
 
-    /// Handles an inquiry with its sender's claim. `own` is this node's ID.
+    /// Handles an inquiry and its sender's claim. `own` is this node's ID.
     pub fn handle_inquiry(&mut self, own: ClusterId, from: usize, inquiry: Inquiry, claim: Claim) {
         if inquiry.asks.is_some() {
             self.outbox.entry(from).or_default().answers = inquiry.asks;
@@ -179,7 +179,7 @@ impl Census {
             return;
         };
         if claim.id == own {
-            conflict.strangers.remove(&from);
+            conflict.foreign_nodes.remove(&from);
         }
         conflict.lists.extend(&claim.lists);
         if inquiry.answers.is_some() && inquiry.answers == conflict.round.map(|(start, _)| start) {
@@ -193,18 +193,18 @@ impl Census {
             return;
         };
         let winner = conflict.find_winner(self.own, own);
-        if winner.is_some() || conflict.strangers.is_empty() {
+        if winner.is_some() || conflict.foreign_nodes.is_empty() {
             self.winner = winner.filter(|id| *id != own.id);
             self.conflict = None;
             return;
         }
         let others = (0..self.voters).filter(|voter| *voter != self.own);
-        let mut asked = others.chain(conflict.strangers.keys().copied());
+        let mut asked = others.chain(conflict.foreign_nodes.keys().copied());
         let length = match conflict.round {
             None => FIRST_ROUND,
             Some((start, length)) if now >= start + length => {
                 conflict.is_stuck = true;
-                LONGEST_ROUND.min(length * 2)
+                MAX_ROUND.min(length * 2)
             }
             Some(_) => {
                 conflict.is_stuck |= asked.all(|node| conflict.replies.contains_key(&node));
@@ -226,8 +226,8 @@ impl Census {
     /// Returns the outcome so far.
     pub fn verdict(&self) -> Verdict {
         let stuck = self.conflict.as_ref().filter(|conflict| conflict.is_stuck);
-        let stranger = stuck.and_then(|conflict| conflict.strangers.first_key_value());
-        match (self.winner, stranger) {
+        let foreign_node = stuck.and_then(|conflict| conflict.foreign_nodes.first_key_value());
+        match (self.winner, foreign_node) {
             (Some(id), _) => Verdict::Join(id),
             (None, Some((&node, &id))) => Verdict::Stop { node, id },
             (None, None) => Verdict::Serve,

@@ -10,7 +10,7 @@ use crate::test_size::full_or_reduced;
 const IDS: [ClusterId; 2] = [ClusterId(1), ClusterId(2)];
 
 /// Steps that would put more messages in flight are skipped.
-const MAX_IN_TRANSIT: usize = 3;
+const MAX_IN_FLIGHT: usize = 3;
 
 /// The voters' initial claims.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ struct Situation(Vec<Claim>);
 struct State {
     nodes: Vec<(Claim, Census)>,
     /// Each message's sender, receiver and content.
-    in_transit: Vec<(usize, usize, Inquiry, Claim)>,
+    in_flight: Vec<(usize, usize, Inquiry, Claim)>,
     /// How many more rounds may time out before their replies arrive.
     timeouts: u8,
     /// How many more times a node may hear from another cluster.
@@ -45,7 +45,7 @@ impl fmt::Display for State {
 }
 
 impl Situation {
-    /// Whether the voters that start with this ID hold a majority under every node list.
+    /// Whether the voters that start with `id` hold a majority under every node list.
     fn is_winner(&self, id: ClusterId) -> bool {
         let mut lists = self.0.iter().flat_map(|claim| &claim.lists);
         lists.all(|&voters| {
@@ -72,13 +72,13 @@ impl Situation {
                 node
             }
             Step::Deliver(index) => {
-                let (from, to, inquiry, claim) = state.in_transit.remove(index);
+                let (from, to, inquiry, claim) = state.in_flight.remove(index);
                 let (own, census) = &mut state.nodes[to];
                 census.handle_inquiry(own.id, from, inquiry, claim);
                 to
             }
             Step::Drop(index) => {
-                state.in_transit.remove(index);
+                state.in_flight.remove(index);
                 return Ok(());
             }
             Step::Timeout(node) => {
@@ -103,7 +103,7 @@ impl Situation {
             };
         }
         while let Some((to, inquiry)) = census.poll_transmit() {
-            state.in_transit.push((node, to, inquiry, claim.clone()));
+            state.in_flight.push((node, to, inquiry, claim.clone()));
         }
         Ok(())
     }
@@ -134,7 +134,7 @@ impl Model for Situation {
 
     fn fingerprint(&self, state: &State) -> u128 {
         let messages = state
-            .in_transit
+            .in_flight
             .iter()
             .map(fingerprint)
             .fold(0, u128::wrapping_add);
@@ -142,7 +142,7 @@ impl Model for Situation {
     }
 
     fn steps(&self, state: &State) -> Vec<Step> {
-        (0..state.in_transit.len())
+        (0..state.in_flight.len())
             .flat_map(|index| [Step::Deliver(index), Step::Drop(index)])
             .chain(state.contacts().filter(|_| state.contacts > 0))
             .chain(state.timeouts().filter(|_| state.timeouts > 0))
@@ -152,7 +152,7 @@ impl Model for Situation {
     fn after(&self, state: &State, step: Step) -> Result<Option<State>, Violation> {
         let mut next = state.clone();
         self.take(&mut next, step)?;
-        Ok((next.in_transit.len() <= MAX_IN_TRANSIT).then_some(next))
+        Ok((next.in_flight.len() <= MAX_IN_FLIGHT).then_some(next))
     }
 
     fn fingerprint_for_rounds(&self, state: &State) -> u128 {
@@ -170,11 +170,11 @@ impl Model for Situation {
             return Ok(None);
         }
         let mut next = state.clone();
-        next.in_transit.clear();
+        next.in_flight.clear();
         for step in state.timeouts().chain(state.contacts()) {
             self.take(&mut next, step)?;
         }
-        while !next.in_transit.is_empty() {
+        while !next.in_flight.is_empty() {
             self.take(&mut next, Step::Deliver(0))?;
         }
         Ok(Some(next))
@@ -182,18 +182,18 @@ impl Model for Situation {
 }
 
 /// Checks three voters. `owners` gives each one's cluster, `lists` each cluster's earlier node
-/// list, and `forgetful` the voter that has lost its memory.
-fn check(owners: [usize; 3], lists: [usize; 2], forgetful: Option<usize>, timeouts: u8) {
+/// list, and `wiped` the voter that has lost its memory.
+fn check(owners: [usize; 3], lists: [usize; 2], wiped: Option<usize>, timeouts: u8) {
     let claim = |(node, owner): (usize, usize)| Claim {
         id: IDS[owner],
         lists: BTreeSet::from([3, lists[owner]]),
-        has_vote: forgetful != Some(node),
+        has_vote: wiped != Some(node),
     };
     let situation = Situation(owners.into_iter().enumerate().map(claim).collect());
     let censuses = (0..3).map(|node| Census::new(node, 3));
     let initial = State {
         nodes: situation.0.iter().cloned().zip(censuses).collect(),
-        in_transit: Vec::new(),
+        in_flight: Vec::new(),
         timeouts,
         contacts: 1,
     };
@@ -212,8 +212,8 @@ fn leaving_a_cluster_requires_a_majority_under_every_node_list() {
 fn every_three_voter_census_is_safe_and_terminates() {
     for owners in [[0, 0, 1], [0, 1, 0], [1, 0, 0]] {
         for lists in [[3, 3], [1, 3], [3, 1], [2, 3], [3, 2], [3, 5], [5, 3]] {
-            for forgetful in [None, Some(0), Some(1), Some(2)] {
-                check(owners, lists, forgetful, full_or_reduced(1, 0));
+            for wiped in [None, Some(0), Some(1), Some(2)] {
+                check(owners, lists, wiped, full_or_reduced(1, 0));
             }
         }
     }

@@ -1,11 +1,11 @@
-//! Configurations: which voters decide, and how that changes with the node list.
+//! Configurations: the set of voters, and how it changes with the node list.
 
 use std::fmt::Debug;
 
 use super::quorum::{Tally, votes_of};
 use super::{MAX_VOTERS, Replica};
 
-/// The voters that decide a term's log.
+/// The voters that must agree on a term's log.
 ///
 /// Voters are identified by index, so their number determines the set.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -43,7 +43,7 @@ impl Configuration {
     }
 }
 
-/// The minimum number of voters that still includes a majority of the `former` voters.
+/// How far a cluster of `former` voters can shrink and still include a majority of them.
 pub fn min_voters(former: usize) -> usize {
     let total: usize = (0..former).map(|voter| votes_of(voter, former)).sum();
     let mut votes = 0;
@@ -61,7 +61,7 @@ const TERMS: u64 = 1_000_000_000_000;
 /// The size of the configuration that a term belongs to; `None` for the cluster's first.
 ///
 /// `5_000_000_000_002` is term 2 with five voters, and so is `15_000_000_000_002`.
-pub(super) fn voters_of(term: u64) -> Option<usize> {
+pub(super) fn voters_in_term(term: u64) -> Option<usize> {
     let voters = (term / TERMS % 10) as usize;
     (term >= TERMS).then_some(voters)
 }
@@ -79,13 +79,13 @@ pub(super) fn first_term(term: u64, voters: usize) -> u64 {
 
 /// Microseconds per term in [`term_at`]: a power of two, and shorter than any restart and rejoin.
 /// At this rate, a configuration's terms last until the year 2400.
-const TERM_TIME: u64 = 1 << 14;
+const MICROS_PER_TERM: u64 = 1 << 14;
 
 /// A term in the same configuration as `term`, led by `voter`, and above every term started before
 /// `epoch` (the process's start time in microseconds).
 pub(super) fn term_at(epoch: u64, term: u64, voter: usize, voters: usize) -> u64 {
     let first = term / TERMS * TERMS;
-    (first + (epoch / TERM_TIME).min(TERMS / 2)..)
+    (first + (epoch / MICROS_PER_TERM).min(TERMS / 2)..)
         .find(|term| term % voters as u64 == voter as u64)
         .expect("each voter leads one of the next terms")
 }
@@ -96,20 +96,20 @@ pub(super) fn count_jointly(
     configurations: &[usize],
     replies: impl Iterator<Item = (usize, bool)> + Clone,
 ) -> Tally {
-    let present = configurations.last().copied().unwrap_or(0);
+    let current = configurations.last().copied().unwrap_or(0);
     let count = |&voters: &usize| {
         let replies = replies.clone().filter(move |(voter, _)| *voter < voters);
         Tally::new(voters, replies)
     };
-    let is_complete = count(&present).is_complete()
+    let is_complete = count(&current).is_complete()
         && configurations
             .iter()
-            .all(|former| min_voters(*former) <= present);
+            .all(|former| min_voters(*former) <= current);
     configurations
         .iter()
         .map(count)
         .find(|tally| !tally.is_majority())
-        .unwrap_or_else(|| count(&present))
+        .unwrap_or_else(|| count(&current))
         .with_complete(is_complete)
 }
 
@@ -127,10 +127,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         (!is_implied).then(|| configuration.clone())
     }
 
-    /// The sizes of the configurations that must elect this term's leader, current one last. They
-    /// come from the newest log, because no other log has been committed since.
+    /// The sizes of the configurations that must elect this term's leader, ending with the current
+    /// one. They come from the newest log, because no other has been committed since.
     pub(super) fn electing_configurations(&self) -> Vec<usize> {
-        let present = Configuration::new(self.peers.len());
+        let current = Configuration::new(self.peers.len());
         let (log_term, commit) = (self.durable.log_term, Some(self.durable.commit));
         let own = (log_term, commit, Some(&self.durable.configuration));
         let votes = self
@@ -147,13 +147,13 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         // may refer to a later log.
         let commit = newest.clone().filter_map(|(_, commit, _)| commit).max();
         let mut needed: Vec<usize> = newest
-            .map(|(_, _, configuration)| configuration.unwrap_or(&present))
+            .map(|(_, _, configuration)| configuration.unwrap_or(&current))
             .flat_map(|configuration| configuration.needed(commit.unwrap_or(0)))
-            .filter(|voters| *voters != present.voters)
+            .filter(|voters| *voters != current.voters)
             .collect();
         needed.sort_unstable();
         needed.dedup();
-        needed.push(present.voters);
+        needed.push(current.voters);
         needed
     }
 
@@ -161,7 +161,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// another.
     pub(super) fn change_configuration(&mut self) {
         let (term, voters) = (self.durable.term, self.peers.len());
-        let before = voters_of(term).unwrap_or(self.durable.configuration.voters);
+        let before = voters_in_term(term).unwrap_or(self.durable.configuration.voters);
         if before != voters {
             self.begin_term(first_term(term, voters));
         }

@@ -15,7 +15,7 @@ pub struct Durable<C, S> {
     /// It reaches the disk before the vote is sent. Otherwise the voter could acknowledge an older
     /// leader's entries after a restart, and the new leader would lack them.
     pub term: u64,
-    /// The term whose leader sent this log; `None` after memory loss, until a new log arrives.
+    /// The term in which this log was received; `None` after memory loss, until a new log arrives.
     pub log_term: Option<u64>,
     /// The log.
     pub log: Log<C, S>,
@@ -43,7 +43,7 @@ pub enum Record<C, S> {
     Term(u64),
     /// Replaces the voter's log with a term's log, starting where `part` starts.
     Log {
-        /// The term whose leader has this log.
+        /// The term that the log belongs to.
         term: u64,
         /// A suffix of the log, possibly with a snapshot.
         part: LogPart<C, S>,

@@ -8,7 +8,7 @@ use super::log::LogPart;
 use super::peer::Vote;
 use super::{OnTimeout, Replica, Tally};
 
-/// What a replica still needs to know about this term's election.
+/// A replica's state in the current term's election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Election {
     None,
@@ -31,7 +31,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.enter_term(term.max(self.min_term));
     }
 
-    /// Enters exactly this term.
+    /// Enters `term` without skipping ahead.
     pub(super) fn enter_term(&mut self, term: u64) {
         self.record(Record::Term(term));
         let (own, leader) = (self.own, self.leader());
@@ -82,7 +82,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let tally = self.count_votes();
         // A voter that has lost its memory may have led this very term. Its old entries could still
         // be in flight, and would conflict with a second log for the term. If everyone votes,
-        // nobody has an entry from it.
+        // nobody holds an entry from this term.
         let is_term_empty = self.durable.is_admitted(self.own) || tally.is_complete();
         if !tally.is_majority() && !tally.is_complete() || !is_term_empty {
             return;
@@ -156,7 +156,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Returns leadership to the first voter once everyone has caught up.
     ///
     /// With an even number of voters, the first has two votes, so it makes the best leader.
-    pub(super) fn return_lead(&mut self) {
+    pub(super) fn hand_back_if_idle(&mut self) {
         let is_idle = self.is_leading() && self.awaited().is_none();
         if is_idle {
             self.hand_back_lead(0);

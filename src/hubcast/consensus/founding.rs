@@ -4,7 +4,7 @@
 //! that entry commits, after which its messages carry the ID. So any voter that stores a command
 //! knows the ID, and by the time a client gets a reply, a majority knows it.
 //!
-//! A later leader keeps the founding entry that it finds in the log, so only one ever commits. A log
+//! A later leader keeps the founding entry it finds in the log, so only one ever commits. A log
 //! with any other founding entry is *dead*. Either its term was superseded before it committed
 //! anything, or it comes from another cluster, whose terms mean nothing here. It must never win an
 //! election, so a voter that knows the ID drops such a log, and ignores it in messages.
@@ -40,7 +40,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             let (term, has_joined) = (self.durable.term, self.has_joined());
             let part = LogPart::empty(self.durable.commit);
             self.record(Record::Log { term: 0, part });
-            // The voter still rejects older terms, and never writes in the dead one again.
+            // The voter still rejects older terms, and never appends in the dead log's term again.
             self.begin_term(term + u64::from(has_joined));
             self.mark_unsent();
         }
@@ -69,7 +69,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Whether these entries propose an ID other than the committed one.
+    /// Whether `entries` propose an ID other than the committed one.
     pub(super) fn is_dead<'a>(&self, entries: impl Iterator<Item = &'a Entry<C>>) -> bool
     where
         C: 'a,

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::Configuration;
 
-/// The voter index that stands for the whole cluster in an admission.
+/// The sentinel voter index that marks an admission as the founding entry.
 const CLUSTER: usize = usize::MAX;
 
 /// A log entry.
@@ -73,7 +73,7 @@ impl<C, S> LogPart<C, S> {
             .or_else(|| Some(self.snapshot.as_ref()?.admitted.len()))
     }
 
-    /// The voters and incarnations that the part admits.
+    /// The `(voter, incarnation)` pairs admitted in this part.
     pub(super) fn admissions(&self) -> Vec<(usize, u64)> {
         self.snapshot
             .iter()
@@ -84,7 +84,7 @@ impl<C, S> LogPart<C, S> {
 }
 
 impl<C> Entry<C> {
-    /// The founding entry that proposes this cluster ID.
+    /// Creates a founding entry that proposes `id`.
     pub(crate) fn founding(id: u64) -> Entry<C> {
         Entry::Admission {
             voter: CLUSTER,
@@ -103,7 +103,7 @@ impl<C> Entry<C> {
         }
     }
 
-    /// The admitted voter and its incarnation, if the entry admits a voter.
+    /// The voter and its incarnation, if this entry is an admission.
     pub(super) fn admission(&self) -> Option<(usize, u64)> {
         match *self {
             Entry::Command(_) | Entry::Admission { voter: CLUSTER, .. } => None,

@@ -17,7 +17,7 @@ use super::{Entry, Replica};
 /// A restarted voter's summary of its log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Memory {
-    /// The term whose leader sent the log.
+    /// The term in which the log was received.
     pub log_term: u64,
     /// One past the index of the last entry.
     pub end: u64,
@@ -44,8 +44,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// The entry that [identifies](Memory::last) a log with this commit index.
     fn sample(&self, commit: u64) -> Option<&Entry<C>> {
         let (log, end) = (&self.durable.log, commit.max(1));
-        let is_there = log.first() < end && end <= log.end();
-        is_there.then(|| log.range(end - 1, end).next())?
+        let is_retained = log.first() < end && end <= log.end();
+        is_retained.then(|| log.range(end - 1, end).next())?
     }
 
     /// Whether this replica has evidence that the voter's `memory` is incomplete, or that the
@@ -62,17 +62,17 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let end = self.durable.log.end();
         let peer = &self.peers[voter];
         // A term's leader always has the longest log in that term.
-        let shown = match self.leader_of(log_term) {
+        let seen_end = match self.leader_of(log_term) {
             leader if leader == voter => Some(end),
             leader if leader == self.own => peer.acked,
             _ => None,
         };
-        let has_seen_more = shown
+        let has_seen_more = seen_end
             .is_some_and(|end| (log_term, end) > (memory.log_term, memory.end))
             || peer.commit > Some(memory.commit);
         let own = self.sample(memory.commit).map(checksum);
         let differs = own.is_some() && memory.last.is_some() && own != memory.last;
-        // A leader without these entries was elected by voters that had lost them.
+        // If the leader lacks these entries, it was elected by voters that had lost them.
         let is_replaced =
             log_term > memory.log_term && memory.commit > 0 && (end < memory.commit || differs);
         // If the log claims one of this leader's terms but the leader never wrote it, it predates a

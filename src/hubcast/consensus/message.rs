@@ -1,4 +1,4 @@
-//! The messages between voters.
+//! The messages that voters exchange.
 
 use super::log::{Entry, LogPart};
 use super::{Configuration, MAX_VOTERS};
@@ -29,9 +29,9 @@ pub enum Body<C, S> {
     NewTerm,
     /// To the leader of a new term: the voter's log.
     Vote {
-        /// The term whose leader sent this log; `None` after memory loss.
+        /// The term in which this log was received; `None` after memory loss.
         log_term: Option<u64>,
-        /// The log, without the committed entries that the leader holds.
+        /// The log, minus the committed entries that the leader already holds.
         log: LogPart<C, S>,
         /// Whether the vote counts; false from memory loss until the voter's admission commits.
         is_admitted: bool,
@@ -48,7 +48,7 @@ pub enum Body<C, S> {
 }
 
 impl<C, S> Body<C, S> {
-    /// The voters and incarnations that the message admits.
+    /// The `(voter, incarnation)` pairs admitted in this message.
     pub(super) fn admissions(&self) -> Vec<(usize, u64)> {
         match self {
             Body::Vote { log, .. } | Body::Append(log) => log.admissions(),
@@ -56,7 +56,7 @@ impl<C, S> Body<C, S> {
         }
     }
 
-    /// Whether the message is consistent with a cluster of this many voters.
+    /// Whether the message is valid in a cluster of `voters` voters.
     pub(super) fn is_valid(&self, voters: usize) -> bool {
         let (Body::Vote { log, .. } | Body::Append(log)) = self else {
             return true;

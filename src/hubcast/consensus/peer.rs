@@ -13,7 +13,7 @@ pub(super) enum Contact {
     Away,
 }
 
-/// A voter's latest replies, and what has been sent to it.
+/// A voter's latest replies and what has been sent to it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Peer<C, S> {
     /// The highest commit index reported by its current incarnation; `None` before its first
@@ -33,7 +33,7 @@ pub(super) struct Peer<C, S> {
     /// Whether one of its clients is waiting for a commit.
     pub awaits_commit: bool,
     pub contact: Contact,
-    /// Whether it has acknowledged nothing new since the last timeout.
+    /// Whether its acks have stopped advancing since the last timeout.
     pub is_stalled: bool,
     /// Whether to send it a message at the end of the turn.
     pub is_due: bool,

@@ -1,4 +1,4 @@
-//! Quorums: which sets of voters can decide.
+//! Quorums: which sets of voters can make a decision.
 
 use std::fmt;
 
@@ -56,7 +56,7 @@ impl Tally {
         self.total / 2 + 1
     }
 
-    /// Whether these voters are a majority.
+    /// Whether the votes received form a majority.
     ///
     /// Any two majorities share a voter, which remembers what the other majority decided.
     pub fn is_majority(&self) -> bool {

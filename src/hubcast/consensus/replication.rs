@@ -46,8 +46,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     ) {
         let is_new_term = self.durable.log_term < Some(term);
         // In a new term, only committed entries are certain to match the leader's, so the first
-        // message replaces all the others at once. Leftovers from an older log would pass for part
-        // of the new one.
+        // message replaces all the others at once. Leftovers from an older log would be mistaken
+        // for part of the new one.
         let held = if is_new_term {
             self.durable.commit
         } else {
@@ -68,7 +68,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let was_watching = self.is_watching;
         self.is_watching = !(is_everywhere && (is_new_term || part.end() >= end));
         if is_new_term {
-            self.begin_term_as_voter(term);
+            self.join_term(term);
             self.adopt_log(term, part);
         } else if part.snapshot.is_some() && part.start > end {
             self.adopt_log(term, part);
@@ -108,7 +108,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     }
 
     /// Joins a term whose leader has already sent its log, so no vote is needed.
-    fn begin_term_as_voter(&mut self, term: u64) {
+    fn join_term(&mut self, term: u64) {
         if term > self.durable.term {
             self.enter_term(term);
         }
@@ -116,15 +116,15 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     }
 
     /// Handles an ack from the current term. Older acks do not count, because the next leader could
-    /// still replace entries committed on their strength.
+    /// still overwrite the entries they cover.
     pub(super) fn handle_ack(&mut self, from: usize, end: u64, commit: u64, commands: Vec<C>) {
         let peer = &mut self.peers[from];
         let is_in_flight = peer.sent > end;
         let is_duplicate = commands.is_empty() && peer.acked >= Some(end);
         if is_duplicate && !is_in_flight && commit < self.durable.commit {
             // The voter is retrying, so the commit index may have been dropped. If entries are in
-            // flight, their ack will trigger it anyway. Replying with those entries would provoke
-            // another duplicate ack, and so on for as long as commits continue.
+            // flight, their ack will trigger a resend anyway. Replying with those entries would
+            // provoke another duplicate ack, and so on for as long as commits continue.
             peer.sent_commit = commit;
             peer.awaits_commit = true;
         }
@@ -204,7 +204,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
         let configuration = &self.durable.configuration;
         if !configuration.former.is_empty() && configuration.start == self.durable.log.end() {
-            // The former configurations apply until an entry commits in this one, so append a
+            // The old configurations apply until an entry commits in the new one, so append a
             // no-op.
             self.record(Record::Entries(vec![Entry::Admission {
                 voter: self.own,
@@ -232,7 +232,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Whether every voter but `except` stores this leader's whole log.
+    /// Whether every voter other than `except` stores this leader's whole log.
     pub(super) fn is_stored_by_others(&self, except: usize) -> bool {
         let end = self.durable.log.end();
         let mut others = (0..self.peers.len()).filter(|voter| *voter != except);

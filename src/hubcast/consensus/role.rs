@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use super::Replica;
 
-/// The term's number decides who leads it. Adopting the term's log turns a candidate into the
+/// The term number determines the leader. Adopting the term's log turns a candidate into the
 /// leader, and a joining voter into a follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Role {

@@ -10,12 +10,12 @@ use super::turn::Weigher;
 use super::{Committed, Configuration, Election, Founding, MAX_VOTERS, OnTimeout, Replica};
 use crate::limits::Limits;
 
-/// The largest jump when an incarnation is not read from the clock: about a second, in
-/// microseconds. It is prime, so even a coarse clock can produce every jump size.
+/// The maximum step from one incarnation to the next when the clock cannot be used: about a second,
+/// in microseconds. It is prime, so even a coarse clock can produce every jump size.
 const MAX_INCARNATION_STEP: u64 = 999_983;
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
-    /// Creates voter number `own`, counted from 0, with no records.
+    /// Creates the voter with index `own` and no records.
     ///
     /// `incarnation` is 0 when the cluster first starts. After memory loss it must be nonzero and
     /// never used before, and the voter does not count until the others admit it. If they know a

@@ -42,12 +42,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             return self.retransmit(from);
         }
         if message.peer > self.incarnation() {
-            // The clock was set back, so this incarnation is below an earlier one.
+            // The clock was set back, so this incarnation is lower than an earlier one.
             self.lose_memory(self.incarnation_above(message.peer));
         }
         self.update_incarnation(from, message.incarnation);
         if message.incarnation < self.durable.incarnations[from] {
-            // The message is stale, because its sender has since lost its memory. The sender may not
+            // The message is stale: its sender has since lost its memory. The sender may not
             // know that it had a later incarnation, so the reply tells it.
             self.retransmit(from);
             return;
@@ -183,9 +183,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             }
             Role::Candidate | Role::Joining => {}
         }
-        self.write_messages();
-        self.return_lead();
-        self.write_messages();
+        self.build_messages();
+        self.hand_back_if_idle();
+        self.build_messages();
         self.assert_invariants();
     }
 
@@ -207,7 +207,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         debug_assert!(self.peers.iter().all(|peer| peer.acked <= Some(log.end())));
     }
 
-    /// Whether this voter has to send commands to the leader now.
+    /// Whether this voter should forward commands to the leader now.
     ///
     /// While earlier commands are in flight, new ones wait for the ack that the leader's next
     /// entries trigger. A busy voter thus sends one message per round trip (Nagle's algorithm, RFC
@@ -284,11 +284,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         voters[..count].iter().chain(others).copied().collect()
     }
 
-    fn write_messages(&mut self) {
+    fn build_messages(&mut self) {
         for voter in 0..self.peers.len() {
             let peer = &mut self.peers[voter];
             if !peer.is_receiving && std::mem::take(&mut peer.is_due) && voter != self.own {
-                let body = self.write_body(voter);
+                let body = self.build_body(voter);
                 let is_everywhere = matches!(&body, Body::Append(part)
                     if part.end() == self.durable.log.end() && self.is_stored_by_others(voter));
                 self.peers[voter].is_watching = !is_everywhere;
@@ -307,16 +307,18 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// Builds the message for a voter. It depends only on the current state, so it can be sent or
     /// retransmitted at any time.
-    fn write_body(&mut self, voter: usize) -> Body<C, S> {
+    fn build_body(&mut self, voter: usize) -> Body<C, S> {
         match self.role() {
-            Role::Leader => self.write_append(voter),
-            Role::Joining | Role::Follower if voter == self.leader() => self.write_to_leader(),
+            Role::Leader => self.build_append(voter),
+            Role::Joining | Role::Follower if voter == self.leader() => {
+                self.build_body_for_leader()
+            }
             Role::Candidate | Role::Joining | Role::Follower => Body::NewTerm,
         }
     }
 
-    /// An ack, a vote, or a request for the term's log.
-    fn write_to_leader(&mut self) -> Body<C, S> {
+    /// Builds an ack, a vote, or a request for the term's log.
+    fn build_body_for_leader(&mut self) -> Body<C, S> {
         let is_asking = std::mem::take(&mut self.is_asking);
         if self.has_joined() && !is_asking {
             return Body::Ack {
@@ -337,8 +339,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// The commands to forward: all new ones, plus the oldest ones sent but not yet in the log.
-    /// Each ack thus makes up for a dropped one at no extra cost.
+    /// Returns the commands to forward: all new ones, plus the oldest that were sent but are not in
+    /// the log yet. Each ack thus makes up for a dropped one at no extra cost.
     fn take_commands(&mut self) -> Vec<C> {
         let log = &self.durable.log;
         let is_in_log = |command: &C| {
@@ -358,8 +360,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         commands
     }
 
-    /// The entries that a voter has not acknowledged, or a probe that asks how much it has.
-    fn write_append(&mut self, voter: usize) -> Body<C, S> {
+    /// Builds an append with a voter's unacknowledged entries, or a probe for its position.
+    fn build_append(&mut self, voter: usize) -> Body<C, S> {
         let configuration = self.explicit_configuration();
         let Some(start) = self.peers[voter].start() else {
             return Body::NewTerm;

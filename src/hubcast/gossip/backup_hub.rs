@@ -7,7 +7,7 @@
 //! 1. The node probes the earlier nodes: one, then two more, then four more. The first to reply is
 //!    its backup hub until its parent recovers.
 //! 2. If no earlier node replies, it probes all later nodes and becomes the backup hub of those
-//!    that reply. So each part of a partitioned network has a hub.
+//!    that reply. This gives each side of a partition a hub.
 //! 3. A node that becomes a backup hub alerts all later nodes with a probe. Otherwise a node with
 //!    nothing to send would not notice that its parent is down.
 //! 4. Meanwhile the node and its parent probe each other as [suspects](super::recovery). When the
@@ -54,7 +54,7 @@ impl BackupHubs {
         self.needs_backup
     }
 
-    /// Whether this node is a backup hub that has neither a hub nor a backup hub of its own.
+    /// Whether this node is a backup hub with no reachable hub above it.
     pub(super) fn is_acting_hub(&self) -> bool {
         self.is_backup_hub && self.search_at.is_some()
     }
@@ -70,12 +70,12 @@ impl BackupHubs {
             .parent()
             .is_some_and(|hub| hub.link.is_unreachable());
         let is_search_due = self.search_at.is_some_and(|at| at <= now);
-        let is_any_touched = neighbours
+        let is_backup_touched = neighbours
             .touched()
             .range(neighbours.backup_indices())
             .next()
             .is_some();
-        if needs_backup == self.needs_backup && !is_search_due && !is_any_touched {
+        if needs_backup == self.needs_backup && !is_search_due && !is_backup_touched {
             return;
         }
         self.needs_backup = needs_backup;
@@ -95,7 +95,7 @@ impl BackupHubs {
                 backup.peer_need.suspend();
                 link.close();
                 if is_useful {
-                    // The neighbour may lack an item, so this node keeps trying.
+                    // The neighbour may be missing an item, so this node keeps trying.
                     backup.is_opening = true;
                     link.probe_before_sync();
                 }
@@ -134,7 +134,7 @@ impl BackupHubs {
     }
 
     /// Probes all later nodes until they reply, prompting each to check on its parent. If this node
-    /// needs a backup hub itself, it opens backup links to them.
+    /// needs a backup hub itself, it also opens backup links to them.
     pub(super) fn alert_later_nodes(&self, neighbours: &mut Neighbours<impl Item>) {
         for position in neighbours.own_position() + 1..neighbours.ids().len() {
             if neighbours.at(position).is_none_or(|n| !n.kind.is_open()) {
@@ -176,8 +176,8 @@ impl BackupHubs {
         self.search_at = Some(now + pause);
     }
 
-    /// Opens a backup link to the node at `position`: immediately if that node already needs it, or
-    /// else when it replies to a probe.
+    /// Opens a backup link to the node at `position`: immediately if that node already needs it,
+    /// otherwise once it replies to a probe.
     fn open_link(&self, position: usize, neighbours: &mut Neighbours<impl Item>) {
         let name = neighbours.ids()[position].clone();
         let Ok(index) = neighbours.find_or_add(&name) else {
@@ -205,8 +205,8 @@ impl BackupHubs {
 /// Opens or closes a backup link after a segment has arrived on it. Does nothing on a tree
 /// link.
 ///
-/// If the neighbour starts needing the link, or an earlier node sends a probe, it may have lost the
-/// hub that we share, so this node pings its parent.
+/// If the neighbour starts needing the link, or an earlier node sends a probe, the shared hub may
+/// be down, so this node pings its parent.
 pub(super) fn update_link<I: Item>(
     neighbours: &mut Neighbours<I>,
     from: usize,

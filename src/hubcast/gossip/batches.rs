@@ -19,7 +19,7 @@ use crate::time::Instant;
 /// they count as late.
 const WAITED_IF_RESENT: u64 = 1 << 32;
 
-/// The flush schedules for the parent and for the children.
+/// The flush schedules for both batches.
 #[derive(Clone, Debug)]
 pub(super) struct Batches {
     parent_schedule: ParentSchedule,
@@ -136,7 +136,7 @@ impl Batches {
         }
     }
 
-    /// The `next` field of the deltas to the children.
+    /// The `next` field for deltas sent to the children.
     pub(super) fn announcement(&mut self, now: Instant) -> Option<(u64, u64)> {
         let announcement = if self.is_root {
             self.children_schedule.announcement(now)
@@ -146,7 +146,7 @@ impl Batches {
         announcement.map(Announcement::as_millis)
     }
 
-    /// The `waited` field of a delta to `neighbour`, in milliseconds.
+    /// The `waited` field for a delta sent to `neighbour`, in milliseconds.
     pub(super) fn waited<I>(&self, now: Instant, neighbour: &Neighbour<I>, is_resent: bool) -> u64 {
         if neighbour.is_parent && is_resent {
             WAITED_IF_RESENT

@@ -56,8 +56,8 @@ impl CatchUp {
         self.greet_at = None;
     }
 
-    /// Whether to exchange digests with this tree neighbour. A node that is still catching up lacks
-    /// most items, so it syncs only with its source.
+    /// Whether to exchange digests with this tree neighbour. A node that is still catching up is
+    /// missing most items, so it syncs only with its source.
     pub(super) fn may_sync_with(&self, index: usize) -> bool {
         self.has_caught_up || self.source == Some(index)
     }
@@ -72,8 +72,8 @@ impl CatchUp {
         }
     }
 
-    /// Called on learning that this node had an earlier incarnation. Its tree neighbours hold items
-    /// it once had, so it requests digests from those that have sent nothing yet.
+    /// Called when this node learns that it has restarted. Its tree neighbours still hold its old
+    /// items, so it requests a digest from each one it has not heard from.
     pub(super) fn handle_earlier_incarnation(&self, neighbours: &mut Neighbours<impl Item>) {
         if self.has_caught_up {
             return;

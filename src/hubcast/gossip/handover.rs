@@ -15,7 +15,7 @@ use crate::item::Item;
 use crate::link::{self, Link, Segment};
 use crate::time::Instant;
 
-/// An unmeasured round trip is allowed the latency target minus this margin. With the default
+/// An unmeasured round trip may take up to the latency target minus this margin. With the default
 /// target, waiting any longer would leave no room to fail over within 3 s.
 const FAILOVER_MARGIN: Duration = Duration::from_millis(150);
 
@@ -47,7 +47,7 @@ impl Handover {
         segment: &Segment<I>,
         link: &Link<I>,
     ) {
-        // A delta implies a flush, and a clear `watch` flag means that nobody else lacks anything.
+        // A delta implies a flush, and a clear `watch` flag means that no other node is behind.
         let has_flushed = !segment.items.is_empty() || !segment.watch;
         self.sent_at
             .take_if(|at| link.unacked() == 0 && (has_flushed || now >= *at + self.target));

@@ -9,7 +9,7 @@ pub enum LinkKind {
 }
 
 impl LinkKind {
-    /// Whether items travel on the link.
+    /// Whether the link carries items.
     pub fn is_open(self) -> bool {
         match self {
             LinkKind::Tree => true,
@@ -31,7 +31,7 @@ impl LinkKind {
         matches!(self, LinkKind::Backup(backup) if backup.peer_need.is_active())
     }
 
-    /// The `need` field of the segments that this node sends on the link.
+    /// The `need` field for outgoing segments.
     pub fn need(self) -> u64 {
         match self {
             LinkKind::Tree => 0,
@@ -68,7 +68,7 @@ impl BackupLink {
     }
 }
 
-/// Whether one end needs a backup link, as a version number.
+/// Whether one end needs a backup link, encoded as a version number.
 ///
 /// The version is incremented whenever the need starts or ends, so it is odd while the need is
 /// active. A segment with an older version is late and has no effect.

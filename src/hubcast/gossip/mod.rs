@@ -27,8 +27,8 @@
 //!
 //! **Backup hubs** stand in for an unresponsive hub. `init` gives every node the same node list. A
 //! node whose parent stops responding probes the nodes ahead of it in that list, and the first to
-//! respond becomes its backup hub (`backup_hub.rs`). A hub that dies with items it has not
-//! forwarded is noticed within about two seconds (`handover.rs`).
+//! respond becomes its backup hub (`backup_hub.rs`). If a hub dies before forwarding some items,
+//! their sender notices within about two seconds (`handover.rs`).
 //!
 //! **Watch.** While any of a hub's neighbours may be missing an item, a few others monitor the hub.
 //! If it dies, they notice, and the item still reaches every node (`watch.rs`).
@@ -38,10 +38,9 @@
 //! without a journal first asks just one of them, its *source*. The others get its digest once it
 //! has caught up with the source (`catch_up.rs`).
 //!
-//! **Greetings.** One second after starting, a node sends its digest to every neighbour it has
-//! exchanged nothing with. A link with traffic needs no greeting. However, a node that has sent
-//! items to its parent and heard nothing back pings it, so a node that starts out partitioned soon
-//! looks for a backup hub.
+//! **Greetings.** One second after starting, a node sends its digest on every link that has had no
+//! traffic. The other links need no greeting. However, a node that has sent items to its parent and
+//! heard nothing back pings it, so a node that starts out partitioned soon looks for a backup hub.
 //!
 //! The [lesson](crate::lesson) shows all of this in action, and [the full
 //! node](crate::lesson::the_full_node) lists which chapter covers what.
@@ -125,7 +124,7 @@ impl<I: Item> Gossip<I> {
     ///
     /// # Errors
     ///
-    /// If `ids` contains a duplicate or lacks `id`.
+    /// If `ids` has duplicates or does not contain `id`.
     pub fn new(
         config: &Config,
         now: Instant,
@@ -165,8 +164,8 @@ impl<I: Item> Gossip<I> {
     /// Switches to incarnation `epoch`, after the node reads its journal or learns that a neighbour
     /// has seen a later incarnation.
     ///
-    /// `has_caught_up` says whether items were restored from the journal. If so, the node lacks
-    /// little and can exchange digests with all neighbours at once.
+    /// `has_caught_up` says whether items were restored from the journal. If so, the node is nearly
+    /// up to date and can exchange digests with all neighbours at once.
     pub fn restart(&mut self, now: Instant, epoch: u64, has_caught_up: bool) {
         for index in self.neighbours.indices() {
             let neighbour = self.neighbours.touch(index);
@@ -408,16 +407,16 @@ impl<I: Item> Gossip<I> {
         }))
     }
 
-    /// Whether the link to neighbour `from` needs the digest that just arrived. If so, pass the
-    /// items missing from the digest to [`queue_missing_items`](Gossip::queue_missing_items).
+    /// Whether the link to neighbour `from` is waiting for the digest that just arrived. If so,
+    /// pass the missing items to [`queue_missing_items`](Gossip::queue_missing_items).
     pub fn needs_digest(&self, from: usize) -> bool {
         let is_ready = !self.neighbours.is_in_tree(from) || self.catch_up.may_sync_with(from);
-        // No items travel on a closed backup link, though late digests may still arrive there.
+        // A closed backup link carries no items, though late digests may still arrive on it.
         let Neighbour { kind, link, .. } = &self.neighbours[from];
         is_ready && kind.is_open() && link.needs_digest()
     }
 
-    /// Queues the items that neighbour `to` lacks. From now on its link accepts new items too.
+    /// Queues the items that neighbour `to` is missing. From now on its link accepts new items too.
     ///
     /// Items that normally only spread downwards may go up here, so a hub that lost its state
     /// recovers them from below.

@@ -19,7 +19,7 @@ use crate::limits::Limits;
 use crate::link::{self, Link};
 use crate::time::Instant;
 
-/// A node that this one has a link to.
+/// A node linked to this one.
 #[derive(Clone, Debug)]
 pub(super) struct Neighbour<I> {
     pub(super) id: String,
@@ -98,7 +98,7 @@ impl<I> IndexMut<usize> for Neighbours<I> {
 }
 
 impl<I: Item> Neighbours<I> {
-    /// Creates node `id`'s tree links. Fails if `ids` contains a duplicate or lacks `id`.
+    /// Creates node `id`'s tree links. Fails if `ids` has duplicates or does not contain `id`.
     pub(super) fn new(
         config: &Config,
         limits: &Limits,
@@ -252,7 +252,7 @@ impl<I: Item> Neighbours<I> {
         })
     }
 
-    /// The position of node `name` in the node list; `None` for this node.
+    /// The named node's position in the node list; `None` for this node.
     pub(super) fn position(&self, name: &str) -> Option<usize> {
         self.ids
             .iter()

@@ -26,7 +26,7 @@ use crate::time::Instant;
 /// second, however many neighbours are suspect.
 pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The time since the suspects last changed is divided by this to get the round-robin interval.
+/// The round-robin interval is the time since the set of suspects last changed, divided by this.
 ///
 /// It starts growing after 8 s and reaches [`BACKOFF_CAP`](link::BACKOFF_CAP) after 96 s, so a node
 /// that is down for good costs few messages.
@@ -127,8 +127,8 @@ impl Suspects {
         if self.probe_at.take_if(|at| *at <= now).is_none() {
             return;
         }
-        // A probe restarts its link's timer, which must expire before a parent counts as
-        // unreachable. So the parent gets no round-robin probes until then.
+        // A probe restarts its link's timer, and a parent counts as unreachable only once that
+        // timer expires. Until then, the round robin skips the parent.
         let needs_probe = |index: &&usize| {
             let neighbour = &neighbours[**index];
             !neighbour.is_parent || neighbour.link.is_unreachable()

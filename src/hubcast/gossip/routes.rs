@@ -30,8 +30,8 @@ impl<I: Item> Gossip<I> {
         let from = delivery.map(|delivery| delivery.from);
         let child_on_path = match route {
             Route::To(node) => return self.forward(now, item, node, from),
-            // Such an item comes from a child or a backup hub only if this node's parent is not
-            // supplying it, and so may lack it too.
+            // If such an item arrives from a child or a backup hub, this node's parent did not
+            // supply it and may be missing it too.
             Route::Down(_) if from.is_some_and(|from| !self.is_parent(from)) => {
                 return self.spread_to_all(now, item, delivery);
             }

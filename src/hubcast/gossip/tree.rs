@@ -1,13 +1,13 @@
 //! The static two-level hub tree: which nodes are neighbours.
 //!
 //! A value must cross at least one edge to reach each of the other n - 1 nodes. So without
-//! batching, a value costs at least n - 1 messages. A *spanning tree* reaches this minimum: it has
+//! batching, a value costs at least n - 1 messages. A *spanning tree* achieves this minimum: it has
 //! exactly n - 1 edges and no cycle, so no node gets a value twice. (The lesson's chapter is [the
 //! bill](crate::lesson::the_bill).)
 //!
 //! **Why a star?** Every hop costs a network latency, so the best spanning tree is the shallowest
 //! one. In a star, any two leaves are two hops apart. Also, the node in the middle, the *hub*, can
-//! collect the values of all others and send them on together. Most of the saving comes from that.
+//! collect everyone's values and forward them together. Most of the saving comes from that.
 //!
 //! ```text
 //!             n0                          n0                 root hub
@@ -34,10 +34,10 @@
 
 /// The largest cluster that uses a single hub.
 ///
-/// With the default latency target, the hub of 2000 nodes handles about 11 000 messages a second
-/// (`./run.sh scale`), and can manage over a million simple ones (`./run.sh bench`). A message
-/// costs the same with 2000 neighbours as with 25. With several hubs and 100 ms latency, no time
-/// would be left for batching, and the cluster would send nine times as many messages.
+/// With the default latency target, the hub of a 2000-node cluster handles about 11 000 messages a
+/// second (`./run.sh scale`), and can manage over a million simple ones (`./run.sh bench`). A
+/// message costs the same with 2000 neighbours as with 25. With several hubs and 100 ms latency, no
+/// time would be left for batching, and the cluster would send nine times as many messages.
 pub const ONE_HUB_LIMIT: usize = 2000;
 
 /// A node's place in the tree.
@@ -45,7 +45,7 @@ pub const ONE_HUB_LIMIT: usize = 2000;
 pub struct Place {
     /// The parent's index in the node list; `None` for the root.
     pub parent: Option<usize>,
-    /// The indices of the children, ascending; empty for a leaf.
+    /// The children's indices in ascending order; empty for a leaf.
     pub children: Vec<usize>,
 }
 

@@ -2,15 +2,15 @@
 //!
 //! By acknowledging an item, a hub takes responsibility for it, and for the promise made to the
 //! client. If its message to one neighbour is dropped and it then dies, an idle cluster would never
-//! notice. So a few neighbours watch the hub until all of them have the item. These *guards* are
+//! notice. So a few neighbours watch the hub until every neighbour has the item. These *guards* are
 //! its first responsive neighbours, which are next in line to replace it.
 //!
-//! 1. While a neighbour is *unsettled*, because it has not acknowledged everything, each segment to
-//!    a guard says so (`watch`).
-//! 2. Under load there is always a next segment. After the last one, an ack without `watch` ends
+//! 1. While any neighbour is *unsettled* (it has not acknowledged everything), each segment to a
+//!    guard sets `watch`.
+//! 2. Under load, another segment always follows. After the last one, an ack without `watch` ends
 //!    the watch.
 //! 3. A guard that gets no such ack pings the hub. If the hub does not reply, the guard searches
-//!    for a [backup hub](super::backup_hub), and digests show which node lacks what.
+//!    for a [backup hub](super::backup_hub), and digests reveal who is missing what.
 //!
 //! Some nodes watch without being asked: a node watches its backup hub, and the root watches the
 //! leaves of an unresponsive hub. A node that watches a tree neighbour asks for guards of its own,
@@ -35,9 +35,9 @@ const MAX_GUARDS: usize = 3;
 /// Which neighbours watch this node, and why.
 #[derive(Clone, Debug)]
 pub(super) struct Watch {
-    /// The neighbours that may lack an item.
+    /// The neighbours that may be missing an item.
     unsettled: BTreeSet<usize>,
-    /// The neighbours that this node asks to watch it while another one is unsettled.
+    /// The neighbours asked to watch this node while any other neighbour is unsettled.
     guards: BTreeSet<usize>,
     /// The neighbours that were last told to watch this node.
     watching: BTreeSet<usize>,
@@ -73,8 +73,8 @@ impl Watch {
     /// neighbour is unsettled.
     ///
     /// This applies to the guards, to neighbours already watching, and to a neighbour whose items
-    /// get a standalone ack: it is handing over responsibility for them, and is the one node sure
-    /// to know that they exist.
+    /// get a standalone ack: it is handing over responsibility for them, and may be the only other
+    /// node that knows they exist.
     fn needs_watch(&self, index: usize, is_standalone_ack: bool) -> bool {
         let watches = self.watching.contains(&index) || self.guards.contains(&index);
         (watches || is_standalone_ack) && self.unsettled.iter().any(|other| *other != index)
@@ -181,8 +181,8 @@ pub(super) fn should_watch<I: Item>(
     is_asked || is_backup_hub || kind.is_needed() || neighbours.children() > 0 && has_lost_hub()
 }
 
-/// Stops watching the children of each suspect hub that has just replied. After a long outage the
-/// next ping, which would also end the watch, is minutes away.
+/// Stops watching the children of each suspect hub that has just replied. The next ping would end
+/// the watch too, but after a long outage it is minutes away.
 fn end_watch_below_recovered_hubs(neighbours: &mut Neighbours<impl Item>, suspects: &Suspects) {
     let recovered: Vec<usize> = neighbours
         .touched()

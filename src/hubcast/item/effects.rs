@@ -73,7 +73,7 @@ impl<'a, I> Effects<'a, I> {
         });
     }
 
-    /// Like `reply_to`, but takes a prepared `body` that lacks only `in_reply_to`.
+    /// Like `reply_to`, but takes a prepared `body` that is complete except for `in_reply_to`.
     pub(crate) fn reply_body(&mut self, client: &str, in_reply_to: &Json<'_>, body: &Verbatim) {
         let body = Json::parse(body.text().as_bytes()).unwrap_or(Json::Null);
         message::write(self.replies, self.node, client, |out| {

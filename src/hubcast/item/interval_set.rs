@@ -20,7 +20,7 @@ use crate::json;
 
 /// The maximum number of ranges in a block. Each takes 16 bytes, so an insertion moves at most 2
 /// KiB. Smaller blocks would cause more cache misses on reads.
-const MAX_BLOCK: usize = 128;
+const MAX_BLOCK_LEN: usize = 128;
 
 /// A set of `i64`, stored as non-adjacent ranges.
 #[derive(Clone, Debug, Default)]
@@ -47,7 +47,7 @@ impl IntervalSet {
         self.insert_range(value, value)
     }
 
-    /// Adds the values from `first` to `last`. Returns whether any of them were new.
+    /// Adds all values in `first..=last`. Returns whether any of them were new.
     ///
     /// The cost depends on how many ranges are merged, not on the number of values.
     pub fn insert_range(&mut self, first: i64, mut last: i64) -> bool {
@@ -92,13 +92,13 @@ impl IntervalSet {
             return;
         };
         let index = ranges_up_to(block, first).len();
-        if block.len() < MAX_BLOCK {
+        if block.len() < MAX_BLOCK_LEN {
             block.insert(index, (first, last));
-        } else if index == MAX_BLOCK {
+        } else if index == MAX_BLOCK_LEN {
             // Leave this block full, so that ascending values use the least memory.
             self.blocks.insert(first, vec![(first, last)]);
         } else {
-            let upper_half = block.split_off(MAX_BLOCK / 2);
+            let upper_half = block.split_off(MAX_BLOCK_LEN / 2);
             self.blocks.insert(upper_half[0].0, upper_half);
             self.add_range(first, last);
         }
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn inserting_all_ranges_of_a_set_restores_it() {
+    fn set_can_be_rebuilt_from_its_ranges() {
         let mut random = Random(7);
         let values: Vec<i64> = (0..3000).map(|_| random.below(9000) as i64 - 99).collect();
         let set = set(&values);
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn without_matches_a_filter() {
+    fn without_is_equivalent_to_filtering() {
         for seed in 0..200 {
             let mut random = Random(seed);
             let held: IntervalSet = (0..60).map(|_| random.below(100) as i64).collect();

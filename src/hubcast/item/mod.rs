@@ -1,7 +1,7 @@
 //! Items and digests: what nodes send each other, and the vocabulary that all layers share.
 //!
-//! Links, gossip and the replicated log carry items without knowing which workload made them. The
-//! public types are exported from [`workload`](crate::workload).
+//! Links, gossip and the replicated log carry items without knowing which workload created them.
+//! The public types are exported from [`workload`](crate::workload).
 
 mod crc32;
 mod effects;
@@ -35,8 +35,8 @@ pub trait Item: Clone + std::fmt::Debug + PartialEq + 'static {
         false
     }
 
-    /// Whether each hop checks that the next is responsive. A sender sets this after a timeout, or
-    /// if it has never had a reply.
+    /// Whether each hop checks that the next hop is responsive. A sender sets this after a timeout,
+    /// or if it has never had a reply.
     fn checks_route(&self) -> bool {
         false
     }
@@ -90,7 +90,7 @@ pub(crate) fn fnv(bytes: impl Iterator<Item = u8>) -> u128 {
     })
 }
 
-/// For workloads with no short summary: the neighbour sends all its items.
+/// For workloads whose state cannot be summarised: the neighbour sends all its items.
 impl Digest for () {
     const WHAT: &'static str = "null";
 

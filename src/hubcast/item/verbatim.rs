@@ -1,4 +1,4 @@
-//! JSON from a client that the nodes store and return unchanged.
+//! Client-supplied JSON, which the nodes store and return unchanged.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ pub(crate) const MAX_LENGTH: usize = 1 << 20;
 /// Serialised JSON without whitespace.
 ///
 /// Values are compared as text: `1` differs from `1.0`, and member order matters. Clones share the
-/// string, because every link keeps one.
+/// string, because every link keeps a clone.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Verbatim(Arc<str>);
 
@@ -46,7 +46,7 @@ impl Verbatim {
         Verbatim(json.to_string().into())
     }
 
-    /// Writes an object.
+    /// Builds an object from `members`.
     pub(crate) fn from_object(members: impl FnOnce(&mut json::Object<'_>)) -> Verbatim {
         let mut text = Vec::new();
         json::object(&mut text, members);

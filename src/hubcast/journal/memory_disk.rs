@@ -22,7 +22,7 @@ pub struct MemoryDisk {
 }
 
 impl MemoryDisk {
-    /// A disk with this journal, and no room for a second file.
+    /// Creates a disk that holds `journal` and has no room for a second file.
     pub fn with(journal: impl Into<Vec<u8>>) -> MemoryDisk {
         MemoryDisk {
             file: Rc::new(RefCell::new(journal.into())),

@@ -7,9 +7,9 @@
 //! 018fa0dd {"journal":6,"node":"n3","workload":"broadcast"}    the header: format, node, workload
 //! df2ff689 {"epoch":17}           the node starts, as incarnation 17
 //! b4ec62f9 {"synced":80}          a sync marker: the 80 bytes before it were synced
-//! 14c29a32 {"items":[3,5,8]}      the new items of one turn
+//! 14c29a32 {"items":[3,5,8]}      one turn's new items
 //! 02fa844d {"synced":130}
-//! 4dd819c7 {"items":[4]}          the new items of the next turn
+//! 4dd819c7 {"items":[4]}          the next turn's new items
 //! 4ab2ba56 {"synced":177}
 //! ```
 //!
@@ -20,7 +20,7 @@
 //! 018fa0dd {"journal":6,"node":"n3","workload":"broadcast"}
 //! a1c3f677 {"holds":[]}           this journal begins with a snapshot
 //! df2ff689 {"epoch":17}
-//! 1e13ca5b {"holds":[[3,5],8]}    the items 3 to 5, and 8
+//! 1e13ca5b {"holds":[[3,5],8]}    items 3 to 5, and 8
 //! 1be1b50c {"synced":131}
 //! ```
 //!
@@ -43,7 +43,7 @@
 //! number of bytes before it. If a marker follows a corrupt record, that record had been synced.
 //!
 //! - The marker itself is synced with the next turn, so it costs only about 25 bytes and one
-//!   `write`: 5 of the 165 microseconds of a single-value turn.
+//!   `write`: 5 microseconds out of 165 for a single-value turn.
 //! - A marker is valid only at the position it records. Stale, misplaced bytes therefore prove
 //!   nothing, and the reader detects a line missing from the middle.
 //! - A snapshot ends with its marker, and the whole file is synced before the rename.
@@ -64,7 +64,7 @@
 //! rewrites everything it read to a second one. If that fails, the node does not start, and the
 //! original is left unchanged.
 //!
-//! **Group commit.** An fsync takes 0.1 to 3 ms on the disk measured, so syncing every message
+//! **Group commit.** An fsync took 0.1 to 3 ms on the disk we measured, so syncing every message
 //! would limit a node to hundreds or thousands of messages per second. Instead it reads all
 //! available lines, stores their new items in one record, syncs once, and then sends all the
 //! replies ([`Journal::store`]).
@@ -74,7 +74,7 @@
 //!
 //! If a turn produces no output, its records are deferred until one does. Should the node be killed
 //! first, it is as if that turn's messages had never arrived. A hub collecting a batch thus syncs
-//! once for the whole batch, which cuts a run of `efficient` with journals from 4200 syncs to 1800.
+//! once for the whole batch, which cuts an `efficient` run with journals from 4200 syncs to 1800.
 //!
 //! **Why the epoch is stored.** A restarted node begins new streams. If its neighbours mistook them
 //! for the old ones, their acks would cover items that never arrived, so each incarnation needs a
@@ -95,8 +95,8 @@
 //!   recognised by its record `{"cluster":"5be0c19a77d3"}`, and [set aside](crate::cluster).
 //! - The other workloads merge. A node with an old copy, or none, recovers everything that another
 //!   node has stored, and an old journal brings its values back. Anything held only in a lost
-//!   journal is gone, and IDs can [repeat](crate::workload::unique_ids). Nodes may be added, removed
-//!   and reordered.
+//!   journal is gone, and IDs can [repeat](crate::workload::unique_ids). Nodes may be added,
+//!   removed and reordered.
 //!
 //! **Removing a journal** stops its node. After each sync, the process checks that the journal and
 //! lock paths still refer to its open files.
@@ -240,7 +240,7 @@ impl<D: Disk + ?Sized> Journal<D> {
         Journal::open_with(disk, header, min_compaction_length)
     }
 
-    /// Reads the journal that `header` describes, discarding any torn tail. The file is unchanged
+    /// Reads the journal identified by `header`, discarding any torn tail. The file is unchanged
     /// until the first [`store`](Journal::store).
     ///
     /// The journal is never compacted while it is shorter than `min_compaction_length`. This is
@@ -361,7 +361,7 @@ impl<D: Disk + ?Sized> Journal<D> {
             self.disk.append(&record)?;
             length += record.len() as u64;
         }
-        // The marker is written before the sync, but is true by the time of the rename.
+        // The marker is written before the sync, but is accurate by the time of the rename.
         let marker = sync_marker(length);
         self.disk.append(&marker)?;
         self.disk.sync()?;

@@ -22,7 +22,7 @@ use crate::workload::Workload;
 pub struct RecoveredState<W> {
     /// The workload, with every journalled item merged.
     pub workload: W,
-    /// The node's last incarnation, or 0 if the node has never started.
+    /// The node's latest incarnation, or 0 if the node has never started.
     pub epoch: u64,
     /// The length of the intact part in bytes; 0 for a new journal.
     pub length: u64,
@@ -59,7 +59,7 @@ pub(super) struct Reader<'a, W: Workload> {
     /// The expected header.
     header: Header<'a>,
     state: RecoveredState<W>,
-    /// The items of a turn whose last record has not been read yet.
+    /// Items buffered until their turn's last record is read.
     turn: Vec<W::Item>,
     section: Section,
     /// The line number of the last record read.
@@ -405,7 +405,7 @@ pub(super) fn find_marker_at_end(tail: &[u8], end: u64) -> Option<u64> {
 }
 
 /// Checks that the current voters are compatible with the log, which refers to them by index.
-fn check_voters(former: &[Json<'_>], present: &[String]) -> Result<(), String> {
+fn check_voters(former: &[Json<'_>], current: &[String]) -> Result<(), String> {
     let former: Vec<&str> = former
         .iter()
         .filter_map(|name| match name {
@@ -414,17 +414,17 @@ fn check_voters(former: &[Json<'_>], present: &[String]) -> Result<(), String> {
         })
         .collect();
     let lists = || {
-        let (former, present) = (former.join(", "), present.join(", "));
-        format!("its log was replicated on {former}, but would now be replicated on {present}")
+        let (former, current) = (former.join(", "), current.join(", "));
+        format!("its log was replicated on {former}, but would now be replicated on {current}")
     };
     let min = min_voters(former.len());
-    if former.iter().zip(present).any(|(name, own)| name != own) {
+    if former.iter().zip(current).any(|(name, own)| name != own) {
         Err(format!(
             "{}. List the nodes in their original order: nodes can only be added or removed at \
              the end",
             lists()
         ))
-    } else if present.len() < min {
+    } else if current.len() < min {
         Err(format!(
             "{}. Start at least the first {min} of the original nodes; with fewer, part of the \
              log may be missing",

@@ -23,7 +23,7 @@ pub(super) const EARLIER_VERSION: i64 = 2;
 /// The earliest version, which had no sync markers. The node still reads it.
 pub(super) const VERSION_WITHOUT_MARKERS: i64 = 1;
 
-/// A list of items is closed once it reaches this many bytes.
+/// A record takes no more items once its list reaches this many bytes.
 ///
 /// An item holds at most one 1 MiB client value, or a part of about 512 KiB, so a record stays far
 /// below the limits of [`json`].

@@ -311,9 +311,9 @@ fn foreign(bytes: &[u8]) -> String {
     error.to_string()
 }
 
-/// Writes a header with these voters, then opens it with different ones.
-fn change_voters(former: &[&str], present: &[&str]) -> io::Result<()> {
-    let [former, present] = [former, present]
+/// Writes a header with the `former` voters, then opens it with the `current` ones.
+fn change_voters(former: &[&str], current: &[&str]) -> io::Result<()> {
+    let [former, current] = [former, current]
         .map(|names| -> Vec<String> { names.iter().map(ToString::to_string).collect() });
     let with = |voters| Header {
         voters,
@@ -321,7 +321,7 @@ fn change_voters(former: &[&str], present: &[&str]) -> io::Result<()> {
     };
     let disk = MemoryDisk::default();
     with(&former).write(&mut disk.file.borrow_mut());
-    Journal::open_with::<Broadcast>(Box::new(disk), with(&present), 0).map(|_| ())
+    Journal::open_with::<Broadcast>(Box::new(disk), with(&current), 0).map(|_| ())
 }
 
 #[test]
@@ -476,7 +476,7 @@ fn failed_compaction_is_retried_once_the_journal_doubles() {
         ..MemoryDisk::default()
     };
     let (mut journal, _) = open(disk, "n3", 200).expect("a new journal");
-    // The journal's length before each compaction, and the error.
+    // For each compaction, the journal's length beforehand and any error.
     let mut attempts = Vec::new();
     for item in 0..30 {
         if attempts.len() == 2 {
@@ -560,7 +560,7 @@ fn long_turn_is_restored_atomically() {
     }
 }
 
-/// Format 3 wrote such lines. The disk returns them in parts.
+/// Format 3 had lines this long. The disk returns them in parts.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn old_journal_lines_may_exceed_the_message_limits() {

@@ -22,10 +22,10 @@ use super::*;
 /// replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SyncRequest {
-    /// The end of the neighbour's stream, including all items that this node lacks.
+    /// Where the neighbour's stream ends, once it includes everything this node is missing.
     StreamEnd,
-    /// The neighbour's digest as well, because we do not know what it holds. No items are queued
-    /// until it arrives.
+    /// The neighbour's digest as well, because this node does not know what it holds. No items are
+    /// queued until it arrives.
     Digest,
 }
 
@@ -55,7 +55,7 @@ impl<I: Item> Link<I> {
         self.addressee(segment) == Addressee::Current
     }
 
-    /// Closes a link that neither end needs. From now on it only replies.
+    /// Closes a link that neither end needs. From now on it sends only replies.
     pub fn close(&mut self) {
         self.stop_sending();
         self.incoming.stop_reports();
@@ -75,7 +75,7 @@ impl<I: Item> Link<I> {
         self.sync_end = None;
     }
 
-    /// Drops the queue and requests the neighbour's digest, which will show what it lacks.
+    /// Drops the queue and requests the neighbour's digest, which will show what it is missing.
     pub fn request_digest(&mut self) {
         self.stop_sending();
         self.open_request(SyncRequest::Digest);
@@ -130,7 +130,7 @@ impl<I: Item> Link<I> {
         !self.has_contact() && self.outgoing.end() == 0 && self.sync_request.is_none()
     }
 
-    /// Whether everything this node lacked at its last sync request has arrived.
+    /// Whether all items that were missing at the last sync request have arrived.
     pub fn is_synced(&self) -> bool {
         self.sync_end.is_some_and(|end| self.received() >= end)
     }
@@ -149,7 +149,7 @@ impl<I: Item> Link<I> {
     /// request.
     ///
     /// If the link [needs](Link::needs_digest) the digest, the caller must then
-    /// [queue](Link::queue_missing_items) the items that the neighbour lacks.
+    /// [queue](Link::queue_missing_items) the items that the neighbour is missing.
     pub(super) fn handle_digest(
         &mut self,
         segment: &Segment<I>,
@@ -179,7 +179,7 @@ impl<I: Item> Link<I> {
         is_reply
     }
 
-    /// Whether this node is awaiting the neighbour's digest to learn what it lacks.
+    /// Whether this node is waiting for a digest to learn what the neighbour is missing.
     pub fn needs_digest(&self) -> bool {
         self.sync_request == Some(SyncRequest::Digest)
     }
@@ -230,7 +230,7 @@ impl<I: Item> Link<I> {
             self.grace_until = None;
             self.retry_at = Some(now + self.timeout());
         }
-        // The end is unknown until this node has queued the items that the neighbour lacks.
+        // The end is unknown until this node has queued the items that the neighbour is missing.
         let end = (!self.needs_digest()).then(|| self.outgoing.backlog_end());
         Segment {
             digest: true,

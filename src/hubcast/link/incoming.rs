@@ -23,7 +23,7 @@ const NEVER: Instant = Instant::from_micros(u64::MAX);
 /// The part of a stream that has arrived.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Incoming {
-    /// One past the highest offset that the sender has mentioned.
+    /// One past the highest offset known to have been sent.
     end: u64,
     /// The ranges below `end` that have not arrived, in ascending order.
     gaps: Vec<Gap>,
@@ -118,8 +118,8 @@ impl Incoming {
     /// Returns the gaps to report at `now`, and schedules their next reports.
     ///
     /// A gap that stays open is reported again after one round trip, since the report or the
-    /// retransmission may be dropped. The next interval is two round trips, then three, and so on
-    /// up to [`BACKOFF_CAP`], or to one round trip if that is longer.
+    /// retransmission may be dropped. The interval then grows to two round trips, then three, and
+    /// so on. It is capped at [`BACKOFF_CAP`] or one round trip, whichever is longer.
     pub fn report_gaps(
         &mut self,
         now: Instant,

@@ -26,9 +26,9 @@
 //! records where each flight ends and when it was last sent.
 //!
 //! At most [`WINDOW`] items are in flight (*flow control*), and only as many bytes as the network
-//! has been seen to deliver promptly (the *congestion window*). The queue is limited in items and
-//! in bytes too. If a neighbour is down or too slow for the load, the link drops the queue, and a
-//! digest shows later what is missing (see [Anti-entropy](#anti-entropy)).
+//! has been seen to deliver promptly (the *congestion window*). The queue has item and byte limits
+//! too. If a neighbour is down or too slow for the load, the link drops the queue, and a later
+//! digest reveals what is missing (see [Anti-entropy](#anti-entropy)).
 //!
 //! There is no handshake. The first segment addresses any incarnation of the neighbour (`peer` 0).
 //! Every segment carries `una`, below which the receiver needs no items, so a receiver can join a
@@ -39,7 +39,7 @@
 //! Acks are *cumulative*: every item below the offset `ack` has arrived. One is *piggybacked* on
 //! every segment. A standalone ack goes out only if no other segment is sent within the *ack delay*
 //! (a *delayed ack*, RFC 1122, 4.2.3.2). If the link's round trip has not been measured yet, that
-//! ack requests a reply. So that the sender never waits for a delayed ack, a full segment is
+//! ack requests a reply. To keep delayed acks from stalling the sender, a full segment is
 //! acknowledged immediately, and the sender requests an ack once half of its congestion window is
 //! used.
 //!
@@ -160,8 +160,7 @@ pub const WINDOW: u64 = Limit::WindowItems.default_value() as u64;
 /// The [ack delay](ack_delay) exceeds the latency target by at least this much.
 ///
 /// With 25 nodes and 100 operations a second, a leaf sends two values a second, so most acks are
-/// piggybacked within a second. The delay only postpones the news that items arrived; losses are
-/// reported sooner.
+/// piggybacked within a second. Loss reports are not delayed.
 const ACK_DELAY: Duration = Duration::from_secs(1);
 
 /// The ack delay for the latency target `within`. It spans at least two flushes.
@@ -176,18 +175,18 @@ fn latency_target(ack_delay: Duration) -> Duration {
 
 /// The longest interval between probes of a suspect, and between reports of the same gap.
 ///
-/// A higher cap makes partitions cheaper. A lower one detects healing sooner on links that no hub
-/// probes.
+/// A higher cap makes partitions cheaper. A lower one detects recovery sooner on links without
+/// round-robin probes.
 pub const BACKOFF_CAP: Duration = Duration::from_secs(3);
 
 /// After this many timeouts, a neighbour is always [unreachable](Link::is_unreachable).
 const UNREACHABLE_TIMEOUTS: u32 = 2;
 
-/// The longest silence that a neighbour can announce: enough for 8 MB at 64 kB a second.
+/// The longest transfer time a neighbour can announce: enough for 8 MB at 64 kB a second.
 const MAX_ANNOUNCED: Duration = Duration::from_secs(128);
 
-/// How many deltas repeat the in-flight items after a loss. At 1% loss, a link sends redundant data
-/// half the time; after an isolated loss it soon stops.
+/// How many deltas duplicate the in-flight items after a loss. At 1% loss, a link sends redundant
+/// data half the time; after an isolated loss it soon stops.
 const REDUNDANT_DELTAS: u32 = 64;
 
 /// The highest valid epoch; anything higher is rejected. Read as a timestamp in microseconds, it
@@ -222,7 +221,7 @@ pub enum LinkError {
     Wrong(String),
 }
 
-/// The effects of a segment that matter to the [gossip](crate::gossip) layer, which owns the link.
+/// What the [gossip](crate::gossip) layer, which owns the link, needs to know about a segment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SegmentEffects {
     /// This node had an earlier incarnation. The neighbour remembers its epoch, or holds items that
@@ -282,7 +281,7 @@ pub struct Link<I> {
     sync_request: Option<SyncRequest>,
     /// Whether to send this node's digest, as a request, a reply or both.
     is_digest_due: bool,
-    /// Where the neighbour said its stream ends, including everything this node lacked.
+    /// The stream end reported by the neighbour. It covers everything this node was missing.
     sync_end: Option<u64>,
     /// Whether the neighbour has requested a digest that has not been sent yet.
     owes_digest: bool,
@@ -305,7 +304,7 @@ pub struct Link<I> {
     prober: Prober,
     /// The reason for the last retransmission.
     resend_cause: ResendCause,
-    /// How many more deltas repeat the items in flight, because of a recent loss.
+    /// How many more deltas will carry a copy of the in-flight items after a recent loss.
     redundant_deltas: u32,
     round_trip: RoundTrip,
     /// When the last round-trip sample was taken.
@@ -392,10 +391,10 @@ impl<I: Item> Link<I> {
     /// Appends an item to the queue, where it waits for [`release`](Link::release).
     ///
     /// While awaiting the neighbour's digest, drops the item and returns false. The digest will
-    /// show whether the neighbour lacks it.
+    /// show whether the neighbour needs it.
     pub fn push(&mut self, item: I) -> bool {
         if self.is_queue_full() {
-            self.replace_queue_by_digest();
+            self.replace_queue_with_digest();
         }
         let is_accepted = !self.needs_digest();
         if is_accepted {
@@ -407,8 +406,8 @@ impl<I: Item> Link<I> {
     /// Whether the queue has reached a limit. For a suspect neighbour, the limit is what one probe
     /// can carry.
     ///
-    /// A ping has a much shorter timeout than items do, so on a slow network it often expires
-    /// although the neighbour is fine. Dropping the queue would then stall the stream for several
+    /// A ping has a much shorter timeout than items do, so on a slow network it often expires even
+    /// though the neighbour is fine. Dropping the queue would then stall the stream for several
     /// round trips, so the link keeps a whole window.
     fn is_queue_full(&self) -> bool {
         let (queued, limits) = (self.outgoing.counted(), &self.limits);
@@ -424,9 +423,9 @@ impl<I: Item> Link<I> {
             || limits.is_reached(Limit::QueueBytes, beyond(Limit::WindowBytes, queued.bytes))
     }
 
-    /// Drops the queue. The neighbour's digest will show which items it lacks.
+    /// Drops the queue. The neighbour's digest will show which items it is missing.
     #[cold]
-    fn replace_queue_by_digest(&mut self) {
+    fn replace_queue_with_digest(&mut self) {
         if self.is_suspect() {
             self.probe_before_sync();
         } else {
@@ -448,9 +447,9 @@ impl<I: Item> Link<I> {
 
     /// Whether there is solid evidence that the neighbour is unreachable.
     ///
-    /// Before the first round-trip sample the timeout is a guess, and an ack may just be slow. So
-    /// it takes two timeouts, unless this node requested an immediate reply. A [watch](Link::watch)
-    /// ping also takes two.
+    /// Before the first round-trip sample the timeout is a guess, and an ack may just be slow. Two
+    /// timeouts are therefore required, unless this node requested an immediate reply. A
+    /// [watch](Link::watch) ping also requires two.
     pub fn is_unreachable(&self) -> bool {
         let is_reliable = self.round_trip.is_measured() || self.has_open_request();
         let required = if is_reliable && !self.prober.is_watch_ping() {
@@ -568,7 +567,7 @@ impl<I: Item> Link<I> {
             // Only a digest completes a sync request. An acknowledged probe triggers a retry.
             is_sync_reply || is_sync_resumed
         } else if self.prober.is_pinging() {
-            // A neighbour that receives nothing may still send items, so they prove nothing.
+            // Incoming items prove nothing: the neighbour may be able to send but not receive.
             has_new_ack || is_probe_acked
         } else if self.outgoing.flights.is_empty() {
             // No ack can arrive, so new items count as a reply. If nothing is outstanding, the
@@ -693,7 +692,7 @@ impl<I: Item> Link<I> {
         self.outgoing.assert_invariants();
         debug_assert!(!self.needs_digest() || self.unacked() == 0);
         debug_assert!(!self.owes_digest || self.is_digest_due);
-        // A digest that has to wait starts the timer when it is sent.
+        // A deferred digest starts the timer only once it is sent.
         debug_assert!(self.retry_at.is_some() || !self.is_awaiting_reply() || self.is_digest_due);
     }
 
@@ -761,7 +760,7 @@ impl<I: Item> Link<I> {
         let count = self
             .outgoing
             .count_sendable(self.window_bytes(), &self.limits);
-        // During the grace period the link is either busy or broken, so more items would not help.
+        // During the grace period the link is congested or down, so sending more would not help.
         if count == 0 || self.grace_until.is_some() {
             return None;
         }
@@ -775,7 +774,7 @@ impl<I: Item> Link<I> {
     /// Creates an ack that announces the items in `start..end`, if sending them may take longer
     /// than the ack delay. Otherwise the neighbour would mistake the silence for a failure.
     fn announce(&mut self, now: Instant, start: u64, end: u64) -> Option<Segment<I>> {
-        let (outgoing, room) = (&self.outgoing, self.segment_room());
+        let (outgoing, room) = (&self.outgoing, self.max_segment_bytes());
         let count = outgoing.count_fitting(start, end - start, room, &self.limits);
         let time = self
             .window
@@ -792,7 +791,7 @@ impl<I: Item> Link<I> {
 
     /// Sends as many items from `start..end` as fit in one segment. Some may already be in flight.
     fn send(&mut self, now: Instant, start: u64, end: u64) -> Segment<I> {
-        let (outgoing, room) = (&self.outgoing, self.segment_room());
+        let (outgoing, room) = (&self.outgoing, self.max_segment_bytes());
         let end = start + outgoing.count_fitting(start, end - start, room, &self.limits);
         self.outgoing.mark_sent(now, start, end);
         self.retry_at.get_or_insert(now + self.timeout());
@@ -809,7 +808,7 @@ impl<I: Item> Link<I> {
 
     /// The segment size in bytes: half the window, so one half can be in flight while the other is
     /// acked.
-    fn segment_room(&self) -> usize {
+    fn max_segment_bytes(&self) -> usize {
         self.window_bytes().div_ceil(2)
     }
 

@@ -1,6 +1,6 @@
 //! The outgoing stream: the items that the neighbour has not acknowledged yet.
 //!
-//! Each item has an *offset*, its number in the stream. [`link`](super) has a diagram of the four
+//! Each item has an *offset*, its position in the stream. [`link`](super) has a diagram of the four
 //! offsets that divide the stream: `una`, `nxt`, `released` and `end`.
 //!
 //! A *flight* is a run of items sent together, with the time they were last sent. [Loss
@@ -25,7 +25,7 @@ pub fn size(item: &impl Item) -> usize {
     }
 }
 
-/// A number of items and their [size].
+/// An item count and the items' total [size].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Amount {
     pub items: usize,
@@ -50,7 +50,7 @@ pub struct Outgoing<I> {
     queue_bytes: usize,
     flight_bytes: usize,
     /// The peak backlog since the queue was last empty. It is exempt from the queue limits;
-    /// otherwise a larger state could never be sent.
+    /// otherwise a state that exceeds them could never be sent.
     exempt: Amount,
 }
 
@@ -223,7 +223,7 @@ impl<I: Item> Outgoing<I> {
         self.count_fitting(nxt, window_end - nxt, window - self.flight_bytes, limits)
     }
 
-    /// How many items from `start` on fit into one segment and into `room` bytes, up to `max`.
+    /// How many items from `start` fit in both one segment and `room` bytes, up to `max`.
     pub fn count_fitting(&self, start: u64, max: u64, room: usize, limits: &Limits) -> u64 {
         let max = limits.cap(Limit::SegmentItems, max as usize);
         let mut bytes = 0;
@@ -240,18 +240,18 @@ impl<I: Item> Outgoing<I> {
         fitting.count() as u64
     }
 
-    /// How many items a probe carries, starting at `una`. It repeats all items in flight or none,
-    /// and adds new ones while there is room. A large first item is included, since it is not a
-    /// retransmission.
+    /// How many items a probe carries, starting at `una`. It retransmits either all in-flight items
+    /// or none, and adds new ones while there is room. A large first item is included, since it is
+    /// not a retransmission.
     pub fn count_for_probe(&self, limits: &Limits) -> u64 {
         if limits.is_exceeded(Limit::ProbeBytes, self.flight_bytes) {
             return 0;
         }
-        self.count_cheap(limits)
+        self.count_fitting_probe(limits)
     }
 
-    /// How many items from `una` on fit in a probe. The first always does.
-    pub fn count_cheap(&self, limits: &Limits) -> u64 {
+    /// How many items fit in a probe, starting at `una`. The first always does.
+    pub fn count_fitting_probe(&self, limits: &Limits) -> u64 {
         let mut bytes = 0;
         let fitting = self.queue.iter().take_while(|item| {
             let is_first = bytes == 0;

@@ -19,7 +19,7 @@ pub struct Prober {
     pub cause: ResendCause,
     /// When the last probe or sync request was sent.
     pub sent_at: Option<Instant>,
-    /// When the link first probed after the last reply or sync request.
+    /// When the first probe since the last reply or sync request was sent.
     asked_at: Option<Instant>,
     /// Whether a ping is due or unanswered.
     is_pinging: bool,
@@ -105,8 +105,8 @@ impl<I: Item> Link<I> {
 
     /// How long a watched neighbour may be silent before it is pinged.
     ///
-    /// The neighbour waits for other nodes' delayed acks and then delays its own. The time doubles
-    /// with each ping, since one of those nodes may be down for good.
+    /// The neighbour waits for other nodes' delayed acks and then delays its own. This interval
+    /// doubles with each ping, since one of those nodes may be down for good.
     fn watch_delay(&self) -> Duration {
         let delay = 3 * (self.round_trip.longest() + self.ack_delay);
         delay * (1 << self.prober.watch_pings.min(MAX_WATCH_DOUBLINGS))

@@ -28,7 +28,7 @@ pub enum ResendCause {
     /// The backoff interval for probing a suspect has elapsed.
     #[default]
     Backoff,
-    /// The suspect neighbour has sent something.
+    /// A segment has arrived from the suspect neighbour.
     PeerActive,
     /// Another suspect neighbour has replied.
     Recovery,
@@ -123,8 +123,8 @@ impl<I: Item> Link<I> {
         self.sync_request.is_some() || self.prober.is_pinging()
     }
 
-    /// When the current wait began: when the last probe or sync request was sent, or else the
-    /// oldest unacknowledged items. `None` if nothing was sent.
+    /// When the current wait began: the send time of the last probe or sync request if one is open,
+    /// otherwise of the oldest unacknowledged items. `None` if nothing was sent.
     pub fn awaiting_since(&self) -> Option<Instant> {
         self.in_flight_since()
             .filter(|_| !self.has_open_request())
@@ -198,7 +198,7 @@ impl<I: Item> Link<I> {
         has_new_ack
     }
 
-    /// Marks the flights that the segment shows to be lost. There are two signs:
+    /// Marks flights as lost, based on an incoming segment. There are two signs of loss:
     ///
     /// - The segment reports part of the flight as missing.
     /// - The flight was last sent over a round trip ago, yet the segment does not acknowledge it
@@ -215,7 +215,7 @@ impl<I: Item> Link<I> {
         let echo = segment.echo.map(Instant::from_micros);
         let is_overtaken = |flight: &Flight| echo > Some(flight.sent_at + reordering_window);
         // The ack says nothing about later flights, but retransmitting a few small ones is cheaper
-        // than asking about each.
+        // than probing for each.
         let first = self
             .outgoing
             .flights
@@ -224,7 +224,7 @@ impl<I: Item> Link<I> {
         let overdue_end = first.map_or(0, |first| {
             first
                 .end
-                .max(self.outgoing.una + self.outgoing.count_cheap(&self.limits))
+                .max(self.outgoing.una + self.outgoing.count_fitting_probe(&self.limits))
         });
         let mut start = self.outgoing.una;
         let mut is_overdue = true;
@@ -234,9 +234,8 @@ impl<I: Item> Link<I> {
             let mut is_missing = age >= fastest_report && segment.missing.iter().any(has_overlap);
             is_overdue &= age > loss_delay;
             if self.limits.is_exceeded(Limit::RedundantBytes, flight.load) {
-                // A gap proves that the original was overtaken, but says nothing about a
-                // retransmission. With a full window nothing can overtake that, so fall back on its
-                // age.
+                // A gap proves that the original was overtaken, but not a retransmission. Nothing
+                // can overtake one while the window is full, so fall back on its age.
                 let delay = self.ack_delay + self.window.transfer_time(flight.load);
                 let is_stale = age > fastest_report + delay;
                 is_missing &= is_overtaken(flight) || !flight.is_resent || is_stale;
@@ -259,8 +258,8 @@ impl<I: Item> Link<I> {
         if !self.round_trip.is_measured()
             && self.outgoing.flights.iter().any(|flight| flight.is_lost)
         {
-            // The neighbour can send, but may be receiving nothing. Only the timer would reveal
-            // that, and so far it is just a guess.
+            // The neighbour can send, but may be receiving nothing. Without a ping, only the
+            // timeout would reveal that, and it is still a guess.
             self.ping();
         }
     }
@@ -320,8 +319,8 @@ impl<I: Item> Link<I> {
     }
 
     /// Creates a probe: a segment that requests an immediate ack. If only a few items are in
-    /// flight, it repeats them all, lost or not. Otherwise it is empty, and the reply shows what
-    /// was lost.
+    /// flight, it retransmits them all, lost or not. Otherwise it is empty, and the reply shows
+    /// what was lost.
     pub(super) fn probe_segment(&mut self, now: Instant) -> Segment<I> {
         self.prober.record_probe(now);
         self.resend_cause = std::mem::take(&mut self.prober.cause);
@@ -346,8 +345,8 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// Decides whether the next delta, with `count` new items, also repeats the items in flight.
-    /// Call it once for each delta.
+    /// Decides whether the next delta, with `count` new items, also carries a copy of the in-flight
+    /// items. Call it once per delta.
     pub(super) fn use_redundancy(&mut self, count: u64) -> bool {
         if self.redundant_deltas == 0 {
             return false;
@@ -358,7 +357,7 @@ impl<I: Item> Link<I> {
         let (outgoing, limits) = (&self.outgoing, &self.limits);
         !limits.is_exceeded(Limit::RedundantItems, total as usize)
             && !limits.is_exceeded(Limit::RedundantBytes, outgoing.bytes(una, una + total))
-            && outgoing.count_fitting(una, total, self.segment_room(), limits) == total
+            && outgoing.count_fitting(una, total, self.max_segment_bytes(), limits) == total
     }
 
     /// The retransmission timeout: the longest expected round trip plus the neighbour's ack delay,

@@ -1,9 +1,9 @@
 //! Round-trip estimation (RFC 6298) from echoed timestamps.
 //!
-//! Each segment with items, each probe and each sync request carries a
-//! [timestamp](crate::link::Segment::ts). The neighbour echoes it in its next segment (RFC 7323,
-//! 3.2), together with how long it [held](crate::link::Segment::held) it, as in QUIC (RFC 9000,
-//! 13.2.5). The time since the timestamp, minus the held time, is one sample.
+//! Every delta, probe and sync request carries a [timestamp](crate::link::Segment::ts). The
+//! neighbour echoes it in its next segment (RFC 7323, 3.2), together with how long it
+//! [held](crate::link::Segment::held) it, as in QUIC (RFC 9000, 13.2.5). One sample is the time
+//! since the timestamp, minus the hold time.
 //!
 //! A retransmission has a timestamp of its own, so its ack gives a valid sample as well. *Karn's
 //! rule* (RFC 6298, 3) is not needed.
@@ -60,8 +60,8 @@ impl RoundTrip {
     /// estimate is capped first.
     ///
     /// If the link `was_suspect`, the sample may include the neighbour's downtime. So it counts as
-    /// the first measurement only if it is no longer than the initial estimate. But a second long
-    /// sample shows that the network is slow, and the shorter of the two counts.
+    /// the first measurement only if it is no longer than the initial estimate. However, a second
+    /// long sample confirms that the network is slow, and the shorter of the two is used.
     pub fn sample(&mut self, time: Duration, was_suspect: bool) {
         let is_plausible = !was_suspect || time <= INITIAL_ROUND_TRIP;
         if !self.is_measured {

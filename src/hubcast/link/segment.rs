@@ -25,7 +25,7 @@ pub struct Segment<I> {
     /// The receiver needs nothing below this offset in the sender's stream. Omitted if equal to
     /// `offset`.
     pub una: u64,
-    /// The offset of the first item. Without items, the next offset that the sender will use.
+    /// The offset of the first item. In an empty segment, the sender's next offset.
     pub offset: u64,
     /// Consecutive items, starting at `offset`.
     pub items: Vec<I>,
@@ -47,7 +47,7 @@ pub struct Segment<I> {
     pub next: Option<(u64, u64)>,
     /// Whether the segment carries a digest.
     pub digest: bool,
-    /// With a digest: where the sender's stream ends, including everything the receiver lacks.
+    /// With a digest: where the sender's stream ends, including everything the receiver is missing.
     /// Omitted until those items are queued. In other segments: the new end, if new items have
     /// overtaken them.
     pub end: Option<u64>,
@@ -56,7 +56,7 @@ pub struct Segment<I> {
     /// marks a late segment. Omitted when 0.
     pub need: u64,
     /// Whether the receiver must watch the sender, because another of the sender's neighbours may
-    /// still lack an item. Omitted when false.
+    /// still be missing an item. Omitted when false.
     pub watch: bool,
     /// The gaps in the receiver's stream, to be retransmitted. Omitted when empty.
     pub missing: Vec<Range>,

@@ -20,13 +20,13 @@ const REORDERING_BYTES: usize = 3 * MIN_BYTES;
 /// a full window causes no timeouts in the other direction.
 const QUEUE_DELAY: Duration = Duration::from_millis(500);
 
-/// Limits growth to this multiple of a load that has actually been in flight.
+/// The window grows to at most this multiple of the bytes that were actually in flight.
 const MAX_GROWTH: usize = 4;
 
 /// A link's bandwidth estimate.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Window {
-    /// The bytes that the network delivers within the target delay.
+    /// How many bytes the network can deliver within the target delay.
     bytes: usize,
     /// The shortest round trip under light load, assumed to be free of queueing.
     min_round_trip: Option<Duration>,

@@ -39,7 +39,7 @@ use crate::workload::unique_ids::UniqueIds;
 ///   Messages to neighbours are ready at the end of the turn, so that many items share a message.
 /// - If the node keeps a journal ([`Config::data_dir`]), the driver calls
 ///   [`wants_journal`](AnyNode::wants_journal) after each line. The node needs the journal once,
-///   when `init` has given the node its name. The driver then calls
+///   after `init` has assigned its name. The driver then calls
 ///   [`open_journal`](AnyNode::open_journal) before anything else.
 /// - Before the driver sends any output, it takes the new records with
 ///   [`poll_persist`](AnyNode::poll_persist) and *stores* them: it writes and syncs them. The
@@ -50,7 +50,7 @@ use crate::workload::unique_ids::UniqueIds;
 ///   the turn's records and calls [`set_journal_aside`](AnyNode::set_journal_aside), and then ends
 ///   another turn. Until then the node serves no client.
 /// - [`poll_timeout`](AnyNode::poll_timeout) returns when the next turn is due, with or without
-///   lines. An earlier turn does no harm. `None` means that no turn is due before a line arrives.
+///   lines. An early turn is harmless. `None` means that no turn is due before a line arrives.
 /// - The driver takes events with [`poll_event`](AnyNode::poll_event) and
 ///   [`poll_cluster_error`](AnyNode::poll_cluster_error) at any time. The node keeps at most 10 000
 ///   events, and the latest error.
@@ -78,7 +78,7 @@ pub trait AnyNode: std::fmt::Debug {
         min_length: u64,
     ) -> io::Result<Journal>;
 
-    /// Whether the journal is from a different [cluster](crate::cluster) than most voters are in.
+    /// Whether the journal's [cluster](crate::cluster) differs from the majority's.
     fn has_stale_journal(&self) -> bool {
         false
     }

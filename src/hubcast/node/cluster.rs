@@ -201,19 +201,20 @@ impl<W: Workload> Running<W> {
         Ok(())
     }
 
-    /// Starts afresh in cluster `new`, as a new incarnation. The old journal is kept in `file`.
+    /// Starts afresh in cluster `new`, as a new incarnation. `file` is the archived journal.
     fn join(&mut self, now: Instant, new: ClusterId, file: Option<String>) {
-        let mut left = std::mem::take(&mut self.core.workload);
-        let (Some(left), Some(member)) = (left.member_mut(), self.core.workload.member_mut())
+        let mut previous = std::mem::take(&mut self.core.workload);
+        let (Some(previous), Some(member)) =
+            (previous.member_mut(), self.core.workload.member_mut())
         else {
             return;
         };
-        let old = left
+        let old = previous
             .cluster()
             .expect("only a node with an ID has conflicts");
         let error = ClusterError::SetAside { old, new, file };
         let mut effects = Effects::<()>::new(now, &self.id, &mut self.core.replies);
-        for (client, msg_id) in left.take_clients() {
+        for (client, msg_id) in previous.take_clients() {
             effects.reply_to(&client, &msg_id, "error", |body| {
                 body.count("code", ErrorCode::Timeout as u8);
                 body.text("text", &error.reason());

@@ -16,8 +16,8 @@ use crate::workload::Workload;
 
 impl<W: Workload> Running<W> {
     /// Sends an item straight to the node at `position`. Prefers a working link, where the item can
-    /// share a message. Heavy items bypass the link because they would hold up its stream, and
-    /// route checks because they must not queue.
+    /// share a message. Large items would hold up the link's stream and route checks must not
+    /// queue, so both bypass it.
     pub(super) fn send_direct(&mut self, now: Instant, position: usize, item: W::Item) {
         if self.gossip.name_of(position).is_none() {
             return;

@@ -71,7 +71,7 @@ impl<W: Workload> Running<W> {
     }
 
     /// Acknowledges a duplicate `init`, in case the first reply was dropped.
-    pub(super) fn handle_repeated_init(
+    pub(super) fn handle_duplicate_init(
         &mut self,
         now: Instant,
         message: &Message<'_>,
@@ -82,9 +82,9 @@ impl<W: Workload> Running<W> {
             return Err(format!("node_id was {} {text}", event::clip(&self.id)));
         }
         if node_ids != self.node_ids {
-            let [first, repeated] =
+            let [first, duplicate] =
                 [&self.node_ids, &node_ids].map(|ids| event::clip(&format!("{ids:?}")));
-            return Err(format!("node_ids was {first} {text} to {repeated}"));
+            return Err(format!("node_ids was {first} {text} to {duplicate}"));
         }
         self.reply_init_ok(now, message);
         Ok(())

@@ -308,7 +308,7 @@ impl<W: Workload> Node<W> {
         }
     }
 
-    /// Validates a message and executes it. The caller sends a [`Refusal`] as an error reply.
+    /// Validates a message and executes it. The caller turns a [`Refusal`] into an error reply.
     fn handle_message(&mut self, now: Instant, message: &Message<'_>) -> Result<(), Refusal> {
         // In an `init`, `node_id` names the receiver. Hand-typed ones often have a different `dest`.
         if let Some(node) = self.running_mut()
@@ -373,7 +373,7 @@ impl<W: Workload> Node<W> {
 impl<W: Workload> Running<W> {
     fn execute(&mut self, now: Instant, kind: &str, message: &Message<'_>) -> Result<(), Refusal> {
         match kind {
-            "init" => self.handle_repeated_init(now, message)?,
+            "init" => self.handle_duplicate_init(now, message)?,
             "delta" | "ack" | "sync" | "direct" if !self.check_cluster(message)? => {}
             "census" => self.handle_inquiry(message)?,
             "delta" | "ack" | "sync" => self.handle_segment(now, kind, message)?,
@@ -384,7 +384,7 @@ impl<W: Workload> Running<W> {
                 echo::echo(message, &mut effects)?;
             }
             _ => {
-                self.core.reject_foreign_read(message)?;
+                self.core.reject_keyed_read(message)?;
                 self.reject_in_conflict()?;
                 let mut effects = Effects::new(now, &self.id, &mut self.core.replies);
                 self.core.workload.request(kind, message, &mut effects)?;
@@ -457,29 +457,29 @@ impl<W: Workload> Running<W> {
     /// The mean round trip over links that have received anything, or `None` if there are none.
     /// Unmeasured links contribute their initial guess only until some link has a real sample.
     ///
-    /// Jittery links contribute their longest expected round trip. Their estimate runs low, because
-    /// fast messages overtake slow ones and long samples are capped, and too early a deadline would
+    /// Jittery links contribute their longest expected round trip. Their estimate runs low because
+    /// fast messages overtake slow ones and long samples are capped. A premature deadline would
     /// fail requests that could have succeeded.
     fn mean_round_trip(&self) -> Option<Duration> {
-        let heard = || {
+        let active_links = || {
             self.gossip
                 .links()
                 .filter(|(_, link)| link.stats().received > 0)
         };
-        let has_sample = heard().any(|(_, link)| link.round_trip().is_measured());
-        let (sum, count) = heard()
+        let has_sample = active_links().any(|(_, link)| link.round_trip().is_measured());
+        let (sum, count) = active_links()
             .map(|(_, link)| link.round_trip())
-            .filter(|trip| trip.is_measured() || !has_sample)
-            .map(|trip| {
-                let has_jitter = trip.variation() > trip.smoothed() / 2;
+            .filter(|rtt| rtt.is_measured() || !has_sample)
+            .map(|rtt| {
+                let has_jitter = rtt.variation() > rtt.smoothed() / 2;
                 if has_jitter {
-                    trip.smoothed() + trip.variation()
+                    rtt.smoothed() + rtt.variation()
                 } else {
-                    trip.smoothed()
+                    rtt.smoothed()
                 }
             })
-            .fold((Duration::ZERO, 0), |(sum, count), trip| {
-                (sum + trip, count + 1)
+            .fold((Duration::ZERO, 0), |(sum, count), rtt| {
+                (sum + rtt, count + 1)
             });
         sum.checked_div(count)
     }
@@ -541,8 +541,8 @@ impl<W: Workload> Running<W> {
     /// That happens if the clock was set back between runs. The neighbour would otherwise reject
     /// all our segments as stale.
     ///
-    /// The node keeps its items. Its links restart, and it catches up with its neighbours as after
-    /// a restart. The workload keeps its original epoch: its memory is intact, so the numbers that
+    /// The node keeps its items. Its links restart, and it resyncs with its neighbours as if it had
+    /// restarted. The workload keeps its original epoch: its memory is intact, so the numbers that
     /// it has derived from that epoch remain unique.
     fn raise_epoch_above(&mut self, now: Instant, src: &str, seen: u64) {
         let Some(epoch) = link::epoch_above(self.core.config.epoch, seen) else {
@@ -581,7 +581,7 @@ impl<W: Workload> Running<W> {
         let result = (self.gossip).handle_segment(now, message.src, &segment, events);
         let delivery = match result {
             Ok(Some(delivery)) => delivery,
-            // The segment is stale.
+            // Stale segment.
             Ok(None) => return Ok(()),
             Err(reason) => {
                 self.core.report_ignored(message, &reason);
@@ -591,8 +591,8 @@ impl<W: Workload> Running<W> {
 
         // After a restart, this node has no record of earlier incarnations of its neighbours. They may
         // have restarted at the same time.
-        let new = delivery.first_contact.filter(|_| self.core.is_restored);
-        if let Some(neighbour) = delivery.restarted.or(new) {
+        let first_contact = delivery.first_contact.filter(|_| self.core.is_restored);
+        if let Some(neighbour) = delivery.restarted.or(first_contact) {
             self.core.workload.handle_restart(now, neighbour);
         }
         let mut effects = Effects::new(now, &self.id, &mut self.core.replies);

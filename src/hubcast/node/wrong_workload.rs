@@ -20,7 +20,7 @@ use crate::workload::unique_ids::UniqueIds;
 
 impl<W: Workload> Core<W> {
     /// Rejects a keyed `read` in a keyless workload, where it would otherwise succeed.
-    pub(super) fn reject_foreign_read(&self, message: &Message<'_>) -> Result<(), Refusal> {
+    pub(super) fn reject_keyed_read(&self, message: &Message<'_>) -> Result<(), Refusal> {
         let is_keyed_read = message.kind() == Ok("read") && message.body.get("key").is_some();
         if is_keyed_read && !self.intended_workloads(message).is_empty() {
             return Err(Refusal {

@@ -70,7 +70,7 @@ impl AppliedCommands {
         group(self.into_ranges(), |_| MAX_RANGE)
     }
 
-    /// Writes the commands as a field of an object.
+    /// Writes the commands as an object field.
     pub fn write(&self, name: &'static str, out: &mut Object<'_>) {
         out.list(name, &self.0, |(process, numbers), out| {
             json::object(out, |out| {

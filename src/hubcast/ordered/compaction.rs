@@ -1,4 +1,4 @@
-//! When a snapshot replaces the log.
+//! Deciding when to replace the log with a snapshot.
 //!
 //! A returning voter is sent the last snapshot and the entries after it, and a restart replays
 //! them. So the log is compacted once it exceeds the state by half, and by
@@ -19,7 +19,7 @@ const REPLY_DISCOUNT: usize = 64;
 pub struct LogSize {
     bytes: usize,
     commands: usize,
-    /// One past the index of the last command; `None` if there is none since the last check.
+    /// One past the last command's index; `None` if none was applied since the last check.
     unchecked_end: Option<u64>,
 }
 
@@ -39,7 +39,7 @@ impl LogSize {
         self.unchecked_end = Some(index + 1);
     }
 
-    /// If a snapshot of `state` is due, starts counting from it and returns its index.
+    /// If a snapshot of `state` is due, resets the counters and returns the snapshot's index.
     pub fn poll_compaction(&mut self, state: &impl Item, limits: &Limits) -> Option<u64> {
         let end = self.unchecked_end.take()?;
         let state_bytes = state.weight();

@@ -6,10 +6,10 @@ use super::requests::DEFAULT_TIMEOUT;
 use super::{Origin, Packet, StateMachine};
 use crate::time::Instant;
 
-/// A command whose node is waiting for a reply.
+/// A forwarded command whose sender is waiting for a reply.
 #[derive(Clone, Copy, Debug)]
 pub struct ForwardedCommand {
-    /// Whether its node had to retry it.
+    /// Whether the sender had to retry it.
     pub is_retry: bool,
     /// Whether it came by a detour, in which case the tree may not deliver the result.
     pub has_left_tree: bool,

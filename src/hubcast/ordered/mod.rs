@@ -59,7 +59,7 @@ pub trait StateMachine: Item + Default {
     /// The result of a command.
     type Output;
 
-    /// Follows a count in error messages, as in `3 sends are already waiting for offsets`.
+    /// The text after the count in an error such as `3 sends are already waiting for offsets`.
     const WAITING: &'static str;
 
     /// The byte limit for commands waiting on one node. The replicated log keeps them in memory,
@@ -69,7 +69,7 @@ pub trait StateMachine: Item + Default {
     /// Applies a command. Returns `None` if it was applied before.
     fn apply(&mut self, command: &Self::Command) -> Option<Self::Output>;
 
-    /// The size of a result, in bytes. Results of a small, fixed size have weight 0.
+    /// The size of a result, in bytes. Small, fixed-size results count as 0.
     fn output_weight(_output: &Self::Output) -> usize {
         0
     }
@@ -100,7 +100,7 @@ pub trait StateMachine: Item + Default {
 }
 
 pub type CommandOf<M> = <M as StateMachine>::Command;
-/// What nodes exchange on behalf of a state machine.
+/// A packet that nodes exchange on behalf of a state machine.
 pub type Packet<M> = wire::Packet<CommandOf<M>, M>;
 /// The content of a [`Packet`].
 pub type Letter<M> = wire::Letter<CommandOf<M>, M>;
@@ -124,7 +124,7 @@ pub struct OrderedCommands<M: StateMachine> {
     sent: u64,
     /// Client requests, by command number.
     requests: Requests<CommandOf<M>>,
-    /// The size in bytes of commands that the voter still holds for expired requests.
+    /// How many bytes of commands the voter still holds for expired requests.
     abandoned_bytes: usize,
 
     /// `None` on a non-voter.
@@ -156,7 +156,7 @@ impl<M: StateMachine> OrderedCommands<M> {
     }
 
     /// Applies the commands from the journal now rather than in the first turn, and drops their
-    /// results. The clients of an earlier incarnation are gone.
+    /// results. The previous incarnation's clients are gone.
     pub fn replay(&mut self, now: Instant) {
         self.apply_committed(now);
         while self.has_backlog {
@@ -174,7 +174,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         &self.machine
     }
 
-    /// The lowest command number whose client is still waiting, or else the next number.
+    /// The number of the oldest command with a waiting client, or else the next unused number.
     pub fn first_waiting(&self) -> u64 {
         self.requests.first_waiting().unwrap_or(self.sent)
     }
@@ -347,7 +347,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         }
     }
 
-    /// The records restored so far, for the journal reader to add to. `None` once the node has
+    /// The records restored so far, which the journal reader appends to. `None` once the node has
     /// started, because records may only come from its own journal.
     pub fn restored(&mut self) -> Option<&mut RestoredRecords<M>> {
         self.process.is_none().then_some(&mut self.restored)
@@ -478,7 +478,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         results
     }
 
-    /// Completes a command's request. Returns its client if it is still waiting on this node.
+    /// Completes a command's request. Returns the client if it is still waiting on this node.
     pub fn take_client(&mut self, now: Instant, origin: Origin) -> Option<Client> {
         let RequestId { process, number } = origin.into();
         if Some(process) != self.process {

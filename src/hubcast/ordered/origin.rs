@@ -1,6 +1,6 @@
 //! Identifies the request behind a command.
 
-/// Identifies a command's request by its node's index, that node's epoch, and the request's number.
+/// Identifies the request behind a command: node index, epoch and request number.
 pub type Origin = [u64; 3];
 
 /// One run of a node.

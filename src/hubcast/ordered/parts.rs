@@ -180,7 +180,7 @@ pub fn split_record<M: StateMachine>(
 }
 
 /// Adds a record read from the journal, reassembling split states and logs. A new state clears the
-/// earlier ones, because a journal may hold several, each about as large as the last.
+/// earlier ones to save memory, because a journal may hold several of similar size.
 pub fn add_record<M: StateMachine>(records: &mut Vec<Record<M>>, record: &Record<M>) {
     if let (Some(consensus::Record::Log { part, .. }), consensus::Record::Entries(entries)) =
         (records.last_mut(), record)
@@ -217,7 +217,7 @@ pub fn add_record<M: StateMachine>(records: &mut Vec<Record<M>>, record: &Record
     }
 }
 
-/// Splits a long message's content off into parts. A short message yields none.
+/// Moves a long message's content into parts. A short message yields none.
 pub fn split_message<M: StateMachine>(
     message: &mut Message<M::Command, M>,
     limits: &Limits,

@@ -1,6 +1,6 @@
 //! Client requests that are waiting for their commands' results.
 //!
-//! A client waits only so long: 5 s by default (Maelstrom's `client.clj`), usually less in `lin-kv`.
+//! A client waits only so long: 5 s by default (Maelstrom's `client.clj`), often less in `lin-kv`.
 //! A late reply is useless, and on Maelstrom it is harmful: the client has been closed, and the
 //! thread that reads the node's output throws. So every request has a deadline just before its
 //! client gives up, and gets an error if it has no result by then.
@@ -42,7 +42,7 @@ const SLOW_MARGIN: Duration = Duration::from_millis(250);
 const MIN_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// The retry timeout until the first result arrives (RFC 6298, section 2).
-const FIRST_TIMEOUT: Duration = Duration::from_secs(1);
+const INITIAL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The longest retry timeout, unless results are known to take longer. It lets a command reach
 /// three voters before its client gives up.
@@ -53,9 +53,9 @@ const CHEAP_BYTES: usize = 32 << 10;
 
 /// The transmission time allowed for each additional byte. Retries wait that much longer, so they
 /// cannot swamp a 100 kB/s link.
-const BYTE_TIME: Duration = Duration::from_micros(10);
+const TIME_PER_BYTE: Duration = Duration::from_micros(10);
 
-/// Requests by command number, which increases with time.
+/// Requests by command number, oldest first.
 #[derive(Clone, Debug)]
 pub struct Requests<C> {
     requests: BTreeMap<u64, Request<C>>,
@@ -109,7 +109,7 @@ impl<C> Default for Requests<C> {
             requests: BTreeMap::new(),
             bytes: 0,
             target: 0,
-            timeout: FIRST_TIMEOUT,
+            timeout: INITIAL_TIMEOUT,
             deadline: MAX_WAIT,
             is_error_in_time: true,
             patience: DEFAULT_TIMEOUT,
@@ -140,7 +140,7 @@ impl<C: Clone> Requests<C> {
             proposal: command.map(|command| Proposal {
                 command,
                 voter: self.target,
-                retry_at: now + self.retry_pause(),
+                retry_at: now + self.retry_delay(),
                 is_retry: false,
             }),
         };
@@ -148,9 +148,9 @@ impl<C: Clone> Requests<C> {
     }
 
     /// How long to wait before retrying a command sent now.
-    fn retry_pause(&self) -> Duration {
+    fn retry_delay(&self) -> Duration {
         let bytes = self.bytes.saturating_sub(CHEAP_BYTES);
-        MAX_WAIT.min(self.timeout + BYTE_TIME * bytes as u32)
+        MAX_WAIT.min(self.timeout + TIME_PER_BYTE * bytes as u32)
     }
 
     /// Sets how long clients wait, given the network's round trip.
@@ -181,7 +181,7 @@ impl<C: Clone> Requests<C> {
         debug_assert_eq!(self.bytes, weights.sum::<usize>(), "the waiting bytes");
     }
 
-    /// The lowest command number whose client is still waiting.
+    /// The number of the oldest command with a waiting client.
     pub fn first_waiting(&self) -> Option<u64> {
         self.requests
             .iter()
@@ -209,8 +209,8 @@ impl<C: Clone> Requests<C> {
         request.client.filter(|_| is_in_time)
     }
 
-    /// Handles a voter's reply, before the result is [taken](Requests::take). An unexpected one
-    /// means that a retry was needless, or that the network is congested.
+    /// Handles a voter's reply, before the result is [taken](Requests::take). An unexpected reply
+    /// means that a retry was unnecessary, or that the network is congested.
     pub fn handle_reply(&mut self, number: u64, leader: usize) {
         self.target = leader % VOTERS;
         if !self.requests.contains_key(&number) {
@@ -241,7 +241,7 @@ impl<C: Clone> Requests<C> {
 
     /// Returns the commands that match `is_due`, and marks them as sent to the target.
     fn retry(&mut self, now: Instant, is_due: impl Fn(&Proposal<C>) -> bool) -> Vec<C> {
-        let retry_at = now + self.retry_pause();
+        let retry_at = now + self.retry_delay();
         self.requests
             .values_mut()
             .filter(|request| request.created + MAX_WAIT > now)
@@ -340,7 +340,10 @@ mod tests {
         let request = Message::read(&json).expect("a message");
         let mut requests = Requests::default();
         requests.insert(Instant::ZERO, 1, &request, 10, Some('a'));
-        assert_eq!(requests.take_overdue(Instant::ZERO + FIRST_TIMEOUT), ['a']);
+        assert_eq!(
+            requests.take_overdue(Instant::ZERO + INITIAL_TIMEOUT),
+            ['a']
+        );
         requests.take(Instant::from_millis(2000), 1);
 
         // An equally slow result now arrives before the next command is retried.

@@ -11,7 +11,7 @@ use crate::workload::Workload;
 use crate::workload::lin_kv::Registers;
 use crate::workload::service::State;
 
-/// Nodes whose items are delivered instantly and in order.
+/// A cluster that delivers items instantly and in order.
 pub struct Cluster<W: Workload> {
     pub nodes: Vec<W>,
     /// What each node's journal would store.
@@ -20,7 +20,7 @@ pub struct Cluster<W: Workload> {
     pub away: Vec<usize>,
     /// Nodes reachable only by direct items, as if their hub were cut off.
     pub off_tree: Vec<usize>,
-    in_transit: VecDeque<(usize, W::Item)>,
+    in_flight: VecDeque<(usize, W::Item)>,
     /// The size of the longest item so far, in bytes of JSON.
     pub longest: usize,
     /// The current time, shared by all nodes.
@@ -29,7 +29,7 @@ pub struct Cluster<W: Workload> {
 }
 
 impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
-    /// Starts a cluster. `journals` holds the journals of the first nodes.
+    /// Starts a cluster. Nodes with no entry in `journals` start empty.
     pub fn start(nodes: usize, mut journals: Vec<Vec<I>>) -> Cluster<W> {
         journals.resize(nodes, Vec::new());
         let mut cluster = Cluster {
@@ -37,7 +37,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
             journals,
             away: Vec::new(),
             off_tree: Vec::new(),
-            in_transit: VecDeque::new(),
+            in_flight: VecDeque::new(),
             longest: 0,
             now: Instant::ZERO,
             replies: Vec::new(),
@@ -78,7 +78,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
             if !matches!(item.route(), Route::To(_)) {
                 self.journals[node].push(item.clone());
             }
-            self.in_transit.push_back((node, item));
+            self.in_flight.push_back((node, item));
         }
         result
     }
@@ -100,7 +100,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
 
     /// Delivers items until there are none left.
     pub fn deliver_all(&mut self) {
-        while let Some((from, item)) = self.in_transit.pop_front() {
+        while let Some((from, item)) = self.in_flight.pop_front() {
             for node in (0..self.nodes.len()).filter(|node| *node != from) {
                 let is_on_route = match item.route() {
                     Route::To(receiver) => receiver == node,
@@ -139,7 +139,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
     }
 }
 
-/// `lin-kv` writes from node 1, each with a value `bytes` long.
+/// Builds `count` `lin-kv` writes from node 1, each with a value of `bytes` bytes.
 pub fn long_commands(count: u64, bytes: usize) -> Vec<CommandOf<State<Registers>>> {
     let value = "x".repeat(bytes);
     let command = |number: u64| {

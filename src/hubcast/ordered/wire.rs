@@ -24,7 +24,7 @@ pub struct Packet<C, S> {
     pub to: usize,
     /// The sender's epoch.
     pub epoch: u64,
-    /// The first epoch that the sender has seen from the receiver; 0 if none.
+    /// The first epoch that the sender saw from the receiver; 0 if none.
     pub peer: u64,
     /// The sender's sequence number for the packet.
     pub number: u64,
@@ -52,7 +52,7 @@ pub struct Detour {
 pub enum Letter<C, S> {
     /// Announces the sender.
     Hello {
-        /// Whether it wants a reply, which shows whether the receiver remembers it.
+        /// Whether the sender wants a reply, to learn whether the receiver remembers it.
         asks: bool,
         /// A summary of the sender's log, if it has restarted and needs it verified.
         memory: Option<Memory>,
@@ -81,7 +81,7 @@ pub enum Letter<C, S> {
         /// The content.
         part: Part<C, S>,
     },
-    /// A long message without its parts. It ends each round of the transfer.
+    /// The end marker of each round: the long message without its parts.
     End {
         /// The transfer ID, assigned by the sender.
         transfer: u64,
@@ -92,9 +92,9 @@ pub enum Letter<C, S> {
         /// The message.
         message: Message<C, S>,
     },
-    /// Acknowledges a part or an end.
+    /// Acknowledges a part or an end marker.
     Receipt {
-        /// The epoch of the transfer's sender.
+        /// The epoch of the node sending the transfer.
         epoch: u64,
         /// The transfer ID, assigned by that sender.
         transfer: u64,
@@ -153,7 +153,7 @@ impl<C, S> Letter<C, S> {
 }
 
 impl<C: Item, S: Item> Packet<C, S> {
-    /// Writes the packet as fields of an object.
+    /// Writes the packet as object fields.
     pub fn write(&self, out: &mut Object<'_>) {
         out.count("from", self.from);
         out.count("to", self.to);
@@ -247,7 +247,7 @@ impl<C: Item, S: Item> Packet<C, S> {
         }
     }
 
-    /// Reads a packet. Returns `None` if the object is not one.
+    /// Reads a packet. Returns `None` if it is malformed.
     pub fn read(json: &Json<'_>) -> Option<Packet<C, S>> {
         let fields = Fields(json);
         let letter = if json.get("hello").is_some() {
@@ -336,7 +336,7 @@ impl<C: Item, S: Item> Packet<C, S> {
         Route::To(self.detour.as_ref().map_or(self.to, |detour| detour.next))
     }
 
-    /// The variable part of the packet's length, in bytes.
+    /// The packet's size in bytes, excluding fixed overhead.
     pub fn weight(&self) -> usize {
         match &self.letter {
             Letter::Propose(command) => command.weight(),
@@ -349,7 +349,7 @@ impl<C: Item, S: Item> Packet<C, S> {
 }
 
 impl<C: Item, S: Item> Part<C, S> {
-    /// The variable part of the part's length, in bytes.
+    /// The part's size in bytes, excluding fixed overhead.
     pub fn weight(&self) -> usize {
         match self {
             Part::State(state) => state.weight(),
@@ -370,7 +370,7 @@ fn read_nodes(json: &Json<'_>) -> Option<Vec<usize>> {
         .collect()
 }
 
-/// The variable part of a message's length, in bytes.
+/// A message's size in bytes, excluding fixed overhead.
 pub fn message_weight<C: Item, S: Item>(message: &Message<C, S>) -> usize {
     match &message.body {
         Body::Ack { commands, .. } => commands.iter().map(Item::weight).sum(),
@@ -382,7 +382,7 @@ pub fn message_weight<C: Item, S: Item>(message: &Message<C, S>) -> usize {
     }
 }
 
-/// The variable part of an entry's length, in bytes.
+/// An entry's size in bytes, excluding fixed overhead.
 pub fn entry_weight<C: Item>(entry: &Entry<C>) -> usize {
     match entry {
         Entry::Command(command) => command.weight(),
@@ -397,7 +397,7 @@ pub fn checksum<C: Item>(entry: &Entry<C>) -> u64 {
     u64::from(crc32(&text))
 }
 
-/// Writes a part of a long message as a field of an object.
+/// Writes part of a long message as an object field.
 fn write_part<C: Item, S: Item>(part: &Part<C, S>, out: &mut Object<'_>) {
     match part {
         Part::State(state) => state.write(out.field("state")),
@@ -406,7 +406,7 @@ fn write_part<C: Item, S: Item>(part: &Part<C, S>, out: &mut Object<'_>) {
     }
 }
 
-/// Reads a part. Returns `None` if the object has none.
+/// Reads a part. Returns `None` if it is missing or malformed.
 fn read_part<C: Item, S: Item>(json: &Json<'_>) -> Option<Part<C, S>> {
     let fields = Fields(json);
     Some(if let Some(state) = json.get("state") {
@@ -568,7 +568,7 @@ fn read_entry<C: Item>(json: &Json<'_>) -> Option<Entry<C>> {
     })
 }
 
-/// Writes a journal record as fields of an object.
+/// Writes a journal record as object fields.
 pub fn write_record<C: Item, S: Item>(record: &Record<C, S>, out: &mut Object<'_>) {
     match record {
         Record::Incarnation { voter, incarnation } => {
@@ -589,7 +589,7 @@ pub fn write_record<C: Item, S: Item>(record: &Record<C, S>, out: &mut Object<'_
     }
 }
 
-/// Reads a record. Returns `None` if the object is not one.
+/// Reads a record. Returns `None` if it is malformed.
 pub fn read_record<C: Item, S: Item>(json: &Json<'_>) -> Option<Record<C, S>> {
     let fields = Fields(json);
     let has = |name: &str| json.get(name).is_some();

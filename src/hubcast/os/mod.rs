@@ -1,8 +1,8 @@
 //! OS support for the full node's binary, beyond the poll loop. The public items are exported from
 //! [`stdio`](crate::stdio).
 //!
-//! `output.rs` writes large replies, and `signals.rs` is for containers. `exec.rs` starts the testbed;
-//! std's equivalent would add 28 KB to the node.
+//! `output.rs` writes large replies and `signals.rs` is for containers. `exec.rs` starts the
+//! testbed; std's equivalent would add 28 KB to the node.
 
 mod exec;
 mod output;

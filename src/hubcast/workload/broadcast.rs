@@ -16,8 +16,8 @@
 //! Merging is set union, the simplest join. Values cannot be removed: the next merge with a node
 //! that still has one would restore it.
 //!
-//! A non-integer `message` is rejected. Maelstrom sends none, and only integers can be stored as
-//! ranges: a million of them in a few bytes.
+//! A non-integer `message` is rejected. Maelstrom sends none, and only integers compress into
+//! ranges, where a million take a few bytes.
 
 use crate::item::interval_set::IntervalSet;
 use crate::item::{Effects, Ranges, Run};
@@ -26,7 +26,7 @@ use crate::message::{Message, Refusal};
 use crate::workload::listing::Listing;
 use crate::workload::{self, Workload};
 
-/// The set of all values that the node has received. It serves `g-set` if `G_SET` is true, and
+/// All values the node has received. It serves `g-set` if `G_SET` is true, and
 /// `broadcast` otherwise.
 #[derive(Clone, Debug, Default)]
 pub struct Set<const G_SET: bool> {

@@ -6,9 +6,9 @@
 //! | `read` | `read_ok`, `value`: the sum of all additions that have reached the node |
 //!
 //! Addition is not a join: a `delta` that arrives twice would be added twice. So a node spreads its
-//! *own sum* instead, which only grows. The greater of two sums from one node is the later one, so
-//! merging takes the maximum, which is a join. The counter's value is the total of all nodes' sums
-//! (Shapiro et al., 2011, section 3.1.1).
+//! *own sum* instead, which only grows. A node's larger sum is always the newer one, so merging
+//! takes the maximum, which is a join. The counter's value is the total of all nodes' sums (Shapiro
+//! et al., 2011, section 3.1.1).
 //!
 //! A `pn-counter` keeps a second sum per node for subtractions. (*P* and *N* mean positive and
 //! negative.)
@@ -56,7 +56,7 @@ struct Totals {
     subtracted: u64,
 }
 
-/// A counter's item: `[3,17,40,2]` means that incarnation 17 of node 3 has added 40 and subtracted
+/// A counter update: `[3,17,40,2]` means that incarnation 17 of node 3 has added 40 and subtracted
 /// 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sums {

@@ -4,9 +4,10 @@
 //! |---|---|
 //! | `read`, `key` | `read_ok`, `value`; error 20 if the key does not exist |
 //! | `write`, `key`, `value` | `write_ok` |
-//! | `cas`, `key`, `from`, `to` | `cas_ok` if the value was `from` and is `to` now; error 20 if the key does not exist, 22 if its value differs |
+//! | `cas`, `key`, `from`, `to` | `cas_ok` if the value changed from `from` to `to`; error 20 if the key does not exist, 22 if its value differs |
 //!
-//! With `"create_if_not_exists": true` a `cas` also creates a key, as in Maelstrom's own service.
+//! With `"create_if_not_exists": true` a `cas` creates a missing key, as in Maelstrom's own
+//! service.
 //!
 //! Keys and values are any JSON. They are compared as text, ignoring whitespace and escapes: `1`
 //! differs from `1.0`, and the order of an object's members matters.
@@ -63,7 +64,7 @@ impl Registers {
         self.values.get(key)
     }
 
-    /// All keys with their values.
+    /// Iterates over keys and values.
     pub fn iter(&self) -> impl Iterator<Item = (&Verbatim, &Verbatim)> {
         self.values.iter()
     }
@@ -247,7 +248,7 @@ mod tests {
     use super::*;
 
     /// Executes a request. Returns the reply body or the error code.
-    fn ask(registers: &mut Registers, body: &str) -> Result<String, ErrorCode> {
+    fn run(registers: &mut Registers, body: &str) -> Result<String, ErrorCode> {
         let body = format!("{{{body}}}");
         let json = Json::parse(body.as_bytes()).expect(&body);
         let command = Command::read(&json).expect(&body);
@@ -261,24 +262,24 @@ mod tests {
     fn cas_replaces_only_the_expected_value() {
         let mut registers = Registers::default();
         let cas = r#""type":"cas","key":"k","from":null,"to":[1]"#;
-        assert_eq!(ask(&mut registers, cas), Err(ErrorCode::KeyDoesNotExist));
+        assert_eq!(run(&mut registers, cas), Err(ErrorCode::KeyDoesNotExist));
         let write = r#""type":"write","key":"k","value":null"#;
         assert_eq!(
-            ask(&mut registers, write),
+            run(&mut registers, write),
             Ok(r#"{"type":"write_ok"}"#.into())
         );
-        assert_eq!(ask(&mut registers, cas), Ok(r#"{"type":"cas_ok"}"#.into()));
-        assert_eq!(ask(&mut registers, cas), Err(ErrorCode::PreconditionFailed));
+        assert_eq!(run(&mut registers, cas), Ok(r#"{"type":"cas_ok"}"#.into()));
+        assert_eq!(run(&mut registers, cas), Err(ErrorCode::PreconditionFailed));
         let read = r#""type":"read","key":"k""#;
         let reply = r#"{"type":"read_ok","value":[1]}"#;
-        assert_eq!(ask(&mut registers, read), Ok(reply.into()));
+        assert_eq!(run(&mut registers, read), Ok(reply.into()));
     }
 
     #[test]
-    fn cas_creates_a_missing_key_on_request() {
+    fn cas_can_create_a_missing_key() {
         let mut registers = Registers::default();
         let cas = r#""type":"cas","key":1,"from":2,"to":3,"create_if_not_exists":true"#;
-        assert_eq!(ask(&mut registers, cas), Ok(r#"{"type":"cas_ok"}"#.into()));
-        assert_eq!(ask(&mut registers, cas), Err(ErrorCode::PreconditionFailed));
+        assert_eq!(run(&mut registers, cas), Ok(r#"{"type":"cas_ok"}"#.into()));
+        assert_eq!(run(&mut registers, cas), Err(ErrorCode::PreconditionFailed));
     }
 }

@@ -125,7 +125,7 @@ impl Lists {
         self.lists.get(key).map_or("null".into(), List::to_json)
     }
 
-    /// All keys with their lists as JSON.
+    /// Iterates over keys and their lists, as JSON.
     pub fn iter(&self) -> impl Iterator<Item = (&Verbatim, String)> {
         self.lists.iter().map(|(key, list)| (key, list.to_json()))
     }

@@ -1,6 +1,6 @@
 //! A cache of the last `read` reply's serialised values.
 //!
-//! Clients keep reading all values, and few are new. A reply may list them in any order, so new
+//! Every read returns all values, yet few are new. A reply may list them in any order, so new
 //! values are appended and old ones never re-encoded.
 
 use std::collections::VecDeque;
@@ -10,7 +10,7 @@ use crate::json::encode_int;
 
 /// Replies longer than this many bytes are sent in parts of this size, so that millions of values
 /// are not copied whole. Tests use small parts.
-const PART: usize = if cfg!(test) { 64 } else { 1 << 20 };
+const PART_BYTES: usize = if cfg!(test) { 64 } else { 1 << 20 };
 
 /// The maximum number of bytes cached between reads.
 const MAX_CACHED: usize = 64 << 20;
@@ -19,7 +19,7 @@ const MAX_CACHED: usize = 64 << 20;
 #[derive(Clone, Debug, Default)]
 pub struct Listing {
     text: Vec<u8>,
-    /// The length of the text at the last read.
+    /// `text`'s length at the last read.
     read_length: usize,
     /// Long replies in progress: each one's prefix, and how many bytes of `text` it has sent.
     replies: VecDeque<(Vec<u8>, usize)>,
@@ -32,7 +32,7 @@ impl Listing {
             return;
         }
         // If the text has doubled since the last read, clients have stopped reading.
-        let is_unread = self.text.len() > 2 * self.read_length + PART;
+        let is_unread = self.text.len() > 2 * self.read_length + PART_BYTES;
         if self.replies.is_empty() && (is_unread || self.text.len() > MAX_CACHED) {
             *self = Listing::default();
             return;
@@ -50,7 +50,7 @@ impl Listing {
             self.text.pop();
         }
         self.read_length = self.text.len();
-        if self.text.len() > PART {
+        if self.text.len() > PART_BYTES {
             return false;
         }
         out.extend_from_slice(&self.text);
@@ -69,7 +69,7 @@ impl Listing {
             return false;
         };
         out.append(start);
-        let end = self.text.len().min(*sent + PART);
+        let end = self.text.len().min(*sent + PART_BYTES);
         out.extend_from_slice(&self.text[*sent..end]);
         *sent = end;
         if end == self.text.len() {

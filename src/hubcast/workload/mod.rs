@@ -72,8 +72,7 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// acknowledged it.
     type Item: Item;
 
-    /// The unit of state in a journal snapshot. A workload with no more compact form uses its
-    /// items.
+    /// The unit of state in a journal snapshot. Use `Item` if there is no more compact form.
     type Piece: Item;
 
     /// A short summary of the state, for anti-entropy.
@@ -84,7 +83,7 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// Every node also handles `init`, `echo` and `stats`, which do not reach the workload.
     const REQUESTS: &'static [&'static str];
 
-    /// Requests that only the root used to handle. The node now ignores this list.
+    /// Requests formerly reserved for the root. The node now ignores this list.
     #[deprecated(note = "a replicated log gives commands their order: `consensus::Replica`")]
     const ROOT_DECIDES: &'static [&'static str] = &[];
 
@@ -161,8 +160,8 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// any that it lacks.
     fn digest(&self) -> Self::Digest;
 
-    /// Returns the items that a node with the digest `have` lacks. The result may include items
-    /// that the node has.
+    /// Returns the items missing from a peer whose digest is `have`. May include some that the peer
+    /// already has.
     fn missing(&self, have: &Self::Digest) -> Vec<Self::Item>;
 
     /// Returns the whole state, for a snapshot.
@@ -171,7 +170,7 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// Merges one piece of a snapshot into the state.
     fn restore(&mut self, piece: &Self::Piece);
 
-    /// The number of items that the node holds.
+    /// How many items the node holds.
     fn len(&self) -> u64;
 
     /// Whether the node holds no items.

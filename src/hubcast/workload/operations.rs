@@ -12,7 +12,7 @@ pub type KeyAndWrite<'a> = (&'a Verbatim, Option<&'a Verbatim>);
 
 /// A read or a write.
 pub trait Operation: Sized {
-    /// The name of a write in requests.
+    /// The wire name for a write.
     const WRITE: &'static str;
     /// What a write carries, for error messages.
     const VALUE: &'static str;
@@ -22,10 +22,10 @@ pub trait Operation: Sized {
     /// Creates a write, or a read if there is no value.
     fn new(key: Verbatim, value: Option<Verbatim>) -> Self;
 
-    /// The arguments of [`new`](Operation::new).
+    /// The inverse of [`new`](Operation::new).
     fn parts(&self) -> KeyAndWrite<'_>;
 
-    /// The size of a read's result after writing `value`, given its size `before`, in bytes.
+    /// How many bytes a read returns after `value` is written, if it returned `before` until then.
     fn size_after_write(before: usize, value: &Verbatim) -> usize;
 }
 

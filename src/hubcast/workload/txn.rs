@@ -8,8 +8,8 @@
 //!
 //! **Total availability.** A transaction runs immediately on its node's state, without
 //! coordination. All its writes travel as one item and are merged in one step, so no transaction
-//! sees part of another, or a value that its writer overwrote. This provides *read committed*, and
-//! more (Bailis et al., "Highly available transactions", 2013).
+//! sees part of another, or a value that its writer overwrote. This is stronger than *read
+//! committed* (Bailis et al., "Highly available transactions", 2013).
 //!
 //! **Last writer wins.** If two transactions write the same key, all nodes keep the write with the
 //! greater *Lamport timestamp* (Lamport, 1978). A new timestamp is one more than the highest that
@@ -49,7 +49,7 @@ const MAX_REPLY: usize = 15 << 20;
 /// The epoch distinguishes a node from its earlier incarnations, whose clock it may have lost.
 pub type Stamp = [u64; 3];
 
-/// The written values by key.
+/// The values written, by key.
 pub type Writes = BTreeMap<Verbatim, Verbatim>;
 
 /// A stored transaction.
@@ -213,12 +213,12 @@ impl Txn {
     /// The transactions that last wrote the selected keys, sorted and deduplicated.
     fn transactions(
         &self,
-        is_chosen: impl Fn(&Verbatim) -> bool,
+        is_selected: impl Fn(&Verbatim) -> bool,
     ) -> impl Iterator<Item = Committed> {
         let mut transactions: Vec<&Transaction> = self
             .writers
             .iter()
-            .filter(|(key, _)| is_chosen(key))
+            .filter(|(key, _)| is_selected(key))
             .map(|(_, writer)| writer)
             .collect();
         transactions.sort_unstable_by_key(|transaction| transaction.stamp);

@@ -2,7 +2,7 @@
 //!
 //! | request | reply |
 //! |---|---|
-//! | `generate` | `generate_ok`, `id`: a string that no other reply contains |
+//! | `generate` | `generate_ok`, `id`: a globally unique string |
 //!
 //! An ID packs three numbers, like Twitter's Snowflake (2010):
 //!
@@ -20,14 +20,14 @@
 //!
 //! **One node** must never repeat a combination of time and count:
 //!
-//! - It uses the monotonic clock of the process. It reads the wall clock only once, at the start
+//! - It uses the process's monotonic clock, and reads the wall clock only once, at startup
 //!   ([`NodeInfo::epoch`]).
 //! - After 4096 IDs in one millisecond, it borrows from the next one instead of waiting.
 //! - After a restart the wall clock may be behind the last IDs. So the node *reserves* IDs in its
 //!   journal before it uses them, and starts after the reserved ones. It reserves one second at a
 //!   time, which costs one record a second.
 //!
-//! No item travels to other nodes.
+//! Nothing is sent to other nodes.
 //!
 //! **Limitation.** Without a journal, only the wall clock keeps two incarnations' IDs apart. If it
 //! is set back before a restart, IDs can repeat. The same goes for restoring an old journal or

@@ -11,7 +11,7 @@ const USAGE: &str = include_str!("usage.txt");
 /// The options common to all runs.
 const RUN_OPTIONS: &str = include_str!("run-options.txt");
 
-/// All command names, except those specific to `run.sh`.
+/// All command names, except the ones only `run.sh` has.
 pub fn command_names() -> impl Iterator<Item = &'static str> {
     USAGE.lines().filter_map(|line| line.strip_prefix("@ "))
 }

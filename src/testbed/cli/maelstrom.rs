@@ -10,7 +10,7 @@ const FLAGS: [&str; 3] = ["--log-stderr", "--log-net-send", "--log-net-recv"];
 
 /// Options for remote machines, and whether each takes a value. They have no effect in Maelstrom
 /// either, where all nodes are local processes.
-const WITHOUT_EFFECT: [(&str, bool); 7] = [
+const IGNORED_OPTIONS: [(&str, bool); 7] = [
     ("--no-ssh", false),
     ("--strict-host-key-checking", false),
     ("--leave-db-running", false),
@@ -24,24 +24,24 @@ const WITHOUT_EFFECT: [(&str, bool); 7] = [
 /// `options`. Also sets Maelstrom's default workload.
 pub fn adapt(args: &[String], options: &mut Options) -> Vec<String> {
     options.workload = Name::LinKv;
-    let (own, for_nodes) = split_node_args(args);
-    let mut own = own.iter().peekable();
+    let (testbed_args, node_args) = split_node_args(args);
+    let mut testbed_args = testbed_args.iter().peekable();
     let mut adapted = Vec::new();
-    while let Some(arg) = own.next() {
+    while let Some(arg) = testbed_args.next() {
         let name = arg.split('=').next().unwrap_or_default();
-        if let Some((name, has_value)) = WITHOUT_EFFECT.iter().find(|(known, _)| *known == name) {
+        if let Some((name, has_value)) = IGNORED_OPTIONS.iter().find(|(known, _)| *known == name) {
             options.output.without_effect.push(name);
             if *has_value && !arg.contains('=') {
-                own.next();
+                testbed_args.next();
             }
         } else {
             adapted.push(arg.clone());
             if FLAGS.contains(&name) {
-                own.next_if(|value| *value == "true");
+                testbed_args.next_if(|value| *value == "true");
             }
         }
     }
-    adapted.extend_from_slice(for_nodes);
+    adapted.extend_from_slice(node_args);
     adapted
 }
 

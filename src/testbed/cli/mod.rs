@@ -133,11 +133,11 @@ fn show_help(topic: &str) -> Result<Command, UsageError> {
 }
 
 fn reject_command<T>(name: &str) -> Result<T, UsageError> {
-    let question = find_similar(name, command_names())
+    let suggestion = find_similar(name, command_names())
         .map_or(String::new(), |similar| format!("did you mean {similar}? "));
     let help = caller::adapt_text("./run.sh help");
     reject(format!(
-        "unknown command '{name}'; {question}{help} lists all commands"
+        "unknown command '{name}'; {suggestion}{help} lists all commands"
     ))
 }
 
@@ -169,7 +169,7 @@ fn parse_workload(args: &[String]) -> Result<Command, UsageError> {
     Ok(Command::Run(Box::new(options)))
 }
 
-/// Parses `test`, which has Maelstrom's options and defaults.
+/// Parses `test`, which uses Maelstrom's options and defaults.
 fn parse_test(args: &[String]) -> Result<Command, UsageError> {
     let mut defaults = Options::new(Job::Test);
     let args = maelstrom::adapt(args, &mut defaults);
@@ -289,7 +289,7 @@ mod tests {
 
     #[test]
     fn shorthands_parse_the_same_as_the_full_form() {
-        for (guess, full) in [
+        for (shorthand, full) in [
             ("challenges 3b", "challenges --only 3b"),
             ("challenges 3c 3B", "challenges --only 3b,3c"),
             ("challenges 3b, 3c", "challenges --only 3b,3c"),
@@ -315,7 +315,7 @@ mod tests {
             ("-h trace", "trace --help"),
         ] {
             let parsed = |line| format!("{:?}", parse_line(line).expect(line));
-            assert_eq!(parsed(guess), parsed(full), "{guess}");
+            assert_eq!(parsed(shorthand), parsed(full), "{shorthand}");
         }
     }
 

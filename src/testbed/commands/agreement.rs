@@ -8,7 +8,7 @@ use crate::recording::writer::Recording;
 use crate::run::run;
 use crate::support::failure::Failure;
 
-/// The settings to compare: a name, and the node's arguments.
+/// The settings to compare: each is a name and the node's arguments.
 const SETTINGS: [(&str, &str); 3] = [
     ("default", ""),
     ("3d", "--within-ms 585"),
@@ -35,7 +35,7 @@ pub fn main() -> Result<bool, Failure> {
         "{:<10}{:>9}{:>24}{:>10}{:>10}\n",
         "settings", "clock", "messages per operation", "median", "maximum"
     );
-    let mut is_similar = true;
+    let mut is_match = true;
     for (name, args) in SETTINGS {
         let mut options = efficient(args);
         options.load.quiet = Duration::from_secs(3);
@@ -54,12 +54,12 @@ pub fn main() -> Result<bool, Failure> {
             text += &format!("{name:<10}{time:>9}{messages:>24.3}{median:>7} ms{max:>7} ms\n");
         }
         let (messages, [median, _, max]) = real;
-        let (other_messages, [other_median, _, other_max]) = simulated;
-        is_similar &= (messages / other_messages - 1.0).abs() <= MAX_MESSAGE_DIFFERENCE;
-        is_similar &= median.abs_diff(other_median) <= MAX_LATENCY_DIFFERENCE;
-        is_similar &= max.abs_diff(other_max) <= MAX_LATENCY_DIFFERENCE;
+        let (virtual_messages, [virtual_median, _, virtual_max]) = simulated;
+        is_match &= (messages / virtual_messages - 1.0).abs() <= MAX_MESSAGE_DIFFERENCE;
+        is_match &= median.abs_diff(virtual_median) <= MAX_LATENCY_DIFFERENCE;
+        is_match &= max.abs_diff(virtual_max) <= MAX_LATENCY_DIFFERENCE;
     }
-    let (verdict, joiner) = if is_similar {
+    let (verdict, joiner) = if is_match {
         ("PASS: real and virtual runs agree to within", "and")
     } else {
         ("FAIL: real and virtual runs differ by more than", "or")
@@ -68,5 +68,5 @@ pub fn main() -> Result<bool, Failure> {
     print(&format!(
         "{text}\n{verdict} {percent:.0}% of messages {joiner} {MAX_LATENCY_DIFFERENCE} ms\n"
     ));
-    Ok(is_similar)
+    Ok(is_match)
 }

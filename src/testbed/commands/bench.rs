@@ -1,8 +1,8 @@
 //! Benchmarks a real node over pipes, the parser and the encoder, worst-case lines, and memory use.
 //!
-//! Each result is the median of five rounds. Except for the parser and the encoder, it covers the
-//! whole node process. Requests are prepared in advance; one thread writes them and another only
-//! counts newlines, so that the node is the bottleneck.
+//! Each result is the median of five rounds. Except for the parser and encoder benchmarks, it
+//! covers the whole node process. Requests are prepared in advance; one thread writes them and
+//! another only counts newlines, so that the node is the bottleneck.
 
 use std::io::{Read, Write};
 use std::path::Path;
@@ -181,8 +181,8 @@ fn reads(count: usize) -> Vec<u8> {
     out
 }
 
-/// Deltas from the hub n0 to its leaf n1. The `echo` at the end shows when the node has handled all
-/// of them.
+/// Deltas from the hub n0 to its leaf n1. The reply to the final `echo` shows that the node has
+/// handled them all.
 fn deltas() -> Vec<u8> {
     let mut out = Vec::new();
     for number in 0..DELTAS {
@@ -220,17 +220,17 @@ fn median(mut results: Vec<f64>) -> f64 {
     results[results.len() / 2]
 }
 
-/// Measures requests per second on a fresh node. The `first` requests are not timed.
+/// Measures requests per second on a fresh node. The `setup` requests are not timed.
 fn measure_rate(
     program: &Path,
     journal: Option<&Path>,
-    first: &[u8],
+    setup: &[u8],
     requests: &[u8],
 ) -> Result<f64, Failure> {
     let mut rates = Vec::new();
     for _ in 0..ROUNDS {
         let mut node = Node::start(program, journal)?;
-        node.exchange(first)?;
+        node.exchange(setup)?;
         let (time, _) = node.exchange(requests)?;
         rates.push(count_lines(requests) as f64 / time.as_secs_f64());
     }
@@ -248,7 +248,7 @@ fn measure_throughput(bytes: usize, mut work: impl FnMut()) -> f64 {
 }
 
 /// Worst-case lines for a parser, `size` bytes each.
-fn worst_lines(size: usize) -> [(&'static str, Vec<u8>); 6] {
+fn worst_case_lines(size: usize) -> [(&'static str, Vec<u8>); 6] {
     let fill = |open: &str, chunk: &str, close: &str| {
         let count = (size - open.len() - close.len()) / chunk.len();
         (open.to_owned() + &chunk.repeat(count) + close).into_bytes()
@@ -274,7 +274,7 @@ pub fn main() -> Result<String, Failure> {
         measure_requests(program)?,
         measure_reads(program)?,
         measure_codec(),
-        measure_worst_lines(),
+        measure_worst_case_lines(),
         measure_memory(program)?,
     ];
     Ok(parts.concat())
@@ -292,17 +292,17 @@ fn megabytes(rate: f64) -> String {
 fn measure_requests(program: &Path) -> Result<String, Failure> {
     let per_second = |rate: f64| format!("{:.2} M/s", rate / 1e6);
     let mut text = String::new();
-    let alone = create_init(&["n1"]);
+    let single_node_init = create_init(&["n1"]);
     let requests = broadcasts(0..REQUESTS as i64);
     let dir = &*caller::runs_dir().join("bench");
     for (name, journal) in [("in memory", None), ("with a journal", Some(dir))] {
-        let rate = measure_rate(program, journal, &alone, &requests)?;
+        let rate = measure_rate(program, journal, &single_node_init, &requests)?;
         text += &row(&format!("broadcasts, {name}"), per_second(rate));
     }
 
-    let first = [alone, broadcasts(0..READ_VALUES)].concat();
+    let setup = [single_node_init, broadcasts(0..READ_VALUES)].concat();
     for (name, journal) in [("", None), (", with a journal", Some(dir))] {
-        let rate = measure_rate(program, journal, &first, &reads(READS))?;
+        let rate = measure_rate(program, journal, &setup, &reads(READS))?;
         let name = format!("reads of {READ_VALUES} values{name}");
         text += &row(&name, format!("{:.0} k/s", rate / 1e3));
     }
@@ -423,9 +423,9 @@ fn measure_codec() -> String {
 
 /// Times the parser on worst-case lines of the maximum length, and compares the cost per byte with
 /// shorter lines.
-fn measure_worst_lines() -> String {
+fn measure_worst_case_lines() -> String {
     let mut text = String::new();
-    let (small, large) = (worst_lines(1 << 20), worst_lines(stdio::MAX_LINE));
+    let (small, large) = (worst_case_lines(1 << 20), worst_case_lines(stdio::MAX_LINE));
     for ((name, small), (_, large)) in small.iter().zip(&large) {
         let time = |line: &[u8]| {
             1.0 / measure_throughput(line.len(), || {
@@ -448,7 +448,7 @@ fn measure_worst_lines() -> String {
 /// Measures how much memory a node needs for a million values.
 fn measure_memory(program: &Path) -> Result<String, Failure> {
     let mut text = String::new();
-    let shown = |kib: Option<u64>| kib.map_or("-".into(), |kib| format!("{kib} KiB"));
+    let format_kib = |kib: Option<u64>| kib.map_or("-".into(), |kib| format!("{kib} KiB"));
     for (name, stride) in [("dense", 1), ("sparse", 1000)] {
         let values = (0..1_000_000).map(|value| value * stride);
         let input = [create_init(&["n1"]), broadcasts(values)].concat();
@@ -456,14 +456,14 @@ fn measure_memory(program: &Path) -> Result<String, Failure> {
         node.exchange(&input)?;
         text += &row(
             &format!("peak memory, a million {name} values"),
-            shown(node.peak_memory()),
+            format_kib(node.peak_memory()),
         );
         let (_, reply) = node.exchange(&reads(1))?;
         let reply = reply as u64 / 1024;
-        let without = node.peak_memory().map(|kib| kib.saturating_sub(reply));
+        let excluding_reply = node.peak_memory().map(|kib| kib.saturating_sub(reply));
         text += &row(
             &format!("  after one read, excluding the {reply} KiB reply"),
-            shown(without),
+            format_kib(excluding_reply),
         );
     }
     Ok(text)

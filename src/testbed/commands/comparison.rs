@@ -43,7 +43,7 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
     let star = run_star(efficient(""))?;
     let partitions = both(with_faults(FaultType::Partition, "majority"))?;
     let kills = both(with_faults(FaultType::Kill, "one"))?;
-    let patient = run(efficient(&format!("--within-ms {LONG_TARGET}")))?;
+    let relaxed = run(efficient(&format!("--within-ms {LONG_TARGET}")))?;
 
     cleanup::delete(dir, &[]);
 
@@ -66,11 +66,11 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
         ("hubcast compared with the minimal node", heading),
         ("messages per op", [messages(&star), messages(result)]),
         // The star's batching delay is fixed.
-        (&long_target, [messages(&star), messages(&patient)]),
+        (&long_target, [messages(&star), messages(&relaxed)]),
         ("median recovery from a majority partition", partitions),
         ("values lost in two kills (no journals)", kills),
     ];
-    let rows = rows.map(|(name, [star, own])| format!("{name:<47}{star:>11}{own:>11}\n"));
+    let rows = rows.map(|(name, [star, full])| format!("{name:<47}{star:>11}{full:>11}\n"));
     Ok(Some(rows.concat()))
 }
 

@@ -3,11 +3,11 @@
 //! `./run.sh frontier` prints two tables, and draws both in `target/runs/frontier/frontier.svg`.
 //! `src/docs/measurements.md` has the tables.
 //!
-//! **The bound.** The network uses up two latencies of the target D, which leaves a time T. Each
-//! leaf receives L' values per second from the other leaves. A message to it can only carry values
-//! sent within T of each other, so it takes at least one message per T + 1/L'. A leaf must also
-//! send its own values within T of the oldest, which takes at least one message per T + n/L. A real
-//! protocol needs more, because it cannot see the future and has to send acks.
+//! **The bound.** Two network hops use up part of the target D, leaving time T. Each leaf receives
+//! L' values per second from the other leaves. A message to it can only carry values sent within T
+//! of each other, so it takes at least one message per T + 1/L'. A leaf must also send its own
+//! values within T of the oldest, which takes at least one message per T + n/L. A real protocol
+//! needs more, because it cannot see the future and has to send acks.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -124,9 +124,9 @@ fn measure_point(at: f64, options: &Options, dir: &Path) -> Result<Point, Failur
 ///
 /// No message is both to and from a leaf. So all leaves together need at least (n - 1) (1/(T +
 /// 1/L') + 1/(T + n/L)) messages per second. The hub's own values and acks are left out, so the
-/// bound may be too low, but never too high. Perhaps no protocol can reach it: the bound assumes
-/// that all nodes know the future, that one leaf's best schedule never conflicts with another's,
-/// and that a message to a leaf never waits for one from another leaf.
+/// bound may be too low, but never too high. It may be unattainable: the bound assumes that all
+/// nodes know the future, that one leaf's best schedule never conflicts with another's, and that a
+/// message to a leaf never waits for one from another leaf.
 ///
 /// Deciding when waiting saves a message and when it only costs time is the *dynamic TCP
 /// acknowledgment problem* (Dooly, Goldman and Scott, 1998). In trees it is *delay-sensitive
@@ -266,7 +266,7 @@ fn draw_plots(by_target: &[Point], by_rate: &[Point]) -> String {
 mod tests {
     use super::*;
 
-    fn bound_of(rate: f64, within: &str) -> Option<f64> {
+    fn bound_for(rate: f64, within: &str) -> Option<f64> {
         let mut options = efficient(&format!("--within-ms {within}"));
         options.load.rate = rate;
         lower_bound(&options)
@@ -276,24 +276,24 @@ mod tests {
     fn the_bound_sums_messages_to_and_from_each_leaf() {
         // T is 200 ms. Each second, a leaf gets 46 values from other leaves and has 2 of its own.
         let expected = 24.0 * (1.0 / (0.2 + 1.0 / 46.0) + 1.0 / (0.2 + 0.5)) / 100.0;
-        let found = bound_of(100.0, "400").expect("a bound");
-        assert!((found - expected).abs() < 1e-9, "{found} {expected}");
-        assert!((1.42..1.43).contains(&found), "{found}");
+        let actual = bound_for(100.0, "400").expect("a bound");
+        assert!((actual - expected).abs() < 1e-9, "{actual} {expected}");
+        assert!((1.42..1.43).contains(&actual), "{actual}");
     }
 
     #[test]
     fn without_batching_each_value_costs_one_message_per_link() {
         // One value every thousand seconds. Out of every 25, a leaf gets 23 from other leaves and
         // originates one.
-        let found = bound_of(0.002, "400").expect("a bound");
-        assert!((found - 24.0 * 0.5 * 24.0 / 25.0).abs() < 0.01, "{found}");
+        let actual = bound_for(0.002, "400").expect("a bound");
+        assert!((actual - 24.0 * 0.5 * 24.0 / 25.0).abs() < 0.01, "{actual}");
     }
 
     #[test]
     fn there_is_no_bound_if_the_target_leaves_no_time_to_batch() {
-        assert_eq!(bound_of(100.0, "200"), None);
-        assert_eq!(bound_of(100.0, "150"), None);
-        assert!(bound_of(100.0, "201").is_some());
+        assert_eq!(bound_for(100.0, "200"), None);
+        assert_eq!(bound_for(100.0, "150"), None);
+        assert!(bound_for(100.0, "201").is_some());
     }
 
     #[test]

@@ -58,7 +58,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     let layout = Layout::for_stdout(options);
     print(&settings::headline(options, layout));
     if !options.virtual_time {
-        // Fail on a wrong path before creating a directory.
+        // Reject a bad path before creating a directory.
         find_node(options)?;
     }
     let old_journals = warn_about_old_journals(options, layout).unwrap_or_default();
@@ -179,18 +179,18 @@ pub fn execute(options: &Options, dir: &RunDir) -> Result<ExplainedRun, Failure>
         verdict: verdict.into(),
         program: describe_program(options.nodes.bin.as_deref()),
     };
-    let linked = dir.link_page("", &listed);
+    let linked = dir.link_report("", &listed);
     let result = result?;
     linked.map(|()| result)
 }
 
-/// Executes a run in `dir`, without listing it.
+/// Executes a run in `dir`, without adding it to the list of runs.
 pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure> {
     let mut options = options.clone();
     if options.maelstrom {
         return run_on_maelstrom(options, dir);
     }
-    // Fail on a wrong path before deleting the last run's files.
+    // Reject a bad path before deleting the last run's files.
     let program = if options.virtual_time {
         PathBuf::new()
     } else {
@@ -215,10 +215,10 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
             // Scripts print the tail of this log. As in Maelstrom, there is no results file.
             let _ = std::fs::write(dir.join("jepsen.log"), format!("{failure}\n"));
             // The report shows the run up to the failure.
-            let page = page::write_failure(options, &failure.text, dir);
-            match (page, failure.node) {
+            let written = page::write_failure(options, &failure.text, dir);
+            match (written, failure.node) {
                 (Ok(()), Some(_)) => Failure {
-                    text: format!("{failure}\nreport: {}", report_page(dir)),
+                    text: format!("{failure}\nreport: {}", report_path(dir)),
                     ..failure
                 },
                 _ => failure,
@@ -256,11 +256,11 @@ fn report(result: &ExplainedRun, dir: &Path, layout: Layout) -> String {
             dir.display()
         )
     } else {
-        format!("{text}report: {}\n", report_page(dir))
+        format!("{text}report: {}\n", report_path(dir))
     }
 }
 
-fn report_page(dir: &Path) -> String {
+fn report_path(dir: &Path) -> String {
     dir.join("report.html").display().to_string()
 }
 
@@ -286,8 +286,8 @@ fn path_hint(name: &Path) -> Option<String> {
     let name = name.to_string_lossy();
     match name.split_once(' ') {
         // Nodes start in the run's directory, where these tools find no project.
-        Some((fault_type @ ("go" | "cargo"), args)) if args.starts_with("run") => Some(format!(
-            "; compile the node with `{fault_type} build`, and pass the binary to --bin"
+        Some((tool @ ("go" | "cargo"), args)) if args.starts_with("run") => Some(format!(
+            "; compile the node with `{tool} build`, and pass the binary to --bin"
         )),
         // `--bin "python3 node.py"` is one word.
         Some((program, args)) => find(program)
@@ -320,8 +320,8 @@ pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
         Some(path) => path.to_owned(),
         None => own_program()?,
     };
-    let place = describe_path(&path);
-    let no_program = |why: &str| Failure::usage(format!("no node program at {place}: {why}"));
+    let location = describe_path(&path);
+    let no_program = |why: &str| Failure::usage(format!("no node program at {location}: {why}"));
     let metadata = std::fs::metadata(&path).map_err(|error| {
         no_program(&(error.to_string() + &path_hint(&path).unwrap_or_default()))
     })?;

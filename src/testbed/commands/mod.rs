@@ -44,14 +44,14 @@ pub fn own_program() -> Result<PathBuf, Failure> {
     })
 }
 
-/// The option ` --bin PATH`, to append to a command line; empty without a program.
+/// The option ` --bin PATH`, to append to a command line; empty if there is no program.
 fn bin_option(program: Option<&Path>) -> String {
     program
         .map(caller::quote_path)
         .map_or(String::new(), |path| format!(" --bin {path}"))
 }
 
-/// The programs with this name in the directories of `PATH`, in order.
+/// Every program with this name on the `PATH`, in search order.
 fn programs_on_path(name: &Path) -> Vec<PathBuf> {
     let dirs = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&dirs)
@@ -60,7 +60,7 @@ fn programs_on_path(name: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Makes Ctrl-C give the run a chance to stop its nodes. The testbed exits within a second
+/// Handles Ctrl-C so that the run can stop its nodes first. The testbed exits within a second
 /// regardless.
 fn handle_signals() {
     signals::store_signals_with_watchdog(|number| {

@@ -20,7 +20,7 @@ use crate::support::failure::describe_path;
 /// How long processes keep running after the last step of a story without an `end`.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
 
-/// How long before the story starts the warm-up values are sent.
+/// The delay between sending the warm-up values and starting the story.
 const WARM_UP: Duration = Duration::from_secs(2);
 
 /// Reads a story from `file`, or returns the default story.
@@ -67,7 +67,7 @@ pub fn story_options(
         .iter()
         .map(|(at, action)| (start + (*at - Instant::ZERO), action.clone()));
     let mut options = transcript::options(story, warm_up.into_iter().chain(steps).collect());
-    let rest = match (options.load.steps.last(), is_in_memory(program)) {
+    let quiet_period = match (options.load.steps.last(), is_in_memory(program)) {
         (Some((_, Action::End)), _) => Duration::ZERO,
         (_, false) => SETTLE_TIME,
         (_, true) => transcript::MAX_REST,
@@ -75,7 +75,7 @@ pub fn story_options(
     options.load.warm_up = start;
     // Leave time for the last step.
     options.load.time_limit = options.load.time_limit.max(start) + Duration::from_millis(1);
-    options.load.quiet = rest;
+    options.load.quiet = quiet_period;
     options.nodes.bin = program.cloned();
     options.virtual_time = is_in_memory(program);
     options.nodes.args = hubcast_args(story, program, dir);
@@ -142,9 +142,9 @@ pub fn items(story: &Story, run: &Recorded<'_>) -> (Vec<String>, usize) {
     }
     let mut seen = BTreeSet::new();
     items.retain(|item| seen.insert(item.clone()));
-    let more = items.len().saturating_sub(MAX_EXPLAINED);
+    let omitted = items.len().saturating_sub(MAX_EXPLAINED);
     items.truncate(MAX_EXPLAINED);
-    (items, more)
+    (items, omitted)
 }
 
 #[cfg(test)]

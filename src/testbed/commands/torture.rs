@@ -78,7 +78,7 @@ impl Torture {
         Ok(())
     }
 
-    fn draw_plan(&self, number: u64) -> Plan {
+    fn generate_plan(&self, number: u64) -> Plan {
         let seed = self.seed.wrapping_add(number);
         if self.has_journal_faults {
             Plan::draw_with_journal_faults(self.workload, seed)
@@ -117,7 +117,7 @@ fn run_random_plans(test: &Torture) -> bool {
         let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
         // Stop starting runs after a failure.
         for number in numbers.take_while(|&number| number < runs && locked(&failures).is_empty()) {
-            match run_and_catch_panics(&test.draw_plan(number)) {
+            match run_and_catch_panics(&test.generate_plan(number)) {
                 Ok(statistics) => {
                     let (total, done) = &mut *locked(&passed);
                     total.add(&statistics);
@@ -158,21 +158,21 @@ fn run_random_plans(test: &Torture) -> bool {
 /// Describes a failure: its reason, the plan, and the command that reproduces run `number`.
 fn failure_text(test: &Torture, number: u64, failure: &str) -> String {
     let (runs, seed) = (test.runs, test.seed.wrapping_add(number));
-    let plan = test.draw_plan(number);
-    let mut repeat = caller::adapt_text(&format!("./run.sh torture --runs 1 --seed {seed}"));
+    let plan = test.generate_plan(number);
+    let mut command = caller::adapt_text(&format!("./run.sh torture --runs 1 --seed {seed}"));
     if let Some(workload) = test.workload {
-        repeat += &format!(" --workload {}", workload.name());
+        command += &format!(" --workload {}", workload.name());
     }
     if test.has_journal_faults {
-        repeat += " --journals";
+        command += " --journals";
     }
     let mut text = format!(
-        "{} run {} of {runs}, seed {seed}: {failure}\n{plan}reproduce: {repeat}\n",
+        "{} run {} of {runs}, seed {seed}: {failure}\n{plan}reproduce: {command}\n",
         terminal::paint(Style::Fail, "FAIL:"),
         number + 1
     );
     if !test.shrink {
-        return text + &format!("minimise:  {repeat} --shrink\n");
+        return text + &format!("minimise:  {command} --shrink\n");
     }
     let small = shrink(&plan, |plan| run_and_catch_panics(plan).is_err());
     let failure = run_and_catch_panics(&small).err().unwrap_or_default();

@@ -78,8 +78,9 @@ impl Trace {
                 workload.name()
             )),
             (Some((workload, Some(events))), None) => {
-                let story = format!("workload {}\nnodes 3\n{events}", workload.name()).parse();
-                story.map_err(|bad| format!("the built-in story's {bad}"))
+                format!("workload {}\nnodes 3\n{events}", workload.name())
+                    .parse()
+                    .map_err(|bad| format!("the built-in story's {bad}"))
             }
             (_, file) => read_story(file.map(Path::new)),
         }
@@ -116,10 +117,10 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
     let dir = open_run_dir("trace", "trace")?;
     let (text, passed) = match &trace.bin {
         None if transcript::can_describe(&story) => transcribe(&story, &command, &dir)?,
-        program => run_with(&story, program.as_ref(), &command, &dir)?,
+        program => run_with_program(&story, program.as_ref(), &command, &dir)?,
     };
-    let page = dir.path.join("report.html");
-    print(&format!("{text}report: {}\n", page.display()));
+    let report = dir.path.join("report.html");
+    print(&format!("{text}report: {}\n", report.display()));
     if trace.words.is_empty()
         && let Some(run) = find_newest_run(&caller::runs_dir()).filter(|run| has_failed(run))
     {
@@ -140,14 +141,14 @@ fn transcribe(story: &Story, command: &str, dir: &RunDir) -> Result<(String, boo
     fs::write(dir.path.join("story.svg"), picture).map_err(Failure::cannot_write)?;
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let (verdict, passed) = check_expectation(story, &files.parse(), transcript.findings);
-    write_page(story, None, command, "", dir, &transcript.sentences)?;
-    dir.list_page("", &Listed::default())?;
+    write_report(story, None, command, "", dir, &transcript.sentences)?;
+    dir.list_report("", &Listed::default())?;
     Ok((transcript.text + &verdict, passed))
 }
 
 /// Runs a story against any node program and writes its report. Returns the item traces and whether
 /// the story passed.
-fn run_with(
+fn run_with_program(
     story: &Story,
     program: Option<&Program>,
     command: &str,
@@ -159,7 +160,7 @@ fn run_with(
         && failure.node.is_some()
     {
         // The report shows the story up to the point where a node aborted it.
-        write_page(story, program, command, &failure.text, dir, &[])?;
+        write_report(story, program, command, &failure.text, dir, &[])?;
         for (at, action) in &story.actions {
             if let Action::Say(text) = action {
                 print(&describe_caption(*at, text));
@@ -167,19 +168,19 @@ fn run_with(
         }
     }
     let result = ended?;
-    write_page(story, program, command, "", dir, &[])?;
+    write_report(story, program, command, "", dir, &[])?;
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let run = files.parse();
     let (mut text, mut explanations) = (String::new(), Vec::new());
     let (verdict, passed) = check_expectation(story, &run, transcript::findings(&result));
-    let (items, more) = (!passed)
+    let (items, omitted) = (!passed)
         .then(|| find_failed_item(&result, &run))
         .flatten()
         .map_or_else(|| items(story, &run), |item| (vec![item], 0));
-    let (tell, mut facts) = (causes::explain_each(&run), BTreeSet::new());
+    let (explain, mut facts) = (causes::explain_each(&run), BTreeSet::new());
     let totals = Exchanges::new(&run).totals().to_vec();
     for item in &items {
-        match tell(Some(item)) {
+        match explain(Some(item)) {
             Ok(mut explanation) => {
                 explanation
                     .facts
@@ -191,10 +192,10 @@ fn run_with(
         }
         text.push('\n');
     }
-    if more > 0 {
+    if omitted > 0 {
         let command = caller::adapt_text("./run.sh trace");
         let dir = caller::quote_path(&dir.path);
-        text += &fill(&format!("Not shown: {more} more traces. To see one:"));
+        text += &fill(&format!("Not shown: {omitted} more traces. To see one:"));
         text += &format!("  {command} {dir} ITEM\n");
     }
     text += &describe_captions_and_reads(story, &run);
@@ -213,7 +214,7 @@ fn run_with(
 }
 
 /// Writes a story's report from the recording in `dir`.
-fn write_page(
+fn write_report(
     story: &Story,
     program: Option<&Program>,
     command: &str,
@@ -222,9 +223,9 @@ fn write_page(
     sentences: &[Sentence],
 ) -> Result<(), Failure> {
     let files = Files::read(&dir.path).map_err(Failure::new)?;
-    let page = saved_page(story, program, command, note, &files, sentences);
-    let page = dir.add_links("", page);
-    fs::write(dir.path.join("report.html"), page).map_err(Failure::cannot_write)
+    let html = saved_page(story, program, command, note, &files, sentences);
+    let html = dir.add_links("", html);
+    fs::write(dir.path.join("report.html"), html).map_err(Failure::cannot_write)
 }
 
 /// Lists every `say` caption and read result, in story order.
@@ -314,7 +315,7 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
 fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, String> {
     let path = caller::find_path(Path::new(first));
     if path.is_dir() || item.is_some() {
-        return tell(&path, item.map(String::as_str)).map(Some);
+        return trace_in_run(&path, item.map(String::as_str)).map(Some);
     }
     if path.exists() || first.ends_with(".story") {
         return Ok(None);
@@ -328,7 +329,7 @@ fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, Stri
             caller::adapt_text("./run.sh efficient --virtual")
         ));
     };
-    tell(&newest, Some(first)).map(Some).map_err(|error| {
+    trace_in_run(&newest, Some(first)).map(Some).map_err(|error| {
         format!(
             "cannot trace {first} in the latest run, {}: {error}. No story file has that name either",
             newest.display()
@@ -338,7 +339,7 @@ fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, Stri
 
 /// Traces an item from the run in `dir`. By default, picks an item with the most common cause, or
 /// failing that, the most instructive item.
-fn tell(dir: &Path, item: Option<&str>) -> Result<String, String> {
+fn trace_in_run(dir: &Path, item: Option<&str>) -> Result<String, String> {
     let files = Files::read(dir)?;
     let run = files.parse();
     Ok(run.describe_interference() + &causes::explain(&run, item)?.text(&run))

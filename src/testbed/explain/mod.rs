@@ -2,8 +2,8 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | [`causes`] | what happened to an item and why, from the recording of any node |
-//! | [`transcript`] | a story played by hubcast's nodes, described event by event |
+//! | [`causes`] | what happened to an item and why, from any node's recording |
+//! | [`transcript`] | a story run on hubcast's nodes, described event by event |
 
 pub mod causes;
 pub mod transcript;
@@ -18,13 +18,14 @@ use crate::support::args::caller;
 use crate::workloads::{Role, entry};
 use causes::{Cause, MessageBreakdown};
 
-/// The largest recording to analyse for causes, in bytes. This size takes a few seconds.
+/// The largest recording to analyse for causes, in bytes. At this size, the analysis takes a few
+/// seconds.
 const MAX_EXPLAINED: u64 = 100_000_000;
 
 /// The height of a challenge's timeline, chosen so that the whole failure fits in 24 lines.
 const CHALLENGE_ROWS: usize = 12;
 
-/// A run's result, to which it dereferences, and what the recording says about it.
+/// A run's result plus an analysis of its recording. Dereferences to the result.
 #[derive(Clone, Debug)]
 pub struct ExplainedRun {
     pub result: RunResult,
@@ -33,13 +34,13 @@ pub struct ExplainedRun {
     pub causes: Vec<Cause>,
     /// The command that traces the slowest value, if a latency is over its limit.
     pub trace_command: Option<String>,
-    /// What the messages between nodes were for. Only for a user's node whose values can be
-    /// recognised in its messages.
+    /// What the messages between nodes were for. Only set for a user's node, and only if values can
+    /// be recognised in its messages.
     pub breakdown: Option<MessageBreakdown>,
 }
 
 impl From<RunResult> for ExplainedRun {
-    /// For a run without a recording.
+    /// Wraps a result that has no recording to analyse.
     fn from(result: RunResult) -> ExplainedRun {
         ExplainedRun {
             result,

@@ -1,12 +1,12 @@
-//! Which files in a run's directory may be deleted.
+//! Deletes the testbed's files from a run's directory, and leaves the user's alone.
 //!
 //! Users keep notes and stories next to a run, so a directory is never removed wholesale. The
 //! testbed deletes its own files by name, and the directory only once it is empty. It never follows
 //! symlinks. A finished run in the store is [sealed](seal), so files added later are safe even if
 //! they use one of those names.
 //!
-//! The directory is also the nodes' working directory. New nodes must not find old state when it is
-//! reused, so any files created while nodes are running are listed in [`NODE_FILES`].
+//! The directory is also the nodes' working directory. When it is reused, new nodes must not find
+//! old state, so any files created while nodes are running are listed in [`NODE_FILES`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -44,10 +44,10 @@ pub const COMPARISON: &str = ".comparison";
 /// The extensions of the files in a hubcast node's data directory.
 const JOURNAL_FILES: [&str; 3] = ["journal", "journal.new", "lock"];
 
-/// Directories with running nodes, each with its contents from before they started.
+/// Maps each directory with running nodes to what it contained before they started.
 static WATCHED: Mutex<BTreeMap<PathBuf, BTreeSet<PathBuf>>> = Mutex::new(BTreeMap::new());
 
-/// Records what a finished run has left in its directory. [`delete`] spares everything else.
+/// Records what a finished run has left in its directory. [`delete`] leaves everything else alone.
 pub fn seal(directory: &Path) {
     write_list(&directory.join(SEAL), list_paths(directory).iter());
 }
@@ -145,7 +145,7 @@ fn own_paths(directory: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// A hubcast node's files, then its data directory. Empty if the directory is a symlink.
+/// A hubcast node's files, followed by its data directory. Empty if the directory is a symlink.
 fn journal_paths(data_dir: &Path, node: &str) -> Vec<PathBuf> {
     if data_dir.is_symlink() {
         return Vec::new();
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn deleting_a_run_spares_the_users_files() {
+    fn deleting_a_run_keeps_user_files() {
         in_scratch_dir(|run| {
             let own = [
                 "report.html",

@@ -13,8 +13,8 @@ pub fn decode(value: &Json<'_>) -> Option<Json<'static>> {
     let text = value.as_str()?;
     let parse = |text: &[u8]| {
         let json = Json::parse(text).ok()?;
-        let is_composed = json.as_array().is_some() || json.as_object().is_some();
-        is_composed.then(|| json.to_static())
+        let is_container = json.as_array().is_some() || json.as_object().is_some();
+        is_container.then(|| json.to_static())
     };
     parse(text.as_bytes()).or_else(|| parse(&decode_base64(text)?))
 }

@@ -34,8 +34,8 @@ use crate::sim::world::network::DropReason;
 
 /// Something that happened in a run.
 ///
-/// `Payload` is a JSON object that the recording passes through: its text when writing, so that a
-/// message keeps its exact bytes, and the parsed value when reading.
+/// `Payload` is a JSON object that the recording passes through unchanged. It is raw text when
+/// writing, to preserve a message's exact bytes, and a parsed value when reading.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Event<'a, Payload> {
     /// A message was sent. Client messages arrive instantly, so this is their only event. In long
@@ -47,7 +47,7 @@ pub enum Event<'a, Payload> {
     Stale { id: u64 },
     /// The network or a fault dropped a message.
     Drop { id: u64, why: DropReason },
-    /// A partition began. It drops messages in these directions: (source, destination).
+    /// A partition began. It drops messages between these (source, destination) pairs.
     Cut {
         kind: &'a str,
         directions: Vec<(usize, usize)>,

@@ -4,8 +4,8 @@
 //! |---|---|
 //! | `results.json` | the verdict and the measurements |
 //! | `messages.jsonl` | every message and fault, and the testbed's own actions |
-//! | `history.jsonl` | the start and the end of every operation |
-//! | `node-logs/n0.log` ... | the stderr of each node; `n0.times` has when each line was read |
+//! | `history.jsonl` | when each operation began and ended |
+//! | `node-logs/n0.log` ... | each node's stderr; `n0.times` records when each line was read |
 //!
 //! [`event`] defines the format of both `.jsonl` files. [`writer`] writes the events, [`stream`]
 //! reads them back one at a time, and [`reader`] indexes a whole run.

@@ -43,8 +43,8 @@ impl Scratch {
         let live = locked(&LIVE);
         for path in live.iter() {
             // A run may add a file concurrently.
-            let is_refilled = |error: io::Error| error.kind() == io::ErrorKind::DirectoryNotEmpty;
-            while fs::remove_dir_all(path).is_err_and(is_refilled) {}
+            let is_not_empty = |error: io::Error| error.kind() == io::ErrorKind::DirectoryNotEmpty;
+            while fs::remove_dir_all(path).is_err_and(is_not_empty) {}
         }
         std::mem::forget(live);
     }

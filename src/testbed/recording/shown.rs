@@ -21,9 +21,9 @@ use hubcast::json::{self, Json, Object};
 use super::event::read_pair;
 
 /// Reads with up to this many ranges are always recorded in full.
-const MAX_WHOLE: usize = 64;
+const MAX_FULL_RANGES: usize = 64;
 
-/// A value, preceded by its number of earlier occurrences in the same read.
+/// A (count, value) pair, where the count is how often the value occurred earlier in the read.
 type Occurrence = (usize, i64);
 
 /// Encodes a run's reads.
@@ -44,7 +44,7 @@ impl ReadEncoder {
         read.sort_unstable();
         let (mut name, mut listed) = ("ranges", ranges(&read));
         let previous = self.previous.remove(&client);
-        if listed.len() > MAX_WHOLE {
+        if listed.len() > MAX_FULL_RANGES {
             if let Some(added) = previous.and_then(|previous| find_added(&previous, &read)) {
                 (name, listed) = ("added", ranges(&added));
             }

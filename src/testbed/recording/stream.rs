@@ -18,8 +18,8 @@ const MAX_DEPTH: usize = 1001;
 /// The text before an event's timestamp.
 const TIME: &str = "{\"t\":";
 
-/// `messages.jsonl` or `history.jsonl`, up to its length when opened. It stays readable after its
-/// directory is deleted.
+/// `messages.jsonl` or `history.jsonl`, ignoring anything appended after it was opened. It stays
+/// readable after its directory is deleted.
 #[derive(Debug)]
 pub struct Stream {
     file: File,
@@ -59,8 +59,8 @@ struct Cursor<'a> {
 
 impl Read for Cursor<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let left = self.stream.length.saturating_sub(self.offset);
-        let wanted = left.min(buffer.len() as u64) as usize;
+        let remaining = self.stream.length.saturating_sub(self.offset);
+        let wanted = remaining.min(buffer.len() as u64) as usize;
         let count = self
             .stream
             .file

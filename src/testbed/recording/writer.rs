@@ -24,25 +24,25 @@ pub const MAX_FILE: u64 = 1 << 30;
 struct LineFile {
     out: BufWriter<File>,
     /// How many more bytes fit; `None` once the file is truncated.
-    room: Option<u64>,
+    remaining: Option<u64>,
 }
 
 impl LineFile {
     fn create(path: &Path) -> io::Result<LineFile> {
         Ok(LineFile {
             out: BufWriter::new(File::create(path)?),
-            room: Some(MAX_FILE),
+            remaining: Some(MAX_FILE),
         })
     }
 
     fn write(&mut self, now: Instant, event: &Event<'_, &[u8]>) -> io::Result<()> {
-        let Some(room) = self.room else {
+        let Some(remaining) = self.remaining else {
             return Ok(());
         };
         let mut line = Vec::new();
         event.encode(now, &mut line);
-        self.room = room.checked_sub(line.len() as u64);
-        if self.room.is_none() {
+        self.remaining = remaining.checked_sub(line.len() as u64);
+        if self.remaining.is_none() {
             line.clear();
             Event::Truncated.encode(now, &mut line);
         }
@@ -72,15 +72,15 @@ impl Recording {
     ///
     /// If an I/O operation fails. The error names the directory.
     pub fn create(dir: &Path) -> Result<Recording, Failure> {
-        let named = |error| Failure::cannot_write(with_path(dir)(error));
-        super::cleanup::clear(dir).map_err(named)?;
-        let delay = super::scratch::delay_removal();
-        fs::create_dir_all(dir.join("node-logs")).map_err(named)?;
-        drop(delay);
+        let to_failure = |error| Failure::cannot_write(with_path(dir)(error));
+        super::cleanup::clear(dir).map_err(to_failure)?;
+        let guard = super::scratch::delay_removal();
+        fs::create_dir_all(dir.join("node-logs")).map_err(to_failure)?;
+        drop(guard);
         Ok(Recording {
             dir: dir.to_owned(),
-            messages: LineFile::create(&dir.join(MESSAGES)).map_err(named)?,
-            history: LineFile::create(&dir.join(HISTORY)).map_err(named)?,
+            messages: LineFile::create(&dir.join(MESSAGES)).map_err(to_failure)?,
+            history: LineFile::create(&dir.join(HISTORY)).map_err(to_failure)?,
             reads: ReadEncoder::default(),
             has_values: false,
             has_begun: Arc::default(),
@@ -188,7 +188,7 @@ impl Recording {
 
     /// Whether a file has reached [`MAX_FILE`].
     pub fn is_truncated(&self) -> bool {
-        self.messages.room.is_none() || self.history.room.is_none()
+        self.messages.remaining.is_none() || self.history.remaining.is_none()
     }
 
     /// Writes a file into the run's directory.
@@ -215,7 +215,7 @@ mod tests {
     fn a_full_file_ends_with_a_truncation_marker() {
         in_scratch_dir(|dir| {
             let mut recording = Recording::create(dir).expect("a directory");
-            recording.messages.room = Some(30);
+            recording.messages.remaining = Some(30);
             for is_truncated in [false, true, true] {
                 recording
                     .record(Instant::ZERO, Event::Heal)

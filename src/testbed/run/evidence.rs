@@ -14,7 +14,7 @@ use crate::workloads::Role;
 /// The fraction of broadcasts that may vanish before the message count becomes misleading.
 const MAX_DROPPED: f64 = 0.01;
 
-/// Fails a valid run that proves too little, or adds warnings where Maelstrom's verdict stands.
+/// Fails a valid run that proves too little. Commands that keep Maelstrom's verdict only warn.
 pub fn require(result: &mut RunResult) {
     let options = &result.options;
     // A story states its own expectations.
@@ -39,7 +39,7 @@ pub fn require(result: &mut RunResult) {
     }
 }
 
-/// The nodes whose final state was never checked.
+/// Reports nodes whose final state was never checked.
 fn missing_final_reads(result: &RunResult) -> Option<String> {
     let readers = result.verdict.final_readers.as_ref()?;
     let mut silent = result.options.node_ids();
@@ -94,7 +94,7 @@ fn too_few_successes(result: &RunResult) -> Vec<String> {
         .collect()
 }
 
-/// Broadcasts that count as operations but cost no messages.
+/// Reports undelivered broadcasts, which count as operations but cost no messages.
 fn dropped_broadcasts(result: &RunResult) -> Option<String> {
     let dropped = result.verdict.never_read;
     let sent = result.counts.kinds.first()?.begun;

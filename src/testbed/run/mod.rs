@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`options`] | command-line options |
 //! | [`engine`] | the event loop |
-//! | [`observer`], [`spread`] | reads after and during a fault: how soon the nodes have all values |
+//! | [`observer`], [`spread`] | measure how fast the nodes converge after and during a fault |
 //! | [`result`] | counts, limits and the verdict |
 
 pub mod engine;

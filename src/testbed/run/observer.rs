@@ -5,8 +5,8 @@
 //! [load](crate::workloads::Load) knows these values and checks the replies.)
 //!
 //! These reads are not workload operations: they are not counted, recorded or checked. They cause
-//! no traffic between hubcast's nodes. The observer stays out of stories, and out of runs whose
-//! nodes use `seq-kv`, where an extra read would refresh a stale view.
+//! no traffic between hubcast's nodes. The observer is disabled in stories and when the nodes use
+//! `seq-kv`, where an extra read would refresh a stale view.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use hubcast::time::Instant;
 /// The minimum interval between reads of one node.
 ///
 /// This bounds the measurement error. It is small next to a recovery of a few hundred milliseconds,
-/// and a hundred reads per second are little work for a node.
+/// and a hundred reads per second put little load on a node.
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 
 /// The maximum number of values per second, across all replies.

@@ -23,11 +23,12 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-/// How far into a fault values start to count. The nodes should have noticed it by then.
+/// Values only count once a fault has lasted this long, by which time the nodes should have noticed
+/// it.
 pub const DETECTION_TIME: Duration = Duration::from_secs(2);
 
 /// The longest a value may take to reach its component, under the worst kind of fault. Values
-/// accepted closer than this to the fault's end do not count.
+/// accepted less than this long before the fault ends do not count.
 pub const MAX_SPREAD: Duration = Duration::from_millis(2500);
 
 /// The minimum interval between reads of one node.
@@ -89,10 +90,10 @@ impl Spread {
     }
 
     /// Handles a read that returned these values, in any order.
-    pub fn handle_read(&mut self, now: Instant, node: usize, mut shown: Vec<i64>) {
-        shown.sort_unstable();
+    pub fn handle_read(&mut self, now: Instant, node: usize, mut returned: Vec<i64>) {
+        returned.sort_unstable();
         for (number, value) in &mut self.values {
-            if shown.binary_search(number).is_ok()
+            if returned.binary_search(number).is_ok()
                 && value.missing_at.remove(&node)
                 && value.missing_at.is_empty()
             {
@@ -118,20 +119,20 @@ impl Spread {
 /// Groups these running nodes into components of two or more. `is_open` returns whether messages
 /// can pass in a given direction.
 pub fn components(
-    mut left: BTreeSet<usize>,
+    mut remaining: BTreeSet<usize>,
     is_open: impl Fn(usize, usize) -> bool,
 ) -> Vec<BTreeSet<usize>> {
     let mut components = Vec::new();
-    while let Some(first) = left.pop_first() {
+    while let Some(first) = remaining.pop_first() {
         let (mut component, mut next) = (BTreeSet::from([first]), vec![first]);
         while let Some(node) = next.pop() {
-            left.retain(|&other| {
-                let is_near = is_open(node, other) && is_open(other, node);
-                if is_near {
+            remaining.retain(|&other| {
+                let is_connected = is_open(node, other) && is_open(other, node);
+                if is_connected {
                     component.insert(other);
                     next.push(other);
                 }
-                !is_near
+                !is_connected
             });
         }
         if component.len() > 1 {

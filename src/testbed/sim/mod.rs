@@ -1,4 +1,4 @@
-//! What a run is made of.
+//! The building blocks of a run.
 //!
 //! | module | content |
 //! |---|---|

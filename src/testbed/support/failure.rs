@@ -25,7 +25,7 @@ pub enum FailureKind {
     NoReply,
     /// A node wrote a line that is not a message.
     MalformedLine,
-    /// The user ended a session of `play`.
+    /// The user ended a `play` session.
     SessionEnded,
     Other,
 }

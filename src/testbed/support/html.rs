@@ -1,4 +1,4 @@
-//! Keeps text from being read as markup.
+//! Escapes text so that it is not interpreted as markup.
 
 use super::terminal::strip_controls;
 

@@ -1,4 +1,4 @@
-//! The terminal: its width, colours, control codes and the progress line.
+//! Terminal handling: width, colours, control codes and the progress line.
 
 use std::ffi::{c_int, c_ulong};
 use std::io::{self, IsTerminal, Write};
@@ -103,8 +103,8 @@ pub fn paint(style: Style, text: &str) -> String {
 /// Strips escape sequences and control characters from `text`, except newlines and tabs.
 ///
 /// Text from a node or a story must pass through this before it is shown in a terminal, in HTML or
-/// in SVG. Controls that separate words, such as a bare carriage return, become spaces. Valid JSON
-/// stays valid.
+/// in SVG. Control characters that separate words, such as a bare carriage return, become spaces.
+/// Valid JSON stays valid.
 pub fn strip_controls(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut chars = text.chars().peekable();

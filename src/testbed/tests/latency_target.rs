@@ -25,27 +25,27 @@ fn run_all(settings: impl IntoIterator<Item = Options>) -> Vec<(f64, u64, u64)> 
     settings.into_iter().map(run).collect()
 }
 
-fn check_no_wrong_rows(wrong: &[String]) {
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+fn assert_no_failures(failures: &[String]) {
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// A short run on a healthy network whose round trip is at most the target or a second, whichever
-/// is less. Most draws leave little time for batching, since that is the hard case.
+/// A short run on a healthy network, with a round trip no longer than the target or one second.
+/// Most seeds leave little time for batching, since that is the hard case.
 fn draw_healthy_run(seed: u64) -> Options {
     let mut rng = Rng::new(seed, "healthy run");
     let mut pick = |choices: &[u64]| choices[rng.below(choices.len() as u64) as usize];
     let nodes = pick(&[2, 3, 5, 10, 25, 40]);
     let hubs = if nodes < 5 { 1 } else { pick(&[1, 1, 2, 3]) };
-    let within = pick(&[50, 150, 400, 400, 585, 1000, 1700]);
+    let target_ms = pick(&[50, 150, 400, 400, 585, 1000, 1700]);
     let hops = if hubs == 1 { 2 } else { 4 };
     let percent = pick(&[0, 25, 50, 75, 83, 85, 90, 95, 98, 100]);
     let rate = pick(&[3, 10, 30, 100, 300, 1000]);
-    let mut options = efficient(&format!("--within-ms {within} --hubs {hubs}"));
+    let mut options = efficient(&format!("--within-ms {target_ms} --hubs {hubs}"));
     options.seed = seed;
     options.nodes.count = nodes as usize;
     options.load.rate = rate as f64;
     options.load.time_limit = Duration::from_secs((200 / rate).clamp(2, 20));
-    options.network.latency = Duration::from_millis(within * percent / 100 / hops);
+    options.network.latency = Duration::from_millis(target_ms * percent / 100 / hops);
     options
 }
 
@@ -64,8 +64,8 @@ fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
 
 #[test]
 fn first_values_meet_a_target_barely_above_the_network_latency() {
-    let runs = [(400, 170), (400, 200), (1700, 600)].map(|(within, latency)| {
-        let mut options = efficient(&format!("--within-ms {within}"));
+    let runs = [(400, 170), (400, 200), (1700, 600)].map(|(target_ms, latency)| {
+        let mut options = efficient(&format!("--within-ms {target_ms}"));
         options.nodes.count = 5;
         options.load.time_limit = Duration::from_secs(2);
         options.network.latency = Duration::from_millis(latency);
@@ -94,38 +94,38 @@ const FIXED_WAITS: [(Distribution, f64, f64, u64, u64); 6] = [
     (Distribution::Exponential, 0.05, 2.70, 454, 3166),
 ];
 
-/// The maximum ratio of messages per operation to the better alternative's.
+/// The maximum messages per operation, relative to the better alternative.
 const MAX_RATIO: f64 = 1.05;
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn default_pacing_costs_about_as_much_as_the_better_batch_mode() {
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     println!("rate   target   max  messages    lazy  slots  of the better");
     let rates = [5.0, 30.0, 100.0, 300.0, 1000.0];
     for &rate in full_or_reduced(&rates[..], &rates[2..3]) {
-        for within in [350, 400, 600, 1700] {
+        for target_ms in [350, 400, 600, 1700] {
             let modes = ["", "--pace lazy", "--pace timetable"].map(|pace| {
-                let mut options = efficient(&format!("--within-ms {within} {pace}"));
+                let mut options = efficient(&format!("--within-ms {target_ms} {pace}"));
                 options.load.rate = rate;
                 options.load.time_limit =
                     Duration::from_secs_f64((MIN_OPERATIONS / rate).max(20.0));
                 options
             });
             let runs = run_all(modes);
-            let ((messages, _, max), lazy, slots) = (runs[0], runs[1], runs[2]);
-            let ratio = messages / lazy.0.min(slots.0);
+            let ((messages, _, max), lazy, scheduled) = (runs[0], runs[1], runs[2]);
+            let ratio = messages / lazy.0.min(scheduled.0);
             let row = format!(
-                "{rate:>4} {within:>5} ms {max:>5} {messages:>9.3} {:>7.3} {:>6.3} {ratio:>6.2}",
-                lazy.0, slots.0
+                "{rate:>4} {target_ms:>5} ms {max:>5} {messages:>9.3} {:>7.3} {:>6.3} {ratio:>6.2}",
+                lazy.0, scheduled.0
             );
             println!("{row}");
-            if max > within || ratio > MAX_RATIO {
-                wrong.push(row);
+            if max > target_ms || ratio > MAX_RATIO {
+                failures.push(row);
             }
         }
     }
-    check_no_wrong_rows(&wrong);
+    assert_no_failures(&failures);
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn batching_amortises_messages_at_a_high_rate() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_faster_network_meets_the_target_with_fewer_messages() {
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     let mut before = 0.0;
     println!("latency  worst max  messages, mean of ten seeds");
     let latencies = [10, 50, 200, 400];
@@ -155,42 +155,42 @@ fn a_faster_network_meets_the_target_with_fewer_messages() {
         let row = format!("{latency:>4} ms {max:>10} {messages:>9.3}");
         println!("{row}");
         if max > 1000 || messages <= before {
-            wrong.push(row);
+            failures.push(row);
         }
         before = messages;
     }
-    check_no_wrong_rows(&wrong);
+    assert_no_failures(&failures);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn slow_inboxes_cost_at_most_a_tenth_more_messages() {
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     println!(" target  service   max  messages  of those without");
-    for within in [400, 585, 1700] {
+    for target_ms in [400, 585, 1700] {
         let services = [0, 500, 1000];
         let runs = run_all(services.map(|service| {
-            let mut options = efficient(&format!("--within-ms {within}"));
+            let mut options = efficient(&format!("--within-ms {target_ms}"));
             options.network.service = Duration::from_micros(service);
             options
         }));
         for (service, &(messages, _, max)) in services.into_iter().zip(&runs) {
             let ratio = messages / runs[0].0;
             let row =
-                format!("{within:>4} ms {service:>5} us {max:>5} {messages:>9.3} {ratio:>6.2}");
+                format!("{target_ms:>4} ms {service:>5} us {max:>5} {messages:>9.3} {ratio:>6.2}");
             println!("{row}");
-            if max > within + 24 * service / 1000 || ratio > 1.1 {
-                wrong.push(row);
+            if max > target_ms + 24 * service / 1000 || ratio > 1.1 {
+                failures.push(row);
             }
         }
     }
-    check_no_wrong_rows(&wrong);
+    assert_no_failures(&failures);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn the_target_costs_no_more_than_fixed_waits_under_jitter() {
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     println!(
         "distribution  loss    two waits: messages  median   max   now: messages  median   max"
     );
@@ -210,8 +210,8 @@ fn the_target_costs_no_more_than_fixed_waits_under_jitter() {
         );
         println!("{row}");
         if messages > before * MAX_RATIO {
-            wrong.push(row);
+            failures.push(row);
         }
     }
-    check_no_wrong_rows(&wrong);
+    assert_no_failures(&failures);
 }

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-/// A path from the crate's root, such as `["run", "engine"]`.
+/// A path from the crate root, such as `["run", "engine"]`.
 type Module = Vec<String>;
 
 /// For each module, the siblings that it or its submodules import.
 type Imports = BTreeMap<Module, BTreeSet<Module>>;
 
-/// Adds the source of each module below `path`, without comments and tests.
+/// Collects the source of each module under `path`, minus comments and tests.
 fn read_sources(path: &Path, mut module: Module, sources: &mut BTreeMap<Module, String>) {
     if module.last().is_some_and(|name| name.starts_with("test")) {
         return;
@@ -139,7 +139,7 @@ fn testbed_imports_point_downwards() {
 }
 
 #[test]
-fn cycles_are_found_through_submodules_braces_and_inline_paths() {
+fn finds_cycles_through_submodules_braces_and_inline_paths() {
     let sources = [
         ("top::a", ""),
         ("top::a::inner", "use super::super::b::Thing;"),

@@ -1,5 +1,5 @@
-//! A property test: no well-formed message from a node, however senseless, makes the testbed panic,
-//! whether it is running, analysing or reporting. `SEEDS=1000` tries more runs.
+//! A property test: no well-formed message from a node, however nonsensical, makes the testbed
+//! panic, whether it is running, analysing or reporting. `SEEDS=1000` tries more runs.
 
 use std::cell::Cell;
 use std::panic::{self, AssertUnwindSafe};
@@ -21,7 +21,7 @@ use crate::sim::nodes::sans_io::{Cluster, Node};
 use crate::support::rng::Rng;
 use crate::tests::in_scratch_dir;
 
-/// The names that the network accepts in an envelope, in a cluster of three.
+/// The addresses that the network accepts in a three-node cluster.
 const NAMES: &str = "n0 n1 n2 c0 c1 c2 c6 c9 c11 c01 c+1 seq-kv lin-kv lww-kv lin-tso";
 
 const TYPES: &str = "init init_ok topology_ok error read read_ok write write_ok cas cas_ok ts ts_ok \
@@ -74,7 +74,7 @@ impl RandomNode {
         self.several(|node| format!("\"{}\":{}", node.pick(FIELDS), node.value(depth)))
     }
 
-    /// The field a checker needs to find in the reply before it will look at the value.
+    /// Generates the result field that the checker expects in the reply, with a random value.
     fn result(&mut self, kind: &str, request: &Json<'_>) -> Option<String> {
         Some(match kind {
             "echo" => format!("\"echo\":{}", self.value(1)),
@@ -135,7 +135,7 @@ impl Node for RandomNode {
                 .unwrap_or_default()
                 .to_owned()
         };
-        let (src, own) = (text(&message, "src"), text(&message, "dest"));
+        let (src, node_id) = (text(&message, "src"), text(&message, "dest"));
         let body = message.get("body").expect("a body");
         let kind = text(body, "type");
         let mut send = |src: &str, dest: &str, fields: &[String]| {
@@ -147,16 +147,16 @@ impl Node for RandomNode {
         if src.starts_with('c') {
             let id = body.get("msg_id").unwrap_or(&Json::Null);
             let mut fields = vec![format!("\"type\":\"{kind}_ok\",\"in_reply_to\":{id}")];
-            // Without a proper setup the run would end before it has tested anything.
+            // Setup must succeed, or the run would end before testing anything.
             if matches!(&*kind, "init" | "topology") {
-                return send(&own, &src, &fields);
+                return send(&node_id, &src, &fields);
             }
             fields.extend(self.result(&kind, body));
             if self.rng.chance(self.noise) {
                 fields = vec![format!("\"type\":\"error\",\"in_reply_to\":{id}")];
                 fields.extend(self.fields(1));
             }
-            send(&self.name_or(&own), &self.name_or(&src), &fields);
+            send(&self.name_or(&node_id), &self.name_or(&src), &fields);
         }
         // Each message triggers fewer than one more on average, so the traffic dies down.
         if self.rng.chance(0.7) {
@@ -169,7 +169,7 @@ impl Node for RandomNode {
                     .map(|(name, value)| format!("\"{name}\":{value}")),
             );
             fields.push(format!("\"type\":\"{}\"", self.pick(TYPES)));
-            send(&self.name_or(&own), &self.pick(NAMES), &fields);
+            send(&self.name_or(&node_id), &self.pick(NAMES), &fields);
         }
     }
 }
@@ -233,7 +233,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
 }
 
 #[test]
-fn senseless_messages_never_crash_the_testbed() {
+fn nonsense_messages_never_crash_the_testbed() {
     let seeds = std::env::var("SEEDS").map_or(60, |seeds| seeds.parse().expect("a number"));
     let (mut verdicts, mut crashes) = (0, Vec::new());
     for seed in 0..seeds {

@@ -1,13 +1,14 @@
-//! The torture test: thousands of short runs with random faults. A seed determines each run.
+//! The torture test: thousands of short runs with random faults. Each run is reproducible from its
+//! seed.
 //!
 //! A run has three phases, the first and last modelled on TigerBeetle's simulator:
 //!
-//! - During the faults, the test checks *safety* after every step. No node has a value that no
-//!   client has sent, and none loses a value. No ack is ahead of the received items, and no node
-//!   sends a message that its neighbour must reject.
-//! - After the heal some nodes may stay dead. Within a [time limit](plan::Plan::survivors_limit)
-//!   all surviving nodes must have the same state, although nobody sends anything new. Then the
-//!   dead nodes restart.
+//! - During the faults, the test checks *safety* after every step. Nodes must never invent or lose
+//!   a value, acknowledge items they have not received, or send a message that a neighbour must
+//!   reject.
+//! - Some nodes may stay dead after the network heals. Within a [time
+//!   limit](plan::Plan::survivors_limit) the survivors must converge, even without new requests.
+//!   Then the dead nodes restart.
 //! - Finally, the test checks *liveness*. Within a [time limit](plan::Plan::recovery_limit) all
 //!   nodes must have all values, and all clients their replies. Then all links must be quiet, with
 //!   no timer set and no message in flight.
@@ -22,17 +23,17 @@
 //! | fault | what happens |
 //! |---|---|
 //! | bad network | messages are dropped, duplicated and reordered |
-//! | slow links | a bandwidth for each direction or each receiver, or up to 1.5 s of latency |
-//! | partitions | of all kinds, and several at the same time. Some drop the messages of one direction only, and some leave a bridge, a chain, a star or a random graph |
-//! | pauses | a node does nothing. Its input waits, as in a pipe |
-//! | stalls | a node stops for some milliseconds, before the heal and after it |
+//! | slow links | limited bandwidth per direction or per receiver, or up to 1.5 s of latency |
+//! | partitions | all kinds, often overlapping. Some are one-way, and some leave a bridge, a chain, a star or a random graph |
+//! | pauses | a node freezes while its input queues up, as in a pipe |
+//! | stalls | a node freezes for a few milliseconds, even after the network heals |
 //! | kills | often in the middle of a write. The disk keeps an arbitrary subset of the unsynced pages. After the restart, the clock may be set back and the journal lost |
-//! | deaths | one or several nodes, mostly hubs and the next in line, are killed soon after the last request. They stay dead until the others have been checked |
+//! | deaths | one or more nodes, usually hubs or their successors, are killed soon after the last request. They stay dead until the others have been checked |
 //! | disk errors | one disk operation fails. The node carries on or exits, as the real process does |
 //! | full disks | there is no room to compact a journal |
 //! | early compaction | a node compacts its journal after any turn |
-//! | old copies | voters of a replicated log restart with older copies of their journals: one, several or all. Or all nodes stop, and one comes back without its journal |
-//! | rolling restarts | when all is quiet, nodes restart one after another without their memory. Nothing may be lost |
+//! | old copies | some or all voters restart from older copies of their journals. Or all nodes stop, and one comes back without its journal |
+//! | rolling restarts | once the cluster is quiet, nodes restart one by one with no state. Nothing may be lost |
 //!
 //! **Load:** single requests and bursts. Half of the runs test `broadcast`, with dense, sparse,
 //! negative, huge or repeated values. The rest cover the other workloads. Some of those make the
@@ -48,12 +49,12 @@
 //!
 //! - *Progress.* If the load is within the limits, a healthy cluster rejects nothing, replies
 //!   within a [response time](plan::Plan::response_time) and keeps its leader.
-//!   [Some time](plan::Plan::settle_time) into a fault, every node connected to a voter with a
-//!   majority is served. The same time after the fault, latency is back to normal. No error comes
-//!   after its client's timeout.
-//! - *Cost.* To catch up, a link carries at most 1.5 times what was missing, and the other nodes
-//!   keep serving. Queues, logs, journals and a turn's output stay within a multiple of the state
-//!   and the limits.
+//!   [Some time](plan::Plan::settle_time) into a fault, a node must serve if it reaches a voter
+//!   that reaches a majority. Latency recovers just as quickly once the fault ends. No error
+//!   arrives after its client's timeout.
+//! - *Cost.* During catch-up, a link carries at most 1.5 times what was missing, and the other
+//!   nodes keep serving. Queues, logs, journals and a turn's output stay within a multiple of the
+//!   state and the limits.
 //!
 //! The report counts events and how many times each limit was hit ([`statistics`]).
 //!
@@ -96,8 +97,8 @@ mod tests {
         }
     }
 
-    /// With two voters, the first is a majority on its own unless it has lost its memory. In this
-    /// run it has, and a round trip takes longer than its timeouts.
+    /// With two voters, the first is normally a majority on its own. In this run it has lost its
+    /// memory, and a round trip outlasts its timeouts.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn hopeless_candidate_causes_no_livelock() {
@@ -180,17 +181,23 @@ mod tests {
         for workload in [Name::Kafka, Name::LinKv, Name::TxnListAppend] {
             let mut plans = (0..).map(|seed| Plan::draw_for(Some(workload), seed));
             // The state must be committed before the first fault.
-            let calm = hubcast::time::Instant::from_millis(2000);
-            let is_calm = |plan: &Plan| plan.faults.iter().all(|fault| fault.start > calm);
+            let fault_free_until = hubcast::time::Instant::from_millis(2000);
+            let has_no_early_fault = |plan: &Plan| {
+                plan.faults
+                    .iter()
+                    .all(|fault| fault.start > fault_free_until)
+            };
             let plan = plans
-                .find(|plan| plan.has_large_state && plan.restarts.len() > 2 && is_calm(plan))
+                .find(|plan| {
+                    plan.has_large_state && plan.restarts.len() > 2 && has_no_early_fault(plan)
+                })
                 .expect("some plans are like this");
             let statistics = run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
             assert!(statistics[Counter::Parts] > 2, "{statistics}{plan}");
         }
     }
 
-    /// Few random plans have such a network.
+    /// Random plans rarely have such a fast network.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn lin_kv_replies_to_every_request_on_a_fast_network() {

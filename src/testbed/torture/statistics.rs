@@ -16,7 +16,7 @@ macro_rules! counters {
         }
 
         /// Each counter's label in the report.
-        const TEXTS: &[&str] = &[$($text),*];
+        const LABELS: &[&str] = &[$($text),*];
     };
 }
 
@@ -67,7 +67,7 @@ counters! {
 /// Event counts for one or more passing runs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Statistics {
-    counts: [u64; TEXTS.len()],
+    counts: [u64; LABELS.len()],
     /// How many times each node limit was hit.
     pub limits: BTreeMap<Limit, u64>,
     /// The slowest recovery after the network healed, as a fraction of its time limit.
@@ -77,7 +77,7 @@ pub struct Statistics {
 impl Default for Statistics {
     fn default() -> Statistics {
         Statistics {
-            counts: [0; TEXTS.len()],
+            counts: [0; LABELS.len()],
             limits: BTreeMap::new(),
             recovery: 0.0,
         }
@@ -101,11 +101,11 @@ impl IndexMut<Counter> for Statistics {
 impl Statistics {
     /// Adds another run's counts.
     pub fn add(&mut self, other: &Statistics) {
-        for (count, more) in self.counts.iter_mut().zip(other.counts) {
-            *count += more;
+        for (count, extra) in self.counts.iter_mut().zip(other.counts) {
+            *count += extra;
         }
-        for (&limit, more) in &other.limits {
-            *self.limits.entry(limit).or_default() += more;
+        for (&limit, extra) in &other.limits {
+            *self.limits.entry(limit).or_default() += extra;
         }
         self.recovery = self.recovery.max(other.recovery);
     }
@@ -113,13 +113,16 @@ impl Statistics {
 
 impl fmt::Display for Statistics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (count, text) in self.counts.iter().zip(TEXTS) {
+        for (count, text) in self.counts.iter().zip(LABELS) {
             writeln!(f, "{count:>12} {text}")?;
         }
         for (limit, count) in &self.limits {
             writeln!(f, "{count:>12} times at the limit {limit:?}")?;
         }
-        let share = self.recovery * 100.0;
-        writeln!(f, "the slowest recovery took {share:.0}% of its time limit")
+        let percent = self.recovery * 100.0;
+        writeln!(
+            f,
+            "the slowest recovery took {percent:.0}% of its time limit"
+        )
     }
 }

@@ -48,7 +48,7 @@ pub enum AnomalyKind {
     /// An acknowledged message is never returned, even though polls reached a higher offset. Cites
     /// its send and the last poll that asked for it, if any.
     LostMessage,
-    /// Like [`LostMessage`](Self::LostMessage), but no poll got that far.
+    /// Like [`LostMessage`](Self::LostMessage), but no poll reached that offset.
     UnseenMessage,
     /// Like [`UnseenMessage`](Self::UnseenMessage), but the last poll for its key did not succeed.
     /// Cites its send and that poll.

@@ -15,7 +15,7 @@ pub struct Entry {
     pub item: &'static str,
     /// Whether these items are the integers that clients add.
     pub has_integer_items: bool,
-    /// Whether clients expect each node to learn what was sent to the others.
+    /// Whether nodes must replicate to each other what clients send them.
     pub needs_messages: bool,
 }
 

@@ -40,9 +40,9 @@ pub struct Operation {
     /// Set if the operation sends no request and ends immediately.
     pub local_end: Option<LocalEnd>,
 
-    /// A client sends all its requests to the same node, one at a time.
+    /// The client. It sends all its requests to the same node, one at a time.
     pub client: usize,
-    /// The name of that node.
+    /// The name of the client's node.
     pub node: String,
     /// Whether this is a [final operation](Load::final_operation) or an
     /// [extra request](Load::extra_request).
@@ -93,7 +93,7 @@ pub trait Load: Debug {
         0
     }
 
-    /// Returns a client's next operation during the load.
+    /// Returns a client's next operation during the load phase.
     fn next_operation(&mut self, client: usize, rng: &mut Rng) -> Operation;
 
     /// Rebuilds a recorded operation so that it can be checked again. `request` holds its [recorded
@@ -117,8 +117,8 @@ pub trait Load: Debug {
     /// clients](Profile::has_reusable_clients), the same client continues under a new number.
     fn handle_replacement(&mut self, _client: usize) {}
 
-    /// The client timeout during the load, given the mean network latency. `None` means Maelstrom's
-    /// default, which final operations always use.
+    /// The client timeout during the load phase, given the mean network latency. `None` means
+    /// Maelstrom's default, which final operations always use.
     fn timeout(&self, _latency: Duration) -> Option<Duration> {
         None
     }
@@ -135,8 +135,8 @@ pub trait Load: Debug {
     ///
     /// # Errors
     ///
-    /// Why Maelstrom would reject the reply, phrased to follow the node's name. The checker ignores
-    /// such replies.
+    /// Returns why Maelstrom would reject the reply, phrased to follow the node's name. The checker
+    /// ignores such replies.
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String>;
 
     /// Handles a definite error: the operation did not happen, and never will. If it ends in any
@@ -157,7 +157,7 @@ pub trait Load: Debug {
         None
     }
 
-    // Individual values. Loads without them keep these defaults, in which case propagation during
+    // Methods for tracking individual values. If a load keeps these defaults, propagation during
     // faults is not measured.
 
     /// Returns an operation that adds `value`, to be sent instead of a client's next one.

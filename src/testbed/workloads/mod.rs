@@ -18,7 +18,8 @@
 //!
 //! The other modules are shared: the [keys] that clients draw, the checkers' [`Problems`] and
 //! [`Contradiction`]s, and the searches that order [transactions] and [register
-//! operations](linearizable). A [story](crate::sim::story) replaces the random load with scripted steps.
+//! operations](linearizable). A [story](crate::sim::story) replaces the random load with scripted
+//! steps.
 
 mod anomaly_kind;
 pub mod broadcast;

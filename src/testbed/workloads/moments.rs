@@ -2,7 +2,7 @@
 
 use hubcast::time::Instant;
 
-/// The moment at which an operation began or ended.
+/// The point at which an operation began or ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mark {
     /// The index in the run's sequence of starts and ends. Used for ordering, since timestamps can

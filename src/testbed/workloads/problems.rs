@@ -9,7 +9,7 @@ use std::panic::Location;
 
 use super::{AnomalyKind, Contradiction, Verdict};
 
-/// How many problems are stored for each check. Any more are only counted.
+/// The maximum number of problems stored per check. The rest are only counted.
 const MAX_PROBLEMS: usize = 20;
 
 /// The maximum length of a problem in characters, since it may quote a long line from a node.
@@ -62,7 +62,7 @@ impl CheckId {
     }
 }
 
-/// Identifies a problem, so that a report can tell that it already has one.
+/// Identifies a problem, so that a report can avoid repeating it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProblemId {
     Check(CheckId),
@@ -80,7 +80,7 @@ struct Problem {
 #[derive(Clone, Debug, PartialEq)]
 struct Group {
     check: CheckId,
-    /// Whether the problems concern items, in which case the items' explanations may replace them.
+    /// Whether the problems concern specific items, whose explanations may then replace them.
     is_about_items: bool,
     /// The first few problems.
     stored: Vec<Problem>,
@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn useless_replies_are_listed_separately() {
+    fn unusable_replies_are_listed_separately() {
         let mut problems = Problems::default();
         (1..=5).for_each(|reply| problems.add_unusable_reply(format!("reply {reply}")));
         assert_eq!(problems.select(Rule::STRICT), [""; 0]);

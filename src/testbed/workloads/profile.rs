@@ -1,4 +1,4 @@
-//! What is fixed about a workload: its kinds of operation, and how Maelstrom runs its clients.
+//! A workload's static properties: its operation kinds, and how Maelstrom runs its clients.
 
 use std::time::Duration;
 
@@ -73,7 +73,7 @@ pub struct Repetition {
 
 #[derive(Clone, Copy, Debug)]
 pub struct Profile {
-    /// The kinds of operation in report order, each with its [reply fields](Profile::reply_fields).
+    /// The operation kinds in report order, each with its [reply fields](Profile::reply_fields).
     pub operations: &'static [(Kind, &'static [&'static str])],
     /// Whether each node gets a `topology` message before the load.
     pub has_topology: bool,

@@ -75,7 +75,7 @@ pub struct Verdict {
 }
 
 impl Verdict {
-    /// Adds a stable item. `last_absent` is when the last read that missed it began.
+    /// Adds a stable item. `last_absent` is the start of the last read that missed it.
     pub fn add_stable(&mut self, value: i64, known: Mark, last_absent: Option<Mark>) {
         let latency = last_absent.map_or(Duration::ZERO, |absent| absent.time - known.time);
         self.stable.push(StableItem {

@@ -13,20 +13,20 @@ use hubcast::json::Json;
 use crate::test_size::full_or_reduced;
 use protocol::{quote, text};
 
-/// Where pages and screenshots go.
+/// The output directory for reports and screenshots.
 pub const DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/runs/test-page");
 
 /// The maximum page size, in megabytes. Larger pages load slowly.
-const MAX_PAGE: f64 = 5.0;
+const MAX_PAGE_MB: f64 = 5.0;
 
 /// The maximum CPU time to draw a page, in seconds.
 ///
 /// The limits use CPU time because it is less sensitive to machine load than wall time.
-const MAX_LOADING: f64 = 2.5;
+const MAX_LOAD_SECS: f64 = 2.5;
 
 /// The maximum CPU time per frame during playback, in milliseconds. This allows 30 frames per
 /// second; readers notice anything slower.
-const MAX_FRAME: f64 = 33.0;
+const MAX_FRAME_MS: f64 = 33.0;
 
 /// A desktop window.
 pub const WIDE: &str = r#"{"width":1280,"height":900,"deviceScaleFactor":1,"mobile":false}"#;
@@ -88,15 +88,15 @@ impl Page {
         self.record(what, passed, &detail);
     }
 
-    /// Checks that the page has notes of all these kinds.
+    /// Checks that the report contains a note of each kind.
     pub fn check_notes(&mut self, what: &str, kinds: &[&str]) {
         let noted = "!hubcast.notes.some(note => note.what === what)";
         self.check_none(what, &format!("{kinds:?}.filter(what => {noted})"));
     }
 
-    pub fn check_range(&mut self, what: &str, figure: f64, range: Range<f64>, unit: &str) {
-        let detail = format!("{figure:.2} {unit}");
-        self.record(what, range.contains(&figure), &detail);
+    pub fn check_range(&mut self, what: &str, measured: f64, range: Range<f64>, unit: &str) {
+        let detail = format!("{measured:.2} {unit}");
+        self.record(what, range.contains(&measured), &detail);
     }
 
     /// Checks that playback is smooth.
@@ -104,7 +104,7 @@ impl Page {
         let before = self.cpu_times();
         self.eval("watch()");
         let time = self.cpu_time_since(&before) / self.eval_number("seen.count");
-        self.check_range(what, time * 1e3, 0.0..MAX_FRAME, "ms a frame");
+        self.check_range(what, time * 1e3, 0.0..MAX_FRAME_MS, "ms a frame");
     }
 
     pub fn check_console(&mut self) {
@@ -138,19 +138,19 @@ impl Page {
 
     fn open_run(&mut self, name: &str, command: &str, status: i32) -> f64 {
         println!("\n{name}: {command}");
-        let path = make_page(name, command, status);
+        let path = generate_report(name, command, status);
         self.problems.clear();
         self.call("Emulation.setDeviceMetricsOverride", WIDE);
         self.set_media("light", "no-preference");
         let megabytes = fs::metadata(&path).expect("the page is a file").len() as f64 / 1e6;
-        self.check_range("the page is small", megabytes, 0.0..MAX_PAGE, "MB");
+        self.check_range("the page is small", megabytes, 0.0..MAX_PAGE_MB, "MB");
         let url = quote(&format!("file://{}", path.display()));
         let before = self.cpu_times();
         self.call("Page.navigate", &format!(r#"{{"url":{url}}}"#));
         self.eval("until(() => document.readyState === 'complete' && (typeof hubcast === 'object' || typeof run === 'object'))");
         self.eval("drawn()");
         let time = self.cpu_time_since(&before);
-        self.check_range("the page appears soon", time, 0.0..MAX_LOADING, "s");
+        self.check_range("the page appears soon", time, 0.0..MAX_LOAD_SECS, "s");
         self.check_none(
             "the page loads no other file",
             "performance.getEntriesByType('resource').map(each => each.name)",
@@ -170,27 +170,27 @@ impl Page {
             return;
         }
         let dir = Path::new(DIR).join(name);
-        let again = dir.join("again");
-        fs::create_dir_all(&again).expect("a folder for the run");
+        let rerun_dir = dir.join("again");
+        fs::create_dir_all(&rerun_dir).expect("a folder for the run");
         let script = shown.replace("./run.sh", r#""$0""#);
         let output = Command::new("sh")
             .args(["-c", &script, env!("CARGO_BIN_EXE_testbed")])
             .env("RUN_SH", "./run.sh")
-            .current_dir(&again)
+            .current_dir(&rerun_dir)
             .output()
             .expect("a shell");
         let results = |dir: &Path| fs::read(dir.join(run_dir(command)).join("results.json"));
         let is_same = output.status.code() == Some(status)
-            && results(&again).expect("results") == results(&dir).expect("results");
+            && results(&rerun_dir).expect("results") == results(&dir).expect("results");
         self.record("it gives the same run", is_same, "");
     }
 }
 
 /// User actions and screenshots.
 impl Page {
-    /// Seeks to `moment`, a JavaScript expression in microseconds.
-    pub fn seek(&mut self, moment: &str) {
-        self.eval(&format!("hubcast.seek({moment}); drawn()"));
+    /// Seeks to `time_expr`, a JavaScript expression in microseconds.
+    pub fn seek(&mut self, time_expr: &str) {
+        self.eval(&format!("hubcast.seek({time_expr}); drawn()"));
     }
 
     /// Clicks the centre of an element.
@@ -198,8 +198,8 @@ impl Page {
         self.click_at(id, "[box.width / 2, box.height / 2]");
     }
 
-    /// Clicks an element at `place`, an expression for the offset from its top left corner.
-    pub fn click_at(&mut self, id: &str, place: &str) {
+    /// Clicks an element at `offset`, an expression for the offset from its top left corner.
+    pub fn click_at(&mut self, id: &str, offset: &str) {
         // A smooth scroll may still be running, and would move the target away from the mouse.
         let point = self.eval(&format!(
             "(async () => {{
@@ -209,7 +209,7 @@ impl Page {
                  top = scrollY;
                  await drawn();
                }} while (scrollY !== top);
-               const box = $('{id}').getBoundingClientRect(), [x, y] = {place};
+               const box = $('{id}').getBoundingClientRect(), [x, y] = {offset};
                return [box.left + x, box.top + y];
              }})()"
         ));
@@ -270,7 +270,7 @@ impl Page {
     }
 
     /// Saves a screenshot of the whole page.
-    pub fn save_picture(&mut self, name: &str) {
+    pub fn save_full_page(&mut self, name: &str) {
         self.eval("drawn()");
         let clip = self.eval(
             "const {clientWidth: width, scrollHeight: height} = document.documentElement;
@@ -281,12 +281,12 @@ impl Page {
     }
 
     /// Saves a screenshot of the viewport.
-    pub fn save_screen(&mut self, name: &str) {
+    pub fn save_viewport(&mut self, name: &str) {
         self.eval("drawn()");
         self.save_screenshot(name, "{}");
     }
 
-    /// Saves a screenshot, except with `REDUCED=1`: they are slow, and only people look at them.
+    /// Saves a screenshot, except with `REDUCED=1`: they are slow, and no check depends on them.
     pub fn save_screenshot(&mut self, name: &str, params: &str) {
         if !full_or_reduced(true, false) {
             return;
@@ -300,7 +300,7 @@ impl Page {
 
 /// Runs the testbed, checks its exit status, and returns the report's path. Each report gets its
 /// own directory, so the user's last run is left alone.
-fn make_page(name: &str, command: &str, status: i32) -> PathBuf {
+fn generate_report(name: &str, command: &str, status: i32) -> PathBuf {
     let dir = Path::new(DIR).join(name);
     fs::create_dir_all(&dir).expect("a folder for the run");
     let output = Command::new(env!("CARGO_BIN_EXE_testbed"))

@@ -125,12 +125,15 @@ impl Page {
         let _ = pipe.write_all(format!("{request}\0").as_bytes());
         let started = Instant::now();
         loop {
-            let left = TIMEOUT.saturating_sub(started.elapsed());
-            let message = self.replies.recv_timeout(left).unwrap_or_else(|error| {
-                let log = fs::read_to_string(format!("{DIR}/chromium.log"));
-                let console = self.problems.join("; ");
-                panic!("no answer to {method}: {error}\nconsole: {console}\nbrowser: {log:?}")
-            });
+            let remaining = TIMEOUT.saturating_sub(started.elapsed());
+            let message = self
+                .replies
+                .recv_timeout(remaining)
+                .unwrap_or_else(|error| {
+                    let log = fs::read_to_string(format!("{DIR}/chromium.log"));
+                    let console = self.problems.join("; ");
+                    panic!("no answer to {method}: {error}\nconsole: {console}\nbrowser: {log:?}")
+                });
             let json = Json::parse(&message).expect("the browser sends JSON");
             if json.get("id").and_then(Json::as_int) == Some(id) {
                 let result = json.get("result").map(Json::to_static);
@@ -177,14 +180,14 @@ impl Page {
             .collect()
     }
 
-    /// The CPU time that the page has used since `before`, in seconds.
+    /// The page's CPU time since `before`, in seconds.
     pub fn cpu_time_since(&mut self, before: &BTreeMap<i64, f64>) -> f64 {
-        let taken = self
+        let deltas = self
             .cpu_times()
             .into_iter()
             .map(|(id, time)| time - before.get(&id).unwrap_or(&0.0));
-        // The browser keeps spare renderers for later pages, which are nearly idle.
-        taken.fold(0.0, f64::max)
+        // Take the busiest renderer; the others are near-idle spares for later pages.
+        deltas.fold(0.0, f64::max)
     }
 
     pub fn eval_number(&mut self, expression: &str) -> f64 {

@@ -27,15 +27,15 @@ pub fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Counts the places that a patch matches.
-pub fn places(patch: &Patch) -> usize {
+/// Counts how many times a patch's original text occurs in its file.
+pub fn count_matches(patch: &Patch) -> usize {
     let source = std::fs::read_to_string(root().join(patch.file)).expect(patch.file);
     source.matches(patch.right).count()
 }
 
 /// Returns the patches whose names contain the argument to `./run.sh mutants` or `./run.sh
 /// ablation`. If there are none, lists all names and exits.
-pub fn chosen<T>(
+pub fn selected<T>(
     all: impl Iterator<Item = T>,
     patch: impl Fn(&T) -> &Patch,
 ) -> impl Iterator<Item = T> {
@@ -69,14 +69,14 @@ impl Copy {
         Copy { dir }
     }
 
-    /// Calls `act` with the patch applied, then reverts it.
-    pub fn with<T>(&self, patch: &Patch, act: impl FnOnce(&Copy) -> T) -> T {
-        assert_eq!(places(patch), 1, "{}", patch.name);
+    /// Calls `action` with the patch applied, then reverts it.
+    pub fn with<T>(&self, patch: &Patch, action: impl FnOnce(&Copy) -> T) -> T {
+        assert_eq!(count_matches(patch), 1, "{}", patch.name);
         let path = self.dir.join(patch.file);
         let right = std::fs::read_to_string(&path).expect(patch.file);
         let wrong = right.replacen(patch.right, patch.wrong, 1);
         std::fs::write(&path, wrong).expect(patch.file);
-        let result = act(self);
+        let result = action(self);
         std::fs::write(&path, right).expect(patch.file);
         result
     }
@@ -98,7 +98,7 @@ impl Copy {
         cargo.args(command);
         cargo.args(["--offline", "--quiet", "--target-dir", "target"]);
         cargo.args(["--message-format", "json-render-diagnostics"]);
-        // With small codegen units, a one-line patch leaves little to optimise again.
+        // Small codegen units keep the rebuild after a one-line patch short.
         cargo.env("CARGO_INCREMENTAL", "1");
         cargo.env("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1024");
         let output = cargo.output().expect("cargo runs");
@@ -133,8 +133,8 @@ impl Copy {
         let first = report.lines().next().unwrap_or_default();
         let run = first.split_whitespace().nth(2);
         let run = run.and_then(|run| run.parse().ok()).unwrap_or(0);
-        let why = first.splitn(4, ": ").last().unwrap_or_default();
-        (!output.status.success()).then(|| (run, why.to_owned()))
+        let reason = first.splitn(4, ": ").last().unwrap_or_default();
+        (!output.status.success()).then(|| (run, reason.to_owned()))
     }
 }
 

@@ -41,10 +41,9 @@ pub enum Input {
     Forget,
     /// The process restarts without its disk, and with its clock set back.
     Rewind,
-    /// The process restarts from these stale records, and nobody who could detect it replies.
+    /// The process restarts from stale records, and no voter that could detect this replies.
     Restore(Vec<Record<Command, State>>),
-    /// The process restarts with a disk from an earlier cluster, which had no ID yet and had
-    /// elected it in a high term.
+    /// The process restarts with a disk from a high term it led in an earlier cluster with no ID.
     Stale,
     /// The caller supplies a snapshot.
     Compact,
@@ -65,10 +64,10 @@ pub struct Cluster {
     /// The nodes that have been removed from the list. They keep their disks.
     removed: Vec<Node>,
     /// The committed commands, each with the term in which a client first saw it.
-    shown: BTreeMap<u64, (Command, u64)>,
+    observed: BTreeMap<u64, (Command, u64)>,
     /// For each command, the voters that have forgotten it and not yet recovered it.
     lost_by: BTreeMap<Command, BTreeSet<usize>>,
-    /// The commands that a majority has lost. They may disappear.
+    /// Commands that a majority has lost, and that are therefore allowed to disappear.
     excused: BTreeSet<Command>,
     /// The number of memory losses. Each yields a new incarnation, which is small if the clock was
     /// set back.
@@ -158,7 +157,7 @@ impl Cluster {
         Cluster {
             nodes: replicas.map(Node::new).collect(),
             removed: Vec::new(),
-            shown: BTreeMap::new(),
+            observed: BTreeMap::new(),
             lost_by: BTreeMap::new(),
             excused: BTreeSet::new(),
             losses: 0,
@@ -270,8 +269,7 @@ impl Cluster {
         Ok(sent)
     }
 
-    /// Restarts all nodes from their disks with a new node list. Nodes that were never listed start
-    /// empty.
+    /// Restarts all nodes from their disks with a new node list. Brand-new nodes start empty.
     pub fn change_list(&mut self, voters: usize) {
         let mut nodes = std::mem::take(&mut self.nodes);
         nodes.append(&mut self.removed);
@@ -290,7 +288,7 @@ impl Cluster {
         self.nodes = nodes;
     }
 
-    /// Records that a voter loses its memory.
+    /// Records that a voter has lost its memory.
     fn lose_commands(&mut self, voter: usize) {
         let voters = self.nodes.len();
         let held = self
@@ -298,21 +296,21 @@ impl Cluster {
             .iter()
             .flat_map(Node::log)
             .map(|(_, command)| command);
-        let shown = self.shown.values().map(|(command, _)| *command);
-        for command in held.chain(shown).collect::<BTreeSet<_>>() {
+        let observed = self.observed.values().map(|(command, _)| *command);
+        for command in held.chain(observed).collect::<BTreeSet<_>>() {
             let lost_by = self.lost_by.entry(command).or_default();
             lost_by.insert(voter);
             let mut others = (0..voters).filter(|voter| !lost_by.contains(voter));
-            // With two voters, anything both have stored must survive on either. A copy at a
-            // different index than clients saw does not count.
-            let shown_at = self
-                .shown
+            // With two voters, anything both have stored must survive on either. A copy counts only
+            // if it is at the index that clients saw.
+            let observed_at = self
+                .observed
                 .iter()
                 .find_map(|(at, (other, _))| (*other == command).then_some(*at));
             let holds = |voter| {
                 let log = Node::log(&self.nodes[voter]);
                 log.iter()
-                    .any(|(at, other)| *other == command && shown_at.is_none_or(|s| s == *at))
+                    .any(|(at, other)| *other == command && observed_at.is_none_or(|s| s == *at))
             };
             let is_kept = is_majority(voters, others.clone()) || voters == 2 && others.any(holds);
             if !is_kept {
@@ -325,7 +323,7 @@ impl Cluster {
         self.nodes[voter].replica.durable().is_admitted(voter)
     }
 
-    /// Checks the invariants that a step of `voter` may have violated.
+    /// Checks the invariants that `voter`'s last step may have violated.
     fn check(&mut self, voter: usize) -> Result<(), Violation> {
         let node = &self.nodes[voter];
         let durable = node.replica.durable();
@@ -350,19 +348,19 @@ impl Cluster {
             if is_admitted && let Some(lost_by) = self.lost_by.get_mut(&command) {
                 lost_by.remove(&voter);
             }
-            let (shown, _) = *self.shown.entry(index).or_insert((command, log_term));
-            if shown != command {
-                let is_held = |node: &Node| node.state.get(&index) == Some(&shown);
-                if !self.excused.contains(&shown) || self.nodes.iter().any(is_held) {
+            let (observed, _) = *self.observed.entry(index).or_insert((command, log_term));
+            if observed != command {
+                let is_held = |node: &Node| node.state.get(&index) == Some(&observed);
+                if !self.excused.contains(&observed) || self.nodes.iter().any(is_held) {
                     return Err(format!(
-                        "index {index} had command {shown}, and voter {voter} has {command}"
+                        "index {index} had command {observed}, and voter {voter} has {command}"
                     ));
                 }
-                self.shown.insert(index, (command, log_term));
+                self.observed.insert(index, (command, log_term));
             }
         }
         let is_leading = node.replica.is_leading();
-        for (index, (command, term)) in &self.shown {
+        for (index, (command, term)) in &self.observed {
             let must_hold = *index < durable.commit || is_leading && *term < log_term;
             if must_hold && !self.excused.contains(command) && !log.contains(&(*index, *command)) {
                 return Err(format!(
@@ -374,7 +372,7 @@ impl Cluster {
     }
 
     /// Whether all voters but `away` have the same committed commands.
-    pub fn are_equal_without(&self, away: usize) -> bool {
+    pub fn agree_except(&self, away: usize) -> bool {
         let mut present = self
             .nodes
             .iter()

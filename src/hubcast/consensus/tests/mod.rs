@@ -3,10 +3,10 @@
 //! | module | content |
 //! |---|---|
 //! | `scenarios` | situations in which a small bug loses a command |
-//! | `founding` | logs that propose another cluster ID |
+//! | `founding` | logs that propose a different cluster ID |
 //! | `random` | long runs with faults of all kinds |
 //! | `model` | every order of events, within bounds |
-//! | `cluster`, `world` | the invariants, and the steps of a run as text |
+//! | `cluster`, `world` | the invariants, and a text notation for steps |
 
 mod cluster;
 mod founding;
@@ -260,7 +260,7 @@ fn new_entries_wait_for_the_ack_when_many_are_in_flight() {
     assert_eq!(committed(&mut replicas[1]), commands(0, count + 1));
 }
 
-/// The timeouts send voter 1 only the commit index, which it does not acknowledge.
+/// On each timeout, voter 1 gets only the commit index, which it does not acknowledge.
 #[test]
 fn unreachable_voter_does_not_delay_new_entries() {
     let mut replicas = replicas(3);

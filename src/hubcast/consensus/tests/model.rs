@@ -4,7 +4,7 @@
 //! [`Situation`]. Messages may be reordered, duplicated or dropped, and timeouts and memory loss
 //! can happen at any time.
 //!
-//! The invariants of [`Cluster`] must hold after each step. From each state, a fault-free network
+//! The [`Cluster`] invariants must hold after each step. From each state, a fault-free network
 //! must also converge, with everything committed everywhere and no voter waiting. That check drops
 //! the messages in flight, since delivering one is a separate step.
 
@@ -36,7 +36,7 @@ struct Bounds {
     /// The number of slow deliveries, which hold back the sender's other messages.
     transfers: u8,
     /// Steps that would put more messages in flight are skipped.
-    in_transit: usize,
+    in_flight: usize,
 }
 
 /// Allows only message deliveries and drops.
@@ -49,7 +49,7 @@ const NOTHING: Bounds = Bounds {
     snapshots: 0,
     duplicates: 0,
     transfers: 0,
-    in_transit: 3,
+    in_flight: 3,
 };
 
 /// The maximum number of messages a fault-free network may deliver between timeouts.
@@ -59,7 +59,7 @@ const MAX_STEPS: usize = 1000;
 struct State {
     cluster: Cluster,
     /// The messages in flight, each with its fingerprint.
-    in_transit: Vec<(u128, Arc<Envelope>)>,
+    in_flight: Vec<(u128, Arc<Envelope>)>,
     left: Bounds,
 }
 
@@ -67,7 +67,7 @@ struct State {
 enum Step {
     Deliver(usize),
     Duplicate(usize),
-    Lose(usize),
+    Drop(usize),
     BeginTransfer(usize),
     EndTransfer(usize, usize),
     Client(usize),
@@ -80,11 +80,11 @@ enum Step {
 
 impl State {
     fn steps(&self) -> Vec<Step> {
-        let messages = 0..self.in_transit.len();
+        let messages = 0..self.in_flight.len();
         let mut steps: Vec<Step> = messages
             .clone()
             .map(Step::Deliver)
-            .chain(messages.clone().map(Step::Lose))
+            .chain(messages.clone().map(Step::Drop))
             .collect();
         if self.left.duplicates > 0 {
             steps.extend(messages.clone().map(Step::Duplicate));
@@ -127,22 +127,22 @@ impl State {
 
     fn take(&mut self, step: Step) -> Result<(), Violation> {
         let (voter, input) = match step {
-            Step::Lose(index) => {
-                self.in_transit.swap_remove(index);
+            Step::Drop(index) => {
+                self.in_flight.swap_remove(index);
                 return Ok(());
             }
             Step::Deliver(index) => {
-                let (_, envelope) = self.in_transit.swap_remove(index);
+                let (_, envelope) = self.in_flight.swap_remove(index);
                 (envelope.to, Input::Message(Envelope::clone(&envelope)))
             }
             Step::Duplicate(index) => {
                 self.left.duplicates -= 1;
-                let (_, envelope) = &self.in_transit[index];
+                let (_, envelope) = &self.in_flight[index];
                 (envelope.to, Input::Message(Envelope::clone(envelope)))
             }
             Step::BeginTransfer(index) => {
                 self.left.transfers -= 1;
-                let (_, envelope) = &self.in_transit[index];
+                let (_, envelope) = &self.in_flight[index];
                 (envelope.from, Input::Delivering(envelope.to, true))
             }
             Step::EndTransfer(from, to) => (from, Input::Delivering(to, false)),
@@ -178,10 +178,10 @@ impl State {
         // The disk can be derived from the state.
         self.cluster.nodes[voter].disk.clear();
         for envelope in sent {
-            let print = fingerprint(&envelope);
+            let hash = fingerprint(&envelope);
             // Skip identical messages; duplication is a separate step.
-            if self.in_transit.iter().all(|(other, _)| *other != print) {
-                self.in_transit.push((print, Arc::new(envelope)));
+            if self.in_flight.iter().all(|(other, _)| *other != hash) {
+                self.in_flight.push((hash, Arc::new(envelope)));
             }
         }
         Ok(())
@@ -190,7 +190,7 @@ impl State {
     /// Delivers all messages, including the replies.
     fn deliver_all(&mut self) -> Result<(), Violation> {
         for _ in 0..MAX_STEPS {
-            if self.in_transit.is_empty() {
+            if self.in_flight.is_empty() {
                 return Ok(());
             }
             self.take(Step::Deliver(0))?;
@@ -202,7 +202,7 @@ impl State {
 /// Lists the messages in flight.
 impl fmt::Display for State {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.in_transit
+        self.in_flight
             .iter()
             .try_for_each(|(_, envelope)| writeln!(f, "    {envelope:?}"))
     }
@@ -225,7 +225,7 @@ impl Situation {
         }
         let messages = world.messages().cloned().map(Arc::new);
         State {
-            in_transit: messages
+            in_flight: messages
                 .map(|envelope| (fingerprint(&envelope), envelope))
                 .collect(),
             cluster: world.cluster,
@@ -243,9 +243,9 @@ impl Model for Situation {
     /// The order of the messages in flight does not matter.
     fn fingerprint(&self, state: &State) -> u128 {
         let messages = state
-            .in_transit
+            .in_flight
             .iter()
-            .map(|(print, _)| *print)
+            .map(|(hash, _)| *hash)
             .fold(0, u128::wrapping_add);
         fingerprint(&(&state.cluster, state.left, messages))
     }
@@ -257,7 +257,7 @@ impl Model for Situation {
     fn after(&self, state: &State, step: Step) -> Result<Option<State>, Violation> {
         let mut next = state.clone();
         next.take(step)?;
-        let is_within_bounds = next.in_transit.len() <= state.left.in_transit;
+        let is_within_bounds = next.in_flight.len() <= state.left.in_flight;
         Ok(is_within_bounds.then_some(next))
     }
 
@@ -276,7 +276,7 @@ impl Model for Situation {
         }
         let mut next = State {
             cluster: state.cluster.clone(),
-            in_transit: Vec::new(),
+            in_flight: Vec::new(),
             left: NOTHING,
         };
         for step in state.transfer_ends() {
@@ -316,7 +316,7 @@ const OLD_LEADER: Situation = Situation {
 };
 
 /// Voters 0 and 1 committed a command, and then voter 1 lost its memory.
-const LOSS_OF_MEMORY: Situation = Situation {
+const MEMORY_LOSS: Situation = Situation {
     steps: "client 0 a, 0>1 Append, 1>0 Ack, lose 0, forget 1",
     bounds: Bounds {
         timeouts: [1, 2, 0],
@@ -330,26 +330,26 @@ const FORGOTTEN_VOTE: Situation = Situation {
         keep 1>2 Vote",
     bounds: Bounds {
         timeouts: [0, 1, 0],
-        in_transit: 2,
+        in_flight: 2,
         ..NOTHING
     },
 };
 
-/// Voter 1 has lost its memory, and a message for its new incarnation is in flight. It loses its
-/// memory twice more, with its clock set back.
+/// Voter 1 has lost its memory, and a message for its new incarnation is in flight. The voter loses
+/// its memory twice more, with its clock set back.
 const CLOCK_SET_BACK: Situation = Situation {
     steps: "client 0 a, forget 1, timeout 1, 1>0 NewTerm, keep 0>1 Append",
     bounds: Bounds {
         rewinds: [0, 2, 0],
         duplicates: 1,
-        in_transit: 2,
+        in_flight: 2,
         ..NOTHING
     },
 };
 
-/// A leader sent a command to one voter, then restarted with a stale disk: either empty or copied
-/// at its election. It now gets another command.
-const OLD_COPIES: [Situation; 2] = [
+/// A leader sent a command to one voter, then restarted with an empty disk or a copy from the time
+/// of its election. It now gets another command.
+const STALE_RESTORES: [Situation; 2] = [
     Situation {
         steps: "client 0 a, 0>1 Append, lose 0, restore 0",
         bounds: Bounds {
@@ -414,7 +414,7 @@ fn every_state_after_an_old_leader_returns_is_safe_and_converges() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_memory_loss_is_safe_and_converges() {
-    check_all(LOSS_OF_MEMORY);
+    check_all(MEMORY_LOSS);
 }
 
 #[test]
@@ -443,7 +443,7 @@ fn every_state_after_a_clock_is_set_back_is_safe_and_converges() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_a_stale_restore_is_safe_and_converges() {
-    OLD_COPIES.into_iter().for_each(check_all);
+    STALE_RESTORES.into_iter().for_each(check_all);
 }
 
 #[test]
@@ -475,7 +475,7 @@ fn every_state_with_one_more_fault_is_safe_and_converges() {
         SNAPSHOT,
         OLD_LEADER,
         FIRST_START,
-        LOSS_OF_MEMORY,
+        MEMORY_LOSS,
     ];
     let count = full_or_reduced(situations.len(), 1);
     for Situation { steps, bounds } in situations.into_iter().take(count) {

@@ -8,8 +8,12 @@ use crate::test_size::full_or_reduced;
 /// The length of the faulty phase, in steps.
 const STEPS: usize = 250;
 
-/// Runs a cluster through random steps. A majority keeps its memory unless `may_lose_all` is set.
-fn run(world: &mut World, random: &mut Random, may_lose_all: bool) -> Result<usize, Violation> {
+/// Runs random steps. A majority keeps its memory unless `may_wipe_majority` is set.
+fn run(
+    world: &mut World,
+    random: &mut Random,
+    may_wipe_majority: bool,
+) -> Result<usize, Violation> {
     let voters = world.cluster.nodes.len();
     let fault_rate = [2, 10, 20][random.below(3)];
     let timeout_rate = [5, 20][random.below(2)];
@@ -30,17 +34,17 @@ fn run(world: &mut World, random: &mut Random, may_lose_all: bool) -> Result<usi
     };
     for _ in 0..STEPS {
         let voter = random.below(voters);
-        let dice = random.below(100);
+        let roll = random.below(100);
         let end = if random.chance(10) { " &" } else { "" };
-        if dice < fault_rate {
+        if roll < fault_rate {
             match random.below(6) {
                 0 | 1 => {
                     let share = [0, 30, 60][random.below(3)];
                     is_cut.fill_with(|| random.chance(share));
                 }
                 2 => world.step(&format!("restart {voter}{end}"))?,
-                3 if may_lose_all || has_majority_without(world, voter) => {
-                    let is_set_back = may_lose_all && random.chance(30);
+                3 if may_wipe_majority || has_majority_without(world, voter) => {
+                    let is_set_back = may_wipe_majority && random.chance(30);
                     let verb = if is_set_back { "rewind" } else { "forget" };
                     may_lose_again |= is_set_back;
                     world.step(&format!("{verb} {voter}{end}"))?;
@@ -49,23 +53,23 @@ fn run(world: &mut World, random: &mut Random, may_lose_all: bool) -> Result<usi
                 5 => world.step(&format!("rewrite {voter}"))?,
                 _ => {}
             }
-        } else if dice < fault_rate + 5 {
+        } else if roll < fault_rate + 5 {
             for _ in 1..burst {
                 commands += 1;
                 world.step(&format!("client {voter} {commands} &"))?;
             }
             commands += 1;
             world.step(&format!("client {voter} {commands}{end}"))?;
-        } else if dice < fault_rate + 5 + timeout_rate {
+        } else if roll < fault_rate + 5 + timeout_rate {
             world.step(&format!("timeout {voter}{end}"))?;
-        } else if !world.in_transit.is_empty() {
-            let index = random.below(world.in_transit.len());
-            let name = world.in_transit[index].clone();
-            let (from, to) = World::way(&name);
+        } else if !world.in_flight.is_empty() {
+            let index = random.below(world.in_flight.len());
+            let name = world.in_flight[index].clone();
+            let (from, to) = World::endpoints(&name);
             let is_lost = is_cut[from * voters + to];
             // Otherwise the message arrives later, or twice.
             if random.chance(if is_lost { loss_rate } else { 90 }) {
-                world.in_transit.swap_remove(index);
+                world.in_flight.swap_remove(index);
             }
             if !is_lost {
                 world.step(&(name + end))?;
@@ -82,7 +86,7 @@ fn run(world: &mut World, random: &mut Random, may_lose_all: bool) -> Result<usi
     world.settle(random, None)
 }
 
-/// Runs clusters of one to five voters with each seed.
+/// Runs clusters of one to five voters for each seed.
 fn run_all(seeds: std::ops::Range<u64>) {
     let (mut steps, mut max_rounds) = (0, 0);
     for seed in seeds.clone() {
@@ -136,12 +140,12 @@ fn change_lists(world: &mut World, random: &mut Random) -> Result<usize, Violati
                     world.step(&format!("client {voter} {commands}"))?;
                 }
                 5 | 6 => world.step(&format!("timeout {voter}"))?,
-                _ if !world.in_transit.is_empty() => {
-                    let index = random.below(world.in_transit.len());
-                    let name = world.in_transit[index].clone();
-                    let (from, to) = World::way(&name);
+                _ if !world.in_flight.is_empty() => {
+                    let index = random.below(world.in_flight.len());
+                    let name = world.in_flight[index].clone();
+                    let (from, to) = World::endpoints(&name);
                     if random.chance(90) {
-                        world.in_transit.swap_remove(index);
+                        world.in_flight.swap_remove(index);
                     }
                     if !is_cut[from] && !is_cut[to] {
                         world.step(&name)?;
@@ -151,8 +155,8 @@ fn change_lists(world: &mut World, random: &mut Random) -> Result<usize, Violati
             }
         }
         let next = 1 + random.below(5);
-        let are_new_enough = is_majority(next, old..next);
-        if !are_new_enough && undecided.iter().all(|former| next >= min_voters(*former)) {
+        let is_new_majority = is_majority(next, old..next);
+        if !is_new_majority && undecided.iter().all(|former| next >= min_voters(*former)) {
             old = old.max(next);
             world.step(&format!("list {next}"))?;
         }

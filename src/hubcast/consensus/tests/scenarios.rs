@@ -73,7 +73,7 @@ fn ack_from_an_older_term_does_not_count() {
     );
 }
 
-/// Voter 1 votes for voter 2, and loses its memory. Then it stores commands for voter 0.
+/// Voter 1 votes for voter 2, loses its memory, and then stores voter 0's commands.
 #[test]
 fn wiped_voter_does_not_count_until_its_admission_commits() {
     play(
@@ -108,9 +108,9 @@ fn votes_for_an_earlier_incarnation_do_not_count() {
     );
 }
 
-/// Voters 0 and 1 have committed `a`. Voter 1 forgets that, and asks for voter 2's vote.
+/// Voters 0 and 1 have committed `a`. Voter 1 loses its memory and asks for voter 2's vote.
 #[test]
-fn memory_loss_is_not_a_first_start() {
+fn memory_loss_is_not_mistaken_for_a_first_start() {
     play(
         3,
         "client 0 a, 0>1 Append, 1>0 Ack, forget 1, client 1 b, timeout 1 2,
@@ -257,7 +257,7 @@ fn setting_the_clock_back_twice_does_not_reuse_an_incarnation() {
     );
 }
 
-/// Voter 0 knows that voter 1 committed three entries. Then their last copy is lost.
+/// Voter 0 knows that voter 1 committed three entries, whose last copy is then lost.
 #[test]
 fn leader_accepts_a_lower_commit_index_after_a_restore() {
     let steps =
@@ -269,10 +269,10 @@ fn leader_accepts_a_lower_commit_index_after_a_restore() {
 /// Voter 0 is a majority on its own, but its client waits for voter 1's copy.
 #[test]
 fn either_of_two_voters_may_lose_its_memory() {
-    for loser in ["0", "1"] {
+    for wiped in ["0", "1"] {
         play(
             2,
-            &format!("client 0 a, waiting 0 a, 0>1 Append, 1>0 Ack, answered 0 a, forget {loser}"),
+            &format!("client 0 a, waiting 0 a, 0>1 Append, 1>0 Ack, answered 0 a, forget {wiped}"),
         );
     }
 }
@@ -288,7 +288,7 @@ fn first_of_two_voters_continues_alone_after_a_timeout() {
 }
 
 #[test]
-fn second_of_two_voters_does_not_decide_alone() {
+fn second_of_two_voters_cannot_commit_alone() {
     play(2, "client 1 a, lose 0, timeout 1 6, waiting 1 a");
 }
 
@@ -315,7 +315,7 @@ fn voter_with_a_commit() -> Replica<u8, ()> {
     voter
 }
 
-/// The reply is the only way for that voter to learn that its clock was set back.
+/// The reply is the only way for the sender to learn that its clock was set back.
 #[test]
 fn old_incarnation_is_told_about_the_latest_one() {
     let mut voter = Replica::new(3, 1, 0);
@@ -405,8 +405,8 @@ fn old_voters_are_not_needed_once_the_change_commits() {
     );
 }
 
-/// Voters 0 and 1 commit `b` in a list of three. The list then grows back to five, making the other
-/// three a majority. Of those, only voter 2 has stored the change.
+/// Voters 0 and 1 commit `b` in a three-node cluster. The list then grows back to five, making the
+/// other three a majority. Of those, only voter 2 has stored the change.
 #[test]
 fn commands_survive_a_second_reconfiguration() {
     play(

@@ -2,21 +2,21 @@
 //!
 //! | step | meaning |
 //! |---|---|
-//! | `client 1 a` | a client of voter 1 sends the command `a` |
-//! | `0>1 Append#2` | the second `Append` from voter 0 to voter 1 arrives, perhaps again |
+//! | `client 1 a` | a client sends the command `a` to voter 1 |
+//! | `0>1 Append#2` | the second `Append` from voter 0 to voter 1 arrives, possibly again |
 //! | `0>1 Append` | the last `Append` from voter 0 to voter 1 arrives |
-//! | `timeout 1`, `timeout 1 4` | the timer of voter 1 expires, once or four times |
+//! | `timeout 1`, `timeout 1 4` | voter 1's timer expires once, or four times |
 //! | `restart 1`, `forget 1` | voter 1 restarts with its disk, or without it |
-//! | `rewind 1` | voter 1 restarts without its disk, and its clock was set back |
-//! | `copy 1`, `restore 1` | the disk of voter 1 is copied; it restarts with that copy, or an empty one |
+//! | `rewind 1` | voter 1 restarts without its disk, and with its clock set back |
+//! | `copy 1`, `restore 1` | voter 1's disk is copied; it restarts from the copy, or an empty disk |
 //! | `journals` | the voters found a cluster, as nodes with journals do |
 //! | `stale 1` | voter 1 restarts with a disk from an earlier cluster that had no ID yet |
-//! | `compact 1`, `rewrite 1` | the caller of voter 1 takes a snapshot, or shortens its journal |
-//! | `end 1` | nothing happens, but the turn of voter 1 ends |
+//! | `compact 1`, `rewrite 1` | voter 1's caller takes a snapshot, or compacts its journal |
+//! | `end 1` | voter 1's turn ends with no input |
 //! | `lose 1` | all messages in flight to or from voter 1 are dropped |
-//! | `list 3` | all voters restart with their disks, and the list has three nodes now |
+//! | `list 3` | all voters restart from their disks with a three-node list |
 //! | `keep 0>1 Vote` | all other messages in flight are dropped |
-//! | `answered 1 a`, `waiting 1 a` | a check: voter 1 has committed `a`, or has not |
+//! | `answered 1 a`, `waiting 1 a` | asserts that voter 1 has, or has not, committed `a` |
 
 use std::collections::BTreeMap;
 
@@ -55,7 +55,7 @@ pub struct World {
     /// The last copy of each voter's disk.
     copies: BTreeMap<usize, Vec<Record<Command, State>>>,
     /// The names of the messages in flight.
-    pub in_transit: Vec<String>,
+    pub in_flight: Vec<String>,
     pub steps: Vec<String>,
 }
 
@@ -66,19 +66,19 @@ impl World {
             sent: BTreeMap::new(),
             counts: BTreeMap::new(),
             copies: BTreeMap::new(),
-            in_transit: Vec::new(),
+            in_flight: Vec::new(),
             steps: Vec::new(),
         }
     }
 
     /// Parses the sender and receiver from a message's name.
-    pub fn way(name: &str) -> (usize, usize) {
+    pub fn endpoints(name: &str) -> (usize, usize) {
         let voter = |at: usize| usize::from(name.as_bytes()[at] - b'0');
         (voter(0), voter(2))
     }
 
     pub fn messages(&self) -> impl Iterator<Item = &Envelope> {
-        self.in_transit.iter().map(|name| &self.sent[name])
+        self.in_flight.iter().map(|name| &self.sent[name])
     }
 
     /// Runs one step, which ends the turn unless the text ends with `&`.
@@ -90,7 +90,7 @@ impl World {
         };
         if let Some(name) = text.strip_prefix("keep ") {
             let name = format!("{name}#{}", self.counts[name]);
-            self.in_transit.retain(|other| *other == name);
+            self.in_flight.retain(|other| *other == name);
             return Ok(());
         }
         if text == "journals" {
@@ -135,13 +135,13 @@ impl World {
             "rewrite" => Input::RewriteDisk,
             "end" => Input::EndOfTurn,
             "list" => {
-                self.in_transit.clear();
+                self.in_flight.clear();
                 self.cluster.change_list(voter);
                 return Ok(());
             }
             "lose" => {
-                self.in_transit.retain(|name| {
-                    let (from, to) = World::way(name);
+                self.in_flight.retain(|name| {
+                    let (from, to) = World::endpoints(name);
                     from != voter && to != voter
                 });
                 return Ok(());
@@ -174,12 +174,12 @@ impl World {
                 Body::Append(_) => "Append",
                 Body::Ack { .. } => "Ack",
             };
-            let way = format!("{}>{} {kind}", envelope.from, envelope.to);
-            let count = self.counts.entry(way.clone()).or_default();
+            let prefix = format!("{}>{} {kind}", envelope.from, envelope.to);
+            let count = self.counts.entry(prefix.clone()).or_default();
             *count += 1;
-            let name = format!("{way}#{count}");
+            let name = format!("{prefix}#{count}");
             self.sent.insert(name.clone(), envelope);
-            self.in_transit.push(name);
+            self.in_flight.push(name);
         }
         Ok(())
     }
@@ -190,11 +190,11 @@ impl World {
     pub fn settle(&mut self, random: &mut Random, away: Option<usize>) -> Result<usize, Violation> {
         let voters = self.cluster.nodes.len();
         for rounds in 0..8 * voters {
-            let mut limit = 3000 + 50 * self.in_transit.len();
-            while !self.in_transit.is_empty() {
-                let index = random.below(self.in_transit.len());
-                let name = self.in_transit.swap_remove(index);
-                let (from, to) = World::way(&name);
+            let mut limit = 3000 + 50 * self.in_flight.len();
+            while !self.in_flight.is_empty() {
+                let index = random.below(self.in_flight.len());
+                let name = self.in_flight.swap_remove(index);
+                let (from, to) = World::endpoints(&name);
                 if away != Some(from) && away != Some(to) {
                     self.step(&name)?;
                 }
@@ -214,7 +214,7 @@ impl World {
                     waiting
                         .iter()
                         .all(|&voter| !nodes[voter].replica.has_pending())
-                        && self.cluster.are_equal_without(away)
+                        && self.cluster.agree_except(away)
                 }
             };
             if !is_done && waiting.is_empty() {

@@ -1,4 +1,4 @@
-//! A small cluster in virtual time. Each node is a real [`Gossip`] with a set of numbers, and
+//! A small cluster in virtual time. Each node is a real [`Gossip`] plus a set of numbers, and
 //! nothing is serialised to JSON.
 //!
 //! The caller controls each event: [`next_event`](Cluster::next_event) returns it, and
@@ -36,7 +36,7 @@ struct Member {
     last_turn: Instant,
 }
 
-/// A message in transit.
+/// A message in flight.
 #[derive(Clone, Debug)]
 pub struct Packet {
     pub src: usize,
@@ -44,7 +44,7 @@ pub struct Packet {
     pub sent_at: Instant,
     arrives_at: Instant,
     pub segment: Segment<u32>,
-    /// The items that the sender holds, if the segment is a digest.
+    /// The sender's items, if the segment is a digest.
     digest: Option<BTreeSet<u32>>,
 }
 
@@ -53,7 +53,7 @@ pub struct Packet {
 pub enum Event {
     /// One of this node's timers fires.
     Timer(usize),
-    /// The first message in transit reaches this node.
+    /// The next message reaches this node.
     Arrival(usize),
 }
 
@@ -159,7 +159,7 @@ impl Cluster {
         self.losses.clear();
     }
 
-    /// Kills a node. Its messages in transit still arrive.
+    /// Kills a node. Messages it has already sent still arrive.
     pub fn kill(&mut self, node: usize) {
         self.nodes[node] = None;
     }
@@ -218,8 +218,10 @@ impl Cluster {
         } = packet;
         let Member { gossip, held, .. } = self.member(dest);
         let src = format!("n{src}");
-        let delivery = gossip.handle_segment(now, &src, &segment, &mut no_events());
-        let delivery = delivery.expect("a valid segment").expect("no restarts");
+        let delivery = gossip
+            .handle_segment(now, &src, &segment, &mut no_events())
+            .expect("a valid segment")
+            .expect("no restarts");
         for item in &segment.items {
             if held.insert(*item) {
                 gossip.spread(now, item, Some(delivery));
@@ -274,7 +276,7 @@ impl Cluster {
     }
 }
 
-/// An event log that is thrown away.
+/// A throwaway event log.
 fn no_events() -> Events {
     Events::new(Level::Error)
 }

@@ -32,7 +32,7 @@ impl Item for Entry {
     }
 }
 
-/// Every node has lost its state, except one below this hub.
+/// Every node has lost its state except one of this hub's children.
 #[test]
 fn item_recovered_from_below_also_goes_to_the_parent() {
     let config = Config {

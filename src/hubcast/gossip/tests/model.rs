@@ -1,6 +1,6 @@
 //! A model of a small cluster whose hub dies after a message is dropped.
 //!
-//! **Invariant:** in the end, all live nodes hold the same items.
+//! **Invariant:** all live nodes eventually hold the same items.
 //!
 //! The search explores every history within the [`Bounds`], using real nodes in virtual time. Any
 //! message may be dropped, and a node may die before any of its turns. Exactly when it dies between
@@ -24,7 +24,7 @@ use crate::test_size::full_or_reduced;
 /// a backup hub.
 const LIMIT: Duration = Duration::from_secs(150);
 
-/// A request: when it arrives, in ms from the start, and at which node.
+/// A request's arrival time, in ms from the start, and the node that receives it.
 type Request = (u64, usize);
 
 /// An item for a leaf, an item for the root, and two items in quick succession.
@@ -44,15 +44,15 @@ struct Bounds {
     losses: usize,
     /// The number of nodes that may die.
     deaths: usize,
-    /// Only the first `mortals` nodes may die.
-    mortals: usize,
+    /// Only the first `killable` nodes may die.
+    killable: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
 enum Fault {
-    /// The message sent at this time from the first node to the second is dropped.
+    /// A dropped message: its send time, source and destination.
     Loss(Instant, usize, usize),
-    /// A node dies after its turn at this time.
+    /// A node's death: the time of its last turn, and the node.
     Death(Instant, usize),
 }
 
@@ -60,13 +60,13 @@ enum Fault {
 struct Search {
     bounds: Bounds,
     start: Instant,
-    /// The faults of the current history.
+    /// The faults in the current history.
     faults: Vec<Fault>,
     /// The number of completed histories.
     histories: usize,
-    /// The longest time to converge after the last fault so far.
+    /// The slowest convergence seen so far, measured from the last fault.
     longest: Duration,
-    /// The smallest violating history so far: its fault count and its script.
+    /// The smallest counterexample so far: its fault count and its script.
     violation: Option<(usize, String)>,
 }
 
@@ -110,7 +110,7 @@ impl Search {
             };
             let (Event::Timer(node) | Event::Arrival(node)) = event;
             if let Some(last_turn) = cluster.last_turn(node) {
-                if may_die && node < self.bounds.mortals {
+                if may_die && node < self.bounds.killable {
                     let mut other = cluster.clone();
                     other.kill(node);
                     self.explore_with(Fault::Death(last_turn, node), other, requests, at);
@@ -202,7 +202,7 @@ fn live_nodes_converge_despite_two_drops_and_a_dead_hub() {
                 requests,
                 losses,
                 deaths: 1,
-                mortals: hubs,
+                killable: hubs,
             });
         }
     }
@@ -236,7 +236,7 @@ fn live_nodes_converge_despite_any_three_faults() {
                     requests,
                     losses,
                     deaths,
-                    mortals: nodes,
+                    killable: nodes,
                 });
             }
         }

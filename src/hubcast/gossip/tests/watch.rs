@@ -7,7 +7,7 @@ const fn secs(secs: u64) -> Duration {
     Duration::from_secs(secs)
 }
 
-/// The nodes that the root asks to watch it, in ascending order.
+/// The nodes asked to watch the root, in ascending order.
 fn guards(packets: &[Packet]) -> Vec<usize> {
     let asked = packets.iter().filter(|p| p.src == 0 && p.segment.watch);
     let guards: BTreeSet<usize> = asked.map(|p| p.dest).collect();
@@ -136,7 +136,7 @@ fn root_stops_watching_leaves_when_their_hub_recovers() {
 }
 
 #[test]
-fn a_root_keeps_its_guards_while_it_pings_a_dead_hub() {
+fn root_keeps_its_guards_while_pinging_a_dead_hub() {
     let mut cluster = Cluster::warm(6, 2, 0);
     // The item reaches the root but not n1's leaves.
     cluster.broadcast(1, 1);

@@ -25,11 +25,11 @@ const SLOT_MARGIN_DIVISOR: u32 = 75;
 /// takes longer, especially just after the nodes have started.
 const FIRST_MARGIN_DIVISOR: u32 = 40;
 
-/// Until the network is measured, the period is the latency target divided by this and by the
+/// Until the network is measured, the period is the latency target divided by this, then by the
 /// number of round trips per value.
 ///
-/// With one hub, the first values thus meet the target as long as the network uses at most five
-/// sixths of it. Meeting it on every network would mean not batching them at all.
+/// So with one hub, the first values meet the target as long as the network takes at most five
+/// sixths of it. Guaranteeing that on any network would rule out batching them.
 const UNMEASURED_DIVISOR: u32 = 6;
 
 /// The decay applied to past load at each flush. The last four flushes dominate the average, so it
@@ -97,8 +97,8 @@ impl Load {
 }
 
 impl ChildrenSchedule {
-    /// Creates the schedule for a node with this many `descendants`. Of these, `children` are
-    /// direct, and the rest are below other hubs.
+    /// Creates the schedule for a node with this many `descendants`. That includes its `children`;
+    /// the rest are below other hubs.
     pub fn new(
         within: Duration,
         mode: BatchMode,
@@ -136,9 +136,9 @@ impl ChildrenSchedule {
             return Some(Instant::ZERO);
         }
         let oldest = self.oldest?;
-        // An item may wait for the slot as long as the smoothed round trip allows, which is more
-        // than a period. With jitter, an item that arrives before the slot had a fast trip, so it
-        // has a little extra slack.
+        // The wait for a slot is bounded by the smoothed round trip, so it can exceed a period.
+        // With jitter, an item that arrives before the slot had a fast trip, which leaves some
+        // slack.
         let network = self.network.unwrap_or_default();
         let saved = if network.is_steady() {
             Duration::ZERO
@@ -169,7 +169,7 @@ impl ChildrenSchedule {
     /// `trip` is the round-trip sample that came with the item, or zero.
     pub fn add_item(&mut self, now: Instant, waited: Duration, trip: Duration) {
         self.load.items += 1.0;
-        // A late item was dropped on the way, and probably others were too. Treat it as younger
+        // A late item was dropped along the way, and probably others were too. Treat it as younger
         // than it is, so it waits for them.
         let is_late = waited > self.target;
         let waited = if !is_late {
@@ -329,7 +329,7 @@ impl ChildrenSchedule {
         }
     }
 
-    /// Whether slots that are one `period` apart cost fewer messages per value than lazy mode. The
+    /// Whether slots spaced `period` apart cost fewer messages per value than lazy mode. The
     /// [module docs](super) explain the formulas.
     fn are_slots_cheaper(&self, period: Duration) -> bool {
         let n = f64::from(self.descendants);
@@ -383,7 +383,7 @@ mod tests {
         due.as_micros() / 1000
     }
 
-    /// The flush time in milliseconds if an item that has `waited` arrived at `now`.
+    /// The flush time in milliseconds for an item that arrives at `now` and has already `waited`.
     fn flush_time_with(schedule: &ChildrenSchedule, now: u64, waited: u64) -> u64 {
         let mut schedule = schedule.clone();
         schedule.add_item(at(now), ms(waited), ms(0));
@@ -394,7 +394,7 @@ mod tests {
         schedule.slots.expect("slots").next.as_micros() / 1000
     }
 
-    /// A schedule that has just started using slots, the time of its last flush, and its next slot.
+    /// Returns a schedule that has just switched to slots, its last flush time and its next slot.
     fn with_slots() -> (ChildrenSchedule, u64, u64) {
         let mut schedule = schedule(24, &trips(&[200]));
         let now = flush(&mut schedule, 5, 200);

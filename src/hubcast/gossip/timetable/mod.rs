@@ -4,7 +4,7 @@
 //! ([`ParentSchedule`]). The longer a batch waits, the more values share one message.
 //!
 //! **The period.** The user sets the *latency target*: how long a value may take to reach every
-//! node. One round trip of that goes to the network, from a leaf to the hub and on to the other
+//! node. The network uses one round trip of that, from a leaf to the hub and on to the other
 //! leaves. The rest is the *period*, which a value may spend waiting in batches. For example, a
 //! 400 ms target and a 200 ms round trip leave 194 ms. The other 6 ms are a [`MARGIN`] for
 //! scheduling delays.
@@ -22,7 +22,7 @@
 //! Either the hub uses the whole period, or it shares the period with its n children:
 //!
 //! - **Lazy**, for few values. A child sends each value immediately, and only the hub waits. Its
-//!   batch begins with one value, and x more arrive during the period. Each value costs one message
+//!   batch starts with one value, and x more arrive during the period. Each value costs one message
 //!   up, and the batch costs n messages down: 1 + n/(x + 1) messages per value.
 //! - **Timetable**, for many values. The hub flushes at *slots*, one period apart. Each flush
 //!   announces when items must arrive for the `next` one. A child collects its values and sends

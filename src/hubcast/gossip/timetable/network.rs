@@ -13,8 +13,8 @@ const ROUNDING: Duration = Duration::from_millis(4);
 pub struct Network {
     /// The smoothed round trip to the farthest neighbour, minus one mean deviation.
     ///
-    /// With many links, there is always one that has just had a slow sample. That raises both its
-    /// smoothed round trip and its deviation, so subtracting cancels it out.
+    /// With many links, one of them has always just seen a slow sample. That raises both its
+    /// smoothed round trip and its deviation, so the subtraction cancels it out.
     pub(super) smoothed: Duration,
     /// The round-trip variation (four mean deviations), averaged over all links.
     ///
@@ -40,8 +40,7 @@ impl Network {
     /// The longest expected round trip, ignoring the tail of a jittery network: two mean deviations
     /// above the smoothed one.
     ///
-    /// On machines that stall, four deviations would cost 1 % more messages without getting any
-    /// late value there in time.
+    /// On machines that stall, four deviations cost 1 % more messages and save no late values.
     pub fn longest(self) -> Duration {
         self.smoothed + self.variation / 2
     }

@@ -1,4 +1,4 @@
-//! The flush schedule for the parent's batch.
+//! The flush schedule for items going to the parent.
 
 use std::time::Duration;
 
@@ -97,8 +97,8 @@ impl ParentSchedule {
         slots.skip_to(now).min(latest)
     }
 
-    /// The announcement for an intermediate hub, whose children's items must arrive one [`MARGIN`]
-    /// before it sends to its parent.
+    /// An intermediate hub's announcement: its children's items must arrive one [`MARGIN`] before
+    /// it sends to its parent.
     pub fn announcement(&mut self, now: Instant) -> Option<Announcement> {
         let slots = self.slots.as_mut()?;
         Some(Announcement {

@@ -8,7 +8,7 @@ scripts! {
         1000                                     > ack 1 epoch 2 peer 700 probe
     "
 
-    fn keeps_only_the_items_when_sent_to_an_old_incarnation(measured) "
+    fn segment_for_an_old_incarnation_delivers_only_its_items(measured) "
         0      send 100-102                      > delta 100-102
         200    < delta 0 peer 1 ack 102 missing 101
                > ack 1 epoch 2 peer 700 una 100  = former life

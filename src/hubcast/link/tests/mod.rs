@@ -32,8 +32,8 @@ fn new_link() -> Player {
     Player::new()
 }
 
-/// A link with enough samples for the minimum reordering window, and a longest round trip of
-/// 210 ms. All 100 of its items are acknowledged.
+/// A link whose estimate has settled: the reordering window is minimal and the longest round trip
+/// is 210 ms. All 100 of its items are acknowledged.
 fn measured() -> Player {
     let mut estimate = RoundTrip::default();
     (0..100).for_each(|_| estimate.sample(Duration::from_millis(200), false));

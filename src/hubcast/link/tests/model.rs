@@ -5,7 +5,7 @@
 //! - a network that delivers messages in any order, and drops or duplicates some of them;
 //! - timers that expire at any time;
 //! - restarts at any time: with the old items, without them, or with a clock that was set back.
-//!   Messages of the earlier incarnation may still be in transit.
+//!   Messages from the earlier incarnation may still be in flight.
 //!
 //! The [model checker](crate::hubcast::model_checker) visits every state reachable within the
 //! [`Bounds`].
@@ -23,8 +23,8 @@
 //!
 //! **Invariants**, checked in each state:
 //! - Any item held by one end is either held by the other or queued, unless the holder is awaiting
-//!   a digest or knows only an outdated epoch for its peer. So an item is lost only when its last
-//!   holder is.
+//!   a digest or knows only an outdated epoch for its peer. So an item is lost only if its last
+//!   holder loses its state.
 //! - Only items that were sent are received or acknowledged. An offset always refers to the same
 //!   item. A timestamp is echoed only to the incarnation that sent it.
 //! - The outgoing stream's offsets are in order. The retransmission timer runs if and only if a
@@ -54,9 +54,9 @@ struct Bounds {
     drops: u8,
     /// The number of messages that the network may duplicate.
     duplicates: u8,
-    /// The number of retransmission timeouts while messages are in transit. These are limited
-    /// because a timeout is longer than a round trip, and each doubles the number of states. When
-    /// no message is in transit, the timer may expire at any time.
+    /// How many retransmission timeouts may occur while messages are in flight. They are limited
+    /// because a timeout is longer than a round trip, and each one doubles the number of states.
+    /// When nothing is in flight, the timer may expire at any time.
     early_timeouts: u8,
     /// The maximum number of messages in flight across both directions. Two are enough for one to
     /// overtake another. Steps that would send more are skipped.
@@ -107,13 +107,13 @@ struct End {
     next_item: u32,
     /// The items that the node holds.
     held: ItemSet,
-    /// Whether the node has not greeted the other end yet.
+    /// Whether the node has yet to greet the other end.
     is_greeting_due: bool,
-    /// Whether the node has recovered everything the other end held after the restart.
+    /// Whether the node has caught up with the other end since restarting.
     has_caught_up: bool,
-    /// Whether the node is currently fetching those items.
+    /// Whether it is catching up right now.
     is_catching_up: bool,
-    /// The messages in transit from this node.
+    /// This node's messages that are still in flight.
     outbox: Vec<Message>,
 }
 
@@ -161,7 +161,7 @@ enum Event {
     ReportGaps,
     /// The retransmission timer expires.
     Timeout,
-    /// The process has run for one second.
+    /// The greeting timer expires, one second after startup.
     Greet,
     Restart(RestartKind),
 }
@@ -467,7 +467,7 @@ impl State {
 
     /// The next state if there are no further faults; `None` if this state is final.
     ///
-    /// All messages in transit arrive. If there are none, all running timers expire.
+    /// All in-flight messages arrive. If there are none, all running timers expire.
     fn after_round(&self, bounds: Bounds) -> Result<Option<State>, Violation> {
         let mut next = self.clone();
         if self.in_transit() == 0 {
@@ -522,7 +522,7 @@ impl State {
     }
 
     /// If a dropped ack kept the ends from converging, returns the state after one more item, sent
-    /// by the end that has an outdated epoch for its peer.
+    /// by the end whose peer epoch is out of date.
     fn after_next_item(&self, bounds: Bounds) -> Option<State> {
         let end = [0, 1].into_iter().find(|&end| {
             let peer = self.ends[end].link.peer_epoch;
@@ -588,7 +588,7 @@ fn find_stream_violation(a: &End, b: &End) -> Option<&'static str> {
         .map(|(_, violation)| violation)
 }
 
-/// Whether a message in transit from `a` is consistent with `a`'s state.
+/// Whether an in-flight message from `a` is consistent with `a`'s state.
 fn is_consistent(a: &End, (segment, digest): &Message) -> bool {
     let (link, stream) = (&a.link, &a.link.outgoing);
     if segment.echo.is_some_and(|ts| ts != segment.peer) {
@@ -635,8 +635,9 @@ impl Model for Bounds {
     }
 
     fn after_round(&self, state: &State) -> Result<Option<State>, Violation> {
-        let next = state.after_round(*self)?;
-        let next = next.or_else(|| state.after_next_item(*self));
+        let next = state
+            .after_round(*self)?
+            .or_else(|| state.after_next_item(*self));
         match state.find_final_violation() {
             Some(violation) if next.is_none() => Err(violation.to_owned()),
             _ => Ok(next),
@@ -644,7 +645,7 @@ impl Model for Bounds {
     }
 }
 
-/// Both ends, with their messages in transit.
+/// Prints both ends and their in-flight messages.
 impl fmt::Display for State {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, end) in self.ends.iter().enumerate() {

@@ -35,7 +35,7 @@ scripts! {
                = retransmitted 1    # Redundancy does not count.
     "
 
-    fn reported_item_is_not_retransmitted_if_just_repeated(after_loss) "
+    fn gap_report_is_ignored_right_after_a_redundant_copy(after_loss) "
         500    send 101                          > delta 101
         700    send 102                          > delta 101-102
         710    < ack 101 missing 101

@@ -6,7 +6,7 @@
 //! 1410                    > delta 101 probe   = suspect
 //! ```
 //!
-//! A line starts with a time in ms, which defaults to that of the previous line. Next comes the
+//! A line starts with a time in ms; if it is omitted, the previous time applies. Next comes the
 //! event: a segment arrives (`<`), or the node calls the link. Then come all segments that the link
 //! sends in this turn (`>`) and any assertions (`=`); both may continue on following lines. Between
 //! the listed times, timers fire as usual and the link must send nothing.
@@ -45,7 +45,7 @@ use super::*;
 use crate::json::{self, Json};
 use crate::message::Fields;
 
-/// Test items. Values of a million or more weigh their own value; smaller ones weigh nothing.
+/// Test items. An item's weight is its value if that is at least a million, and 0 otherwise.
 impl Item for u32 {
     const WHAT: &'static str = "a number";
 
@@ -228,7 +228,7 @@ impl Player {
         peer.offset = peer.offset.max(segment.items_end());
     }
 
-    /// Checks that the link sent this segment, split up if its items require it.
+    /// Checks that the link sent this segment, split into several if its items do not fit in one.
     fn expect_segment(&mut self, expected: &str) {
         let held = self.arrived_at.map_or(Duration::ZERO, |at| self.now - at);
         let own = &mut self.defaults[0];

@@ -10,7 +10,7 @@ fn start(workload: Name, generation: u64, journals: &[&[u8]]) -> Network {
     Network::with_journals(workload, generation * 86_400_000_000, journals)
 }
 
-/// Writes `writes` values of `generation` bytes to a new cluster, and returns its journals.
+/// Stores `writes` values, each `generation` bytes long, in a new cluster. Returns its journals.
 fn run_cluster(workload: Name, generation: u64, nodes: usize, writes: usize) -> Vec<Vec<u8>> {
     let mut network = start(workload, generation, &vec![&[][..]; nodes]);
     for _ in 0..writes {
@@ -20,7 +20,7 @@ fn run_cluster(workload: Name, generation: u64, nodes: usize, writes: usize) -> 
     (0..nodes).map(|node| network.journal(node)).collect()
 }
 
-/// Sends a request, and returns the reply as soon as there is one.
+/// Sends a request and waits for the reply.
 fn call(network: &mut Network, send: impl FnOnce(&mut Network) -> usize) -> String {
     let number = send(network);
     for _ in 0..5000 {

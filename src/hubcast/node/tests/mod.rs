@@ -79,8 +79,8 @@ fn end_turn(node: &mut Node<Broadcast>, now: Instant) -> Vec<Sent> {
     sent
 }
 
-/// Runs the node from `start` until it sends `peer` a message whose body `matches`. Returns the
-/// time of that message, and all messages so far.
+/// Runs the node from `start` until it sends `peer` a message whose body `matches`. Returns when it
+/// was sent, and all messages so far.
 fn run_until(
     node: &mut Node<Broadcast>,
     start: Instant,
@@ -191,7 +191,7 @@ fn with_probe(now: Instant, delta: &str) -> String {
     with_timestamp(now, delta) + r#","probe":true"#
 }
 
-// `init`.
+// Initialisation.
 
 #[test]
 fn requests_before_init_get_a_temporary_error() {
@@ -233,7 +233,7 @@ fn invalid_init_is_rejected_and_can_be_retried() {
 }
 
 #[test]
-fn repeated_init_must_match_and_changes_nothing() {
+fn duplicate_init_must_match_and_changes_nothing() {
     let mut node = node(3, "n2");
     broadcast(&mut node, ms(5), 7);
     let before = format!("{node:?}");
@@ -670,8 +670,8 @@ fn a_retransmission_is_marked_as_late() {
 #[test]
 fn values_after_a_gap_are_merged_and_the_gap_is_reported() {
     let mut node = node(4, "n0");
-    let beyond = delta(2, &[7], 0).replace(r#""offset""#, r#""una":0,"offset""#);
-    receive(&mut node, ms(0), "n1", &beyond);
+    let after_gap = delta(2, &[7], 0).replace(r#""offset""#, r#""una":0,"offset""#);
+    receive(&mut node, ms(0), "n1", &after_gap);
     assert_eq!(values(&node), [7]);
     let value = with_probe(ms(0), &first_delta(&[7]));
     assert_eq!(
@@ -857,8 +857,8 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     receive(&mut node, now, "n0", &ack(0, 1));
     let sent = end_turn(&mut node, now);
     let to_n1 = sent.iter().find(|(to, _)| to == "n1");
-    let (_, end_of_need) = to_n1.expect("a segment that ends the need");
-    assert!(end_of_need.contains(r#""need":2"#), "{end_of_need}");
+    let (_, release) = to_n1.expect("a segment that ends the need");
+    assert!(release.contains(r#""need":2"#), "{release}");
     broadcast(&mut node, now, 9);
     let (_, sent) = run_until(&mut node, now, "n0", |body| body.contains("9]"));
     let is_9_to_n1 = |(to, body): &Sent| to == "n1" && body.contains("9]");
@@ -905,7 +905,7 @@ fn backup_hub_keeps_probing_its_parent() {
 }
 
 #[test]
-fn new_backup_hub_tells_later_leaves_to_probe_their_parent() {
+fn new_backup_hub_prompts_later_leaves_to_probe_their_parent() {
     let mut n2 = node(5, "n2");
     receive(&mut n2, ms(1), "n3", &first_probe());
     let sent = end_turn(&mut n2, ms(1));

@@ -33,7 +33,7 @@ impl Reply {
 pub struct Network {
     pub config: Config,
     limits: Limits,
-    /// The disks and the open journals; empty if the nodes have none.
+    /// Each node's disk and open journal. Empty if journalling is off.
     pub disks: Vec<MemoryDisk>,
     journals: Vec<Journal>,
     pub nodes: Vec<Box<dyn AnyNode>>,
@@ -45,7 +45,7 @@ pub struct Network {
     pub cuts: BTreeSet<(usize, usize)>,
     /// Each link's bandwidth per direction, in bytes per second.
     pub bandwidth: Option<u64>,
-    /// Whether all links to a node share the bandwidth instead.
+    /// Whether a node's incoming links share that bandwidth.
     pub is_shared: bool,
     /// When each queue will drain, keyed by sender (`None` if shared) and receiver.
     busy_until: BTreeMap<(Option<usize>, usize), Instant>,
@@ -138,14 +138,11 @@ impl Network {
         self.init(node);
     }
 
-    /// Cuts all links between `ones` and `others`, in both directions.
-    pub fn cut(&mut self, ones: &[usize], others: &[usize]) {
-        for &one in ones {
-            self.cuts.extend(
-                others
-                    .iter()
-                    .flat_map(|&other| [(one, other), (other, one)]),
-            );
+    /// Cuts all links between `left` and `right`, in both directions.
+    pub fn cut(&mut self, left: &[usize], right: &[usize]) {
+        for &one in left {
+            self.cuts
+                .extend(right.iter().flat_map(|&other| [(one, other), (other, one)]));
         }
     }
 
@@ -256,17 +253,18 @@ impl Network {
         if let Some(line) = line {
             self.nodes[node].handle_line(self.now, line);
         }
-        let driven = &mut self.nodes[node];
-        if driven.wants_journal().is_some() {
-            let opened = driven.open_journal(self.now, Box::new(self.disks[node].clone()), 1 << 20);
+        let current = &mut self.nodes[node];
+        if current.wants_journal().is_some() {
+            let opened =
+                current.open_journal(self.now, Box::new(self.disks[node].clone()), 1 << 20);
             self.journals.push(opened.expect("a valid journal"));
         }
-        driven.end_turn(self.now);
+        current.end_turn(self.now);
         let (mut output, mut records) = (Vec::new(), Vec::new());
-        while driven.poll_transmit(&mut output) {}
-        if driven.poll_persist(&mut records) {
+        while current.poll_transmit(&mut output) {}
+        if current.poll_persist(&mut records) {
             self.journals[node]
-                .store(&records, || driven.short_form())
+                .store(&records, || current.short_form())
                 .expect("room on the disk");
         }
         for line in output

@@ -1,4 +1,4 @@
-//! The replicated log keeps serving on partial, slow and narrow networks, and catches up cheaply.
+//! The replicated log keeps serving on broken, slow or low-bandwidth links, and catches up cheaply.
 
 use std::time::Duration;
 
@@ -15,19 +15,19 @@ use crate::workload::txn::Txn;
 const VOTERS: [usize; 5] = [0, 1, 2, 3, 4];
 
 /// Lets a new cluster commit one command and go idle.
-fn warm(mut network: Network) -> Network {
+fn warm_up(mut network: Network) -> Network {
     assert!(network.time_writes(&[0], 1, ms(0))[0] < ms(1000));
     network
 }
 
 /// A warmed-up cluster with 10 ms latency and one limit lowered.
-fn with_limit(workload: Name, nodes: usize, small: Limit, value: usize) -> Network {
+fn with_limit(workload: Name, nodes: usize, lowered: Limit, value: usize) -> Network {
     let config = Config {
         workload,
         ..Config::default()
     };
-    let limits = Limits::new(|limit| if limit == small { value } else { usize::MAX });
-    warm(Network::with_config(config, limits, nodes, ms(10)))
+    let limits = Limits::new(|limit| if limit == lowered { value } else { usize::MAX });
+    warm_up(Network::with_config(config, limits, nodes, ms(10)))
 }
 
 fn slowest(times: &[Duration]) -> Duration {
@@ -67,7 +67,7 @@ fn voters_make_progress_on_any_connected_graph() {
         &[(0, 3), (3, 1), (1, 4), (4, 2)],
     ];
     for links in graphs {
-        let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
+        let mut network = warm_up(Network::new(Name::LinKv, 5, ms(5)));
         network.cut(&VOTERS, &VOTERS);
         network
             .cuts
@@ -78,7 +78,7 @@ fn voters_make_progress_on_any_connected_graph() {
 
 #[test]
 fn voters_make_progress_on_a_one_way_ring() {
-    let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
+    let mut network = warm_up(Network::new(Name::LinKv, 5, ms(5)));
     network.cut(&VOTERS, &VOTERS);
     network.cuts.retain(|&(src, dest)| dest != (src + 1) % 5);
     assert_adapts(&mut network, &VOTERS);
@@ -86,7 +86,7 @@ fn voters_make_progress_on_a_one_way_ring() {
 
 #[test]
 fn latency_returns_to_normal_after_a_detour() {
-    let mut network = warm(Network::new(Name::LinKv, 5, ms(20)));
+    let mut network = warm_up(Network::new(Name::LinKv, 5, ms(20)));
     let before = slowest(&network.time_writes(&[2], 5, ms(500)));
     network.cut(&[0], &[2]);
     let during = network.time_writes(&[2], 20, ms(500));
@@ -103,7 +103,7 @@ fn latency_returns_to_normal_after_a_detour() {
 
 #[test]
 fn deaf_voter_does_not_depose_the_leader() {
-    let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
+    let mut network = warm_up(Network::new(Name::LinKv, 5, ms(5)));
     network.cuts.extend(VOTERS.map(|voter| (voter, 3)));
     network.write(3, 0, 1);
     assert_adapts(&mut network, &[0, 1, 2, 4]);
@@ -113,7 +113,7 @@ fn deaf_voter_does_not_depose_the_leader() {
 #[test]
 fn elections_settle_on_a_network_with_seconds_of_latency() {
     for is_leader_isolated in [false, true] {
-        let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
+        let mut network = warm_up(Network::new(Name::LinKv, 5, ms(5)));
         network.latency = ms(2500);
         if is_leader_isolated {
             network.isolate(0);
@@ -121,12 +121,12 @@ fn elections_settle_on_a_network_with_seconds_of_latency() {
         network.time_writes(&[1, 2, 3], 3, ms(0));
         network.run(ms(90_000));
         // The first candidate needs extra time to find routes, and may be passed over.
-        let most = if is_leader_isolated { 2 } else { 0 };
+        let max_term = if is_leader_isolated { 2 } else { 0 };
         let terms = terms(&network);
         assert!(
             terms[1..]
                 .iter()
-                .all(|term| *term == terms[1] && *term <= most),
+                .all(|term| *term == terms[1] && *term <= max_term),
             "{terms:?}"
         );
     }
@@ -140,7 +140,7 @@ fn leaf_makes_progress_while_its_hub_cannot_reach_the_root() {
             hubs: Some(6),
             ..Config::default()
         };
-        let mut network = warm(Network::with_config(config, Limits::default(), 12, ms(5)));
+        let mut network = warm_up(Network::with_config(config, Limits::default(), 12, ms(5)));
         network.cut(&[0], &[5]);
         let times = network.time_writes(&[11], 20, ms(500));
         assert!(slowest(&times[10..]) < ms(500), "{times:?}");
@@ -150,7 +150,7 @@ fn leaf_makes_progress_while_its_hub_cannot_reach_the_root() {
 #[test]
 fn non_voter_routes_through_its_only_reachable_voter() {
     for workload in [Name::LinKv, Name::Kafka] {
-        let mut network = warm(Network::new(workload, 6, ms(5)));
+        let mut network = warm_up(Network::new(workload, 6, ms(5)));
         network.cut(&[5], &[0, 1, 2, 4]);
         let times = network.time_writes(&[5], 60, ms(250));
         assert!(slowest(&times[40..]) < ms(1000), "{workload:?}: {times:?}");
@@ -158,8 +158,8 @@ fn non_voter_routes_through_its_only_reachable_voter() {
 }
 
 #[test]
-fn reordered_requests_and_replies_still_count() {
-    let mut network = warm(Network::new(Name::LinKv, 7, ms(0)));
+fn reordering_does_not_stall_a_non_voters_writes() {
+    let mut network = warm_up(Network::new(Name::LinKv, 7, ms(0)));
     network.jitter = [19, 2, 11, 0, 17, 5, 8].map(ms).into();
     let times = network.time_writes(&[6], 200, ms(5));
     assert!(slowest(&times) < ms(200), "{times:?}");
@@ -168,7 +168,7 @@ fn reordered_requests_and_replies_still_count() {
 #[test]
 fn non_voter_returns_to_the_leader_after_an_outage() {
     for workload in [Name::LinKv, Name::Kafka] {
-        let mut network = warm(Network::new(workload, 7, ms(50)));
+        let mut network = warm_up(Network::new(workload, 7, ms(50)));
         let before = slowest(&network.time_writes(&[6], 5, ms(1000)));
         network.isolate(6);
         network.write(6, 0, 1);
@@ -212,10 +212,10 @@ fn hub_gets_every_message_when_catching_up_by_snapshot() {
     assert_eq!(messages.and_then(Json::as_array).map(<[_]>::len), Some(51));
 }
 
-/// The leader sends the log to its quorum first, and the hub is not part of that.
+/// The leader replicates to its quorum first, which excludes the hub.
 #[test]
 fn follower_hub_gets_new_messages_ahead_of_the_log() {
-    let mut network = warm(Network::new(Name::Kafka, 3, ms(50)));
+    let mut network = warm_up(Network::new(Name::Kafka, 3, ms(50)));
     network.isolate(0);
     network.time_writes(&[1], 30, ms(100));
     network.run(ms(3000));
@@ -229,7 +229,7 @@ fn follower_hub_gets_new_messages_ahead_of_the_log() {
 
 /// A `lin-kv` cluster that stored 1 MB while `voter` was cut off. Transfers send a fifth of that
 /// per round.
-fn with_voter_behind(voter: usize) -> Network {
+fn with_lagging_voter(voter: usize) -> Network {
     let mut network = with_limit(Name::LinKv, 5, Limit::TransferBytes, 200_000);
     network.isolate(voter);
     network.time_writes(&[3], 10, ms(300));
@@ -246,12 +246,12 @@ fn with_voter_behind(voter: usize) -> Network {
 #[test]
 fn returning_voter_gets_the_state_once_while_others_serve() {
     for voter in [0, 2] {
-        let mut network = with_voter_behind(voter);
+        let mut network = with_lagging_voter(voter);
         network.bandwidth = Some(100_000);
-        // A request from its own client makes it wait on the leader too.
+        // Give it a client request, so that it also waits on the leader.
         network.write(voter, 0, 1);
         let times = network.time_writes(&[1, 3, 4], 100, ms(100));
-        // A returning hub attracts the others' packets, until a retry finds the direct route.
+        // Packets go through a returning hub until a retry finds the direct route.
         let bound = ms(if voter == 0 { 750 } else { 500 });
         assert!(slowest(&times) < bound, "n{voter}: {times:?}");
         network.run(ms(10_000));
@@ -262,7 +262,7 @@ fn returning_voter_gets_the_state_once_while_others_serve() {
 
 #[test]
 fn transfer_resends_only_the_parts_dropped_in_an_outage() {
-    let mut network = with_voter_behind(2);
+    let mut network = with_lagging_voter(2);
     network.bandwidth = Some(100_000);
     network.write(2, 0, 1);
     network.run(ms(4000));
@@ -282,7 +282,7 @@ fn transfer_resends_only_the_parts_dropped_in_an_outage() {
 
 #[test]
 fn leader_is_not_deposed_while_a_needed_voter_catches_up() {
-    let mut network = with_voter_behind(2);
+    let mut network = with_lagging_voter(2);
     network.bandwidth = Some(100_000);
     network.isolate(3);
     network.isolate(4);
@@ -294,7 +294,7 @@ fn leader_is_not_deposed_while_a_needed_voter_catches_up() {
 
 #[test]
 fn large_commands_in_flight_are_not_resent_with_every_message() {
-    let mut network = warm(Network::new(Name::LinKv, 3, ms(50)));
+    let mut network = warm_up(Network::new(Name::LinKv, 3, ms(50)));
     network.bytes.fill(0);
     for key in 0..50 {
         network.write(1, key, 20_000);
@@ -309,8 +309,8 @@ fn large_commands_in_flight_are_not_resent_with_every_message() {
 }
 
 #[test]
-fn non_voter_does_not_swamp_a_narrow_link_with_retries() {
-    let mut network = warm(Network::new(Name::TxnListAppend, 6, ms(5)));
+fn non_voter_does_not_swamp_a_slow_link_with_retries() {
+    let mut network = warm_up(Network::new(Name::TxnListAppend, 6, ms(5)));
     network.bandwidth = Some(250_000);
     network.bytes.fill(0);
     let numbers: Vec<usize> = (0..6).map(|key| network.write(5, key, 50_000)).collect();
@@ -339,7 +339,7 @@ fn non_voter_stops_retrying_when_results_are_merely_slow() {
 
 #[test]
 fn dropped_large_command_is_retried_while_the_log_is_busy() {
-    let mut network = warm(Network::new(Name::Kafka, 3, ms(5)));
+    let mut network = warm_up(Network::new(Name::Kafka, 3, ms(5)));
     // This moves traffic to the direct route, where long packets are not retransmitted.
     network.write(1, 1, 100_000);
     network.run(ms(3000));
@@ -363,7 +363,7 @@ fn forwarded_commands_do_not_crowd_out_local_ones() {
 
 #[test]
 fn large_write_bursts_need_no_extra_round_trips() {
-    let mut network = warm(Network::new(Name::LinKv, 3, ms(100)));
+    let mut network = warm_up(Network::new(Name::LinKv, 3, ms(100)));
     let numbers: Vec<usize> = (0..15).map(|key| network.write(1, key, 100_000)).collect();
     network.run(ms(5000));
     assert!(
@@ -375,7 +375,7 @@ fn large_write_bursts_need_no_extra_round_trips() {
 
 #[test]
 fn elections_skip_a_voter_that_is_far_behind() {
-    let mut network = with_voter_behind(1);
+    let mut network = with_lagging_voter(1);
     network.bandwidth = Some(100_000);
     network.isolate(0);
     let times = network.time_writes(&[2, 3, 4], 50, ms(100));
@@ -404,7 +404,7 @@ fn reads_do_not_make_a_transfer_obsolete() {
 
 #[test]
 fn first_voter_regains_leadership_under_constant_load() {
-    let mut network = warm(Network::new(Name::LinKv, 3, ms(50)));
+    let mut network = warm_up(Network::new(Name::LinKv, 3, ms(50)));
     network.isolate(0);
     for step in 0..300 {
         if step == 100 {
@@ -418,7 +418,7 @@ fn first_voter_regains_leadership_under_constant_load() {
 
 #[test]
 fn new_leader_does_not_resend_the_log_to_voters_that_have_it() {
-    let mut network = with_voter_behind(2);
+    let mut network = with_lagging_voter(2);
     network.run(ms(10_000));
     network.bytes.fill(0);
     network.isolate(0);
@@ -432,7 +432,7 @@ fn new_leader_does_not_resend_the_log_to_voters_that_have_it() {
 
 #[test]
 fn commands_are_not_retried_while_entries_are_arriving() {
-    let mut network = warm(Network::new(Name::LinKv, 3, ms(5)));
+    let mut network = warm_up(Network::new(Name::LinKv, 3, ms(5)));
     network.bandwidth = Some(100_000);
     network.bytes.fill(0);
     network.write_all(1, 0..20, 20_000);

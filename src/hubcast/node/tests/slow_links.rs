@@ -55,7 +55,7 @@ impl Case {
     }
 
     /// A cluster where `node` has just lost its state and the links have just slowed down. Also
-    /// returns how many bytes one copy of the state originally took.
+    /// returns the wire size of one copy of the state, in bytes.
     fn after_restart(self, nodes: usize, node: usize) -> (Network, f64) {
         let mut network = self.cluster(nodes);
         self.write(&mut network, 0);
@@ -66,7 +66,7 @@ impl Case {
     }
 
     /// How many copies of the state are sent when a leaf restarts, when the hub restarts, and when
-    /// both ends of a link send that much at once.
+    /// both ends of a link send a full state at once.
     fn copies_sent(self) -> [f64; 3] {
         let (mut leaf, copy) = self.after_restart(4, 2);
         let (mut hub, _) = self.after_restart(4, 0);

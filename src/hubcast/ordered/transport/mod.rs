@@ -33,14 +33,14 @@ const BUSY_TIME: Duration = Duration::from_secs(5);
 /// The sender, its epoch, and the packet's number.
 type PacketId = (usize, u64, u64);
 
-/// What an incoming packet means for this node.
+/// The outcome of receiving a packet.
 #[derive(Debug)]
 pub enum Arrival<M: StateMachine> {
     /// A packet for this node. The parts of a long message have been joined.
     Packet(Box<Packet<M>>),
     /// An incoming transfer or an outgoing log transfer has made progress.
     Progress(usize),
-    /// The long message to this node has been delivered.
+    /// A long message has been delivered to the node with this index.
     Delivered(usize),
     /// A node has replied to a ping.
     Pong(Pong),
@@ -52,7 +52,7 @@ pub struct Pong {
     pub from: usize,
     /// When the ping was sent.
     pub sent_at: Instant,
-    /// Whether that node is in the middle of a log transfer.
+    /// Whether the pinged node is in the middle of a log transfer.
     pub is_busy: bool,
     /// Whether the ping found a detour, so that dropped packets are worth retrying.
     pub has_new_route: bool,
@@ -68,7 +68,7 @@ pub struct Transport<M: StateMachine> {
     /// The most recent packets, both as a set and in arrival order.
     seen: (BTreeSet<PacketId>, VecDeque<PacketId>),
     routes: Routes,
-    /// The transfers by receiver.
+    /// The outgoing transfers, by receiver.
     outgoing: BTreeMap<usize, Outgoing<M>>,
     /// The latest transfer from each sender.
     incoming: BTreeMap<usize, Incoming<M>>,
@@ -90,7 +90,7 @@ impl<M: StateMachine> Transport<M> {
         std::mem::take(&mut self.outbox)
     }
 
-    /// Sends a letter. `is_retry` means that an earlier one got no reply.
+    /// Sends a letter. Set `is_retry` if an earlier one got no reply.
     pub fn send(&mut self, now: Instant, to: usize, letter: Letter<M>, is_retry: bool) {
         let packet = self.new_packet(to, letter);
         self.send_packet(
@@ -165,7 +165,7 @@ impl<M: StateMachine> Transport<M> {
         self.forward(&packet, Vec::new(), reach);
     }
 
-    /// Sends a packet on to its receiver, given the `relays` it has visited. A flood also goes to
+    /// Forwards a packet that has already visited `relays` to its receiver. A flood also goes to
     /// every voter it has not visited.
     fn forward(&mut self, packet: &Packet<M>, relays: Vec<usize>, reach: Reach) {
         let is_flood = reach == Reach::Flood;
@@ -206,7 +206,7 @@ impl<M: StateMachine> Transport<M> {
         true
     }
 
-    /// Handles a new packet: relays it if it is on a detour, or opens it if it is for this node.
+    /// Handles a new packet: processes it if it is for this node, or relays it along its detour.
     pub fn receive(&mut self, now: Instant, packet: &Packet<M>) -> Option<Arrival<M>> {
         if packet.to != self.node.index {
             self.relay(packet);
@@ -293,8 +293,7 @@ impl<M: StateMachine> Transport<M> {
         }
     }
 
-    /// Handles a part, or the end of a `round`. Each gets a receipt, which also shows the sender that
-    /// this node is alive.
+    /// Handles a part or an end marker. Each gets a receipt, which doubles as proof of life.
     fn receive_part(
         &mut self,
         now: Instant,
@@ -383,7 +382,7 @@ impl<M: StateMachine> Transport<M> {
         }
     }
 
-    /// The nodes with a long message in flight to them.
+    /// The receivers of the long messages in flight.
     pub fn receivers(&self) -> impl Iterator<Item = usize> {
         self.outgoing.keys().copied()
     }
@@ -406,7 +405,7 @@ impl<M: StateMachine> Transport<M> {
             .min()
     }
 
-    /// Asks again for overdue receipts.
+    /// Re-requests overdue receipts.
     pub fn handle_timeout(&mut self, now: Instant) {
         let ends: Vec<_> = self
             .outgoing

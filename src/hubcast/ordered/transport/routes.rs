@@ -22,18 +22,18 @@ use crate::time::Instant;
 
 /// How long a reply may take before a search starts or widens, on top of the measured round trip.
 /// It is just under a voter's shortest timeout, so that each retry can advance the search.
-const MIN_PAUSE: Duration = Duration::from_millis(250);
+const MIN_PING_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The maximum interval between pings while there is traffic for a silent node.
-const MAX_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PING_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Caps the round trip used to delay a search. A ping retransmitted after an outage measures the
 /// outage, not the network.
 const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
 
-/// The minimum interval between floods for one node. Each costs up to 13 messages among five
-/// voters. A relayed route is probed for a direct path at the same interval.
-const FLOOD_PAUSE: Duration = Duration::from_secs(3);
+/// The minimum interval between floods to the same destination. Each costs up to 13 messages among
+/// five voters. A relayed route is probed for a direct path at the same interval.
+const FLOOD_INTERVAL: Duration = Duration::from_secs(3);
 
 /// How far a ping or a pong travels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +70,7 @@ impl Route {
     }
 
     fn is_overdue(&self, now: Instant, since: Option<Instant>) -> bool {
-        since.is_some_and(|since| now >= since + MIN_PAUSE.max(self.round_trip * 2))
+        since.is_some_and(|since| now >= since + MIN_PING_INTERVAL.max(self.round_trip * 2))
     }
 }
 
@@ -96,7 +96,7 @@ impl Routes {
         if !route.has_relays() || now < route.next_shortcut {
             return None;
         }
-        route.next_shortcut = now + FLOOD_PAUSE;
+        route.next_shortcut = now + FLOOD_INTERVAL;
         Some(Reach::Direct)
     }
 
@@ -107,14 +107,14 @@ impl Routes {
             return None;
         }
         let waited = now - route.searching_since.unwrap_or(now);
-        route.next_ping = now + waited.clamp(MIN_PAUSE, MAX_PAUSE);
+        route.next_ping = now + waited.clamp(MIN_PING_INTERVAL, MAX_PING_INTERVAL);
         let is_overdue = route.is_overdue(now, route.searching_since);
         if (is_overdue || route.has_relays()) && now >= route.next_flood {
             if is_overdue {
                 route.relays = None;
             }
             route.searching_since.get_or_insert(now);
-            route.next_flood = now + FLOOD_PAUSE;
+            route.next_flood = now + FLOOD_INTERVAL;
             return Some(Reach::Flood);
         }
         if !route.has_relays() {
@@ -131,7 +131,7 @@ impl Routes {
         }
     }
 
-    /// Notes the reply to the ping sent at `sent_at`.
+    /// Handles the reply to a ping sent at `sent_at`.
     pub fn handle_pong(&mut self, now: Instant, from: usize, sent_at: Instant) {
         let route = self.0.entry(from).or_default();
         route.searching_since = None;
@@ -144,20 +144,20 @@ impl Routes {
         self.0.entry(to).or_default().relays.get_or_insert_default();
     }
 
-    /// Keeps the route to a node for a while, because a transfer is making progress on it.
+    /// Pins the route to a node for a while, because a transfer is making progress on it.
     ///
-    /// Pings queue up behind the parts, so a flood would seem to find a faster route. Taking it would
-    /// reorder the transfer, and load the links that the other voters need.
+    /// Pings queue up behind the parts, so a flood would seem to find a faster route. Taking it
+    /// would reorder the transfer and load the links that the other voters need.
     pub fn pin(&mut self, now: Instant, to: usize) {
         let route = self.0.entry(to).or_default();
-        route.pinned_until = now + FLOOD_PAUSE;
+        route.pinned_until = now + FLOOD_INTERVAL;
         route.next_flood = route.pinned_until;
     }
 
     /// Adopts a detour that is known to work. Returns whether the previous route was the tree.
     pub fn set_relays(&mut self, now: Instant, to: usize, relays: Vec<usize>) -> bool {
         let route = self.0.entry(to).or_default();
-        route.next_shortcut = now + FLOOD_PAUSE;
+        route.next_shortcut = now + FLOOD_INTERVAL;
         now >= route.pinned_until && route.relays.replace(relays).is_none()
     }
 }

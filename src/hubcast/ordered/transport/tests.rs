@@ -27,7 +27,7 @@ fn transport(index: usize) -> Transport<M> {
     Transport::new(node, limits)
 }
 
-/// A message with this many commands, each about a kilobyte.
+/// A message with `commands` commands of about a kilobyte each.
 fn long_letter(commands: u64) -> Letter<M> {
     Letter::<M>::Log(Message {
         incarnation: 0,
@@ -42,7 +42,7 @@ fn long_letter(commands: u64) -> Letter<M> {
     })
 }
 
-/// Delivers packets, and returns the letters that come out.
+/// Delivers packets and returns the letters received.
 fn deliver(to: &mut Transport<M>, packets: &[Packet<M>]) -> Vec<Letter<M>> {
     let mut letters = Vec::new();
     for packet in packets {
@@ -107,7 +107,7 @@ fn transfer_gets_through_a_queue_that_drops_whole_rounds() {
 }
 
 #[test]
-fn timer_retransmits_the_end_but_no_parts() {
+fn timer_retransmits_only_the_end_marker() {
     let mut sender = transport(1);
     sender.send(NOW, 0, long_letter(6), false);
     sender.take_outbox();
@@ -124,7 +124,7 @@ fn timer_retransmits_the_end_but_no_parts() {
     );
 }
 
-/// While it is busy, reads do not trigger compaction, which would make the transfer obsolete.
+/// Reads do not trigger compaction on a busy sender, since that would invalidate the transfer.
 #[test]
 fn sender_stays_busy_until_the_log_transfer_stalls() {
     let Letter::<M>::Log(mut message) = long_letter(0) else {

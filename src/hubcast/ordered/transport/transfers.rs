@@ -11,9 +11,9 @@
 //! receiver                        receipt: has 0                receipt: has 0, 2
 //! ```
 //!
-//! 1. Each *round* sends a window of parts, followed by the short *end* of the message. Only the end
-//!    is retransmitted on a timer.
-//! 2. The receiver replies to the end with a *receipt* that lists the parts it has.
+//! 1. Each *round* sends a window of parts, followed by a short *end marker*. Only the marker is
+//!    retransmitted on a timer.
+//! 2. The receiver replies to the marker with a *receipt* that lists the parts it has.
 //! 3. The receipt starts the next round. A part is resent only if a later round's receipt lacks it,
 //!    because within its own round it may just have been overtaken.
 //!
@@ -32,15 +32,15 @@ use crate::ordered::wire::Part;
 use crate::ordered::{CommandOf, Letter, Packet, StateMachine, parts};
 use crate::time::Instant;
 
-/// How long the sender waits for a receipt before retransmitting the end. It doubles each time, up
-/// to [`MAX_PAUSE`].
-const MIN_PAUSE: Duration = Duration::from_millis(300);
+/// How long the sender waits for a receipt before retransmitting the end marker. The wait doubles
+/// each time, up to [`MAX_RETRY_DELAY`].
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(300);
 
-/// The longest time between retransmissions of the end.
-const MAX_PAUSE: Duration = Duration::from_secs(3);
+/// The maximum interval between retransmissions of the end marker.
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(3);
 
 /// The initial window in bytes. Messages that fit in one round skip it, as clients wait on them.
-const FIRST_WINDOW: usize = 256 << 10;
+const INITIAL_WINDOW: usize = 256 << 10;
 
 /// A round this fast always lets the window grow, however fast the first one was.
 const QUICK_ROUND: Duration = Duration::from_millis(100);
@@ -48,7 +48,7 @@ const QUICK_ROUND: Duration = Duration::from_millis(100);
 type PartOf<M> = Part<CommandOf<M>, M>;
 type MessageOf<M> = Message<CommandOf<M>, M>;
 
-/// Whether a part or an end belongs to a command transfer rather than a log transfer.
+/// Whether a part or end marker belongs to a command transfer rather than a log transfer.
 pub fn has_commands<M: StateMachine>(letter: &Letter<M>) -> bool {
     match letter {
         Letter::<M>::Part { part, .. } => matches!(part, Part::Commands(_)),
@@ -74,14 +74,14 @@ pub struct Outgoing<M: StateMachine> {
     flight: (usize, i64),
     round: u64,
     /// When the round began.
-    round_at: Instant,
-    /// The duration of the quickest round.
-    quickest: Duration,
+    round_start: Instant,
+    /// The shortest round so far.
+    shortest_round: Duration,
     /// How many bytes a round may send.
     window: usize,
-    /// When to retransmit the end.
+    /// When to retransmit the end marker.
     pub retry_at: Instant,
-    pause: Duration,
+    retry_delay: Duration,
 }
 
 impl<M: StateMachine> Outgoing<M> {
@@ -97,15 +97,15 @@ impl<M: StateMachine> Outgoing<M> {
             received: 0,
             flight: (0, 0),
             round: 0,
-            round_at: Instant::ZERO,
-            quickest: Duration::MAX,
+            round_start: Instant::ZERO,
+            shortest_round: Duration::MAX,
             window: if is_one_round {
                 usize::MAX
             } else {
-                FIRST_WINDOW
+                INITIAL_WINDOW
             },
             retry_at: Instant::ZERO,
-            pause: MIN_PAUSE,
+            retry_delay: MIN_RETRY_DELAY,
         }
     }
 
@@ -114,7 +114,7 @@ impl<M: StateMachine> Outgoing<M> {
         !matches!(self.message.body, Body::Ack { .. })
     }
 
-    /// Whether these parts make up the whole message.
+    /// Whether `have` covers the whole message.
     pub fn is_delivered(&self, have: &Ranges) -> bool {
         have.0 == [(0, self.parts.len() as i64 - 1)]
     }
@@ -129,7 +129,7 @@ impl<M: StateMachine> Outgoing<M> {
         std::mem::replace(&mut self.received, received) < received
     }
 
-    /// Whether a receipt for this round starts the next one.
+    /// Whether `round` is the current round, whose receipt starts the next.
     pub fn is_current(&self, round: u64) -> bool {
         round == self.round
     }
@@ -139,15 +139,15 @@ impl<M: StateMachine> Outgoing<M> {
         let (transfer, acked) = (self.id, self.round);
         let (sent, received) = self.flight;
         if sent > 0 {
-            let took = now - self.round_at;
-            self.quickest = self.quickest.min(took);
+            let elapsed = now - self.round_start;
+            self.shortest_round = self.shortest_round.min(elapsed);
             if self.received == received {
                 self.window = sent.div_ceil(2);
-            } else if took <= QUICK_ROUND.max(self.quickest * 3 / 2) {
+            } else if elapsed <= QUICK_ROUND.max(self.shortest_round * 3 / 2) {
                 self.window = self.window.saturating_mul(2);
             }
         }
-        (self.round, self.round_at) = (acked + 1, now);
+        (self.round, self.round_start) = (acked + 1, now);
         let (mut letters, mut bytes) = (Vec::new(), 0);
         for ((part, sent_in), index) in self.parts.iter_mut().zip(0..) {
             let is_needed = sent_in.is_none_or(|round| round < acked) && !have.contains(index);
@@ -165,15 +165,15 @@ impl<M: StateMachine> Outgoing<M> {
                 part: part.clone(),
             });
         }
-        (self.flight, self.pause) = ((bytes, self.received), MIN_PAUSE);
+        (self.flight, self.retry_delay) = ((bytes, self.received), MIN_RETRY_DELAY);
         letters.push(self.end(now));
         letters
     }
 
-    /// Returns the end of the round, and schedules its retransmission.
+    /// Returns the round's end marker, and schedules its retransmission.
     pub fn end(&mut self, now: Instant) -> Letter<M> {
-        self.retry_at = now + self.pause;
-        self.pause = (self.pause * 2).min(MAX_PAUSE);
+        self.retry_at = now + self.retry_delay;
+        self.retry_delay = (self.retry_delay * 2).min(MAX_RETRY_DELAY);
         Letter::<M>::End {
             transfer: self.id,
             round: self.round,
@@ -190,9 +190,9 @@ pub struct Incoming<M: StateMachine> {
     pub id: (u64, u64),
     /// The indices of the parts that have arrived.
     have: IntervalSet,
-    /// Those parts, until the message is complete.
+    /// The parts themselves, kept until reassembly.
     parts: BTreeMap<u64, PartOf<M>>,
-    /// The number of parts, and the message without them, until it is complete.
+    /// The part count and the stripped message from the end marker, kept until reassembly.
     end: Option<(u64, MessageOf<M>)>,
     is_complete: bool,
 }
@@ -208,7 +208,7 @@ impl<M: StateMachine> Incoming<M> {
         }
     }
 
-    /// Adds a part or an end. Returns the whole message if this completes it.
+    /// Adds a part or an end marker. Returns the whole message if this completes it.
     pub fn add(&mut self, packet: &Packet<M>) -> Option<MessageOf<M>> {
         match &packet.letter {
             _ if self.is_complete => return None,
@@ -225,7 +225,7 @@ impl<M: StateMachine> Incoming<M> {
         Some(message)
     }
 
-    /// Returns the receipt for the end of `round`, or an unsolicited one if `round` is 0.
+    /// Returns the receipt for `round`, or an unsolicited one if `round` is 0.
     pub fn receipt(&self, round: u64) -> Letter<M> {
         let (epoch, transfer) = self.id;
         Letter::<M>::Receipt {

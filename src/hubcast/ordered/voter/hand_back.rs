@@ -22,7 +22,7 @@ const MAX_LAG: u32 = 6;
 pub struct HandBack {
     /// When this voter became the leader.
     leading_since: Option<Instant>,
-    /// A recent log end, and when it was recorded.
+    /// A recent end-of-log index, and when it was recorded.
     mark: Option<(u64, Instant)>,
 }
 

@@ -5,7 +5,7 @@
 //! node, the voter starts a new incarnation, which has to be admitted before it counts.
 //!
 //! If some do not reply, the voter assumes that the cluster is new. It may be wrong, and an absent
-//! voter may hold entries from the terms it would lead. So it takes those terms from the clock.
+//! voter may hold entries from the terms it would lead. So it derives its terms from the clock.
 //!
 //! The journal records that joining has begun, as a lone `Term(0)`. If the process is killed now,
 //! the others will remember it, so its successor starts a new incarnation right away. Finding out
@@ -26,26 +26,26 @@ use crate::time::Instant;
 /// start, the first commands are delayed by this much.
 const JOIN_TIME: Duration = Duration::from_secs(1);
 
-/// How long it waits if nobody has replied, unless it is a majority on its own. It can commit
-/// nothing alone, the network may just be slow, and starting without the replies would cost an
-/// election.
+/// How long a voter waits if nobody has replied, unless it is a majority on its own. It cannot
+/// commit anything alone, the network may just be slow, and starting without the replies would cost
+/// an election.
 const MAX_JOIN_TIME: Duration = Duration::from_secs(4);
 
-/// How long it waits before retrying the silent voters. On most networks all replies have arrived
-/// by then, so retries cost nothing.
-const JOIN_PAUSE: Duration = Duration::from_millis(500);
+/// How long a voter waits before asking the silent ones again. On most networks all replies have
+/// arrived by then, so retries cost nothing.
+const JOIN_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// The state of a voter that is asking the others whether they remember it.
 #[derive(Clone, Debug)]
 pub(super) struct Joining<C, S> {
     started: Instant,
     pub until: Instant,
-    /// When to retry the silent voters.
-    pub ask_at: Instant,
+    /// When to ask the silent voters again.
+    pub retry_at: Instant,
     replied: BTreeSet<usize>,
     /// Client commands, buffered until the voter has joined.
     pub commands: Vec<C>,
-    /// Messages from other voters, buffered likewise.
+    /// Messages from other voters, also buffered until then.
     pub messages: Vec<(usize, Message<C, S>)>,
 }
 
@@ -64,7 +64,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         self.stage = Stage::Joining(Joining {
             started: now,
             until: now + wait,
-            ask_at: now + JOIN_PAUSE,
+            retry_at: now + JOIN_RETRY_DELAY,
             replied: BTreeSet::new(),
             commands: Vec::new(),
             messages: Vec::new(),
@@ -99,16 +99,16 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Retries, since a request or its reply may have been dropped. With no replies, this voter
+    /// Asks again, since a request or its reply may have been dropped. With no replies, this voter
     /// would assume that it is starting for the first time.
     pub(super) fn continue_joining(&mut self, now: Instant) {
         let Stage::Joining(joining) = &mut self.stage else {
             return;
         };
-        if joining.ask_at > now || joining.until <= now {
+        if joining.retry_at > now || joining.until <= now {
             return;
         }
-        joining.ask_at = now + JOIN_PAUSE;
+        joining.retry_at = now + JOIN_RETRY_DELAY;
         let silent = |voter: &usize| *voter != self.node.index && !joining.replied.contains(voter);
         let silent: Vec<usize> = (0..self.voters).filter(silent).collect();
         for voter in silent {

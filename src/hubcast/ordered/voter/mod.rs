@@ -106,7 +106,7 @@ enum Input<C, S> {
 /// The voter's lifecycle.
 #[derive(Clone, Debug)]
 enum Stage<C, S> {
-    /// The voter has no memory, and nothing has happened yet.
+    /// The voter has no stored state, and nothing has happened yet.
     New,
     /// It is asking the others whether they remember it.
     Joining(Joining<C, S>),
@@ -217,13 +217,13 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         self.turn_ends_at = Some(self.turn_ends_at.map_or(at, |before| before.min(at)));
     }
 
-    /// How many pending commands are reserved for this node's clients. Other nodes retry theirs, but
-    /// nobody would retry these.
+    /// How many pending commands are reserved for this node's clients. Other nodes retry their own,
+    /// but nobody would retry these.
     fn reserve(&self) -> usize {
         self.limits.get(Limit::WaitingRequests)
     }
 
-    /// Adds a command, unless too many are pending once `reserve` slots are set aside.
+    /// Adds a command, unless the pending limit plus `reserve` has been reached.
     fn add_command(&mut self, now: Instant, command: C, reserve: usize) {
         self.join(now);
         match &mut self.stage {
@@ -280,14 +280,14 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         (0..self.voters).filter(move |voter| is_due && *voter != own)
     }
 
-    /// Holds back the messages for a voter while a long one is being delivered to it.
+    /// Pauses sending to a voter while a long message is being delivered to it.
     pub fn begin_delivery(&mut self, voter: usize) {
         if let Stage::Active(replica) = &mut self.stage {
             replica.set_receiving(voter, true);
         }
     }
 
-    /// Releases the messages for a voter that has received a long one.
+    /// Resumes sending to a voter once its long message has been delivered.
     pub fn end_delivery(&mut self, now: Instant, voter: usize) {
         if let Stage::Active(replica) = &mut self.stage {
             replica.set_receiving(voter, false);
@@ -324,7 +324,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             match (input, &mut self.stage) {
                 (Input::Command(command), _) => self.add_command(now, command, self.reserve()),
                 (Input::Packet(packet), _) => self.open_packet(now, *packet),
-                // If that voter has no journal, this tells it that it has lost its memory.
+                // If the restarted voter has no journal, this is how it learns of its memory loss.
                 (Input::Restart(node), _) => self.send(node, Letter::hello(false)),
                 (Input::Snapshot(index, state), Stage::Active(replica)) => {
                     replica.compact(index, state);
@@ -390,7 +390,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     fn update_timer(&mut self, now: Instant) {
         match &self.stage {
             Stage::New => {}
-            Stage::Joining(joining) => self.timer.set(joining.until.min(joining.ask_at)),
+            Stage::Joining(joining) => self.timer.set(joining.until.min(joining.retry_at)),
             // The recovery check has its own timer.
             Stage::Active(_) if self.is_recovering() => {}
             Stage::Active(replica) => self.timer.update(now, replica),
@@ -399,8 +399,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// When [`end_turn`](Voter::end_turn) is due; `None` if the voter is idle.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        let ask_at = self.recovery.as_ref().map(|recovery| recovery.ask_at);
-        [self.turn_ends_at, self.timer.poll_timeout(), ask_at]
+        let retry_at = self.recovery.as_ref().map(|recovery| recovery.retry_at);
+        [self.turn_ends_at, self.timer.poll_timeout(), retry_at]
             .into_iter()
             .flatten()
             .min()
@@ -437,7 +437,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     pub fn describe_missing(&self) -> String {
         match &self.stage {
             Stage::New | Stage::Joining(_) => "the other voters have not replied".into(),
-            // A voter that has heard from nobody is missing more than the leader.
+            // If the voter has heard from nobody, the leader is not the only one missing.
             Stage::Active(replica)
                 if replica.leader() == self.node.index || self.epochs.is_empty() =>
             {

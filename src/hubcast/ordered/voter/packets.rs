@@ -1,7 +1,7 @@
 //! Packets in and out: addressing, and dispatch to joining, the recovery check or the replica.
 //!
 //! Every packet carries the sender's epoch and the first epoch it saw from the receiver. That is
-//! how a process learns that it had a predecessor whose memory is gone.
+//! how a process learns that it had a predecessor whose state was lost.
 //!
 //! A retransmitted packet also checks its route: each node on the way pings the next, so a dead hub
 //! is soon replaced by a backup hub, and the transport looks for a detour.
@@ -35,7 +35,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         });
         self.join(now);
 
-        // Whether the sender has heard from an earlier process of this node, whose memory is gone.
+        // Whether the sender has heard from an earlier process of this node, whose state was lost.
         // That may come to light only after this process is active.
         let is_remembered = match packet.peer {
             UNKNOWN_EPOCH => self.is_joining() || is_first_contact && !self.has_committed(),

@@ -6,9 +6,9 @@
 //! waits until all of these hold:
 //!
 //! - Enough voters to elect a leader have recently replied.
-//! - There has been no progress for [`ROUND_TRIPS`] times the round trip of those replies.
+//! - There has been no progress for [`ROUND_TRIPS`] round trips, as measured by those replies.
 //! - The leader is not in the middle of a long transfer, which a new term would have to start over.
-//! - The leader has stopped replying, or has made no progress for [`LEADER_PATIENCE`].
+//! - The leader has stopped replying, or has made no progress for [`LEADER_GRACE_PERIOD`].
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,14 +20,14 @@ use crate::ordered::transport::Pong;
 use crate::ordered::wire::entry_weight;
 use crate::time::Instant;
 
-/// How many round trips a term is allowed per step. An election takes two, and the path to the
+/// How many round trips a term may go without progress. An election takes two, and the path to the
 /// leader may be twice as long as the measured ones.
 const ROUND_TRIPS: u32 = 4;
 
 /// How long a leader that replies to pings may take to commit. It can be stuck for good, for
 /// example if most voters have lost their memory, but usually it is looking for routes or for
 /// another quorum.
-const LEADER_PATIENCE: Duration = Duration::from_secs(4);
+const LEADER_GRACE_PERIOD: Duration = Duration::from_secs(4);
 
 /// How long a pong counts as proof of life: the maximum interval between pings.
 const PONG_LIFETIME: Duration = Duration::from_secs(1);
@@ -39,8 +39,8 @@ const SUPPORT_LIFETIME: Duration = Duration::from_millis(3500);
 /// floods, the only pings that get past a queue of parts.
 const TRANSFER_PATIENCE: Duration = Duration::from_secs(4);
 
-/// Whether a message votes for a candidate that lacks much of the committed log. Clients would have
-/// to wait for a majority to catch it up, so the voter should run for election itself.
+/// Whether a message is a vote for a candidate that lacks much of the committed log. Clients would
+/// have to wait for a majority to catch it up, so the voter should run for election itself.
 pub fn is_costly_vote<C: Item, S: Item>(message: &Message<C, S>, limits: &Limits) -> bool {
     let Body::Vote { log, .. } = &message.body else {
         return false;
@@ -59,11 +59,11 @@ pub struct PreVote {
     own: usize,
     /// The term, the log's term and the commit index; `None` if the replica is idle.
     progress: Option<(u64, Option<u64>, u64)>,
-    /// When that last changed.
+    /// When `progress` last changed.
     since: Instant,
     /// The leader gets the benefit of the doubt until this time.
     held_until: Instant,
-    /// The last pong time and round trip for each voter that has answered a ping sent since then.
+    /// Each voter's last pong time and round trip, counting only pings sent after `since`.
     round_trips: BTreeMap<usize, (Instant, Duration)>,
 }
 
@@ -119,10 +119,10 @@ impl PreVote {
         if pong.is_busy {
             self.handle_transfer(now);
         } else if pong.has_new_route {
-            // The voter's messages may not have reached it until now.
+            // This voter's messages may not have been reaching the leader until now.
             self.held_until = self.held_until.max(now + PONG_LIFETIME);
         } else if durable.log_term == Some(durable.term) {
-            let until = (now + PONG_LIFETIME).min(self.since + LEADER_PATIENCE);
+            let until = (now + PONG_LIFETIME).min(self.since + LEADER_GRACE_PERIOD);
             self.held_until = self.held_until.max(until);
         }
     }

@@ -21,23 +21,23 @@ use crate::time::Instant;
 const MAX_CHECK_TIME: Duration = Duration::from_secs(2);
 
 /// The delay before the first retry. It doubles each time.
-const MIN_RETRY_PAUSE: Duration = Duration::from_millis(300);
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(300);
 
 /// The longest time between retries, which matches how often a leader probes an unreachable voter.
-const MAX_RETRY_PAUSE: Duration = Duration::from_secs(3);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(3);
 
-/// A restarted voter's progress in asking the others whether its journal is complete.
+/// The state of a restarted voter's recovery check.
 #[derive(Clone, Debug)]
 pub(super) struct RecoveryCheck<C, S> {
-    /// Whether a majority has verified the journal. Until then, the voter takes part in no term.
+    /// Whether a majority has verified the journal. Until then, the voter stays out of all terms.
     pub has_majority: bool,
     /// The log's term when the voter resumed.
     log_term: Option<u64>,
     /// When to settle for a majority; `None` before the first request.
     ends_at: Option<Instant>,
     /// When to retry.
-    pub ask_at: Instant,
-    pause: Duration,
+    pub retry_at: Instant,
+    retry_delay: Duration,
     /// The voters that have verified the journal.
     verified_by: BTreeSet<usize>,
     /// Messages from other voters, buffered until there is a majority.
@@ -50,8 +50,8 @@ impl<C, S> RecoveryCheck<C, S> {
             has_majority: false,
             log_term: None,
             ends_at: None,
-            ask_at: Instant::ZERO,
-            pause: MIN_RETRY_PAUSE,
+            retry_at: Instant::ZERO,
+            retry_delay: MIN_RETRY_DELAY,
             verified_by: BTreeSet::new(),
             messages: Vec::new(),
         }
@@ -91,8 +91,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             return;
         };
         recovery.ends_at.get_or_insert(now + MAX_CHECK_TIME);
-        recovery.ask_at = now + recovery.pause;
-        recovery.pause = (recovery.pause * 2).min(MAX_RETRY_PAUSE);
+        recovery.retry_at = now + recovery.retry_delay;
+        recovery.retry_delay = (recovery.retry_delay * 2).min(MAX_RETRY_DELAY);
         let is_asked =
             |voter: &usize| *voter != self.node.index && !recovery.verified_by.contains(voter);
         let asked: Vec<usize> = (0..self.voters).filter(is_asked).collect();
@@ -125,13 +125,13 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Resumes if it is time to settle for a majority, and retries the silent voters.
+    /// Resumes if it is time to settle for a majority, and asks the silent voters again.
     pub(super) fn continue_recovery(&mut self, now: Instant) {
         let Some(recovery) = &self.recovery else {
             return;
         };
         let is_over = recovery.ends_at.is_some_and(|at| at <= now);
-        let is_due = recovery.ask_at <= now;
+        let is_due = recovery.retry_at <= now;
         let verified_by = recovery
             .verified_by
             .iter()
@@ -177,8 +177,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             if recovery.has_majority && replica.durable().log_term > recovery.log_term)
     }
 
-    /// Handles a report that the journal was incomplete. This voter continues as if it had none,
-    /// unless it has a later log by now.
+    /// Handles a report that the journal was incomplete. This voter continues as if it had no
+    /// journal, unless it has since received a newer log.
     pub(super) fn handle_stale_journal(&mut self, voter: usize) {
         if self.has_later_log() {
             self.handle_verified(voter);

@@ -362,7 +362,7 @@ fn packets_naming_unknown_nodes_are_ignored() {
 }
 
 #[test]
-fn nodes_after_the_first_five_have_no_vote() {
+fn only_the_first_five_nodes_vote() {
     let has_vote = |index| {
         let node = NodeInfo {
             index,
@@ -380,7 +380,7 @@ fn nodes_after_the_first_five_have_no_vote() {
 fn voters_on_a_slow_network_commit_and_go_quiet() {
     let latency = Duration::from_millis(300);
     let mut voters = voters();
-    let mut in_transit: Vec<(Instant, TestPacket)> = Vec::new();
+    let mut in_flight: Vec<(Instant, TestPacket)> = Vec::new();
     let mut now = ms(0);
     for (index, voter) in voters.iter_mut().enumerate() {
         voter.propose(now, index as i64);
@@ -389,17 +389,17 @@ fn voters_on_a_slow_network_commit_and_go_quiet() {
     loop {
         for (index, voter) in voters.iter_mut().enumerate() {
             let (_, packets) = voter.end_turn(now);
-            in_transit.extend(packets.into_iter().map(|packet| (now + latency, packet)));
+            in_flight.extend(packets.into_iter().map(|packet| (now + latency, packet)));
             count[index] += committed(voter).len();
         }
         let timers = voters.iter().filter_map(Voter::poll_timeout);
-        let Some(next) = timers.chain(in_transit.iter().map(|(at, _)| *at)).min() else {
+        let Some(next) = timers.chain(in_flight.iter().map(|(at, _)| *at)).min() else {
             break;
         };
         now = now.max(next);
         assert!(now < ms(20_000), "no silence");
-        let (due, rest) = in_transit.into_iter().partition(|(at, _)| *at <= now);
-        in_transit = rest;
+        let (due, rest) = in_flight.into_iter().partition(|(at, _)| *at <= now);
+        in_flight = rest;
         for (_, packet) in due {
             voters[packet.to].handle_packet(now, &packet);
         }
@@ -478,7 +478,7 @@ fn leader_and_followers_detect_a_stale_journal() {
     }
 }
 
-/// The others' logs are longer than the leader's, and it must not mistake them for stale.
+/// The others' logs are longer than the leader's, so it must not report them as stale.
 #[test]
 fn stale_leader_does_not_reject_complete_journals() {
     let (_, [mut copies, mut journals]) = voters_with_copies();
@@ -540,7 +540,7 @@ fn two_voters_converge_after_one_commits_from_a_stale_journal() {
     voters[0].propose(ms(0), 7);
     let mut copies = run(&mut voters, 0..2000);
     let copy = copies.swap_remove(0);
-    // It restarts twice. The first time it has everything, and starts a term.
+    // Voter 0 restarts twice. The first time, its journal is complete and it starts a new term.
     let complete = replica(&voters[0]).durable().records();
     voters[0] = pair(0, 2 * second, complete);
     voters[0].propose(ms(2000), 8);
@@ -549,17 +549,19 @@ fn two_voters_converge_after_one_commits_from_a_stale_journal() {
     voters[0].propose(ms(9000), 9);
     run_without(Some(1), &mut voters, 9000..15_000);
     run(&mut voters, 15_000..25_000);
-    let logs = voters.iter().map(|voter| {
-        let log = &replica(voter).durable().log;
-        log.range(0, log.end()).cloned().collect::<Vec<_>>()
-    });
-    let logs: Vec<_> = logs.collect();
+    let logs: Vec<_> = voters
+        .iter()
+        .map(|voter| {
+            let log = &replica(voter).durable().log;
+            log.range(0, log.end()).cloned().collect::<Vec<_>>()
+        })
+        .collect();
     assert_eq!(logs[0], logs[1]);
     assert!(logs[0].contains(&Entry::Command(9)));
 }
 
-/// Voters 0 and 2 have lost their journals and cannot reach voter 1, so they assume that the cluster
-/// is new. Voter 1 has restarted and cannot name their earlier processes. It has a 7 from term 0.
+/// Voters 0 and 2 have lost their journals and cannot reach voter 1, so they assume the cluster is
+/// new. Voter 1 has restarted and cannot identify their earlier processes. It holds 7 from term 0.
 #[test]
 fn wrongly_assuming_a_new_cluster_does_not_reuse_its_first_term() {
     let (_, [mut journals, _]) = voters_with_copies();
@@ -604,7 +606,7 @@ fn voters_killed_while_joining_commit_nothing_they_might_lose() {
     assert_eq!(committed(&mut voters[1]), [9]);
 }
 
-/// Every journal was deleted after the copy was made, so its terms are in use again.
+/// Every journal was deleted after the copy was made, so its term numbers are being reused.
 #[test]
 fn leader_detects_a_copy_from_before_the_cluster_was_wiped() {
     let (_, [copies, journals]) = voters_with_copies();

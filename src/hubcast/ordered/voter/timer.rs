@@ -9,9 +9,9 @@ use crate::consensus::Replica;
 use crate::item::Item;
 use crate::time::Instant;
 
-/// The shortest retransmission timeout. Replacing a dead leader takes three. The links do their own
-/// retransmission, so a shorter one would only cause needless elections. On a slow network, the
-/// timeout is a little longer than a round trip.
+/// The shortest retransmission timeout. Replacing a dead leader takes three timeouts. The links do
+/// their own retransmission, so a shorter timeout would only cause needless elections. On a slow
+/// network, the timeout is a little longer than a round trip.
 const MIN_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// How many timeouts pass before a leader starts backing off. An unresponsive hub is replaced
@@ -22,18 +22,18 @@ const QUICK_TIMEOUTS: u32 = 3;
 /// period.
 const MAX_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Half the maximum wait for a leader before starting the next term. It exceeds the round trip of
+/// The maximum base timeout, and half the longest wait for a leader. It exceeds the round trip of
 /// any network fast enough to give clients their offsets in time.
-const MAX_PATIENCE: Duration = Duration::from_millis(1600);
+const MAX_BASE_TIMEOUT: Duration = Duration::from_millis(1600);
 
 /// How long to hold off retransmitting delivered commands after a transfer was last seen. The
 /// leader has them, and they take just as long to come back as entries.
 const ECHO_TIME: Duration = Duration::from_secs(4);
 
-/// The cap on that hold-off: 2 MB at 100 kB/s.
+/// The maximum hold-off: long enough for 2 MB at 100 kB/s.
 const MAX_ECHO_TIME: Duration = Duration::from_secs(20);
 
-/// The timer, and the measurements that set its duration.
+/// A timer whose duration adapts to the measured round trip.
 #[derive(Clone, Debug)]
 pub struct Timer<C> {
     /// `None` unless the log is waiting for something.
@@ -44,12 +44,12 @@ pub struct Timer<C> {
     base_timeout: Duration,
     /// The term and the commit index at the last timeout.
     progress: (u64, u64),
-    /// The number of timeouts since either changed.
+    /// The number of timeouts since `progress` last changed.
     timeouts: u32,
     /// Only every nth timeout reaches the replica, and never the first; the rest just retransmit.
     /// This doubles with each term the voter starts. Otherwise, on a slow network, every term would
     /// end before the leader could commit.
-    patience: u32,
+    election_backoff: u32,
     /// The command being timed, when it was proposed, and the term at that time.
     measured: Option<(C, Instant, u64)>,
     /// The oldest pending command, and when it became the oldest or was last retransmitted.
@@ -70,7 +70,7 @@ impl<C: Item + Eq> Timer<C> {
             base_timeout: MIN_TIMEOUT,
             progress: (0, 0),
             timeouts: 0,
-            patience: 1,
+            election_backoff: 1,
             measured: None,
             oldest: None,
             echo_until: Instant::ZERO,
@@ -81,7 +81,7 @@ impl<C: Item + Eq> Timer<C> {
         self.expires_at
     }
 
-    /// Stops the timer and returns true if it has expired.
+    /// If the timer has expired, stops it and returns true.
     pub fn take_expired(&mut self, now: Instant) -> bool {
         self.expires_at.take_if(|at| *at <= now).is_some()
     }
@@ -144,7 +144,7 @@ impl<C: Item + Eq> Timer<C> {
             }
             return;
         }
-        if self.timeouts == 1 || !self.timeouts.is_multiple_of(self.patience) {
+        if self.timeouts == 1 || !self.timeouts.is_multiple_of(self.election_backoff) {
             replica.repeat_messages();
             return;
         }
@@ -157,8 +157,8 @@ impl<C: Item + Eq> Timer<C> {
         let term = replica.durable().term;
         replica.handle_timeout();
         let has_begun_term = replica.durable().term > term;
-        if has_begun_term && self.base_timeout * self.patience * 2 <= MAX_PATIENCE {
-            self.patience *= 2;
+        if has_begun_term && self.base_timeout * self.election_backoff * 2 <= MAX_BASE_TIMEOUT {
+            self.election_backoff *= 2;
         }
     }
 
@@ -189,14 +189,14 @@ impl<C: Item + Eq> Timer<C> {
     /// So nothing else would replace a long command that the network or the leader has dropped.
     pub fn retry_stuck_commands<S: Item>(&mut self, now: Instant, replica: &mut Replica<C, S>) {
         let oldest = replica.pending_commands().next();
-        let patience = if self.awaits_echo(now) {
+        let max_wait = if self.awaits_echo(now) {
             MAX_ECHO_TIME
         } else {
             self.base_timeout * 2
         };
         match &mut self.oldest {
             Some((command, since)) if Some(&*command) == oldest => {
-                if now >= *since + patience && !replica.is_leading() {
+                if now >= *since + max_wait && !replica.is_leading() {
                     *since = now;
                     replica.retry_commands();
                 }
@@ -228,9 +228,9 @@ impl<C: Item + Eq> Timer<C> {
         }
     }
 
-    /// Sets the base timeout to a little more than this round trip.
+    /// Sets the base timeout to a little more than the round-trip `time`.
     pub fn set_round_trip(&mut self, time: Duration) {
-        self.base_timeout = (time * 5 / 4).clamp(MIN_TIMEOUT, MAX_PATIENCE);
-        self.patience = 1;
+        self.base_timeout = (time * 5 / 4).clamp(MIN_TIMEOUT, MAX_BASE_TIMEOUT);
+        self.election_backoff = 1;
     }
 }

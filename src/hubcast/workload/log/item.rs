@@ -61,13 +61,13 @@ impl Item for Command {
     }
 
     fn weight(&self) -> usize {
-        FRAME + json::string_length(&self.key) + self.msg.weight()
+        COMMAND_OVERHEAD + json::string_length(&self.key) + self.msg.weight()
     }
 }
 
 /// A command's maximum size in bytes without its key and message: four numbers of up to 19 digits,
 /// and the field names.
-const FRAME: usize = 128;
+const COMMAND_OVERHEAD: usize = 128;
 
 /// What nodes send each other and store in their journals.
 #[derive(Clone, Debug, PartialEq)]
@@ -168,7 +168,7 @@ impl Item for LogItem {
             }
             LogItem::Commit(key, _) => json::string_length(key),
             LogItem::Packet(packet) => packet.weight(),
-            // The journal measures its lines itself.
+            // The journal tracks its own line lengths.
             LogItem::Record(_) => 0,
         }
     }
@@ -188,8 +188,8 @@ pub(super) fn digest_name(key: &str) -> Cow<'_, str> {
 /// The log's digest: for each key, the number of entries before the first gap, and one past the
 /// committed offset. `{"a":[9,5],"b":2}`
 ///
-/// The second number is omitted if nothing is committed. A parsed number takes 112 bytes less than
-/// a list, and a digest may have 100,000 keys.
+/// The second number is omitted if nothing is committed. Once parsed, a number is 112 bytes smaller
+/// than a list, which adds up over 100,000 keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lengths(pub(super) KeyMap<[u64; 2]>);
 

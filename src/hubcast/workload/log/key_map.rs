@@ -5,8 +5,8 @@ use std::sync::Arc;
 /// The maximum number of keys in a block.
 const MAX_KEYS: usize = 64;
 
-/// A sorted map. Each entry costs its key, its value and about 15 bytes, and about a third of that
-/// is spare capacity. A `BTreeMap` of strings needs about 60 bytes more per entry.
+/// A sorted map. Besides its key and value, an entry costs about 15 bytes. Roughly a third of the
+/// memory is spare capacity. A `BTreeMap` of strings needs about 60 bytes more per entry.
 ///
 /// Keys are stored in copy-on-write blocks.
 #[derive(Clone, Debug, Default)]
@@ -38,7 +38,7 @@ impl<V> Block<V> {
         self.entries.len() >= MAX_KEYS
     }
 
-    /// Binary search. The result is as for `slice::binary_search`.
+    /// Looks up a key, like `slice::binary_search`.
     fn find(&self, key: &str) -> Result<usize, usize> {
         let (mut start, mut end) = (0, self.entries.len());
         while start < end {

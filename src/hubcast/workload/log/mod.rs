@@ -87,7 +87,7 @@ struct Topic {
 }
 
 impl Topic {
-    /// One past the offset of the last entry before the first gap.
+    /// The first missing offset.
     fn end(&self) -> u64 {
         self.entries.len() as u64
     }
@@ -97,7 +97,7 @@ impl Topic {
         self.committed_end.checked_sub(1)
     }
 
-    /// The entries from an offset onwards, up to the first gap.
+    /// The contiguous entries starting at `first`.
     fn entries_from(&self, first: u64) -> impl Iterator<Item = (u64, &(Origin, Verbatim))> {
         let first = first.min(self.end());
         (first..).zip(&self.entries[first as usize..])
@@ -236,7 +236,7 @@ impl Log {
             let end = self.topics.get(&command.key).map_or(0, Topic::end);
             command.min_offset = command.min_offset.max(end);
         });
-        // The state machine does not remember offsets, so look a retry up in the entries.
+        // The state machine does not remember offsets, so find a retried command's entry.
         if let Letter::<Offsets>::Propose(command) = &packet.letter
             && self.sends.machine().has_assigned(command)
             && let Some(topic) = self.topics.get(&command.key)
@@ -392,7 +392,7 @@ impl Workload for Log {
 
     fn merge(&mut self, item: &LogItem) -> bool {
         match item {
-            // From an old journal, when the root assigned the offsets. Its client is gone.
+            // Written back when the root assigned offsets. Its client is long gone.
             LogItem::Send(..) => false,
             LogItem::Entry(origin, key, offset, msg) => self.topic(key).add(*offset, *origin, msg),
             LogItem::Commit(key, offset) => {
@@ -436,8 +436,8 @@ impl Workload for Log {
                 size += json::string_length(name) + 43;
                 !self.sends.limits.is_exceeded(Limit::DigestBytes, size)
             });
-        // One past the largest offset is too large to write. A digest may understate, so the
-        // neighbour merely resends that commit.
+        // One past the largest offset cannot be encoded. Under-reporting is safe: the neighbour
+        // just resends that commit.
         let length = |topic: &Topic| [topic.end(), topic.committed_end.min(json::MAX_COUNT)];
         Lengths(lengths.map(|(name, topic)| (name, length(topic))).collect())
     }

@@ -187,8 +187,8 @@ fn restarted_node_keeps_its_entries_and_appends_after_them() {
     assert_eq!(cluster.poll(0), "[[0,7],[1,8]]");
 }
 
-/// These items are the same in formats 1 and 2. Back then the root assigned offsets, so a message
-/// could be waiting for it.
+/// These items are the same in formats 1 and 2, where a message could be waiting for the root to
+/// assign its offset.
 #[test]
 fn entries_from_old_journals_keep_their_offsets() {
     let items = [
@@ -231,8 +231,8 @@ fn large_sends_from_many_nodes_are_split_into_small_items() {
     assert!(cluster.longest < 2 << 20, "{} bytes", cluster.longest);
 }
 
-/// The journal may be compacted between a message and the end of the leader's turn, because a
-/// client commits its offsets at that moment.
+/// A client's offset commit can trigger compaction after a message arrives but before the leader's
+/// turn ends.
 #[test]
 fn mid_turn_compaction_does_not_duplicate_entries() {
     let mut cluster = Cluster::<Log>::start(3, Vec::new());
@@ -270,7 +270,7 @@ fn wiped_voter_recovers_a_state_longer_than_a_line() {
     let restarted_at = cluster.now.as_micros() / 1000;
     cluster.send(2, 9);
     cluster.run_until(restarted_at + 4000);
-    // The restarted voter and the first one are a majority.
+    // Voter 0 and the restarted voter form a majority.
     cluster.away = vec![1];
     cluster.send(2, 10);
     cluster.run_until(restarted_at + 8000);

@@ -12,7 +12,7 @@ use crate::ordered::{Origin, Packet, Record};
 pub struct Command<C> {
     /// The request.
     pub origin: Origin,
-    /// The number of the node's oldest request that was still waiting when this one arrived.
+    /// The number of the node's oldest pending request when this one arrived.
     /// Earlier ones need no reply, and are no longer executed.
     pub first_waiting: u64,
     /// The client's operation.
@@ -48,13 +48,13 @@ impl<C: Item> Item for Command<C> {
     }
 
     fn weight(&self) -> usize {
-        FRAME + self.command.weight()
+        COMMAND_OVERHEAD + self.command.weight()
     }
 }
 
 /// A command's maximum size in bytes without its keys and values: four numbers of up to 19 digits,
 /// and the field names.
-const FRAME: usize = 192;
+const COMMAND_OVERHEAD: usize = 192;
 
 /// What a service's nodes send each other and store in their journals.
 #[derive(Clone, Debug, PartialEq)]
@@ -112,7 +112,7 @@ impl<S: Service> Item for ServiceItem<S> {
     fn weight(&self) -> usize {
         match self {
             ServiceItem::Packet(packet) => packet.weight(),
-            // The journal measures its lines itself.
+            // The journal tracks its own line lengths.
             ServiceItem::Record(_) => 0,
         }
     }

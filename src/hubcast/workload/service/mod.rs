@@ -1,10 +1,10 @@
-//! A service whose requests are all executed in one order, reads included.
+//! A service that executes all requests, including reads, in a total order.
 //!
 //! A [`Service`] is a small state machine: [`lin_kv`](super::lin_kv) and
 //! [`list_append`](super::list_append) are examples. Each request becomes a command in the
 //! replicated log, and every voter [executes](Service::execute) all commands in the same order. So
-//! the service is *linearizable*: each request is executed at one moment between its arrival and
-//! its reply. This is a *replicated state machine* (Schneider, 1990).
+//! the service is *linearizable*: each request takes effect at a single point between its arrival
+//! and its reply. This is a *replicated state machine* (Schneider, 1990).
 //!
 //! **Exactly once.** A node may have to retry a command, for example if the voter holding its reply
 //! fails. The state therefore records which commands were applied, and caches the replies that
@@ -43,15 +43,15 @@ pub const MAX_STATE: usize = 64 << 20;
 /// The maximum size of the keys and values in one request, in bytes of JSON.
 const MAX_COMMAND: usize = 128 << 10;
 
-/// A service's state and commands. As an [`Item`] it is the whole state.
+/// A service's state and commands. Its [`Item`] encoding holds the whole state.
 pub trait Service: Item + Default {
-    /// A client's request. As an [`Item`], it is the request body.
+    /// A client's request. Its [`Item`] encoding is the request body.
     type Command: Item;
 
     /// The request types.
     const REQUESTS: &'static [&'static str];
 
-    /// Reads the request `kind`, which is one of [`REQUESTS`](Service::REQUESTS).
+    /// Parses a request of type `kind`, one of [`REQUESTS`](Service::REQUESTS).
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! A service's state machine: its state, and the commands that it has executed.
+//! A service's state machine, which also tracks the commands it has executed.
 
 use std::collections::VecDeque;
 
@@ -13,7 +13,7 @@ use crate::ordered::{AppliedCommands, Origin, StateMachine};
 
 /// The maximum JSON size of a reply's origin and field names, in bytes. An origin is three numbers
 /// of up to 19 digits.
-const MAX_ORIGIN: usize = 96;
+const REPLY_OVERHEAD: usize = 96;
 
 /// A service's state, plus the bookkeeping for exactly-once execution.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -37,11 +37,13 @@ impl<S> State<S> {
     fn remove_completed(&mut self, [node, epoch, first_waiting]: Origin) {
         self.applied.insert_below([node, epoch, first_waiting]);
         let bytes = &mut self.reply_bytes;
-        self.replies.retain(|([from, of, number], reply)| {
-            let may_wait = [*from, *of] != [node, epoch] || *number >= first_waiting;
-            *bytes -= if may_wait { 0 } else { reply.weight() };
-            may_wait
-        });
+        self.replies
+            .retain(|([reply_node, reply_epoch, number], reply)| {
+                let is_awaited =
+                    [*reply_node, *reply_epoch] != [node, epoch] || *number >= first_waiting;
+                *bytes -= if is_awaited { 0 } else { reply.weight() };
+                is_awaited
+            });
     }
 }
 
@@ -168,7 +170,7 @@ impl<S: Service> Item for State<S> {
     }
 
     fn weight(&self) -> usize {
-        let replies = self.reply_bytes + MAX_ORIGIN * self.replies.len();
+        let replies = self.reply_bytes + REPLY_OVERHEAD * self.replies.len();
         self.service.weight() + self.applied.weight() + replies
     }
 }

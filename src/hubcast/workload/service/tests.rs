@@ -70,7 +70,7 @@ fn every_node_reads_the_latest_write() {
     }
 }
 
-/// Voter 2 has applied the write of 1, but the others have since overwritten it.
+/// Voter 2 still holds the value 1, which the others have since overwritten.
 #[test]
 fn isolated_voter_does_not_serve_stale_reads() {
     let mut cluster = Cluster::with_round_trip(3, 1000);
@@ -160,7 +160,7 @@ fn command_logged_twice_is_executed_once() {
 }
 
 #[test]
-fn replies_are_kept_only_while_a_client_may_wait_for_them() {
+fn replies_are_cached_only_while_a_client_may_be_waiting() {
     let mut state = State::<lin_kv::Registers>::default();
     state.apply(&command(0, 0, WRITE));
     state.apply(&command(2, 2, READ));
@@ -332,7 +332,7 @@ fn small_state_is_compacted_after_enough_bytes_or_commands() {
     }
 }
 
-/// Replay would otherwise build a thousand such replies.
+/// Otherwise, replay would build a thousand large replies.
 #[test]
 fn large_reads_trigger_earlier_compaction() {
     let mut cluster = single_node_with(Limit::CompactionBytes, 10_000);

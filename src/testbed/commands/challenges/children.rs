@@ -34,7 +34,7 @@ const ASSIGNMENT: &str = "HUBCAST_CHALLENGE_RUN";
 /// How often the parent checks for signals and redraws the progress line.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long most runs take. Only the progress bar uses it.
+/// How long a typical run takes. Used only for the progress bar.
 const TYPICAL_RUN: Duration = Duration::from_secs(30);
 
 /// If this process is a child, executes its run, prints the summary and returns true.
@@ -67,7 +67,7 @@ fn assignment() -> Option<(&'static Challenge, usize, PathBuf)> {
 /// A run in progress.
 struct Running {
     id: &'static str,
-    since: Instant,
+    started: Instant,
     process: io::Result<Child>,
 }
 
@@ -82,7 +82,7 @@ pub struct Children {
     /// The number of runs, not counting retries.
     planned: usize,
     ended: usize,
-    since: Instant,
+    started: Instant,
 }
 
 impl Children {
@@ -97,7 +97,7 @@ impl Children {
             sender,
             planned,
             ended: 0,
-            since: Instant::now(),
+            started: Instant::now(),
         }
     }
 
@@ -129,10 +129,15 @@ impl Children {
     }
 
     fn draw_progress(&self) {
-        let share = |run: &Running| run.since.elapsed().div_duration_f64(TYPICAL_RUN).min(0.95);
+        let share = |run: &Running| {
+            run.started
+                .elapsed()
+                .div_duration_f64(TYPICAL_RUN)
+                .min(0.95)
+        };
         let partial: f64 = self.running.iter().map(share).sum();
         let (ended, planned, ids) = (self.ended, self.planned, self.running_ids());
-        let seconds = self.since.elapsed().as_secs();
+        let seconds = self.started.elapsed().as_secs();
         if ended < planned {
             let details = format!("{seconds} s  {ended}/{planned} done  {ids}");
             let fraction = (ended as f64 + partial) / planned as f64;
@@ -164,12 +169,16 @@ impl Children {
 
 impl Runner for Children {
     fn start(&mut self, run: &'static Challenge) {
-        let (id, since) = (run.id, Instant::now());
+        let (id, started) = (run.id, Instant::now());
         let process = self.spawn(id);
         if process.is_err() {
             let _ = self.sender.send((id, String::new()));
         }
-        self.running.push(Running { id, since, process });
+        self.running.push(Running {
+            id,
+            started,
+            process,
+        });
     }
 
     fn wait(&mut self) -> Result<(&'static str, Summary), Failure> {

@@ -1,7 +1,7 @@
 //! The Gossip Glomers challenges and their options.
 //!
-//! The options are those that each chapter of <https://fly.io/dist-sys/> passes to Maelstrom. Where
-//! a chapter relies on Maelstrom's defaults, they are spelled out: 5 operations per second, and no
+//! Each run uses the Maelstrom options from its chapter of <https://fly.io/dist-sys/>. Where a
+//! chapter relies on Maelstrom's defaults, they are spelled out: 5 operations per second, and no
 //! latency.
 
 use super::Challenges;
@@ -113,7 +113,7 @@ pub const CHALLENGES: [Challenge; 16] = [
     ),
 ];
 
-/// The distinct challenge numbers of `runs`, which must be in series order.
+/// The distinct challenge numbers of `runs`, which must be in challenge order.
 pub fn numbers<'a>(runs: impl IntoIterator<Item = &'a Challenge>) -> Vec<&'static str> {
     let mut numbers: Vec<&str> = runs.into_iter().map(Challenge::number).collect();
     numbers.dedup();

@@ -66,7 +66,7 @@ impl Challenges {
         Spec::flag("--maelstrom"),
     ];
 
-    /// The chosen runs, in series order.
+    /// The chosen runs, in challenge order.
     fn chosen(&self) -> impl Iterator<Item = &'static Challenge> + '_ {
         let is_chosen = |run: &&Challenge| self.only.is_empty() || self.only.contains(run.id);
         CHALLENGES.iter().filter(is_chosen)
@@ -194,7 +194,7 @@ impl Challenges {
         Ok(())
     }
 
-    /// How many runs share the machine.
+    /// How many runs may share the machine.
     fn capacity(&self) -> Capacity {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         match self.jobs {
@@ -231,19 +231,19 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
     }
     let dir = open_run_dir("challenges", "challenges")?;
     let mut children = Children::new(&dir.path, challenges.runnable().len());
-    let link_page = |run: &Challenge, summary: &Summary| {
+    let link_report = |run: &Challenge, summary: &Summary| {
         let listed = Listed {
             verdict: summary.outcome.label().into(),
             program: describe_program(challenges.program_for(run.number()).as_deref()),
         };
-        dir.link_page(run.id, &listed)?;
-        let page = dir.path.join(run.id).join("report.html");
-        Ok(page.exists().then_some(page))
+        dir.link_report(run.id, &listed)?;
+        let report_path = dir.path.join(run.id).join("report.html");
+        Ok(report_path.exists().then_some(report_path))
     };
     let print = |text: &str| print(&job::shorten_paths(text, &dir.path));
-    let all_pages = caller::is_hubcast()
+    let all_reports = caller::is_hubcast()
         .then(|| crate::report::store::index_path(&caller::runs_dir()))
         .flatten()
         .unwrap_or_else(|| dir.path.join("*/report.html"));
-    scoreboard::run(challenges, &mut children, link_page, &all_pages, print)
+    scoreboard::run(challenges, &mut children, link_report, &all_reports, print)
 }

@@ -63,12 +63,12 @@ pub fn run_all(
     for &next in runs {
         let summary = loop {
             waiting.retain(|&run| {
-                let starts = capacity.admits(run, &running);
-                if starts {
+                let can_start = capacity.admits(run, &running);
+                if can_start {
                     runner.start(run);
                     running.push(run);
                 }
-                !starts
+                !can_start
             });
             if let Some(summary) = finished.remove(next.id) {
                 break summary;

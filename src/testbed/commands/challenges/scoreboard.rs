@@ -19,7 +19,8 @@ const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
 
 /// Executes the chosen runs with `runner` and prints the scoreboard with `print`. Rows appear in
 /// order, as soon as they are final. `finish` takes each final summary and returns the run's
-/// report, if any. `all_reports` points to all the reports. Returns whether every challenge passed.
+/// report, if any. `all_reports` is the path to print if there are several. Returns whether every
+/// challenge passed.
 ///
 /// # Errors
 ///
@@ -162,7 +163,7 @@ fn describe_pairs(runs: &[&Challenge]) -> String {
     format!("counted as one challenge: {}\n", pairs.join("; "))
 }
 
-/// The command that runs only these challenges again, with the same settings.
+/// The command that reruns only these challenges, with the same settings.
 fn rerun_command(challenges: &Challenges, numbers: &[&str]) -> String {
     let mut text = caller::adapt_text("./run.sh challenges ") + &numbers.join(" ");
     text += &challenges.run_options();

@@ -16,14 +16,14 @@ const NO_FIGURE: &str = "-";
 /// prompt bring the total to 24.
 const MAX_LINES: usize = 18;
 
-/// The extra lines for a challenge with limits: the limits, and its run under partitions.
+/// The extra lines needed to show a challenge's limits and its partition run.
 const LIMIT_LINES: usize = 3;
 
 /// The result of one run, ready to print.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Summary {
     pub outcome: Outcome,
-    /// Whether the run was valid, but exceeded a limit for messages or latency.
+    /// Whether the run was valid, but exceeded a message or latency limit.
     pub missed_only_limits: bool,
     /// Messages per operation, and the median and maximum latency with their units.
     pub figures: [String; 3],
@@ -57,7 +57,7 @@ impl Summary {
                 let notes = layout.sentence(reason);
                 let room = MAX_LINES.saturating_sub(notes.lines().count());
                 return Summary {
-                    evidence: keep_ends(&quoted.concat(), room),
+                    evidence: elide_middle(&quoted.concat(), room),
                     outcome: Outcome::Fail,
                     missed_only_limits: false,
                     figures: [NO_FIGURE; 3].map(String::from),
@@ -144,7 +144,7 @@ impl Summary {
 }
 
 /// Replaces the middle of `text` with an ellipsis, leaving at most `max` lines.
-fn keep_ends(text: &str, max: usize) -> String {
+fn elide_middle(text: &str, max: usize) -> String {
     let mut lines: Vec<&str> = text.lines().collect();
     if lines.len() > max.max(2) {
         let kept = max.max(2) - 1;

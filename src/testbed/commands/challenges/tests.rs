@@ -11,7 +11,7 @@ use crate::workloads::Verdict;
 use hubcast::workload::Name;
 
 /// A runner that finishes runs last in, first out.
-struct Fake<'a, F> {
+struct FakeRunner<'a, F> {
     challenges: &'a Challenges,
     run: F,
     running: Vec<&'static Challenge>,
@@ -19,7 +19,7 @@ struct Fake<'a, F> {
     starts: Vec<Vec<&'static str>>,
 }
 
-impl<F: FnMut(&Options) -> Result<RunResult, Failure>> schedule::Runner for Fake<'_, F> {
+impl<F: FnMut(&Options) -> Result<RunResult, Failure>> schedule::Runner for FakeRunner<'_, F> {
     fn start(&mut self, run: &'static Challenge) {
         self.running.push(run);
         self.starts
@@ -34,8 +34,8 @@ impl<F: FnMut(&Options) -> Result<RunResult, Failure>> schedule::Runner for Fake
     }
 }
 
-fn fake<F>(challenges: &Challenges, run: F) -> Fake<'_, F> {
-    Fake {
+fn fake<F>(challenges: &Challenges, run: F) -> FakeRunner<'_, F> {
+    FakeRunner {
         challenges,
         run,
         running: Vec::new(),
@@ -44,7 +44,7 @@ fn fake<F>(challenges: &Challenges, run: F) -> Fake<'_, F> {
 }
 
 /// Returns the scoreboard and the runs in progress after each start. `run` supplies the results.
-fn play(
+fn run_scoreboard(
     challenges: &Challenges,
     run: impl FnMut(&Options) -> Result<RunResult, Failure>,
 ) -> (String, Vec<Vec<&'static str>>) {
@@ -65,7 +65,7 @@ fn play(
 }
 
 fn scoreboard(challenges: &Challenges, run: fn(&Options) -> Result<RunResult, Failure>) -> String {
-    play(challenges, run).0
+    run_scoreboard(challenges, run).0
 }
 
 /// A result that exceeds 3d's latency limits, on a machine that stalled throughout.
@@ -312,7 +312,7 @@ fn warns_when_a_passing_run_sends_too_many_messages() {
 #[test]
 fn an_inconclusive_run_is_retried_once_on_its_own() {
     let challenges = parse("challenges 3b 3d --jobs 3");
-    let (text, starts) = play(&challenges, stalled);
+    let (text, starts) = run_scoreboard(&challenges, stalled);
     assert_eq!(starts[2..], [vec!["3b", "3d", "3d-partition"], vec!["3d"]]);
     for part in [
         "\nINCONCLUSIVE  3d efficient broadcast I          1.25     420 ms     752 ms\n",
@@ -323,7 +323,7 @@ fn an_inconclusive_run_is_retried_once_on_its_own() {
     }
     assert!(text.lines().all(|line| line.len() <= 80), "{text}");
     let mut calls = 0;
-    let (text, _) = play(&challenges, |options| {
+    let (text, _) = run_scoreboard(&challenges, |options| {
         calls += 1;
         if calls <= 3 {
             stalled(options)
@@ -345,7 +345,7 @@ fn a_missed_limit_is_retried_only_if_the_machine_was_shared() {
                 ..stalled(options)?
             })
         };
-        let (text, starts) = play(&parse(line), slow);
+        let (text, starts) = run_scoreboard(&parse(line), slow);
         assert!(text.contains("\nFAIL: 0 of 1 passed\n"), "{text}");
         starts.len()
     };
@@ -356,7 +356,7 @@ fn a_missed_limit_is_retried_only_if_the_machine_was_shared() {
 #[test]
 fn the_scoreboard_does_not_depend_on_the_number_of_jobs() {
     let table = |jobs: usize| {
-        let (text, starts) = play(&parse(&format!("challenges --jobs {jobs}")), result);
+        let (text, starts) = run_scoreboard(&parse(&format!("challenges --jobs {jobs}")), result);
         assert_eq!(starts.iter().map(Vec::len).max(), Some(jobs));
         text.replace(&format!(" --jobs {jobs}"), "")
     };

@@ -19,7 +19,7 @@ use crate::support::args::caller;
 use crate::support::failure::{Failure, describe_path};
 
 /// The environment variable that holds the path of the real Maelstrom.
-const VARIABLE: &str = "MAELSTROM";
+const ENV_VAR: &str = "MAELSTROM";
 
 /// The error for a missing Maelstrom, with installation instructions.
 pub const HOW_TO_GET: &str = "Maelstrom was not found: unpack maelstrom.tar.bz2 from \
@@ -36,9 +36,9 @@ const NEMESIS_REJECTED: &str = "this version of Maelstrom can only inject partit
 ///
 /// A usage [`Failure`] that names them.
 pub fn check_options(options: &Options) -> Result<(), Failure> {
-    let plain = Options::new(options.job);
+    let defaults = Options::new(options.job);
     let network = options.network;
-    let unknown: Vec<&str> = [
+    let unsupported: Vec<&str> = [
         (network.loss > 0.0, "--loss"),
         (network.duplicate > 0.0, "--duplicate"),
         (!network.service.is_zero(), "--service-ms"),
@@ -47,30 +47,30 @@ pub fn check_options(options: &Options) -> Result<(), Failure> {
             "--latency-dist jvm",
         ),
         (
-            options.faults.stall_every != plain.faults.stall_every,
+            options.faults.stall_every != defaults.faults.stall_every,
             "--stall-every",
         ),
-        (options.load.quiet != plain.load.quiet, "--quiet"),
-        (options.seed != plain.seed, "--seed"),
+        (options.load.quiet != defaults.load.quiet, "--quiet"),
+        (options.seed != defaults.seed, "--seed"),
         (options.faults.kind.is_some(), "--nemesis-kind"),
         (options.rules.quirks == Some(false), "--accidents no"),
     ]
     .into_iter()
     .filter_map(|(is_given, name)| is_given.then_some(name))
     .collect();
-    if unknown.is_empty() {
+    if unsupported.is_empty() {
         return Ok(());
     }
     Err(Failure::usage(format!(
         "Maelstrom has no {} option; leave that out, or run on the built-in testbed: drop \
          --maelstrom and unset MAELSTROM",
-        unknown.join(" or ")
+        unsupported.join(" or ")
     )))
 }
 
 /// Converts options that have passed [`check_options`] to Maelstrom's arguments.
 fn arguments(options: &Options, program: &Path) -> Vec<String> {
-    let plain = Options::new(options.job);
+    let defaults = Options::new(options.job);
     let mut args: Vec<String> = ["test", "-w", options.workload.name(), "--bin"]
         .map(String::from)
         .into();
@@ -90,7 +90,7 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
     if options.is_broadcast() {
         option("--topology", options.nodes.topology.name());
     }
-    if options.load.concurrency != plain.load.concurrency {
+    if options.load.concurrency != defaults.load.concurrency {
         option("--concurrency", options.load.concurrency.name());
     }
     // `efficient` has its own rule for availability.
@@ -101,13 +101,13 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
         // Maelstrom only splits on commas surrounded by spaces.
         option("--consistency-models", models.names().join(" , "));
     }
-    let (drawn, usual) = (options.load.keys, plain.load.keys);
-    for (name, value, usual) in [
-        ("--key-count", drawn.keys as u64, usual.keys as u64),
-        ("--max-txn-length", drawn.max_steps, usual.max_steps),
-        ("--max-writes-per-key", drawn.max_writes, usual.max_writes),
+    let (given, default) = (options.load.keys, defaults.load.keys);
+    for (name, value, default) in [
+        ("--key-count", given.keys as u64, default.keys as u64),
+        ("--max-txn-length", given.max_steps, default.max_steps),
+        ("--max-writes-per-key", given.max_writes, default.max_writes),
     ] {
-        if value != usual {
+        if value != default {
             option(name, value.to_string());
         }
     }
@@ -152,21 +152,21 @@ pub fn results_path(options: &Options, dir: &Path) -> PathBuf {
 /// crashed.
 pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, Failure> {
     let maelstrom = find_maelstrom()?;
-    let files = |error: std::io::Error| Failure::new(format!("{}: {error}", dir.display()));
-    fs::create_dir_all(dir).map_err(files)?;
+    let io_failure = |error: std::io::Error| Failure::new(format!("{}: {error}", dir.display()));
+    fs::create_dir_all(dir).map_err(io_failure)?;
     // Avoid picking up stale results if this run crashes.
     let latest = dir.join("store/latest");
     let _ = fs::remove_file(&latest);
     let output = dir.join("maelstrom.log");
-    let log = fs::File::create(&output).map_err(files)?;
+    let log = fs::File::create(&output).map_err(io_failure)?;
     let status = Command::new(&maelstrom)
         .args(arguments(options, program))
         .current_dir(dir)
         // If this is a script that calls back into hubcast, the inner hubcast must not delegate
         // again.
-        .env_remove(VARIABLE)
+        .env_remove(ENV_VAR)
         .stdin(Stdio::null())
-        .stderr(log.try_clone().map_err(files)?)
+        .stderr(log.try_clone().map_err(io_failure)?)
         .stdout(log)
         .status()
         .map_err(|error| {
@@ -175,7 +175,7 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
                 maelstrom.display()
             ))
         })?;
-    let log = fs::read(&output).map_err(files)?;
+    let log = fs::read(&output).map_err(io_failure)?;
     let log = String::from_utf8_lossy(&log);
     let failure = |what: &str| describe_crash(what, status, &log);
     let edn = fs::read_to_string(latest.join("results.edn"))
@@ -186,7 +186,7 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
     Ok(result)
 }
 
-/// The failure for a run without usable results, quoting the end of Maelstrom's output.
+/// Describes a run that left no usable results, quoting the end of Maelstrom's output.
 fn describe_crash(what: &str, status: ExitStatus, text: &str) -> Failure {
     // When Maelstrom rejects a nemesis, it lists the ones it supports.
     if let Some(line) = text
@@ -210,12 +210,12 @@ fn describe_crash(what: &str, status: ExitStatus, text: &str) -> Failure {
 /// Scripts may also point it at hubcast as a drop-in replacement. In that case hubcast must not
 /// keep launching itself.
 pub fn is_set() -> bool {
-    named_program().is_some_and(|path| !is_own_program(&path))
+    program_from_env().is_some_and(|path| !is_own_program(&path))
 }
 
 /// The program that `MAELSTROM` names. A bare name is looked up on the `PATH`.
-fn named_program() -> Option<PathBuf> {
-    let name = PathBuf::from(std::env::var_os(VARIABLE).filter(|path| !path.is_empty())?);
+fn program_from_env() -> Option<PathBuf> {
+    let name = PathBuf::from(std::env::var_os(ENV_VAR).filter(|path| !path.is_empty())?);
     let is_name = name.components().count() == 1 && !name.exists();
     Some(
         is_name
@@ -237,7 +237,7 @@ fn is_own_program(path: &Path) -> bool {
 /// The program that `MAELSTROM` names, or the first `maelstrom` on the `PATH`. Neither may be
 /// hubcast itself.
 fn find_maelstrom() -> Result<PathBuf, Failure> {
-    if let Some(path) = named_program() {
+    if let Some(path) = program_from_env() {
         if is_own_program(&path) {
             let path = path.display();
             return Err(Failure::new(format!(

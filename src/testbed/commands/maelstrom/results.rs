@@ -59,7 +59,7 @@ const REASONS: [&str; 9] = [
 /// The problems Maelstrom found, one sentence per section of its results.
 fn problems(results: Map<'_>) -> Vec<String> {
     let mut problems = Vec::new();
-    if let Some(workload) = results.invalid_part(":workload") {
+    if let Some(workload) = results.invalid_section(":workload") {
         let reasons: Vec<String> = REASONS
             .iter()
             .filter_map(|name| {
@@ -72,18 +72,18 @@ fn problems(results: Map<'_>) -> Vec<String> {
             .collect();
         problems.push(format!("the workload check failed: {}", reasons.join(", ")));
     }
-    let stats = results.invalid_part(":stats");
+    let stats = results.invalid_section(":stats");
     let kinds = stats.and_then(|stats| stats.get(":by-f"));
     let names = kinds.into_iter().flat_map(Map::entries);
     // kafka's `crash` operations replace a client. They never succeed, and Maelstrom ignores that.
     for (name, _) in names.filter(|(name, _)| *name != ":crash") {
-        let kind = kinds.and_then(|kinds| kinds.invalid_part(name));
+        let kind = kinds.and_then(|kinds| kinds.invalid_section(name));
         if let Some(count) = kind.and_then(|kind| kind.word(":count")) {
             let name = name.trim_start_matches(':');
             problems.push(format!("none of the {count} {name} operations succeeded"));
         }
     }
-    let availability = results.invalid_part(":availability");
+    let availability = results.invalid_section(":availability");
     if let Some(share) = availability.and_then(|part| part.word(":ok-fraction")) {
         problems.push(format!(
             "availability is too low: the fraction of successful operations is {share}"
@@ -92,7 +92,7 @@ fn problems(results: Map<'_>) -> Vec<String> {
     problems
 }
 
-/// Splits EDN into brackets, strings and words. Commas are white space in EDN.
+/// Splits EDN into brackets, strings and words. Commas are whitespace in EDN.
 fn tokens(edn: &str) -> Vec<&str> {
     let mut tokens = Vec::new();
     let mut rest = edn;
@@ -158,7 +158,7 @@ impl<'a> Map<'a> {
     }
 
     /// The map at `key`, unless it is marked valid.
-    fn invalid_part(&self, key: &str) -> Option<Map<'a>> {
+    fn invalid_section(&self, key: &str) -> Option<Map<'a>> {
         let part = self.get(key)?;
         (part.word(":valid?") != Some("true")).then_some(part)
     }
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_or_unknown_verdict_is_not_valid() {
+    fn reads_invalid_and_unknown_verdicts() {
         let verdicts = [
             ("false", Validity::NotValid),
             (":unknown", Validity::Undecided),

@@ -20,7 +20,7 @@ const MAX_NAMED: usize = 5;
 enum Reason<'a> {
     /// A message to a client that no longer exists.
     LateReply,
-    /// A message to this unknown non-client destination.
+    /// A message to an unknown destination that is not a client.
     UnknownDestination(&'a str),
     /// A line that is not JSON, or not a message.
     MalformedLine,

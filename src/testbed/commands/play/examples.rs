@@ -96,7 +96,7 @@ pub fn as_json(program: Option<&Program>, workload: Name) -> String {
         (_, Name::Kafka) => FOR_LOG,
         _ => &[],
     };
-    // With only increments, the story would be taken for `g-counter`.
+    // Without this setting, a story that only increments is treated as `g-counter`.
     let setting = if workload == Name::PnCounter && examples == FOR_COUNTER {
         "workload pn-counter\n"
     } else {

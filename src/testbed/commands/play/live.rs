@@ -9,7 +9,7 @@ use std::time::Duration;
 use hubcast::time::Instant;
 
 use super::story::Sent;
-use super::{parse_story, read_loss, story, string};
+use super::{parse_lose_step, parse_story, story, string};
 use crate::commands::job;
 use crate::commands::stories::story_options;
 use crate::recording::cleanup::NodeFiles;
@@ -24,10 +24,10 @@ use crate::sim::story::MAX_NODES;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::terminal::strip_controls;
 
-/// Sessions have no natural end.
+/// The time limit for a session, which has no natural end.
 const MAX_TIME: Duration = Duration::from_secs(24 * 3600);
 
-/// How long a healthy node may take to reply to a read. It may ask a service first.
+/// How long a healthy node may take to reply to a read. It may query a service first.
 const READ_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The maximum number of pending requests per node, unless the story needs more. One extra client
@@ -35,7 +35,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(4);
 /// `clients.js`).
 const CLIENTS: usize = 100;
 
-/// How long a step may take, given that the nodes may still be starting.
+/// How long a step may take, allowing for nodes that are still starting.
 const STEP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// State shared between the server and the run.
@@ -53,35 +53,35 @@ struct Shared {
     next: Option<String>,
 }
 
-/// A session with processes. One thread [runs](Live::run) the nodes, and the server's threads send
-/// it steps.
+/// A session with real processes. One thread [runs](Live::run) the nodes, and the server's threads
+/// send it steps.
 pub struct Live {
     dir: PathBuf,
-    orders: Sender<(InteractiveStep, StepReply)>,
+    steps: Sender<(InteractiveStep, StepReply)>,
     shared: Mutex<Shared>,
 }
 
 impl Live {
     /// Creates a session that records in `dir`, and the channel to pass to [`Live::run`].
     pub fn new(dir: &Path) -> (Live, InteractiveSteps) {
-        let (sender, orders) = mpsc::channel();
+        let (sender, steps) = mpsc::channel();
         let live = Live {
             dir: dir.to_owned(),
-            orders: sender,
+            steps: sender,
             shared: Mutex::default(),
         };
-        (live, orders)
+        (live, steps)
     }
 
     /// Executes a step now, such as `cut n3`, or `lose 17` to drop a message. Returns the extended
     /// story.
     pub fn step(&self, step: &str, text: &str) -> Result<String, String> {
-        if let Some(id) = read_loss(step) {
-            self.order(InteractiveStep::Lose(id))?;
+        if let Some(id) = parse_lose_step(step) {
+            self.submit(InteractiveStep::Lose(id))?;
             return story::add_loss(text, &self.read_sent(), id)
                 .ok_or("there is no such message".into());
         }
-        let text = story::cut_off(text, MAX_TIME);
+        let text = story::truncate(text, MAX_TIME);
         let last = parse_story(&text)?
             .actions
             .last()
@@ -90,7 +90,7 @@ impl Live {
         // A step's meaning and validity depend on the steps before it.
         let parsed = parse_story(&story::add_step(&text, last, step))?;
         let (_, action) = parsed.actions.last().ok_or("there is no step")?;
-        let time = self.order(InteractiveStep::Step(action.clone()))?;
+        let time = self.submit(InteractiveStep::Step(action.clone()))?;
         Ok(story::add_step(&text, time.max(last), step))
     }
 
@@ -102,7 +102,7 @@ impl Live {
     /// If there is no recording yet.
     pub fn read(&self) -> Result<Files, String> {
         // If the run is over, the recording stays as it is.
-        let is_running = self.order(InteractiveStep::Read).is_ok();
+        let is_running = self.submit(InteractiveStep::Read).is_ok();
         let started = std::time::Instant::now();
         loop {
             thread::sleep(Duration::from_millis(50));
@@ -118,7 +118,7 @@ impl Live {
         Files::read(&self.dir).map_or(Vec::new(), |files| story::read_sent(&files.parse()))
     }
 
-    fn order(&self, order: InteractiveStep) -> Result<Duration, String> {
+    fn submit(&self, step: InteractiveStep) -> Result<Duration, String> {
         {
             let shared = locked(&self.shared);
             if shared.has_ended && shared.next.is_none() {
@@ -126,7 +126,7 @@ impl Live {
             }
         }
         let (sender, reply) = mpsc::channel();
-        let _ = self.orders.send((order, sender));
+        let _ = self.steps.send((step, sender));
         reply
             .recv_timeout(STEP_TIMEOUT)
             .map_err(|_| "the nodes are not running")?
@@ -139,7 +139,7 @@ impl Live {
         // Tell the current run to end only once. Anything queued after that is for the next run.
         if shared.next.replace(story.to_owned()).is_none() && !shared.has_ended {
             let (sender, _) = mpsc::channel();
-            let _ = self.orders.send((InteractiveStep::End, sender));
+            let _ = self.steps.send((InteractiveStep::End, sender));
         }
         Ok(())
     }
@@ -203,18 +203,18 @@ impl Live {
         &self,
         story: &str,
         program: &Program,
-        orders: &InteractiveSteps,
+        steps: &InteractiveSteps,
     ) -> Result<(), Failure> {
         // Ctrl-C is the normal way to end a session, so there is nothing to report.
         signals::store_signals_with_watchdog(|_| NodeFiles::finish_all());
         let mut story = story.to_owned();
         loop {
-            let ended = self.run_once(&story, program, orders).err();
+            let ended = self.run_once(&story, program, steps).err();
             if signals::signal_received().is_some() {
                 return Ok(());
             }
             let failure = ended.unwrap_or(Failure::new("a session cannot last longer than a day"));
-            self.end_run(failure, orders);
+            self.end_run(failure, steps);
             story = loop {
                 if signals::signal_received().is_some() {
                     return Ok(());
@@ -231,7 +231,7 @@ impl Live {
     }
 
     /// Discards any steps the run did not get to.
-    fn end_run(&self, failure: Failure, orders: &InteractiveSteps) {
+    fn end_run(&self, failure: Failure, steps: &InteractiveSteps) {
         let mut shared = locked(&self.shared);
         shared.has_ended = true;
         if failure.kind == FailureKind::SessionEnded {
@@ -239,7 +239,7 @@ impl Live {
             shared.failure.clear();
             return;
         }
-        while !matches!(orders.try_recv(), Ok((InteractiveStep::End, _)) | Err(_)) {}
+        while !matches!(steps.try_recv(), Ok((InteractiveStep::End, _)) | Err(_)) {}
         shared.failure = failure.text;
     }
 
@@ -247,7 +247,7 @@ impl Live {
         &self,
         story: &str,
         program: &Program,
-        orders: &InteractiveSteps,
+        steps: &InteractiveSteps,
     ) -> Result<(), Failure> {
         let parsed = parse_story(story).map_err(Failure::new)?;
         let mut options = story_options(&parsed, Some(program), &self.dir).map_err(Failure::new)?;
@@ -265,7 +265,7 @@ impl Live {
         shared.runs += 1;
         shared.failure.clear();
         drop(shared);
-        let ended = run_live(&options, &mut nodes, recording, orders);
+        let ended = run_live(&options, &mut nodes, recording, steps);
         nodes.stop();
         ended
     }

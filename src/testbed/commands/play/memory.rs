@@ -20,8 +20,8 @@ use crate::sim::story::Story;
 /// If the story needs a feature that the node lacks, if the node fails, or if the files cannot be
 /// written.
 pub fn run(story: &Story, program: Option<&Program>) -> Result<(Files, Vec<Sentence>), String> {
-    let named = |error: io::Error| format!("cannot record the run: {error}");
-    let dir = Scratch::new().map_err(named)?;
+    let describe_error = |error: io::Error| format!("cannot record the run: {error}");
+    let dir = Scratch::new().map_err(describe_error)?;
     let sentences = if program.is_none() && transcript::can_describe(story) {
         transcript::run_story(story, dir.path()).map(|transcript| transcript.sentences)
     } else {

@@ -124,7 +124,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     let run = has_processes
         .then(|| open_run_dir("play", "play"))
         .transpose()?;
-    let (live, orders) = run.as_ref().map(|run| Live::new(&run.path)).unzip();
+    let (live, steps) = run.as_ref().map(|run| Live::new(&run.path)).unzip();
     let site = Arc::new(Site {
         program: options.bin.clone(),
         initial: parsed.clone(),
@@ -140,8 +140,8 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     let url = format!("http://{address}/");
     print(&format!("Open {url} in a browser. Press Ctrl-C to stop.\n"));
     browser::open(&url);
-    if let (Some(live), Some(program), Some(orders)) = (&site.live, &site.program, &orders) {
-        return live.run(&story, program, orders);
+    if let (Some(live), Some(program), Some(steps)) = (&site.live, &site.program, &steps) {
+        return live.run(&story, program, steps);
     }
     let signal = signals::wait_for_signal();
     Scratch::remove_all();
@@ -163,11 +163,11 @@ fn serve(listener: &TcpListener, site: &Arc<Site>) {
 /// The server's state.
 struct Site {
     program: Option<Program>,
-    /// The story that the session began with.
+    /// The session's initial story.
     initial: Story,
     /// The story after the latest change.
     current: Mutex<Story>,
-    /// The last run with nodes in memory.
+    /// The most recent in-memory run.
     last_run: Mutex<Option<Files>>,
     live: Option<Live>,
 }
@@ -182,7 +182,9 @@ impl Site {
             ("/story", Some(story), _) => self.restart(story),
             ("/step", Some(sent), _) => self.add_step(sent),
             ("/page", Some(story), _) => self.save(story),
-            (path, None, _) if path.starts_with("/why/") => self.tell(&path["/why/".len()..]),
+            (path, None, _) if path.starts_with("/why/") => {
+                self.explain_value(&path["/why/".len()..])
+            }
             (path, None, Some(live)) if path.starts_with("/lines/") => {
                 Ok(live.lines(&path["/lines/".len()..]))
             }
@@ -197,7 +199,7 @@ impl Site {
     }
 
     /// Explains what happened to a value.
-    fn tell(&self, value: &str) -> Result<String, String> {
+    fn explain_value(&self, value: &str) -> Result<String, String> {
         let explanation = match &self.live {
             Some(live) => causes::explain(&live.read()?.parse(), Some(value)),
             None => match &*locked(&self.last_run) {
@@ -223,7 +225,7 @@ impl Site {
     }
 
     /// Makes `story` the current story and returns it as JSON object members.
-    fn keep(&self, story: &str) -> Result<String, String> {
+    fn set_current(&self, story: &str) -> Result<String, String> {
         let parsed = parse_story(story)?;
         let (text, json) = (string(story), page::story_as_json(&parsed));
         *locked(&self.current) = parsed;
@@ -252,14 +254,17 @@ impl Site {
         let (first, story) = sent.split_once('\n').unwrap_or((sent, ""));
         let (time, step) = first.split_once(' ').ok_or("a step needs a time")?;
         if let (Some(live), "now") = (&self.live, time) {
-            return Ok(format!("{{{}}}", self.keep(&live.step(step, story)?)?));
+            return Ok(format!(
+                "{{{}}}",
+                self.set_current(&live.step(step, story)?)?
+            ));
         }
         let time = time
             .parse()
             .map_err(|_| "a time must be a number of microseconds")?;
         let time = Duration::from_micros(time);
-        let story = story::cut_off(story, time);
-        let Some(id) = read_loss(step) else {
+        let story = story::truncate(story, time);
+        let Some(id) = parse_lose_step(step) else {
             return self.restart(&story::add_step(&story, time, step));
         };
         let sent = match &self.live {
@@ -285,12 +290,15 @@ impl Site {
                 json
             }
         };
-        Ok(format!("{{{},\"run\":{recorded}}}", self.keep(story)?))
+        Ok(format!(
+            "{{{},\"run\":{recorded}}}",
+            self.set_current(story)?
+        ))
     }
 }
 
 /// Parses the message `id` from a step such as `lose 17`. `None` for other steps.
-fn read_loss(step: &str) -> Option<u64> {
+fn parse_lose_step(step: &str) -> Option<u64> {
     step.strip_prefix("lose ")?.parse().ok()
 }
 

@@ -10,7 +10,7 @@ use crate::recording::reader::Recorded;
 /// from run to run.
 const GROUP_GAP: Duration = Duration::from_millis(40);
 
-/// How long before a message its `lose` step may be placed.
+/// How far ahead of a message its `lose` step may be placed.
 const MAX_LEAD: Duration = Duration::from_millis(300);
 
 /// A message between two nodes.
@@ -30,7 +30,7 @@ fn time_of(line: &str) -> Option<u64> {
 }
 
 /// Removes the steps after `at`, which have not happened yet, and any `end`.
-pub fn cut_off(story: &str, at: Duration) -> String {
+pub fn truncate(story: &str, at: Duration) -> String {
     let is_before = |line: &&str| {
         let step = line.split_whitespace().nth(1);
         let is_end = step.is_some_and(|step| step.eq_ignore_ascii_case("end"));
@@ -52,10 +52,10 @@ pub fn add_step(story: &str, at: Duration, step: &str) -> String {
 /// Adds a step that drops message `id`. Returns `None` if `sent` does not contain it.
 pub fn add_loss(story: &str, sent: &[Sent], id: u64) -> Option<String> {
     let message = sent.iter().find(|message| message.id == id)?;
-    let is_same = |other: &&Sent| (other.src, other.dest) == (message.src, message.dest);
+    let is_same_link = |other: &&Sent| (other.src, other.dest) == (message.src, message.dest);
     let before: Vec<Duration> = sent
         .iter()
-        .filter(is_same)
+        .filter(is_same_link)
         .take_while(|each| each.id != id)
         .map(|message| message.at)
         .collect();
@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn adding_a_step_in_the_past_discards_later_steps() {
         let at = Duration::from_micros(699_100);
-        let story = add_step(&cut_off(STORY, at), at, "cut n2");
+        let story = add_step(&truncate(STORY, at), at, "cut n2");
         assert_eq!(
             story,
             "# A story.\nnodes 3\n0 broadcast n1 11\n700 cut n2\n"

@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn browser_variable_applies_even_over_ssh() {
+    fn the_browser_variable_applies_even_over_ssh() {
         let variables = [("BROWSER", "a -n::b --url=%s"), ("SSH_TTY", "/dev/pts/0")];
         assert_eq!(commands(&variables, false), ["a|-n|URL", "b|--url=URL"]);
     }

@@ -72,11 +72,11 @@ pub fn connections(listener: &TcpListener) -> impl Iterator<Item = TcpStream> {
 /// # Errors
 ///
 /// If the connection fails, or the requested file cannot be read.
-pub fn respond(stream: &mut TcpStream, find: impl Fn(&Request) -> Response) -> io::Result<()> {
+pub fn respond(stream: &mut TcpStream, handler: impl Fn(&Request) -> Response) -> io::Result<()> {
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.set_write_timeout(Some(TIMEOUT))?;
     match Request::read(stream)? {
-        Ok(request) => find(&request).write(stream, request.wants_body),
+        Ok(request) => handler(&request).write(stream, request.wants_body),
         Err(status) => Response::error(status).write(stream, true),
     }
 }

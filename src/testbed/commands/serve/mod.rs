@@ -5,8 +5,8 @@
 //! | `/` | the runs, newest first |
 //! | `/files/PATH` | the file or the directory at this path below `store/` |
 //!
-//! The server is read-only. It only accepts requests for its own names, so that another site cannot
-//! read the files by pointing its name at this address (DNS rebinding).
+//! The server is read-only. It only accepts requests addressed to its own host names, so that
+//! another site cannot read the files by pointing its domain at this address (DNS rebinding).
 
 pub mod browser;
 mod files;

@@ -5,7 +5,7 @@ use super::*;
 use crate::tests::in_scratch_dir;
 
 /// Sends a request to a server whose store has one run, and returns the response.
-fn send(first: &str, host: &str) -> String {
+fn send(request_line: &str, host: &str) -> String {
     in_scratch_dir(|dir| {
         let store = dir.join("store");
         let run = store.join("echo/20261223T172250.313Z");
@@ -22,7 +22,7 @@ fn send(first: &str, host: &str) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let address = listener.local_addr().expect("an address");
         let mut stream = TcpStream::connect(address).expect("the server");
-        write!(stream, "{first}\r\nHost: {host}\r\n\r\n").expect("a request");
+        write!(stream, "{request_line}\r\nHost: {host}\r\n\r\n").expect("a request");
         let site = Site {
             store,
             host: "my-box".into(),
@@ -87,18 +87,18 @@ fn serves_only_regular_files_inside_the_store() {
 
 #[test]
 fn rejects_writes_foreign_hosts_and_malformed_requests() {
-    for (first, host, status) in [
+    for (request_line, host, status) in [
         ("GET / HTTP/1.1", "example.com", "403"),
         ("GET / HTTP/1.1", "localhost.example.com:8080", "403"),
         ("POST / HTTP/1.1", "localhost", "405"),
         ("GET /%zz HTTP/1.1", "localhost", "400"),
         ("hello", "localhost", "400"),
     ] {
-        let response = send(first, host);
+        let response = send(request_line, host);
         let expected = format!("HTTP/1.1 {status} ");
         assert!(
             response.starts_with(&expected),
-            "{first}, {host}: {response}"
+            "{request_line}, {host}: {response}"
         );
     }
 }

@@ -39,11 +39,11 @@ enum Verdict {
     /// The final reads were correct after a longer silence.
     Late,
     /// The only failures were timeouts, and they went away without latency.
-    Impatient,
+    Slow,
 }
 
-/// Tortures `program` and prints the report. Returns whether it held up; late and impatient nodes
-/// count as passing.
+/// Tortures `program` and prints the report. Returns whether it held up; late and slow nodes count
+/// as passing.
 ///
 /// # Errors
 ///
@@ -170,7 +170,7 @@ fn torture<'a>(
             .count();
         let verdict = match (failures, finding.symptom) {
             (0, Symptom::Incomplete) => Verdict::Late,
-            (0, Symptom::Timeouts) => Verdict::Impatient,
+            (0, Symptom::Timeouts) => Verdict::Slow,
             (0, Symptom::Abort | Symptom::Other) => Verdict::Unconfirmed,
             _ => Verdict::Broken(failures),
         };
@@ -241,7 +241,7 @@ fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> Str
             );
             labeled(Style::Warning, "INCONCLUSIVE", &text)
         }
-        Verdict::Impatient => {
+        Verdict::Slow => {
             let text = format!(
                 "{what}. No answer was wrong, and without the story's {} ms of latency all {replays} \
                  replays passed. The challenges have no latency, but a real network does.",

@@ -32,9 +32,9 @@ use crate::workloads::{AnomalyKind, Rule};
 pub const MAX_NODES: usize = 45;
 
 /// How many times to start a story before giving up on a node that fails during setup. A busy
-/// machine can delay the reply to `init`, which is not the node's fault. The same goes for a
-/// failure after the testbed was suspended.
-const MAX_STARTS: usize = 3;
+/// machine can delay the reply to `init`, which is not the node's fault. A story that fails after
+/// the testbed was suspended is also retried.
+const MAX_ATTEMPTS: usize = 3;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -54,7 +54,7 @@ pub struct Finding {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Symptom {
     /// A wrong reply that waiting longer could not fix.
-    WrongAnswer,
+    WrongReply,
     /// A final read was incomplete, which more time might fix.
     Incomplete,
     /// Only timeouts and indefinite errors, which the story's latency might cause.
@@ -175,9 +175,9 @@ impl Player<'_> {
     ) -> Result<Option<Finding>, Failure> {
         let options =
             story_options(&story.parsed, Some(self.program), dir).map_err(Failure::usage)?;
-        let mut starts = 0;
+        let mut attempts = 0;
         loop {
-            starts += 1;
+            attempts += 1;
             let mut recording = Recording::create(dir)?;
             recording.has_values = true;
             recording.has_begun = Arc::clone(has_begun);
@@ -196,7 +196,7 @@ impl Player<'_> {
                 Ok(result) => {
                     let finding = check(story, &result, dir)?;
                     let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
-                    if finding.is_none() || !was_suspended || starts == MAX_STARTS {
+                    if finding.is_none() || !was_suspended || attempts == MAX_ATTEMPTS {
                         return Ok(finding);
                     }
                 }
@@ -204,7 +204,7 @@ impl Player<'_> {
                 Err(failure) if has_begun.load(Ordering::Relaxed) => {
                     return Ok(Some(Finding::abort(&failure)));
                 }
-                Err(failure) if starts == MAX_STARTS => return Err(failure),
+                Err(failure) if attempts == MAX_ATTEMPTS => return Err(failure),
                 Err(_) => {}
             }
         }
@@ -274,11 +274,11 @@ fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> S
     let has_wrong_read = ending::has_wrong_read(run);
     let anomalies = result.verdict.problems.anomalies(&[Rule::Maelstrom]);
     if anomalies.iter().any(|(kind, _)| !ABSENCES.contains(kind)) {
-        Symptom::WrongAnswer
+        Symptom::WrongReply
     } else if has_wrong_read && ending::may_be_late(&story.parsed, run) {
         Symptom::Incomplete
     } else if has_wrong_read {
-        Symptom::WrongAnswer
+        Symptom::WrongReply
     } else if story.parsed.workload == Name::Broadcast
         || story.parsed.latency.is_zero()
         || !run.has_server_traffic()

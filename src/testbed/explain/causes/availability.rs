@@ -82,7 +82,7 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     })
 }
 
-/// One sentence about the operations that failed for the same reason.
+/// Summarises, in one sentence, operations that failed for the same reason.
 fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -> String {
     let what = match reason {
         Reason::Replaced => {
@@ -108,17 +108,17 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
     };
     let kinds: BTreeSet<&str> = operations.iter().map(|each| each.kind.as_str()).collect();
     let nodes: BTreeSet<usize> = operations.iter().filter_map(|each| each.node).collect();
-    let is_alike = |each: &&Operation<'_>| {
+    let is_similar = |each: &&Operation<'_>| {
         kinds.contains(each.kind.as_str()) && each.node.is_some_and(|node| nodes.contains(&node))
     };
-    let all = run.operations.iter().filter(is_alike).count();
-    let partitions = if operations.len() < all {
+    let total = run.operations.iter().filter(is_similar).count();
+    let partitions = if operations.len() < total {
         describe_partitions(run, operations)
     } else {
         String::new()
     };
     let (count, kinds, nodes) = (operations.len(), list(&kinds), run.names(&nodes));
-    format!("{count} of {all} {kinds} requests to {nodes} {what}{partitions}.")
+    format!("{count} of {total} {kinds} requests to {nodes} {what}{partitions}.")
 }
 
 /// Says how many of these operations overlapped a partition; empty if the run had none.

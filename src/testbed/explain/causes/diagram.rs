@@ -20,7 +20,7 @@ const MIN_TEXT_WIDTH: usize = 12;
 pub enum Tone {
     #[default]
     Plain,
-    /// A message with items.
+    /// A message that carries items.
     Delta,
     /// A message without items.
     Ack,
@@ -47,8 +47,8 @@ impl Tone {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sentence {
     pub at: Instant,
-    /// Marks on the nodes' lanes. Equal marks show one event at several nodes. If they differ, an
-    /// arrow runs from the first node to the others.
+    /// Marks on the nodes' lanes. Identical marks mean that one event happened at several nodes. If
+    /// they differ, an arrow runs from the first node to the others.
     pub marks: Vec<(usize, char)>,
     /// The index of the message that the sentence describes.
     pub message: Option<usize>,
@@ -94,7 +94,7 @@ impl Sentence {
         self.marks.last().map_or(' ', |(_, mark)| *mark)
     }
 
-    /// Whether the message arrives, or is dropped at its destination.
+    /// Whether this row shows a message arriving or being dropped at its destination.
     pub fn is_arrival(&self) -> bool {
         has_arrow(&self.marks)
     }
@@ -179,8 +179,8 @@ fn draw_marks(lanes: usize, marks: &[(usize, char)]) -> String {
         }
     }
     for (lane, mark) in marks {
-        // An arrow draws its own cross. A `~` is a queued message, which has not affected the node
-        // yet.
+        // The arrow already includes the `x`. A `~` is a queued message, which has not affected the
+        // node yet.
         let is_drawn = !['x', '~'].contains(mark) || !has_arrow(marks);
         cells[lane * LANE] = if is_drawn { *mark } else { '|' };
     }

@@ -19,7 +19,7 @@ const MAX_CLAUSES: usize = 2;
 /// What was wrong with a story's run, and what it left untested.
 #[derive(Clone, Debug, Default)]
 pub struct Findings {
-    /// The reasons to fail, one clause each.
+    /// Why the run failed, one clause per reason.
     pub problems: Vec<String>,
     /// Caveats, such as a fault that had no effect, one clause each.
     pub warnings: Vec<String>,
@@ -119,8 +119,8 @@ pub fn find_stale_commit(run: &Recorded<'_>) -> Option<String> {
     ))
 }
 
-/// Whether the final reads might have passed given more time: nothing was counted twice or
-/// overwritten, and the nodes do communicate.
+/// Whether the final reads might have passed given more time: nothing was double-counted or
+/// overwritten, and the nodes are exchanging messages.
 pub fn may_be_late(story: &Story, run: &Recorded<'_>) -> bool {
     let sums = replay(run, Consistency::default()).sums;
     let is_too_high = sums.is_some_and(|sums| {
@@ -140,7 +140,7 @@ pub fn may_be_late(story: &Story, run: &Recorded<'_>) -> bool {
     !find_missing(run).is_empty() && run.has_server_traffic() && !is_too_high && !has_lost_update
 }
 
-/// Whether a final read returned something incomplete or wrong, rather than nothing.
+/// Whether any final read got an incomplete or wrong reply, as opposed to no reply.
 pub fn has_wrong_read(run: &Recorded<'_>) -> bool {
     let sums = replay(run, Consistency::default()).sums;
     let ranges = sums.as_ref().map_or(&[][..], |sums| &sums.ranges);
@@ -161,8 +161,8 @@ enum Defect {
     Missing(Vec<i64>),
 }
 
-/// What the final reads of running nodes are missing, one clause each: "n4 is missing 11". Nodes
-/// with the same defect share a clause.
+/// Describes what is missing from each running node's final read: "n4 is missing 11". Nodes with
+/// the same defect share a clause.
 pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
     let sums = replay(run, Consistency::default()).sums;
     let ranges = sums.as_ref().map_or(&[][..], |sums| &sums.ranges);
@@ -176,13 +176,15 @@ pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
             None => groups.push((defect, vec![node])),
         }
     }
-    let right = sums.as_ref().map_or(0, |sums| sums.acknowledged);
+    let expected = sums.as_ref().map_or(0, |sums| sums.acknowledged);
     let describe = |(defect, nodes): &(Defect, Vec<usize>)| match defect {
         Defect::NoReply if nodes.len() == 1 => {
             format!("{} did not reply to its final read", run.names(nodes))
         }
         Defect::NoReply => format!("{} did not reply to their final reads", run.names(nodes)),
-        Defect::WrongSum(sum) => format!("{} returned {sum} instead of {right}", run.names(nodes)),
+        Defect::WrongSum(sum) => {
+            format!("{} returned {sum} instead of {expected}", run.names(nodes))
+        }
         Defect::Missing(items) => format!(
             "{} missing {}",
             run.subject(nodes, ["is", "are"]),
@@ -203,7 +205,7 @@ pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
 
 /// Checks a node's final read. `sums` are the ranges of valid counter values.
 fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<Defect> {
-    let lacks = |kind: &str, field: &str, is_shown: &dyn Fn(i64) -> bool| {
+    let check_missing = |kind: &str, field: &str, is_shown: &dyn Fn(i64) -> bool| {
         let missing: Vec<i64> = run
             .operations
             .iter()
@@ -226,7 +228,7 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
         }
         Some(Name::Kafka) => {
             let (shown, has_failed) = find_final_polls(run, node);
-            let missing = lacks("send", "msg", &|message| shown.contains(&message));
+            let missing = check_missing("send", "msg", &|message| shown.contains(&message));
             let is_unanswered = has_failed && (missing.is_some() || shown.is_empty());
             if is_unanswered {
                 Some(Defect::NoReply)
@@ -235,7 +237,7 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
             }
         }
         _ => match succeeded.and_then(|read| read.shown.as_ref()) {
-            Some(shown) => lacks("broadcast", "value", &|value| shown.contains(value)),
+            Some(shown) => check_missing("broadcast", "value", &|value| shown.contains(value)),
             None => Some(Defect::NoReply),
         },
     }
@@ -268,8 +270,7 @@ fn read_messages(poll: &Operation<'_>) -> Vec<i64> {
         .collect()
 }
 
-/// What a read returned, as the end of a sentence: "the sum 3". `None` unless it is a successful
-/// read.
+/// Describes a successful read's result, such as "the sum 3". Returns `None` for anything else.
 pub fn describe_read(read: &Operation<'_>) -> Option<String> {
     let (values, noun) = match read.kind.as_str() {
         "read" => {

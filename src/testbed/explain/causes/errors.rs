@@ -9,7 +9,7 @@ use crate::recording::reader::Recorded;
 use crate::support::words::seconds;
 
 /// How long after an event to keep looking for a logged error.
-const MOMENT: Duration = Duration::from_millis(500);
+const GRACE_PERIOD: Duration = Duration::from_millis(500);
 
 /// Whether a log line reports a fatal error. Most languages print its type, such as `ValueError`.
 fn is_error(line: &str) -> bool {
@@ -22,14 +22,13 @@ fn is_error(line: &str) -> bool {
 }
 
 impl Recorded<'_> {
-    /// Describes the first error that a node logged in this period or shortly after it; empty if
-    /// none.
+    /// Describes the first error that a node logged during or just after this period, if any.
     pub fn describe_error(&self, node: usize, [from, to]: [Instant; 2]) -> String {
         let log = self.read_log(node);
         let log = &log[log.partition_point(|line| line.at < from)..];
         let error = log
             .iter()
-            .take_while(|line| line.at <= to + MOMENT)
+            .take_while(|line| line.at <= to + GRACE_PERIOD)
             .find(|line| is_error(&line.text));
         error.map_or(String::new(), |line| {
             let (name, at) = (&self.nodes[node], seconds(line.at));

@@ -4,20 +4,20 @@
 //! found in strings, object keys and `[first, last]` ranges. A field carries items if the run is
 //! consistent with these rules:
 //!
-//! 1. Each of its numbers had already been sent by a client.
+//! 1. A client had already sent every number in the field.
 //! 2. The sender could have known each number, from a client or from a delivered message. This is
 //!    applied to all fields together until no contradiction is left. It removes ids, offsets,
 //!    counters and times.
 //! 3. A node that receives a new number returns it in its next read. This removes digests ("I have
 //!    2 to 5").
-//! 4. Only the fewest remaining fields that explain all final reads count. This matters in runs
+//! 4. Only the smallest set of fields that explains all final reads is kept. This matters in runs
 //!    with few items.
 //!
 //! Fields that fail only rules 3 and 4 still *mention* items, since a node may ignore what it
-//! receives. They are searched too before a cause claims that an item was never retransmitted.
+//! receives. We search these too before claiming that an item was never retransmitted.
 //!
-//! Finally, each item in a node's final read must have been delivered to it. If too many were not,
-//! the items travel in another encoding, such as a bitmap, and no field counts.
+//! Finally, every item in a node's final read must have been delivered to that node. If too many
+//! were not, the items must use another encoding, such as a bitmap, and all fields are discarded.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -34,8 +34,8 @@ use crate::workloads::Mark;
 /// The fraction of a field's numbers that may break a rule, since nodes have bugs.
 const MAX_CONTRADICTIONS: f64 = 0.002;
 
-/// The looser limit used if no field passes, a sign that items also travel in an unrecognised
-/// encoding.
+/// A looser limit for when no field passes, which suggests that items are also sent in an
+/// unrecognised encoding.
 const MAX_FALLBACK_CONTRADICTIONS: f64 = 0.3;
 
 /// The fraction of items in final reads that may have arrived in another encoding. Above it, all
@@ -76,7 +76,7 @@ pub struct Read {
 pub struct Carriers {
     /// The inter-server messages that carry each item, as indices into [`Recorded::messages`].
     pub by_item: ItemIndex,
-    /// The same, plus messages that only mention an item.
+    /// Like `by_item`, but also includes messages that only mention an item.
     pub mentions: ItemIndex,
     /// The names of the fields that carry items; empty if none were found.
     pub fields: Vec<String>,
@@ -109,7 +109,7 @@ struct Field {
     numbers: usize,
     /// How many of those had not yet been sent by a client.
     unknown: usize,
-    /// How many numbers it holds in the current message, and the most in any message.
+    /// How many numbers it holds in the current message, and the maximum in any message.
     length: usize,
     longest: usize,
     /// The last number seen on each link, and how many changes were +1 versus anything else.
@@ -118,7 +118,7 @@ struct Field {
     /// Its first [`MAX_DISTINCT`] distinct items.
     distinct: BTreeSet<usize>,
     is_candidate: bool,
-    /// Whether it counts for [`Carriers::mentions`].
+    /// Whether it is included in [`Carriers::mentions`].
     is_mention: bool,
 }
 
@@ -260,18 +260,18 @@ impl<'a> Search<'a> {
                 given.is_some_and(|(at, _)| at.index < message.sent.index)
             });
             found.extend(item.map(|item| (field, item)));
-            let own = &mut self.fields[field];
-            own.numbers += 1;
-            own.has_arrived |= message.arrived.is_some();
-            own.unknown += usize::from(item.is_none());
-            own.length += 1;
-            own.longest = own.longest.max(own.length);
-            let last = own.last.insert((message.src, message.dest), number);
+            let stats = &mut self.fields[field];
+            stats.numbers += 1;
+            stats.has_arrived |= message.arrived.is_some();
+            stats.unknown += usize::from(item.is_none());
+            stats.length += 1;
+            stats.longest = stats.longest.max(stats.length);
+            let last = stats.last.insert((message.src, message.dest), number);
             if let Some(last) = last.filter(|last| *last != number) {
-                own.steps[usize::from(last.checked_add(1) != Some(number))] += 1;
+                stats.steps[usize::from(last.checked_add(1) != Some(number))] += 1;
             }
-            if own.distinct.len() < MAX_DISTINCT {
-                own.distinct.extend(item);
+            if stats.distinct.len() < MAX_DISTINCT {
+                stats.distinct.extend(item);
             }
         }
         found
@@ -307,7 +307,7 @@ impl<'a> Search<'a> {
             Json::Array(elements) => self.read_array(elements, field, out),
             Json::Object(members) => {
                 for (name, value) in members {
-                    let below = if let Ok(number) = name.parse() {
+                    let nested = if let Ok(number) = name.parse() {
                         out.push((self.child(field, "{}"), number));
                         self.child(field, "{*}")
                     } else if self.run.nodes.iter().any(|node| node == name) {
@@ -315,7 +315,7 @@ impl<'a> Search<'a> {
                     } else {
                         self.child(field, name)
                     };
-                    self.read_numbers(value, below, out);
+                    self.read_numbers(value, nested, out);
                 }
             }
         }
@@ -405,11 +405,11 @@ impl<'a> Search<'a> {
 
     /// Rule 1. Also removes nearly constant fields, such as a node's index.
     fn remove_unknown_numbers(&mut self) {
-        let most = self.fields.iter().map(|field| field.distinct.len()).max();
-        let (most, has_many) = (most.unwrap_or_default(), self.items.len() > 5);
+        let max_distinct = self.fields.iter().map(|field| field.distinct.len()).max();
+        let (max_distinct, has_many) = (max_distinct.unwrap_or_default(), self.items.len() > 5);
         for field in &mut self.fields {
             let is_constant =
-                has_many && field.distinct.len() <= 2 && (field.numbers > 20 || most > 10);
+                has_many && field.distinct.len() <= 2 && (field.numbers > 20 || max_distinct > 10);
             let allowed = field.numbers as f64 * MAX_CONTRADICTIONS;
             field.is_candidate =
                 field.numbers > 0 && field.unknown as f64 <= allowed && !is_constant;
@@ -419,15 +419,15 @@ impl<'a> Search<'a> {
     /// Rule 2.
     fn remove_impossible_senders(&mut self) {
         let (all, first) = (self.candidates(), self.find_impossible());
-        let mut shares = first.clone();
+        let mut fractions = first.clone();
         loop {
-            let mut wrong = self.candidates();
-            wrong.retain(|field| shares[*field] > MAX_CONTRADICTIONS);
-            if wrong.is_empty() {
+            let mut contradicted = self.candidates();
+            contradicted.retain(|field| fractions[*field] > MAX_CONTRADICTIONS);
+            if contradicted.is_empty() {
                 break;
             }
-            self.remove(&wrong);
-            shares = self.find_impossible();
+            self.remove(&contradicted);
+            fractions = self.find_impossible();
         }
         if self.candidates().is_empty() {
             for field in all {
@@ -456,20 +456,20 @@ impl<'a> Search<'a> {
     fn find_impossible(&self) -> Vec<f64> {
         let mut impossible = vec![0; self.fields.len()];
         let parties = self.run.nodes.len() + services::NAMES.len() + 1;
-        let mut has = vec![vec![false; self.items.len()]; parties];
+        let mut known = vec![vec![false; self.items.len()]; parties];
         for (_, event) in &self.events {
             match event {
-                Event::Given(item, node) => has[*node][*item] = true,
+                Event::Given(item, node) => known[*node][*item] = true,
                 Event::Arrived(message) => {
-                    let has = &mut has[self.party_index(self.run.messages[*message].dest)];
+                    let known = &mut known[self.party_index(self.run.messages[*message].dest)];
                     for (_, item) in self.candidate_items(*message) {
-                        has[item] = true;
+                        known[item] = true;
                     }
                 }
                 Event::Sent(message) => {
-                    let has = &has[self.party_index(self.run.messages[*message].src)];
+                    let known = &known[self.party_index(self.run.messages[*message].src)];
                     for found in &self.found[*message] {
-                        let missing = has[found.items()].iter().filter(|has| !**has).count();
+                        let missing = known[found.items()].iter().filter(|known| !**known).count();
                         impossible[found.field()] += missing * found.times as usize;
                     }
                 }
@@ -503,12 +503,12 @@ impl<'a> Search<'a> {
     /// can stay within the items' range too, so a field must either hold lists longer than a vector
     /// clock, or have a suggestive name and not simply count up.
     fn find_mentions(&mut self) {
-        let clocks = self.run.nodes.len().max(POSITIONS.len());
+        let clock_length = self.run.nodes.len().max(POSITIONS.len());
         for field in self.candidates() {
             let Field { longest, steps, .. } = self.fields[field];
-            let counts = longest == 1 && steps[0] > 2 && steps[1] == 0;
+            let is_counter = longest == 1 && steps[0] > 2 && steps[1] == 0;
             self.fields[field].is_mention =
-                longest > clocks || (self.has_suggestive_name(field) && !counts);
+                longest > clock_length || (self.has_suggestive_name(field) && !is_counter);
         }
     }
 
@@ -519,21 +519,21 @@ impl<'a> Search<'a> {
             return;
         }
         let effects = self.count_effects();
-        let share = |[without, with]: [usize; 2]| with as f64 / (without + with).max(1) as f64;
+        let hit_rate = |[misses, hits]: [usize; 2]| hits as f64 / (misses + hits).max(1) as f64;
         let best = candidates
             .iter()
-            .map(|field| share(effects[*field]))
+            .map(|field| hit_rate(effects[*field]))
             .fold(0.0, f64::max);
         if best <= 0.5 {
             return;
         }
-        // Given this much evidence for one field, assume that a field with none delivered nothing.
+        // If one field has this much evidence, assume that fields with no evidence carry no items.
         let is_certain = candidates.iter().any(|field| effects[*field][1] >= 30);
         for field in candidates {
-            let [without, with] = effects[field];
-            let is_ineffective = match without + with {
+            let [misses, hits] = effects[field];
+            let is_ineffective = match misses + hits {
                 0 => is_certain && self.fields[field].has_arrived,
-                all => (all >= 3 || with == 0) && share(effects[field]) < best / 2.0,
+                all => (all >= 3 || hits == 0) && hit_rate(effects[field]) < best / 2.0,
             };
             self.fields[field].is_candidate = !is_ineffective;
         }
@@ -543,19 +543,19 @@ impl<'a> Search<'a> {
     /// returned.
     fn count_effects(&self) -> Vec<[usize; 2]> {
         let mut effects = vec![[0; 2]; self.fields.len()];
-        let mut has = vec![vec![false; self.items.len()]; self.run.nodes.len()];
+        let mut known = vec![vec![false; self.items.len()]; self.run.nodes.len()];
         // Each node's new items since its last read: when they arrived, and in which fields.
-        let mut new: Vec<BTreeMap<usize, (u64, Vec<usize>)>> = vec![BTreeMap::new(); has.len()];
+        let mut new: Vec<BTreeMap<usize, (u64, Vec<usize>)>> = vec![BTreeMap::new(); known.len()];
         for (at, event) in &self.events {
             match event {
-                Event::Given(item, node) => has[*node][*item] = true,
+                Event::Given(item, node) => known[*node][*item] = true,
                 Event::Sent(_) => {}
                 Event::Arrived(message) => {
                     let Party::Node(node) = self.run.messages[*message].dest else {
                         continue;
                     };
                     for (field, item) in self.candidate_items(*message) {
-                        if !std::mem::replace(&mut has[node][item], true) {
+                        if !std::mem::replace(&mut known[node][item], true) {
                             new[node].insert(item, (*at, vec![field]));
                         } else if let Some((first, fields)) = new[node].get_mut(&item)
                             && !fields.contains(&field)
@@ -599,34 +599,34 @@ impl<'a> Search<'a> {
         received
     }
 
-    /// Rule 4. With many items, a message type keeps its candidates if none of them was chosen.
+    /// Rule 4. With many items, message types with no chosen field keep all their candidates.
     fn keep_fewest(&mut self) {
-        let mut left = self.received_items();
+        let mut remaining = self.received_items();
         let candidates = self.candidates();
-        if left.is_empty() || candidates.len() < 2 {
+        if remaining.is_empty() || candidates.len() < 2 {
             return;
         }
         let mut delivered: BTreeMap<usize, BTreeSet<(usize, usize)>> = BTreeMap::new();
         for (field, node, item) in self.deliveries() {
-            if left.contains(&(node, item)) {
+            if remaining.contains(&(node, item)) {
                 delivered.entry(field).or_default().insert((node, item));
             }
         }
         let mut chosen = BTreeSet::new();
-        while !left.is_empty() {
+        while !remaining.is_empty() {
             let explains = |field: &usize| {
                 let delivered = delivered.get(field);
-                delivered.map_or(0, |delivered| delivered.intersection(&left).count())
+                delivered.map_or(0, |delivered| delivered.intersection(&remaining).count())
             };
             let rank = |field: &&usize| (explains(field), self.has_suggestive_name(**field));
             // Ties go to the first field.
             let best = candidates.iter().rev().max_by_key(rank);
             let Some(best) = best.filter(|field| explains(field) > 0) else {
-                // The fields do not explain everything, so none can be left out.
+                // The fields do not explain everything, so keep them all.
                 return;
             };
             chosen.insert(*best);
-            left.retain(|item| !delivered[best].contains(item));
+            remaining.retain(|item| !delivered[best].contains(item));
         }
         let kind = |field: usize| self.fields[field].name.split('.').next().map(String::from);
         let kinds: BTreeSet<_> = chosen.iter().map(|field| kind(*field)).collect();

@@ -1,7 +1,7 @@
 //! An index from items to the messages that carry them.
 //!
 //! A node that gossips its whole state puts every item into every message, so a list per item would
-//! grow with the square of the run's length. Such messages hold long ranges of items, and a segment
+//! grow quadratically with the run's length. Such messages hold long ranges of items, and a segment
 //! tree stores each range in a logarithmic number of places.
 
 use std::ops::Range;

@@ -7,14 +7,14 @@
 //!
 //! | file | content |
 //! |---|---|
-//! | [`errors`] | the errors in the nodes' logs |
+//! | [`errors`] | errors in the nodes' logs |
 //! | [`fields`] | the fields of an unknown protocol that carry items |
 //! | [`item_index`] | the messages that carry each item |
-//! | [`ending`] | the end state of a story |
-//! | [`set`] | the explanations of `broadcast` and `g-set` |
-//! | [`witness`] | the conflicting operations of all other workloads |
-//! | [`operation`] | the operation that completes any other problem |
-//! | [`timeline`] | the messages around some operations, for any protocol |
+//! | [`ending`] | a story's end state |
+//! | [`set`] | explanations for `broadcast` and `g-set` |
+//! | [`witness`] | conflicting operations, for all other workloads |
+//! | [`operation`] | the operation that triggers any other problem |
+//! | [`timeline`] | the messages surrounding a set of operations, for any protocol |
 //! | [`unanswered`] | requests without a reply, and nodes that stop replying |
 //! | [`availability`] | operations that did not succeed, by reason |
 //! | [`replay`] | reruns the workload's checker on the recorded history |
@@ -77,15 +77,15 @@ pub struct Explanation {
     pub conclusion: String,
     /// Notes on omissions and whole-run totals, each a complete sentence.
     pub facts: Vec<String>,
-    /// The kind of failure, as the end of a sentence: "was dropped and not sent again". Items are
-    /// grouped by it. `None` if nothing is wrong or no cause was found.
+    /// The kind of failure, as a verb phrase: "was dropped and not sent again". Items are grouped
+    /// by it. `None` if nothing is wrong or no cause was found.
     pub failure: Option<&'static str>,
 }
 
 /// The cause of a failed run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cause {
-    /// How many items failed this way.
+    /// How many items failed in this way.
     pub count: usize,
     /// A suffix for the title that describes the other items; empty if there are none.
     pub others: String,
@@ -101,7 +101,7 @@ pub struct Cause {
     pub timeline: Option<Timeline>,
 }
 
-/// What kind of statement a cause's [`why`](Cause::why) is.
+/// Classifies a cause's [`why`](Cause::why).
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum CauseKind {
     /// The violated rule in the checker's words, which the verdict then quotes.
@@ -141,7 +141,7 @@ pub trait Explainer {
     /// If the run has no such item. The error lists the valid ones.
     fn explain(&self, item: &str) -> Result<Explanation, String>;
 
-    /// The items' failures, most frequent first. See [`causes`] for the arguments.
+    /// Finds why these items failed, most frequent cause first. See [`causes`] for the arguments.
     fn find_causes(&self, items: &[String], command: &str) -> Vec<Cause>;
 }
 
@@ -160,7 +160,7 @@ pub fn explanations<'a>(run: &'a Recorded<'a>) -> Result<Box<dyn Explainer + 'a>
     })
 }
 
-/// Explains an item, or the most instructive one, including the nodes' log lines.
+/// Explains an item (by default, the most instructive one), with the nodes' log lines.
 ///
 /// # Errors
 ///
@@ -218,23 +218,23 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     let silences = unanswered::find_silences(run);
     let is_total = silences.iter().any(|silence| silence.is_total);
     let silences = silences.into_iter().map(|silence| silence.explanation);
-    let mut first = group_by_failure(silences, command, |items| {
+    let mut found = group_by_failure(silences, command, |items| {
         format!(" (likewise {})", list(&items[1..]))
     });
     // A total silence could account for every other failure.
     if is_total {
-        return first;
+        return found;
     }
     let Ok(explanations) = explanations(run) else {
-        return first;
+        return found;
     };
-    first.extend(explanations.find_causes(items, command));
-    // If no cause is certain, the first explanation still says what the nodes had seen.
-    if first.iter().any(Cause::is_known) {
-        first.retain(Cause::is_known);
+    found.extend(explanations.find_causes(items, command));
+    // Keep an unknown cause only if there is no known one: it still shows what the nodes saw.
+    if found.iter().any(Cause::is_known) {
+        found.retain(Cause::is_known);
     }
-    first.truncate(MAX_CAUSES);
-    first
+    found.truncate(MAX_CAUSES);
+    found
 }
 
 /// Explains `item` if it names the unsuccessful operations or an operation that broke a rule.
@@ -268,8 +268,8 @@ pub fn unsuccessful_operations(run: &Recorded<'_>, command: &str) -> Option<Caus
     availability::explain(run).map(|explanation| Cause::new(explanation, command))
 }
 
-/// Groups explanations by failure, known failures first, by frequency. `describe_others` describes
-/// the rest of a group.
+/// Groups explanations by failure. Known failures come first, sorted by frequency.
+/// `describe_others` describes the rest of a group.
 fn group_by_failure(
     explanations: impl Iterator<Item = Explanation>,
     command: &str,
@@ -321,7 +321,7 @@ impl Cause {
         self.kind != CauseKind::Unknown
     }
 
-    /// The problem and the violated rule without a full stop, if this cause is a checker's witness.
+    /// If this cause came from a checker, returns the problem and the violated rule (no full stop).
     pub fn rule(&self) -> Option<(ProblemId, &str)> {
         let CauseKind::Rule(id) = self.kind else {
             return None;

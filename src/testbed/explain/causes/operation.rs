@@ -33,8 +33,9 @@ pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
     Some(format!("{PREFIX}{number}"))
 }
 
-/// Shows an operation with the latest successful ones on its key: the same type on the same node,
-/// the same type on another node, and a different type. Returns `None` if there is no such item.
+/// Shows an operation alongside the latest successful ones on its key: one of the same type on the
+/// same node, one of that type on another node, and one of a different type. Returns `None` if
+/// there is no such item.
 pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     let number: usize = item.strip_prefix(PREFIX)?.parse().ok()?;
     let last = run.operations.get(number.checked_sub(1)?)?;

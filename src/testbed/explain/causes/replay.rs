@@ -1,11 +1,11 @@
 //! Reruns a workload's checker on a recorded history.
 //!
-//! The new verdict uses the marks of [`Recorded::operations`], so its
+//! The new verdict uses the marks from [`Recorded::operations`], so its
 //! [contradictions](crate::workloads::Problems::contradictions) point to recorded operations and
 //! the messages between them.
 //!
-//! The history does not say which `kafka` polls are final, so only Maelstrom's rules are fully
-//! checked, not the testbed's.
+//! The history does not say which `kafka` polls are final, so the testbed's extra rules cannot be
+//! fully checked. Maelstrom's can.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +48,7 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
         if is_end {
             if let Some(mut operation) = open.remove(&index) {
                 operation.ended = at;
-                end(&mut *load, recorded, operation);
+                complete(&mut *load, recorded, operation);
             }
             continue;
         }
@@ -73,7 +73,7 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
 }
 
 /// Reports a completed operation to the load.
-fn end(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Operation) {
+fn complete(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Operation) {
     let code = recorded.answer.get("code").and_then(Json::as_int);
     match (recorded.outcome, code) {
         (Outcome::Ok, _) => {
@@ -107,7 +107,7 @@ fn rebuild_reply(load: &dyn Load, kind: Kind, recorded: &Operation<'_>) -> Json<
     Json::Object(field.into_iter().collect())
 }
 
-/// Each client's final read, if the workload has them: its last operation, once all load has ended.
+/// Finds each client's final read, if any: a last read that starts after all load has ended.
 fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> BTreeMap<usize, usize> {
     if !load.profile().has_final_phase {
         return BTreeMap::new();
@@ -134,7 +134,7 @@ fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> BTreeMap<usize, usiz
 }
 
 /// Looks up a recorded operation. `id` may come from a replayed verdict, or from the original
-/// run's, where only the times match.
+/// verdict, in which case only the timestamps match.
 pub fn find_operation<'a>(run: &'a Recorded<'_>, id: OperationId) -> Option<&'a Operation<'a>> {
     let first = run
         .operations

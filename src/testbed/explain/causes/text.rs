@@ -27,7 +27,7 @@ const MAX_LOG_LINE: usize = 110;
 const MAX_PAYLOAD: usize = 60;
 
 /// How long after an event a log line still counts as related.
-const MOMENT: Duration = Duration::from_millis(60);
+const LOG_WINDOW: Duration = Duration::from_millis(60);
 
 impl Explanation {
     /// Builds an explanation from a timeline. The caller fills in the item and conclusion.
@@ -97,10 +97,11 @@ impl Explanation {
     pub fn timeline(&self) -> Timeline {
         let (mut rows, mut facts) = (self.sentences.clone(), self.facts.clone());
         rows.sort_by_key(|row| row.at);
-        // Rows that come from a timeline have been selected already.
+        // Rows from a timeline have already been filtered.
         if self.word.is_some() && rows.iter().filter(|row| !row.is_fault).count() > MAX_MESSAGES {
-            let matters = |(node, mark): &(usize, char)| *mark != '|' && self.nodes.contains(node);
-            rows.retain(|row| row.marks.is_empty() || row.marks.iter().any(matters));
+            let is_relevant =
+                |(node, mark): &(usize, char)| *mark != '|' && self.nodes.contains(node);
+            rows.retain(|row| row.marks.is_empty() || row.marks.iter().any(is_relevant));
             if rows.len() > MAX_MESSAGES {
                 rows.drain(MAX_MESSAGES / 2..rows.len() - MAX_MESSAGES / 2);
             }
@@ -182,16 +183,16 @@ impl Explanation {
 
     /// Whether something happened at the node at this time or shortly before.
     fn has_event(&self, node: usize, at: Instant) -> bool {
-        let is_now = |sentence: &&Sentence| sentence.at <= at && at - sentence.at <= MOMENT;
+        let is_recent = |sentence: &&Sentence| sentence.at <= at && at - sentence.at <= LOG_WINDOW;
         self.sentences
             .iter()
-            .filter(is_now)
+            .filter(is_recent)
             .any(|sentence| sentence.marks.iter().any(|(other, _)| *other == node))
     }
 }
 
 impl Recorded<'_> {
-    /// These nodes as a list: "n0 and n1".
+    /// Formats these nodes as a list: "n0 and n1".
     pub(super) fn names<'n>(&self, nodes: impl IntoIterator<Item = &'n usize>) -> String {
         list(nodes.into_iter().map(|node| &self.nodes[*node]))
     }

@@ -21,14 +21,14 @@ use crate::support::words::plural;
 use crate::support::words::{duration, seconds};
 use crate::workloads::Mark;
 
-/// The minimum number of unanswered requests worth reporting.
+/// How many requests must go unanswered before a node is reported.
 const MIN_UNANSWERED: usize = 2;
 
-/// The minimum unanswered fraction of one request type worth reporting.
+/// A request type is only reported if at least this fraction of it went unanswered.
 const MIN_SHARE: f64 = 0.2;
 
 /// A pause or stall this long is more than scheduling noise.
-const LONG: Duration = Duration::from_secs(1);
+const LONG_DELAY: Duration = Duration::from_secs(1);
 
 /// A node whose replies are wrong, missing or ignored.
 #[derive(Debug)]
@@ -129,7 +129,9 @@ impl<'a> Recorded<'a> {
         }
         self.stalls
             .iter()
-            .filter(|stall| stall.time >= LONG && stall.node.is_none_or(|other| other == node))
+            .filter(|stall| {
+                stall.time >= LONG_DELAY && stall.node.is_none_or(|other| other == node)
+            })
             .any(|stall| begun.time < stall.end && stall.end < ended.time + stall.time)
             .then_some(Reason::Stall)
     }
@@ -277,7 +279,7 @@ impl<'a> Requests<'a> {
     /// Detects replies with the wrong `in_reply_to`.
     fn find_wrong_id(&self) -> Option<Silence> {
         // Don't mistake a late reply to an earlier request for a wrong id.
-        let was_asked = |reply: &Message<'_>| {
+        let matches_request = |reply: &Message<'_>| {
             self.all.iter().any(|each| {
                 each.message.src == reply.dest
                     && each.message.sent < reply.sent
@@ -292,20 +294,20 @@ impl<'a> Requests<'a> {
                 let reply = self
                     .sent_after(request.message.sent)
                     .take_while(|each| each.sent <= ended)
-                    .find(|each| each.dest == client && !was_asked(each))?;
+                    .find(|each| each.dest == client && !matches_request(each))?;
                 Some((request, reply))
             })
             .collect();
         let (first, reply) = *wrong.first()?;
         let request = first.message;
         let (name, client, kind) = (self.name, self.run.name(request.src), request.kind());
-        let wanted = id(request, "msg_id")?;
+        let expected = id(request, "msg_id")?;
         let found = match reply.body.get("in_reply_to") {
             Some(found) => format!("in_reply_to {found}"),
             None => "no in_reply_to".into(),
         };
         let mut text = format!(
-            "{name} replied to {client}'s {kind} with {found}, but the request had msg_id {wanted}."
+            "{name} replied to {client}'s {kind} with {found}, but the request had msg_id {expected}."
         );
         if let Some(found) = id(reply, "in_reply_to")
             && let Some(own) = self
@@ -338,9 +340,9 @@ impl<'a> Requests<'a> {
         let first = self.open().find(is_late)?;
         let count = plural(self.open().filter(is_late).count(), "request");
         // Any later output would have flushed the buffer.
-        let was_writing = self
-            .sent_after(first.message.sent)
-            .any(|each| each.sent.time > first.message.sent.time + LONG && each.sent < closed);
+        let was_writing = self.sent_after(first.message.sent).any(|each| {
+            each.sent.time > first.message.sent.time + LONG_DELAY && each.sent < closed
+        });
         let hint = if was_writing {
             ", although it kept sending other messages"
         } else {
@@ -397,11 +399,11 @@ impl<'a> Requests<'a> {
         let Some(last) = self.sent_after(Mark::default()).last() else {
             return Default::default();
         };
-        if last.sent.time > since.time + LONG {
+        if last.sent.time > since.time + LONG_DELAY {
             let kinds = count_kinds(self.sent_after(since));
             let count = plural(kinds.values().sum(), "message");
-            let most = kinds.into_iter().max_by_key(|(_, count)| *count);
-            let ((kind, _), at) = (most.unwrap_or_default(), seconds(since.time));
+            let most_common = kinds.into_iter().max_by_key(|(_, count)| *count);
+            let ((kind, _), at) = (most_common.unwrap_or_default(), seconds(since.time));
             return (
                 format!(" After {at} it sent {count}, mostly `{kind}`."),
                 Vec::new(),

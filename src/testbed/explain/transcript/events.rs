@@ -37,11 +37,11 @@ impl Tracer<'_> {
                 format!("{name}'s batch departs: one delta to each leaf that is behind")
             }
             Event::Suspect(peer, _) => {
-                let of_peer = |event: &Event| match event {
+                let for_peer = |event: &Event| match event {
                     Event::NoAnswer(to, awaited, ms) if to == peer => Some((*awaited, *ms)),
                     _ => None,
                 };
-                let (awaited, ms) = turn.iter().find_map(of_peer)?;
+                let (awaited, ms) = turn.iter().find_map(for_peer)?;
                 let seconds = ms as f64 / 1e3;
                 format!("{name} marks {peer} as suspect: no {awaited} for {seconds:.2} s")
             }
@@ -97,11 +97,11 @@ impl Tracer<'_> {
         items: usize,
         turn: &[Event],
     ) -> String {
-        let of_peer = |event: &Event| match event {
+        let for_peer = |event: &Event| match event {
             Event::ResendCause(to, cause) if to == peer => Some(*cause),
             _ => None,
         };
-        let cause = turn.iter().find_map(of_peer).unwrap_or_default();
+        let cause = turn.iter().find_map(for_peer).unwrap_or_default();
         let name = cluster::name(node);
         if !self.is_suspect(node, cluster::index(peer).unwrap_or_default()) {
             let healthy = |event: &Event| matches!(event, Event::Healthy(p) if p == peer);
@@ -114,9 +114,9 @@ impl Tracer<'_> {
             let items = plural(items, "item");
             return format!("{name} retransmits {items} to {peer}, from offset {offset} ({cause})");
         }
-        let again = |event: &Event| matches!(event, Event::Resent(to, ..) if to == peer);
+        let is_resend = |event: &Event| matches!(event, Event::Resent(to, ..) if to == peer);
         let next = self
-            .forecast_event(node, again)
+            .forecast_event(node, is_resend)
             .map_or(String::new(), |at| {
                 let seconds = (at - self.simulation.cluster.now()).as_secs_f64();
                 format!("; next probe in {seconds:.2} s")

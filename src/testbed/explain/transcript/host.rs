@@ -24,11 +24,11 @@ impl Host for Tracer<'_> {
 
     fn wait(&mut self, until: Instant) -> Result<Option<(usize, Vec<u8>)>, Failure> {
         loop {
-            // The clock stands still while lines are waiting for delivery.
-            let is_free = self.arrivals.is_empty();
+            // Don't advance the clock while lines are waiting for delivery.
+            let can_advance = self.arrivals.is_empty();
             match self
                 .simulation
-                .next(if is_free { until } else { self.now() })
+                .next(if can_advance { until } else { self.now() })
             {
                 Some(Step::Sent(node, line)) => {
                     self.describe_reply(node, &line);
@@ -59,7 +59,7 @@ impl Host for Tracer<'_> {
         if let Some(packet) = self.packets.remove(&id) {
             let reason = match why {
                 DropReason::Partition => "the link is cut",
-                _ if self.full.insert(packet.dest) => {
+                _ if self.full_queues.insert(packet.dest) => {
                     "it is down and already has ten messages queued"
                 }
                 _ => "it is down",
@@ -100,7 +100,7 @@ impl Host for Tracer<'_> {
     }
 
     fn start(&mut self, node: usize) -> Result<(), Failure> {
-        self.full.remove(&node);
+        self.full_queues.remove(&node);
         self.simulation.start(node)
     }
 }
@@ -128,7 +128,7 @@ impl Tracer<'_> {
         if let Some(value) = int("message").or(int("msg")) {
             (self.cause, self.last_event) = (Cause::Story, self.now());
             self.requests.insert((message.src.into(), id), value);
-            if self.late_values.remove(&value) {
+            if self.queued_values.remove(&value) {
                 let item = self.item();
                 let words = format!("n{node} receives the queued {item} {value} from its client");
                 self.line(Tone::Plain, &[(node, '@')], &words);

@@ -20,7 +20,7 @@ impl Tracer<'_> {
         self.end_transfer(&packet, true);
         if !packet.description.is_empty() {
             let known = self.describe_known_items(&packet);
-            let delay = if packet.is_waiting {
+            let delay = if packet.is_queued {
                 " (queued while it was down)"
             } else {
                 ""
@@ -45,7 +45,7 @@ impl Tracer<'_> {
     /// Describes a message that is queued until its node is back up.
     pub(super) fn describe_delay(&mut self, id: u64) {
         if let Some(mut packet) = self.packets.remove(&id) {
-            packet.is_waiting = true;
+            packet.is_queued = true;
             self.end_transfer(&packet, false);
             let (dest, message) = (packet.dest, &packet.description);
             let words = format!("n{dest} is down, so this is queued: {message}");
@@ -58,7 +58,7 @@ impl Tracer<'_> {
     fn describe_arrival(&mut self, packet: &Packet, tone: Tone, mark: char, words: &str) {
         if !packet.description.is_empty() {
             let marks = [(packet.src, '|'), (packet.dest, mark)];
-            self.line_about(Some(packet.index), tone, &marks, words);
+            self.line_for_message(Some(packet.index), tone, &marks, words);
         }
     }
 
@@ -186,7 +186,7 @@ impl Tracer<'_> {
             words += "; the network drops it";
         }
         if !packet.description.is_empty() {
-            self.line_about(Some(packet.index), tone, &[(src, 'o')], &words);
+            self.line_for_message(Some(packet.index), tone, &[(src, 'o')], &words);
         }
         if is_lost {
             self.end_transfer(&packet, false);
@@ -212,8 +212,8 @@ impl Tracer<'_> {
         let is_sample =
             packet.is_probe && self.has_new_items(packet) && !self.is_suspect(src, dest);
         match self.cause {
-            _ if !packet.only_acks && is_sample => " (samples the round trip)".into(),
-            _ if !packet.only_acks => String::new(),
+            _ if !packet.is_bare_ack && is_sample => " (samples the round trip)".into(),
+            _ if !packet.is_bare_ack => String::new(),
             // Leaves only talk to each other while the hub is unresponsive.
             _ if packet.is_probe && 0 < dest && dest < src => " (looks for a backup hub)".into(),
             _ if packet.is_probe && 0 < src && src < dest => {

@@ -1,7 +1,7 @@
 //! Runs a story on a few nodes and describes each event: `./run.sh trace [FILE]`.
 //!
-//! **The story.** A [story](crate::sim::story) scripts the clients' requests and the faults. The nodes
-//! are the same as in any other run, and run in virtual time.
+//! **The story.** A [story](crate::sim::story) scripts the clients' requests and the faults. It
+//! uses the same nodes as any other run, in virtual time.
 //!
 //! **The transcript.** Each line shows the time, a space-time diagram (one lane per node, with time
 //! running down), and a sentence explaining which node did what, and why. The sentences come from
@@ -140,16 +140,16 @@ struct Tracer<'a> {
     cause: Cause,
     /// The (node, neighbour) pairs where the node has asked the neighbour to watch it.
     watching: BTreeSet<(usize, usize)>,
-    /// For each suspect, when its neighbour will probe it next.
+    /// When each node will next probe each of its suspects.
     next_probes: BTreeMap<(usize, usize), Option<Instant>>,
     /// One past the last offset that a node has sent to a neighbour.
     stream_ends: BTreeMap<(usize, usize), u64>,
     /// Undelivered messages, by their `id` in the recording.
     packets: BTreeMap<u64, Packet>,
     /// The nodes that are down and have a full queue.
-    full: BTreeSet<usize>,
+    full_queues: BTreeSet<usize>,
     /// The values that clients sent to a node while it was down.
-    late_values: BTreeSet<i64>,
+    queued_values: BTreeSet<i64>,
     /// The values of pending requests, by client and `msg_id`.
     requests: BTreeMap<(String, i64), i64>,
     /// The values that nodes have accepted.
@@ -166,8 +166,7 @@ pub fn can_describe(story: &Story) -> bool {
     matches!(story.workload, Name::Broadcast | Name::Kafka) && !story.actions.iter().any(is_read)
 }
 
-/// Runs a story and returns its transcript. The recording, which includes each node's values, is
-/// written to `dir`.
+/// Runs a story and returns its transcript. Records the run, with each node's values, in `dir`.
 ///
 /// # Errors
 ///
@@ -210,8 +209,8 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
         next_probes: BTreeMap::new(),
         stream_ends: BTreeMap::new(),
         packets: BTreeMap::new(),
-        full: BTreeSet::new(),
-        late_values: BTreeSet::new(),
+        full_queues: BTreeSet::new(),
+        queued_values: BTreeSet::new(),
         requests: BTreeMap::new(),
         accepted: BTreeSet::new(),
         last_event: Instant::ZERO,
@@ -277,7 +276,7 @@ pub fn options(story: &Story, steps: Vec<(Duration, Action)>) -> Options {
         let is_own = |(_, action): &&(Duration, Action)| action.asked_node() == Some(node);
         steps.iter().filter(is_own).count()
     };
-    // A client waits for its reply, so each request may need its own client.
+    // A client waits for its reply, so each request may need a separate client.
     let clients = (0..story.nodes).map(requests).max();
     let mut options = Options::new(Job::Workload);
     options.seed = story.seed.unwrap_or(options.seed);
@@ -327,7 +326,7 @@ impl Tracer<'_> {
 
     /// Adds the closing summary: why the run ended and which values each node has.
     fn describe_end(&mut self, options: &Options) {
-        let is_idle = self.is_idle() && self.packets.values().all(|packet| packet.is_waiting);
+        let is_idle = self.is_idle() && self.packets.values().all(|packet| packet.is_queued);
         let reason = match options.load.steps.last() {
             Some((_, Action::End)) => "the story ends",
             _ if is_idle => "the nodes are idle",
@@ -386,11 +385,11 @@ impl Tracer<'_> {
     }
 
     fn line(&mut self, tone: Tone, marks: &[(usize, char)], words: &str) {
-        self.line_about(None, tone, marks, words);
+        self.line_for_message(None, tone, marks, words);
     }
 
     /// Adds a sentence, optionally linked to a message by its index in [`Transcript::messages`].
-    fn line_about(
+    fn line_for_message(
         &mut self,
         message: Option<usize>,
         tone: Tone,

@@ -17,7 +17,7 @@ pub struct Packet {
     pub src: usize,
     pub dest: usize,
     /// Whether it is queued for a node that is down.
-    pub is_waiting: bool,
+    pub is_queued: bool,
     /// A short description: the type, the first offset, the items and the ack.
     pub description: String,
     pub tone: Tone,
@@ -26,7 +26,7 @@ pub struct Packet {
     /// One past the last item's offset; `None` if it carries no stream items.
     pub end: Option<u64>,
     /// Whether this is a bare ack, with no items, digest or gap report.
-    pub only_acks: bool,
+    pub is_bare_ack: bool,
     pub is_probe: bool,
     /// Whether the sender needs this link, because one end is the other's backup hub.
     pub needs_link: bool,
@@ -86,7 +86,7 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
     } else {
         let segment = Segment::read(kind, message.body)?;
         packet.description = describe_segment(&segment);
-        packet.only_acks = segment.items.is_empty() && segment.missing.is_empty();
+        packet.is_bare_ack = segment.items.is_empty() && segment.missing.is_empty();
         packet.is_probe = segment.probe;
         packet.needs_link = is_needed(segment.need);
         packet.asks_to_watch = segment.watch;
@@ -99,7 +99,7 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
         packet.description.push_str(", need");
     }
     // Under load, some nodes get this flag on every delta, so only mention it on bare acks.
-    if packet.asks_to_watch && packet.only_acks {
+    if packet.asks_to_watch && packet.is_bare_ack {
         packet.description.push_str(", watch");
     }
     Ok(packet)

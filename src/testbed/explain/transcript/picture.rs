@@ -1,8 +1,8 @@
 //! Renders a trace as a space-time diagram in SVG.
 //!
 //! As in the printed text, each node has a lane, time runs down, and the sentences are on the
-//! right. Whenever something happens, it gets a row tall enough for its sentences; idle time is
-//! skipped. The picture has its own background, and supports dark mode.
+//! right. Each event gets a row tall enough for its sentences; idle time is skipped. The picture
+//! has its own background, and supports dark mode.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -24,18 +24,19 @@ const FIRST_LANE: usize = 150;
 const PITCH: usize = 56;
 
 /// The maximum combined width of the lanes.
-const LANES: usize = 300;
+const LANES_WIDTH: usize = 300;
 
 /// The line height for a 14-pixel font, and the minimum row height.
-const LINE: u64 = 20;
+const LINE_HEIGHT: u64 = 20;
 
-/// The vertical distance for one network latency. Rows grow beyond this only to fit text.
-const FLIGHT: u64 = 56;
+/// The height that represents one network delay. Rows grow beyond this only to fit text.
+const LATENCY_HEIGHT: u64 = 56;
 
 /// An upper bound on the average character width, even in a wide font.
 const CHAR_WIDTH: usize = 8;
 
-/// The name, colour and dash pattern of each [kind](crate::explain::transcript::Kind) of message, in order.
+/// The name, colour and dash pattern of each [kind](crate::explain::transcript::Kind) of message,
+/// in variant order.
 const KINDS: [(&str, &str, &str); 5] = [
     ("delta", "#0072b2", "none"),
     ("ack alone", "#008565", "6 3"),
@@ -48,7 +49,7 @@ const KINDS: [(&str, &str, &str); 5] = [
 const FAULT_COLOUR: &str = "#bb3a06";
 
 /// The CSS filter for dark mode. The rotation restores each colour's hue.
-const DARK: &str = "invert(.93) hue-rotate(180deg)";
+const DARK_FILTER: &str = "invert(.93) hue-rotate(180deg)";
 
 struct Picture {
     out: String,
@@ -60,8 +61,8 @@ struct Picture {
 /// Renders a trace as SVG.
 pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let messages = &transcript.messages;
-    let pitch = PITCH.min(LANES / (story.nodes - 1));
-    let words_at = FIRST_LANE + pitch * (story.nodes - 1) + 72;
+    let pitch = PITCH.min(LANES_WIDTH / (story.nodes - 1));
+    let text_x = FIRST_LANE + pitch * (story.nodes - 1) + 72;
     let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
     for message in messages {
         let end = message.end.map(|(at, _)| at);
@@ -71,7 +72,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     }
     let sentences = &transcript.sentences;
     for sentence in sentences.iter().filter(|each| each.message.is_none()) {
-        let lines = wrap(&sentence.words, (WIDTH - words_at - 8) / CHAR_WIDTH);
+        let lines = wrap(&sentence.words, (WIDTH - text_x - 8) / CHAR_WIDTH);
         let row = rows.entry(sentence.at.as_micros()).or_default();
         row.extend(lines);
     }
@@ -83,37 +84,37 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
         rows: BTreeMap::new(),
         pitch,
     };
-    let mut y = 40 + LINE * title.len() as u64;
+    let mut y = 40 + LINE_HEIGHT * title.len() as u64;
     for (index, line) in title.iter().enumerate() {
         let style = "font-weight=\"600\" font-size=\"17\"";
-        picture.text(20, 30 + LINE * index as u64, style, line);
+        picture.text(20, 30 + LINE_HEIGHT * index as u64, style, line);
     }
     let top = y;
     for node in 0..story.nodes {
         let style = "text-anchor=\"middle\" font-weight=\"600\"";
         picture.text(picture.lane(node), y, style, &format!("n{node}"));
     }
-    y += LINE + 4;
+    y += LINE_HEIGHT + 4;
     let latency = (story.latency.as_micros() as u64).max(20_000);
-    let mut before: Option<(u64, u64)> = None;
+    let mut previous: Option<(u64, u64)> = None;
     for (&at, words) in &rows {
-        if let Some((was, lines)) = before {
-            let drawn = (at - was).saturating_mul(FLIGHT) / latency;
-            y += drawn.min(FLIGHT).max(LINE * lines.max(1));
-            if at - was > latency * 3 / 2 {
+        if let Some((previous_at, lines)) = previous {
+            let drawn = (at - previous_at).saturating_mul(LATENCY_HEIGHT) / latency;
+            y += drawn.min(LATENCY_HEIGHT).max(LINE_HEIGHT * lines.max(1));
+            if at - previous_at > latency * 3 / 2 {
                 picture.text(40, y - 12, "fill=\"#58616b\"", "\u{22EE}");
-                y += LINE / 2;
+                y += LINE_HEIGHT / 2;
             }
         }
-        before = Some((at, words.len() as u64));
+        previous = Some((at, words.len() as u64));
         picture.rows.insert(at, y);
         let clock = format!("{:.3} s", at as f64 / 1e6);
         picture.text(12, y + 5, "fill=\"#58616b\"", &clock);
         for (index, line) in words.iter().enumerate() {
-            picture.text(words_at, y + 5 + LINE * index as u64, "", line);
+            picture.text(text_x, y + 5 + LINE_HEIGHT * index as u64, "", line);
         }
     }
-    let bottom = y + LINE * before.map_or(1, |(_, lines)| lines.max(1));
+    let bottom = y + LINE_HEIGHT * previous.map_or(1, |(_, lines)| lines.max(1));
     picture.draw_lanes(story, top + 8, bottom);
     picture.draw_batch_waits(transcript);
     let labels = picture.draw_messages(messages, latency);
@@ -139,7 +140,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{WIDTH}\" height=\"{height}\" \
          viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" aria-label=\"{label}\" \
          font-family=\"Helvetica, Arial, sans-serif\" font-size=\"14\" fill=\"#1b2026\">\n\
-         <style>@media (prefers-color-scheme: dark) {{ svg {{ filter: {DARK} }} }}</style>\n\
+         <style>@media (prefers-color-scheme: dark) {{ svg {{ filter: {DARK_FILTER} }} }}</style>\n\
          <rect width=\"{WIDTH}\" height=\"{height}\" rx=\"8\" fill=\"#fff\"/>\n{}</svg>\n",
         picture.out
     )
@@ -199,7 +200,7 @@ impl Picture {
             };
             match action {
                 action if !action.directions(story.nodes).is_empty() && !cut.is_empty() => {
-                    // The next change draws the rest of this bar.
+                    // Stop at the next link change, which draws its own bar.
                     let end = end(&|action| !action.directions(story.nodes).is_empty());
                     (0..story.nodes)
                         .for_each(|node| self.bar(node, start..end, self.pitch, "#f8e9e3"));
@@ -264,7 +265,7 @@ impl Picture {
             // Random drops happen at send time. Drops caused by a partition or a down node happen
             // on delivery.
             let (part, y2) = if at - sent < latency {
-                (3, y1 + FLIGHT / 3)
+                (3, y1 + LATENCY_HEIGHT / 3)
             } else {
                 (8, y1 + (y2 - y1) * 8 / 10)
             };
@@ -316,12 +317,12 @@ impl Picture {
             self.cross(x + 8, y);
             self.text(x + 22, y + 5, "", "dropped");
         }
-        y += LINE + 4;
+        y += LINE_HEIGHT + 4;
         // Same legend as in the printed trace.
         let words = "@ client request   [ batch that waits for more values   \
                      ! event or decision of a node   # step of the story";
         self.text(20, y + 5, "xml:space=\"preserve\"", words);
-        y + LINE
+        y + LINE_HEIGHT
     }
 }
 

@@ -65,7 +65,7 @@ impl Tracer<'_> {
             (false, false) => format!("; n{node} replies immediately"),
         };
         if is_down {
-            self.late_values.insert(value);
+            self.queued_values.insert(value);
         }
         let words = format!("a client sends n{node} the {item} {value}{reply}");
         self.line(Tone::Plain, &[(node, '@')], &words);

@@ -1,7 +1,7 @@
 //! An index of a recorded run: messages, operations, faults and logs. It works for any node.
 //!
 //! [`Files::parse`] builds it from a [stream](super::stream) of events. It takes about 250 bytes
-//! per message whatever the message's size, because [bodies](Body) stay on disk.
+//! per message regardless of size, because [bodies](Body) stay on disk.
 
 mod body;
 mod files;
@@ -45,7 +45,7 @@ pub struct Recorded<'a> {
     pub messages: Vec<Message<'a>>,
     /// Client operations, in order of invocation.
     pub operations: Vec<Operation<'a>>,
-    /// In chronological order.
+    /// Partitions, in chronological order.
     pub partitions: Vec<Partition>,
     /// When each node was down or paused.
     pub outages: Vec<Vec<Outage>>,

@@ -45,8 +45,12 @@ impl Edn {
 
     /// A map whose keys are keywords: `{:valid? true}`.
     pub fn map<'a>(pairs: impl IntoIterator<Item = (&'a str, Edn)>) -> Edn {
-        let pairs = pairs.into_iter();
-        Edn::Map(pairs.map(|(key, value)| (Edn::word(key), value)).collect())
+        Edn::Map(
+            pairs
+                .into_iter()
+                .map(|(key, value)| (Edn::word(key), value))
+                .collect(),
+        )
     }
 
     /// The value on one line.
@@ -64,8 +68,8 @@ impl Edn {
         out
     }
 
-    /// Writes the value starting at this column, and breaks it if it is too wide. Without a column
-    /// it stays on one line.
+    /// Writes the value starting at this column, and breaks it if it is too wide. If `column` is
+    /// `None`, it stays on one line.
     fn write(&self, column: Option<usize>, out: &mut String) {
         let column = column.filter(|column| column + self.line().chars().count() > WIDTH);
         let after = |width: usize| column.map(|column| column + width);

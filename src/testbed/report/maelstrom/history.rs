@@ -1,11 +1,11 @@
-//! `history.txt` and `history.edn`: the operations of `history.jsonl` in Jepsen's notation.
+//! `history.txt` and `history.edn`: the operations from `history.jsonl` in Jepsen's notation.
 //!
 //! ```text
 //! 0 :invoke :read nil
 //! 0 :ok     :read [0 1 2]
 //! ```
 //!
-//! (There is a tab between the columns.)
+//! (The columns are tab-separated.)
 //!
 //! A Jepsen *process* runs one operation at a time. An operation with an unknown outcome may still
 //! take effect, so a new process takes over.
@@ -28,7 +28,7 @@ use hubcast::time::Instant;
 /// The maximum size of `history.txt`, in bytes.
 ///
 /// Each set read lists all values, so the size is quadratic in the run's length. The standard run
-/// takes 3 MB.
+/// produces 3 MB.
 const MAX_LENGTH: usize = 256 << 20;
 
 /// The placeholder for a `history.txt` that would be too large.
@@ -151,8 +151,7 @@ impl Processes {
         }
     }
 
-    /// The op for a recorded event, and the event's details. `None` if it is not about an
-    /// operation.
+    /// The op for a recorded event, and the event's details. `None` for non-operation events.
     pub fn event<'a>(&mut self, entry: &Entry<'a>) -> Option<(Op, &'a Json<'a>)> {
         let Event::Operation {
             client,
@@ -162,9 +161,9 @@ impl Processes {
         else {
             return None;
         };
-        let nothing = || (client, String::new(), Edn::word("nil"), entry.time);
+        let initial = || (client, String::new(), Edn::word("nil"), entry.time);
         let current = self.current.entry(client);
-        let (process, operation, value, begun) = current.or_insert_with(nothing);
+        let (process, operation, value, begun) = current.or_insert_with(initial);
         if let Some(name) = line.get("op").and_then(Json::as_str) {
             // A `kafka` client picks its keys and asks where to start.
             *operation = name.replace("list_committed_offsets", "assign");

@@ -1,4 +1,4 @@
-//! Writes a run's results in Maelstrom's formats, so that existing scripts and habits work.
+//! Writes a run's results in Maelstrom's formats, so that existing scripts and workflows work.
 //!
 //! | file | content |
 //! |---|---|

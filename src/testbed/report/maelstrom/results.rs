@@ -1,4 +1,4 @@
-//! The content of `results.edn`.
+//! The contents of `results.edn`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use crate::workloads::{PossibleSums, Role, Rule};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-/// The results, with Maelstrom's keys in Maelstrom's order. `statistics` summarises the history.
+/// The results, with the same keys and order as Maelstrom. `statistics` summarises the history.
 pub fn results(result: &RunResult, statistics: &Statistics) -> Edn {
     let valid = || Edn::map([(":valid?", Edn::word(true))]);
     let perf = [
@@ -59,8 +59,7 @@ fn stats(result: &RunResult) -> Edn {
     kinds.sort_by_key(|(name, _)| *name);
     let counts = |valid: bool, kinds: &[(&str, &KindCounts)]| {
         let sum = |count: fn(&KindCounts) -> u64| {
-            let counts = kinds.iter().map(|(_, kind)| count(kind));
-            Edn::word(counts.sum::<u64>())
+            Edn::word(kinds.iter().map(|(_, kind)| count(kind)).sum::<u64>())
         };
         vec![
             (":valid?", Edn::word(valid)),
@@ -273,7 +272,7 @@ mod tests {
     }
 
     /// The `:workload` entry for a run without a history.
-    fn of_workload(name: Name, problems: &[&str]) -> Edn {
+    fn workload_entry(name: Name, problems: &[&str]) -> Edn {
         workload(
             &run(name, problems),
             &Statistics::new(name, &Verdict::default()),
@@ -307,7 +306,7 @@ mod tests {
                    :info-txn-causes";
         let registers = ":valid? :results{} :failures";
         let txns = ":valid? :anomaly-types :anomalies";
-        for (name, keys_of_all) in [
+        for (name, expected_keys) in [
             (Name::Broadcast, set),
             (Name::GSet, set),
             (Name::UniqueIds, ids),
@@ -316,13 +315,13 @@ mod tests {
             (Name::Txn, txns),
             (Name::TxnListAppend, txns),
         ] {
-            assert_eq!(keys(&of_workload(name, &[])), keys_of_all, "{name:?}");
-            let invalid = keys(&of_workload(name, &["wrong"]));
-            assert_eq!(invalid, format!("{keys_of_all} :errors"), "{name:?}");
+            assert_eq!(keys(&workload_entry(name, &[])), expected_keys, "{name:?}");
+            let invalid = keys(&workload_entry(name, &["wrong"]));
+            assert_eq!(invalid, format!("{expected_keys} :errors"), "{name:?}");
         }
         for name in [Name::Echo, Name::GCounter, Name::PnCounter] {
             for problems in [&[][..], &["wrong"]] {
-                let keys = keys(&of_workload(name, problems));
+                let keys = keys(&workload_entry(name, problems));
                 assert_eq!(keys, ":valid? :errors", "{name:?}");
             }
         }

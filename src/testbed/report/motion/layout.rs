@@ -46,7 +46,7 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
             .collect();
         if share(&|src, dest| links.contains(&(src, dest))) >= MIN_SHARE {
             let points = match topology {
-                Topology::Tree(fan) => tree(nodes, fan),
+                Topology::Tree(fanout) => tree(nodes, fanout),
                 _ => grid(nodes),
             };
             let edges = edges(links);
@@ -108,27 +108,27 @@ fn star(nodes: usize, hub: usize) -> Vec<Point> {
 }
 
 /// Puts the root at the top, and centres each node above its children.
-fn tree(nodes: usize, fan: usize) -> Vec<Point> {
+fn tree(nodes: usize, fanout: usize) -> Vec<Point> {
     let mut points = vec![(0.0, 0.0); nodes];
     let mut leaves = 0.0;
-    place_branch(0, 0.0, fan, &mut leaves, &mut points);
-    let lowest = points.iter().map(|(_, depth)| *depth).fold(1.0, f64::max);
+    place_subtree(0, 0.0, fanout, &mut leaves, &mut points);
+    let max_depth = points.iter().map(|(_, depth)| *depth).fold(1.0, f64::max);
     let last = f64::max(leaves - 1.0, 1.0);
     for (x, y) in &mut points {
-        (*x, *y) = (*x / last, *y / lowest);
+        (*x, *y) = (*x / last, *y / max_depth);
     }
     points
 }
 
 /// Positions a subtree. `leaves` counts the leaves placed so far.
-fn place_branch(node: usize, depth: f64, fan: usize, leaves: &mut f64, points: &mut [Point]) {
-    let children = node * fan + 1..(node * fan + fan + 1).min(points.len());
+fn place_subtree(node: usize, depth: f64, fanout: usize, leaves: &mut f64, points: &mut [Point]) {
+    let children = node * fanout + 1..(node * fanout + fanout + 1).min(points.len());
     let x = if children.is_empty() {
         *leaves += 1.0;
         *leaves - 1.0
     } else {
         let (first, last) = (children.start, children.end - 1);
-        children.for_each(|child| place_branch(child, depth + 1.0, fan, leaves, points));
+        children.for_each(|child| place_subtree(child, depth + 1.0, fanout, leaves, points));
         (points[first].0 + points[last].0) / 2.0
     };
     points[node] = (x, depth);
@@ -141,8 +141,10 @@ mod tests {
     /// The messages that flooding sends in this topology.
     fn flood(topology: Topology, nodes: usize) -> Vec<(usize, usize)> {
         let edges = |node| {
-            let neighbours = topology.neighbours(nodes, node).into_iter();
-            neighbours.map(move |other| (node, other))
+            topology
+                .neighbours(nodes, node)
+                .into_iter()
+                .map(move |other| (node, other))
         };
         (0..nodes).flat_map(edges).collect()
     }

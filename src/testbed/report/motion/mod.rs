@@ -27,13 +27,13 @@ const TOP: f64 = 66.0;
 /// The space below the square, for the count.
 const BOTTOM: f64 = 64.0;
 
-/// The default playing time in seconds, excluding the pause.
+/// The default playback time in seconds, excluding the pause.
 const PLAY_TIME: f64 = 6.0;
 
 /// The pause before the animation loops, in seconds.
 const PAUSE: f64 = 1.5;
 
-/// The number of keyframes at which a node or count can change.
+/// How many keyframes are available for node and count changes.
 const FRAMES: f64 = 50.0;
 
 /// One run to animate.
@@ -61,7 +61,7 @@ struct Clock {
     /// The slowdown factor.
     slower: f64,
     /// The length of one loop, in seconds.
-    round: f64,
+    period: f64,
     /// How much of the run is shown, in seconds.
     length: f64,
 }
@@ -83,7 +83,7 @@ impl Clock {
         let slower = slower.unwrap_or(PLAY_TIME / length);
         Clock {
             slower,
-            round: length * slower + PAUSE,
+            period: length * slower + PAUSE,
             length,
         }
     }
@@ -95,7 +95,7 @@ impl Clock {
 
     /// Converts seconds of run time to a percentage of the loop.
     fn percent(&self, seconds: f64) -> f64 {
-        seconds * self.slower / self.round * 100.0
+        seconds * self.slower / self.period * 100.0
     }
 }
 
@@ -129,24 +129,24 @@ pub fn picture(scenes: &[Scene], slower: Option<f64>) -> String {
 
 /// The CSS animations: one per frame in which something appears, and one per flight duration.
 fn motion(clock: &Clock, frames: &BTreeSet<usize>, lengths: &BTreeSet<usize>) -> String {
-    let round = clock.round;
+    let period = clock.period;
     let mut css = String::from("use{opacity:0}\n");
     for frame in frames {
         let at = clock.percent(*frame as f64 / FRAMES * clock.length);
         let _ = writeln!(
             css,
             "@keyframes k{frame}{{0%,{at:.1}%{{opacity:0}}{:.1}%,to{{opacity:1}}}}\
-             .k{frame}{{animation:k{frame} {round:.2}s infinite}}",
+             .k{frame}{{animation:k{frame} {period:.2}s infinite}}",
             at + 0.1
         );
     }
     for length in lengths {
         let end = *length as f64 / 10.0;
-        let there = "transform:translate(var(--x),var(--y))";
+        let destination = "transform:translate(var(--x),var(--y))";
         let _ = writeln!(
             css,
-            "@keyframes g{length}{{0%{{opacity:1}}{end}%{{opacity:1;{there}}}{:.2}%,to{{opacity:0;{there}}}}}\
-             .g{length}{{animation:g{length} {round:.2}s linear infinite}}",
+            "@keyframes g{length}{{0%{{opacity:1}}{end}%{{opacity:1;{destination}}}{:.2}%,to{{opacity:0;{destination}}}}}\
+             .g{length}{{animation:g{length} {period:.2}s linear infinite}}",
             end + 0.01
         );
     }
@@ -156,14 +156,18 @@ fn motion(clock: &Clock, frames: &BTreeSet<usize>, lengths: &BTreeSet<usize>) ->
 /// The alt text, which describes the whole picture in a sentence or two.
 fn describe(scenes: &[Scene]) -> String {
     let count = |scene: &Scene, end: End| {
-        let messages = scene.flights.messages.iter();
-        messages.filter(|flight| flight.end == end).count()
+        scene
+            .flights
+            .messages
+            .iter()
+            .filter(|flight| flight.end == end)
+            .count()
     };
     let facts: Vec<String> = scenes
         .iter()
         .map(|scene| {
             let all = plural(scene.flights.messages.len(), "message");
-            let (old, lost) = (count(scene, End::Redundant), count(scene, End::Dropped));
+            let (redundant, dropped) = (count(scene, End::Redundant), count(scene, End::Dropped));
             let full = scene
                 .flights
                 .arrivals
@@ -179,8 +183,8 @@ fn describe(scenes: &[Scene]) -> String {
                 1 => text += &format!(", one of which {one}"),
                 count => text += &format!(", {count} of which {several}"),
             };
-            add(old, "brings nothing new", "bring nothing new");
-            add(lost, "is lost", "are lost");
+            add(redundant, "brings nothing new", "bring nothing new");
+            add(dropped, "is lost", "are lost");
             if scene.title.is_empty() {
                 text
             } else {

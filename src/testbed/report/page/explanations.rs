@@ -1,4 +1,4 @@
-//! The report's explanations, and the messages that carry each item, for any node.
+//! Builds the report's explanations and finds the messages that carry each item, for any program.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -20,9 +20,9 @@ const MAX_RECORDING: u64 = 30_000_000;
 /// The size limit for carrier lists before packing, in bytes.
 const MAX_CARRIERS: usize = 12_000_000;
 
-/// The suffix that turns a node's name into the item for its last read. The name alone is
-/// ambiguous: if the node has left requests unanswered, it selects those instead. `recording.js`
-/// uses the same suffix.
+/// The suffix that makes a node's name refer to its last read. The name alone is ambiguous: if the
+/// node has left requests unanswered, it selects those instead. `recording.js` uses the same
+/// suffix.
 const LAST_READ: &str = ":read";
 
 /// The explanations and each item's messages; empty if the recording is too long or the workload
@@ -44,7 +44,7 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
     if wrong.is_empty() && !result.causes.is_empty() {
         wrong = all.find_wrong_items();
     }
-    let explanations = explain(&*all, &run, &wanted(result, &wrong));
+    let explanations = explain(&*all, &run, &likely_items(result, &wrong));
     let mut members = vec![
         ("stories", packed(&explanations)),
         ("wrong_items", strings(&wrong)),
@@ -60,19 +60,19 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
 
 /// The items that a reader is likely to pick: those with a problem, then the slowest. A node that
 /// got a stale read from `seq-kv` has its own explanation.
-fn wanted(result: &ExplainedRun, wrong: &[String]) -> Vec<String> {
+fn likely_items(result: &ExplainedRun, wrong: &[String]) -> Vec<String> {
     let causes = result.causes.iter().map(|cause| cause.item.clone());
     let mut stable: Vec<_> = result.verdict.stable.iter().collect();
     stable.sort_by_key(|item| std::cmp::Reverse(item.latency));
     let stable = stable.into_iter().map(|item| item.value.to_string());
-    let misled = result
+    let stale_readers = result
         .verdict
         .stale_reads
         .iter()
         .map(|(node, _)| format!("{node}{LAST_READ}"));
     let mut seen = BTreeSet::new();
     causes
-        .chain(misled)
+        .chain(stale_readers)
         .chain(wrong.iter().cloned())
         .chain(stable)
         .filter(|item| seen.insert(item.clone()))
@@ -153,7 +153,7 @@ fn carriers(all: &dyn Explainer, run: &Recorded<'_>) -> (String, bool) {
     (list(entries), length <= MAX_CARRIERS)
 }
 
-/// The line of `messages.jsonl` that records a message's send. The report uses it as an id.
+/// The line in `messages.jsonl` where a message is sent. The report uses it as an id.
 fn line_of(run: &Recorded<'_>, message: usize) -> usize {
     run.messages[message].sent.index as usize
 }

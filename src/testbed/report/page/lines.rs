@@ -17,8 +17,8 @@ use crate::support::terminal::strip_controls;
 
 /// The size limit for the lines in a report, in bytes.
 ///
-/// This fits 21,000 hubcast messages, or 200 s of the standard run. Such a report takes a browser
-/// about a second longer to load than a short one.
+/// This is enough for 21,000 hubcast messages, or 200 s of the standard run. Such a report takes a
+/// browser about a second longer to load than a short one.
 pub const MAX_LINES: usize = 12_000_000;
 
 /// The size limit for the packed lines, in bytes.
@@ -91,7 +91,7 @@ mod tests {
     use hubcast::time::Instant;
 
     /// The embedded lines for this recording and n0's log, and whether they are complete.
-    fn lines_of(recording: &str, log: &[(u64, &[u8])]) -> (String, bool) {
+    fn embedded_lines(recording: &str, log: &[(u64, &[u8])]) -> (String, bool) {
         in_scratch_dir(|dir| {
             fs::create_dir_all(dir.join("node-logs")).expect("a directory");
             fs::write(dir.join("messages.jsonl"), recording).expect("a recording");
@@ -104,9 +104,9 @@ mod tests {
             file.flush().expect("a disk");
             // n1 did not start, so it has no log.
             let nodes = ["n0".into(), "n1".into()];
-            let (packed, is_whole) = pack_lines(dir, &nodes).expect("the recording is there");
+            let (packed, is_complete) = pack_lines(dir, &nodes).expect("the recording is there");
             assert!(packed.len() <= MAX_PACKED);
-            (unpack(&packed), is_whole)
+            (unpack(&packed), is_complete)
         })
     }
 
@@ -122,7 +122,7 @@ mod tests {
             {\"t\":5,\"event\":\"heal\"}\n{\"event\":\"truncated\"}\n\
             n0 t=1.500000 \u{FFFD} <b>\n\
             n0 t=1.600001 level=warn event=torn journal=\u{FFFD}\n";
-        assert_eq!(lines_of(recording, &log), (expected.into(), true));
+        assert_eq!(embedded_lines(recording, &log), (expected.into(), true));
     }
 
     #[test]
@@ -134,8 +134,8 @@ mod tests {
             (1_500_000, b"level=info event=init"),
             (1_500_001, b"level=info event=healthy"),
         ];
-        let (lines, is_whole) = lines_of(&recording, &log);
-        assert!(!is_whole && lines.len() <= MAX_LINES);
+        let (lines, is_complete) = embedded_lines(&recording, &log);
+        assert!(!is_complete && lines.len() <= MAX_LINES);
         assert!(lines.contains("event=init") && !lines.contains("event=healthy"));
         assert!(lines.ends_with(line));
     }
@@ -152,8 +152,8 @@ mod tests {
             )
         };
         let recording: String = (0..150_000).map(&mut line).collect();
-        let (lines, is_whole) = lines_of(&recording, &[]);
-        assert!(!is_whole && lines.len() > MAX_PACKED / 2);
+        let (lines, is_complete) = embedded_lines(&recording, &[]);
+        assert!(!is_complete && lines.len() > MAX_PACKED / 2);
         assert!(recording.starts_with(&lines) && lines.ends_with('\n'));
     }
 }

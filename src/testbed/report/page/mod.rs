@@ -1,7 +1,7 @@
 //! The HTML report, which replays a run.
 //!
-//! After each run, [`fn@write`] writes `report.html` beside `results.json`. The file has a replay,
-//! a space-time diagram, metrics and charts, and needs no network. Pressing T switches to a
+//! After each run, [`fn@write`] writes `report.html` beside `results.json`. The file contains a
+//! replay, a space-time diagram, metrics and charts, and needs no network. Pressing T switches to a
 //! one-screen view for talks, with just the sentence, tree and diagram.
 //!
 //! The report consists of a template (`page.html`), a stylesheet (`page.css`), a script
@@ -10,13 +10,13 @@
 //! such as links, batches and the backlog. For a long run, the report covers only the start, and
 //! says so.
 //!
-//! **Traces.** The report shows what happened to an item, for any node. The reader picks the item
-//! in a chart or below the problems, and a failed run opens with the trace of its first cause. The
-//! [`explanations`] come from [`causes`](crate::explain::causes), which also finds the items in other
-//! programs' messages.
+//! **Traces.** The report shows what happened to an item, for any node program. The reader picks
+//! the item in a chart or below the problems, and a failed run opens with the trace of its first
+//! cause. The [`explanations`] come from [`causes`](crate::explain::causes), which also finds the
+//! items in other programs' messages.
 //!
 //! **Other programs.** Their messages keep their own types, and travel along the links that the
-//! nodes use. A node fills up according to its reads.
+//! nodes use. How full a node is drawn depends on what its reads return.
 
 mod data;
 
@@ -61,7 +61,7 @@ const SCRIPT: &str = script!(
     "drawing" "tree" "diagram" "descriptions" "legend" "charts" "latency_chart" "message_charts"
     // The reader's selection.
     "details" "message_details" "request_details" "node_details" "picking"
-    // Time, texts and controls.
+    // Time, text and controls.
     "story" "playback" "texts" "disorders" "results" "legends" "controls" "appearance" "start"
 );
 
@@ -72,7 +72,7 @@ const SCRIPT: &str = script!(
 /// If a file cannot be read or written.
 pub fn write(result: &ExplainedRun, dir: &Path) -> io::Result<()> {
     let traces = explanations::members(result, dir);
-    fs::write(dir.join("report.html"), page(result, dir, traces)?)
+    fs::write(dir.join("report.html"), render(result, dir, traces)?)
 }
 
 /// Writes `report.html` for a run that ended in `failure`, covering the events up to that point.
@@ -106,7 +106,7 @@ pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result
     let result = ExplainedRun::from(RunResult::new(options, counts, Verdict::default()));
     // The report opens where the run ended.
     let ended = vec![("has_failed", "true".into())];
-    fs::write(dir.join("report.html"), page(&result, dir, ended)?)
+    fs::write(dir.join("report.html"), render(&result, dir, ended)?)
 }
 
 /// Zero counts for each kind of request in the workload.
@@ -122,7 +122,7 @@ fn empty_counts(options: &Options) -> Counts {
 }
 
 /// Renders a run's report. `others` are the optional members of its data.
-fn page(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<String> {
+fn render(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<String> {
     let options = &result.options;
     let title = format!(
         "{}, {}, seed {}",
@@ -139,7 +139,7 @@ fn page(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<St
 fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
     let header = style::header(program, "", r#"<span class="badge" id="badge"></span>"#);
     let (program, title) = (in_html(program), in_html(title));
-    let (text, data) = (in_html(text), in_script(data));
+    let (text, data) = (in_html(text), escape_for_script(data));
     // In template order, so that inserted text is never searched for the next placeholder.
     let slots = [
         ("<!--PROGRAM-->", program.as_str()),
@@ -164,7 +164,7 @@ fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
 
 /// Makes JSON safe inside a script element. A `<` occurs only in strings, where it can be escaped,
 /// and that rules out `</script>` and `<!--`.
-fn in_script(json: &str) -> String {
+fn escape_for_script(json: &str) -> String {
     json.replace('<', "\\u003c")
 }
 
@@ -174,7 +174,7 @@ mod tests {
     use crate::run::options::Job;
     use crate::tests::in_scratch_dir;
 
-    fn page_of(recording: &str, bin: Option<&str>) -> String {
+    fn render_report(recording: &str, bin: Option<&str>) -> String {
         let mut options = Options::new(Job::Partition);
         options.nodes.count = 3;
         options.virtual_time = true;
@@ -187,7 +187,7 @@ mod tests {
         in_scratch_dir(|dir| {
             fs::create_dir_all(dir).expect("a directory");
             fs::write(dir.join("messages.jsonl"), recording).expect("a recording");
-            page(&result, dir, Vec::new()).expect("a page")
+            render(&result, dir, Vec::new()).expect("a page")
         })
     }
 
@@ -198,7 +198,7 @@ mod tests {
         let line =
             r#"{"t":601,"event":"send","id":7,"message":{"src":"n2","dest":"n0","body":{"x":""#;
         let recording = format!("{line}{text}\"}}}}}}\n");
-        let page = page_of(&recording, None);
+        let page = render_report(&recording, None);
         let begin = r#"<script type="application/json" id="data">"#;
         let (_, rest) = page.split_once(begin).expect("the data");
         let (data, rest) = rest.split_once("</script>").expect("its end");
@@ -211,7 +211,7 @@ mod tests {
 
     #[test]
     fn names_the_program_under_test() {
-        let page = page_of("", Some("solutions/my.py"));
+        let page = render_report("", Some("solutions/my.py"));
         assert!(page.contains("<title>my.py: partition"), "{page}");
         assert!(page.contains("<h1>my.py <small"));
     }

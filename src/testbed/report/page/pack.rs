@@ -21,7 +21,7 @@
 //! | number | how far back the repeated text begins |
 //! | number | the length of the repeated text |
 //!
-//! These numbers are in base 26, with letters as digits and a capital as the last: `bD` is 29.
+//! These numbers are in base 26, written in letters, with the last one capitalised: `bD` is 29.
 
 /// The maximum number of digits in a delta-encoded number. JavaScript can represent such numbers,
 /// and twice their difference, exactly.
@@ -29,11 +29,11 @@ const MAX_DIGITS: usize = 15;
 
 /// The minimum match length, in bytes.
 ///
-/// A distance takes about four letters. This value minimises the standard run's report.
-const MIN_LENGTH: usize = 14;
+/// A distance takes about four letters. This value gives the smallest report for the standard run.
+const MIN_MATCH: usize = 14;
 
 /// The number of values that [`hash`] can return.
-const HASHES: usize = 1 << 16;
+const TABLE_SIZE: usize = 1 << 16;
 
 /// Compresses a string.
 pub fn pack(text: &str) -> String {
@@ -43,7 +43,7 @@ pub fn pack(text: &str) -> String {
 
 /// Replaces each number with its difference from the last one that followed the same text.
 fn replace_numbers(text: &str) -> String {
-    let mut last_numbers = vec![0; HASHES];
+    let mut last_numbers = vec![0; TABLE_SIZE];
     let (mut out, mut rest) = (String::new(), text);
     while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
         let (before, number) = rest.split_at(start);
@@ -67,15 +67,15 @@ fn replace_numbers(text: &str) -> String {
 /// Replaces repeated text with back-references.
 fn replace_repetitions(text: &str) -> String {
     let bytes = text.as_bytes();
-    // The last position of each `MIN_LENGTH`-byte sequence, by hash. Hashes can collide, so the
+    // The last position of each `MIN_MATCH`-byte sequence, by hash. Hashes can collide, so the
     // bytes are compared too.
-    let mut positions = vec![0; HASHES];
+    let mut positions = vec![0; TABLE_SIZE];
     let mut packed = String::new();
     push_number(&mut packed, bytes.len());
     // The literal is `new..at`, and the match is `at..end`.
     let (mut new, mut end) = (0, 0);
-    for at in 0..(bytes.len() + 1).saturating_sub(MIN_LENGTH) {
-        let entry = hash(&bytes[at..at + MIN_LENGTH]);
+    for at in 0..(bytes.len() + 1).saturating_sub(MIN_MATCH) {
+        let entry = hash(&bytes[at..at + MIN_MATCH]);
         let position = std::mem::replace(&mut positions[entry], at);
         if at < end {
             continue;
@@ -86,7 +86,7 @@ fn replace_repetitions(text: &str) -> String {
             .zip(&bytes[position..])
             .take_while(|(own, other)| own == other && own.is_ascii())
             .count();
-        if position < at && length >= MIN_LENGTH {
+        if position < at && length >= MIN_MATCH {
             push_step(&mut packed, &text[new..at], at - position, length);
             end = at + length;
             new = end;
@@ -96,9 +96,9 @@ fn replace_repetitions(text: &str) -> String {
     packed
 }
 
-fn push_step(packed: &mut String, new: &str, distance: usize, length: usize) {
-    push_number(packed, new.len());
-    packed.push_str(new);
+fn push_step(packed: &mut String, literal: &str, distance: usize, length: usize) {
+    push_number(packed, literal.len());
+    packed.push_str(literal);
     push_number(packed, distance);
     push_number(packed, length);
 }
@@ -161,7 +161,7 @@ mod tests {
     }
 
     fn restore_numbers(text: &str) -> String {
-        let mut last_numbers = vec![0; HASHES];
+        let mut last_numbers = vec![0; TABLE_SIZE];
         let mut out = String::new();
         let mut rest = text;
         while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {

@@ -58,11 +58,11 @@ pub fn make_room(store: &Path, list: &mut File, kind: Kind) -> io::Result<bool> 
     let mut text = String::new();
     list.read_to_string(&mut text)?;
     let mut runs = listed_runs(store, &text);
-    let mut rivals = runs.clone();
-    rivals.retain(|run| Kind::of(name_of(run)) == kind);
+    let mut same_kind = runs.clone();
+    same_kind.retain(|run| Kind::of(name_of(run)) == kind);
     let latest = store.join("latest").canonicalize().ok();
-    for (index, run) in rivals.iter().enumerate().rev().skip(MAX_RUNS - 1) {
-        let is_superseded = rivals[index + 1..]
+    for (index, run) in same_kind.iter().enumerate().rev().skip(MAX_RUNS - 1) {
+        let is_superseded = same_kind[index + 1..]
             .iter()
             .any(|later| name_of(later) == name_of(run));
         if is_superseded && store.join(run).canonicalize().ok() != latest {
@@ -71,7 +71,7 @@ pub fn make_room(store: &Path, list: &mut File, kind: Kind) -> io::Result<bool> 
         }
     }
 
-    let must_warn = rivals.len() + 1 >= MAX_RUNS && !text.lines().any(|line| line == WARNED);
+    let needs_warning = same_kind.len() + 1 >= MAX_RUNS && !text.lines().any(|line| line == WARNED);
     let is_kept = |line: &&str| {
         let path = Path::new(line.split('"').nth(1).unwrap_or_default());
         !(line.starts_with(RUN) || line.starts_with(PAGE))
@@ -80,12 +80,12 @@ pub fn make_room(store: &Path, list: &mut File, kind: Kind) -> io::Result<bool> 
     let kept: String = text
         .lines()
         .filter(is_kept)
-        .chain(must_warn.then_some(WARNED))
+        .chain(needs_warning.then_some(WARNED))
         .map(|line| format!("{line}\n"))
         .collect();
     list.set_len(0)?;
     list.write_all(kept.as_bytes())?;
-    Ok(must_warn)
+    Ok(needs_warning)
 }
 
 fn delete(store: &Path, run: &str) {

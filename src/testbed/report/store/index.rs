@@ -57,7 +57,7 @@ pub(super) fn write(store: &Path) -> io::Result<()> {
     file.set_len(page.len() as u64)
 }
 
-/// Returns a whole page. `subtitle` is plain text, `navigation` and `content` are HTML.
+/// Returns a complete HTML page. `subtitle` is plain text, `navigation` and `content` are HTML.
 pub fn page(subtitle: &str, navigation: &str, content: &str) -> String {
     format!(
         "<!DOCTYPE html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
@@ -187,7 +187,8 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
     )
 }
 
-/// The command behind a run. Without results, falls back to the directory's `name` and `part`.
+/// The command that produced a run. Without results, falls back to the directory's `name` and
+/// `part`.
 fn command(results: &Json<'_>, name: &str, part: &str) -> String {
     let text = |key| results.get(key).and_then(Json::as_str);
     match (text("command"), text("workload").unwrap_or(name)) {
@@ -218,7 +219,7 @@ fn describe_setup(results: &Json<'_>, listed: Option<&Listed>) -> String {
 /// Renders a run's verdict as HTML.
 fn verdict(dir: &Path, name: &str, listed: Option<&Listed>) -> String {
     let listed = listed.map(|listed| listed.verdict.as_str());
-    let (class, text) = match (listed, last_valid(dir).as_deref()) {
+    let (class, text) = match (listed, read_final_validity(dir).as_deref()) {
         (Some(""), _) => ("soft", "story"),
         (Some("PASS"), _) | (None, Some("true")) => ("badge", "PASS"),
         (Some("INCONCLUSIVE"), _) => ("badge inconclusive", "INCONCLUSIVE"),
@@ -242,7 +243,7 @@ fn readable_time(name: &str) -> String {
 
 /// The last `:valid?` in `results.edn`, which is the run's verdict. The file may be long, so only
 /// its end is read.
-fn last_valid(dir: &Path) -> Option<String> {
+fn read_final_validity(dir: &Path) -> Option<String> {
     let mut file = File::open(dir.join("results.edn")).ok()?;
     let length = file.metadata().ok()?.len();
     file.seek(SeekFrom::Start(length.saturating_sub(100)))

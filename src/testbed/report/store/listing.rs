@@ -15,7 +15,7 @@ pub(super) const RUN: &str = "hubcastRun(\"";
 /// The prefix of a report entry.
 pub(super) const PAGE: &str = "hubcastPage(";
 
-/// Marks that the user has been warned about eviction.
+/// Records that the user has been warned about eviction.
 pub(super) const WARNED: &str = "// Older runs are deleted.";
 
 /// The first line of a new list.
@@ -98,9 +98,9 @@ fn parse(line: &str) -> Option<(String, Listed)> {
     let arguments = line.strip_prefix(PAGE)?.strip_suffix(");")?;
     let arguments = format!("[{arguments}]");
     let json = Json::parse(arguments.as_bytes()).ok()?;
-    let mut texts = json.as_array()?.iter().filter_map(Json::as_str);
-    let (dir, _) = texts.next()?.rsplit_once('/')?;
-    let mut next = || texts.next().unwrap_or_default().to_owned();
+    let mut strings = json.as_array()?.iter().filter_map(Json::as_str);
+    let (dir, _) = strings.next()?.rsplit_once('/')?;
+    let mut next = || strings.next().unwrap_or_default().to_owned();
     let (verdict, program) = (next(), next());
     Some((dir.to_owned(), Listed { verdict, program }))
 }

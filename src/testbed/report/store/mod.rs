@@ -4,7 +4,7 @@
 //! uses `store/<workload>/<time>/`, as Maelstrom does, and [evicts](eviction) old runs. The links
 //! `store/latest`, `store/current` and `store/<workload>/latest` point to the newest run as soon as
 //! it starts. Some file systems have no symlinks, and a copy of `store` may have directories in
-//! their place. The run then goes on without the link, or moves the directory aside, with a
+//! their place. The run then continues without the link, or moves the directory aside, with a
 //! warning.
 //!
 //! `store/runs.js` records which runs are hubcast's, for eviction and for the
@@ -77,13 +77,13 @@ impl RunDir {
         fs::create_dir_all(store)?;
         // Start runs one at a time, or one could see an empty list and mistake it for a user's
         // file.
-        let _turn = File::open(store).inspect(|directory| drop(directory.lock()));
+        let _guard = File::open(store).inspect(|directory| drop(directory.lock()));
         let list_path = listing::path(store);
         let mut list = listing::open(&list_path)?;
         // Every run holds a shared lock, so getting the exclusive one means that no other run is
         // active.
         let mut warnings = Vec::new();
-        if is_alone(&list) {
+        if try_lock_exclusive(&list) {
             if eviction::make_room(store, &mut list, Kind::of(name))? {
                 warnings.push(format!(
                     "{} keeps only the last {MAX_RUNS} runs, so new runs delete old ones. \
@@ -97,7 +97,7 @@ impl RunDir {
         let _ = list.lock_shared();
         fs::create_dir_all(store.join(name))?;
         let (run, time) = loop {
-            let time = time_name(UNIX_EPOCH.elapsed().unwrap_or_default());
+            let time = format_timestamp(UNIX_EPOCH.elapsed().unwrap_or_default());
             let run = format!("{name}/{time}");
             match fs::create_dir(store.join(&run)) {
                 Ok(()) => break (run, time),
@@ -141,11 +141,11 @@ impl RunDir {
     }
 
     /// Adds an "all runs" link to a report in the subdirectory `part`.
-    pub fn add_links(&self, part: &str, page: String) -> String {
+    pub fn add_links(&self, part: &str, html: String) -> String {
         let index = self.list.as_ref().and_then(|_| index_path(self.store()));
         let name = index.as_deref().and_then(Path::file_name);
-        let (Some(name), Some((before, after))) = (name, page.rsplit_once("</body>")) else {
-            return page;
+        let (Some(name), Some((before, after))) = (name, html.rsplit_once("</body>")) else {
+            return html;
         };
         format!(
             "{before}<script data-index=\"{}\" data-depth=\"{}\">\n{}</script>\n</body>{after}",
@@ -165,31 +165,31 @@ impl RunDir {
     /// # Errors
     ///
     /// [`Failure`] if the files cannot be written.
-    pub fn link_page(&self, part: &str, listed: &Listed) -> Result<(), Failure> {
-        let page = self.path.join(part).join("report.html");
-        if self.list.is_none() || !page.exists() {
+    pub fn link_report(&self, part: &str, listed: &Listed) -> Result<(), Failure> {
+        let report = self.path.join(part).join("report.html");
+        if self.list.is_none() || !report.exists() {
             return Ok(());
         }
-        let text = fs::read_to_string(&page)
-            .map_err(with_path(&page))
+        let text = fs::read_to_string(&report)
+            .map_err(with_path(&report))
             .map_err(Failure::cannot("read the report"))?;
-        fs::write(&page, self.add_links(part, text))
-            .map_err(with_path(&page))
+        fs::write(&report, self.add_links(part, text))
+            .map_err(with_path(&report))
             .map_err(Failure::cannot_write)?;
-        self.list_page(part, listed)
+        self.list_report(part, listed)
     }
 
-    /// Lists a report that already has its links.
+    /// Adds an already linked report to the list of runs.
     ///
     /// # Errors
     ///
     /// [`Failure`] if the list cannot be written.
-    pub fn list_page(&self, part: &str, listed: &Listed) -> Result<(), Failure> {
+    pub fn list_report(&self, part: &str, listed: &Listed) -> Result<(), Failure> {
         let Some(mut list) = self.list.as_ref() else {
             return Ok(());
         };
-        let page = self.path.join(part).join("report.html");
-        let name = page.strip_prefix(self.store()).unwrap_or(&page);
+        let report = self.path.join(part).join("report.html");
+        let name = report.strip_prefix(self.store()).unwrap_or(&report);
         writeln!(list, "{}", listing::line(&name.to_string_lossy(), listed))
             .map_err(Failure::cannot_write)?;
         index::write(self.store()).map_err(Failure::cannot_write)
@@ -242,7 +242,7 @@ pub fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
 /// Tries to take the exclusive lock, which succeeds only if no other run has the list open.
 ///
 /// A child process shares the file between `fork` and `exec`, so this retries briefly.
-fn is_alone(list: &File) -> bool {
+fn try_lock_exclusive(list: &File) -> bool {
     (0..10).any(|attempt| {
         std::thread::sleep(Duration::from_millis(attempt));
         list.try_lock().is_ok()
@@ -296,8 +296,8 @@ fn is_run_link(link: &Path) -> bool {
 }
 
 /// Formats a Unix time as a directory name, in UTC: `20261218T051822.123Z`.
-fn time_name(since_1970: Duration) -> String {
-    let (seconds, millis) = (since_1970.as_secs(), since_1970.subsec_millis());
+fn format_timestamp(since_epoch: Duration) -> String {
+    let (seconds, millis) = (since_epoch.as_secs(), since_epoch.subsec_millis());
     let (mut days, second) = (seconds / 86_400, seconds % 86_400);
     let is_leap = |year: u64| {
         year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400))

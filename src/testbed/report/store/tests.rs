@@ -3,7 +3,7 @@ use crate::tests::in_scratch_dir;
 
 #[test]
 fn directory_names_are_utc_timestamps() {
-    let name = |seconds| time_name(Duration::from_secs(seconds));
+    let name = |seconds| format_timestamp(Duration::from_secs(seconds));
     assert_eq!(name(0), "19700101T000000.000Z");
     assert_eq!(name(951_782_400), "20000229T000000.000Z");
     assert_eq!(name(1_767_225_599), "20251231T235959.000Z");

@@ -85,7 +85,7 @@ fn recovery(fault: &Fault) -> String {
 fn reached(fault: &Fault) -> String {
     match fault.accepted {
         0 => "-".into(),
-        given => format!("{}/{given}", fault.spread_times.len()),
+        total => format!("{}/{total}", fault.spread_times.len()),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The content of `results.json`.
+//! The contents of `results.json`.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 impl ExplainedRun {
-    /// The content of `results.json`.
+    /// The contents of `results.json`.
     pub fn to_json(&self) -> Json<'static> {
         let (counts, options) = (&self.counts, &self.options);
         let stable = self.stable_latency.map(|values| {
@@ -61,7 +61,7 @@ impl ExplainedRun {
             ("faults", self.faults_json(None)),
             ("partitions", self.faults_json(Some(FaultType::Partition))),
             ("median_recovery_ms", ms(self.median_recovery())),
-            ("promise", self.promise_json()),
+            ("promise", self.target_json()),
             ("limits", object(limits)),
             ("stalls", self.stalls_json()),
             ("latency_judged", Json::Bool(self.is_latency_conclusive())),
@@ -145,20 +145,20 @@ impl ExplainedRun {
 
     /// The latency target, or `null` if the node has none. `kept` is `null` if it is unchecked or
     /// inconclusive.
-    fn promise_json(&self) -> Json<'static> {
-        let Some(promise) = self.options.latency_target() else {
+    fn target_json(&self) -> Json<'static> {
+        let Some(target) = self.options.latency_target() else {
             return Json::Null;
         };
         let kept = self.target_outcome().map(is_met);
         object([
-            ("within_ms", ms(promise.within)),
-            ("network_ms", ms(promise.network)),
-            ("allowed_ms", ms(promise.allowed)),
+            ("within_ms", ms(target.within)),
+            ("network_ms", ms(target.network)),
+            ("allowed_ms", ms(target.allowed)),
             ("kept", or_null(kept)),
         ])
     }
 
-    /// How many operations of this kind began; 0 if the load has no such kind.
+    /// How many operations of this kind began; 0 if the workload has no such kind.
     fn begun(&self, name: &str) -> u64 {
         self.counts
             .kinds
@@ -191,7 +191,7 @@ impl ExplainedRun {
         ])
     }
 
-    /// All faults, or just one tool's. Other programs rely on the list of partitions.
+    /// All faults, or only faults of one type. Other programs rely on the list of partitions.
     /// [`spread`](crate::run::spread) defines `given`, `reached` and the two times.
     fn faults_json(&self, only: Option<FaultType>) -> Json<'static> {
         let faults = self

@@ -16,7 +16,7 @@ impl ExplainedRun {
         let consequence = match self.outcome() {
             Outcome::Inconclusive if self.fails() => "a final poll timed out",
             Outcome::Inconclusive => "a limit was exceeded",
-            Outcome::Fail if has_long_stall && self.may_fail_by_delay() => "the run failed",
+            Outcome::Fail if has_long_stall && self.has_delay_symptoms() => "the run failed",
             _ => return None,
         };
         let stalls = self.describe_stalls()?;
@@ -42,12 +42,12 @@ impl ExplainedRun {
     }
 
     /// Whether the run has a problem that a delay alone could cause.
-    fn may_fail_by_delay(&self) -> bool {
+    fn has_delay_symptoms(&self) -> bool {
         let has_timeouts = self.counts.timeouts > 0 && self.lacks_successes();
         has_timeouts || !self.verdict.lost.is_empty()
     }
 
-    /// Describes the number of stalls and the worst one; `None` if it never did.
+    /// Describes the number of stalls and the worst one; `None` if there were none.
     fn describe_stalls(&self) -> Option<String> {
         let stalls = &self.counts.stalls;
         let worst = stalls.iter().max_by_key(|stall| stall.time)?;

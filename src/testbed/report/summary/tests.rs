@@ -197,19 +197,22 @@ fn a_missed_target_is_excused_if_stalls_explain_it() {
     }
 }
 
-/// An `efficient` result with this one-way latency. The value at `late_at` takes `took`; all others
-/// take 390 ms. The first value is known at 1000 ms. All times are in milliseconds.
-fn with_late_value(latency: u64, late_at: u64, took: u64) -> ExplainedRun {
+/// An `efficient` result with this one-way latency. The value at `late_at` takes `late_latency`;
+/// all others take 390 ms. The first value is known at 1000 ms. All times are in milliseconds.
+fn with_late_value(latency: u64, late_at: u64, late_latency: u64) -> ExplainedRun {
     let mut options = options("");
     options.network.latency = Duration::from_millis(latency);
-    let stable =
-        [(1000, 390), (late_at, took), (5000, 390), (8000, 390)].map(|(known, latency)| {
-            StableItem {
-                value: known as i64,
-                known: Instant::from_millis(known),
-                latency: Duration::from_millis(latency),
-            }
-        });
+    let stable = [
+        (1000, 390),
+        (late_at, late_latency),
+        (5000, 390),
+        (8000, 390),
+    ]
+    .map(|(known, latency)| StableItem {
+        value: known as i64,
+        known: Instant::from_millis(known),
+        latency: Duration::from_millis(latency),
+    });
     let verdict = Verdict {
         stable: stable.into(),
         ..Verdict::default()
@@ -224,13 +227,13 @@ fn only_the_first_round_trip_may_exceed_the_target() {
                 \n  first round trip         446 ms  met (446 ms allowed)\
                 \n  later values             390 ms  met (400 ms allowed)\n";
     assert!(table.ends_with(rows), "{table}");
-    for (latency, late_at, took, verdict) in [
+    for (latency, late_at, late_latency, verdict) in [
         (190, 1380, 446, "PASS"),
         (190, 1380, 447, "FAIL: a value of the first round trip took"),
         (190, 1381, 401, "FAIL: a value took 401 ms"),
         (160, 1100, 401, "FAIL: a value took 401 ms"),
     ] {
-        let line = with_late_value(latency, late_at, took).verdict_line();
+        let line = with_late_value(latency, late_at, late_latency).verdict_line();
         assert!(line.starts_with(verdict), "{line}");
     }
 }
@@ -318,7 +321,7 @@ fn a_node_that_batches_for_650_ms_never_passes_3d() {
 }
 
 #[test]
-fn test_enforces_challenge_limits_only_with_strict() {
+fn the_test_command_enforces_challenge_limits_only_with_strict() {
     let line = "--node-count 25 --rate 100 --latency 100 --bin ./node";
     let args: Vec<String> = line.split(' ').map(String::from).collect();
     let options = Options::new(Job::Test).with(&args).expect("options");

@@ -55,11 +55,11 @@ impl ExplainedRun {
         };
         let mut text = String::new();
         if !limits.is_empty() {
-            let heads: String = limits
+            let headings: String = limits
                 .iter()
                 .map(|each| format!("{:>8} limit  ", each.name))
                 .collect();
-            text += &row("", "result", &heads);
+            text += &row("", "result", &headings);
         }
         if let Some(count) = self.messages_per_op {
             let cells = compare(count, |limits| limits.messages_per_op, "");

@@ -174,8 +174,8 @@ impl ExplainedRun {
         [evidence + &end, reason]
     }
 
-    /// The reasons why the run fails, most important first. Problems that a cause explains are
-    /// omitted, unless there are no others.
+    /// Why the run failed, most important first. Problems that a cause explains are omitted, unless
+    /// there are no others.
     fn failures(&self) -> Vec<String> {
         let (mut failures, _) = self.ranked_problems();
         if failures.is_empty() && self.validity != Validity::Valid {
@@ -200,9 +200,9 @@ impl ExplainedRun {
         failures
     }
 
-    /// The unexplained problems, ranked. The rule whose witness is shown comes before the other
-    /// broken rules, and is outranked only by a problem that could explain them all, such as
-    /// rejected replies. Also returns the index of that rule's cause.
+    /// The unexplained problems, ranked. Among the violated rules, the one with a witness comes
+    /// first. Only a problem that could explain them all, such as rejected replies, ranks higher.
+    /// Also returns the index of the cause that holds the witness.
     fn ranked_problems(&self) -> (Vec<String>, Option<usize>) {
         let mut problems = self.unexplained_problems();
         let witness = self
@@ -233,7 +233,7 @@ impl ExplainedRun {
         (problems, Some(index))
     }
 
-    /// One sentence for each exceeded limit whose check had this outcome.
+    /// Describes each exceeded limit with this outcome, one sentence per limit.
     pub fn describe_excesses(&self, outcome: Outcome) -> Vec<String> {
         self.checks()
             .iter()

@@ -9,10 +9,10 @@ use crate::support::words::plural;
 
 /// Up to this many messages per operation is normal for any cluster size. Waiting for peers or
 /// services can take dozens, and so can periodic full-state exchange among a few nodes.
-const MANY_MESSAGES: f64 = 100.0;
+const MAX_NORMAL_MESSAGES: f64 = 100.0;
 
 /// Warn if clients reach less than this share of the requested rate.
-const FEW_OPERATIONS: f64 = 0.5;
+const MIN_RATE_FRACTION: f64 = 0.5;
 
 impl ExplainedRun {
     /// Warnings to show even if the run passes, one sentence each.
@@ -67,7 +67,7 @@ impl ExplainedRun {
     fn describe_excess_messages(&self) -> Option<String> {
         let nodes = self.options.nodes.count as f64;
         let (count, all) = (self.messages_per_op?, nodes * (nodes - 1.0));
-        (count > all.max(MANY_MESSAGES)).then(|| {
+        (count > all.max(MAX_NORMAL_MESSAGES)).then(|| {
             let breakdown = self
                 .breakdown
                 .as_ref()
@@ -83,8 +83,8 @@ impl ExplainedRun {
     /// it seems to.
     fn describe_slow_clients(&self) -> Option<String> {
         let seconds = self.options.load.time_limit.as_secs_f64();
-        let begun = self.counts.ops as f64 / seconds;
-        let wanted = self.options.load.rate;
+        let actual_rate = self.counts.ops as f64 / seconds;
+        let requested_rate = self.options.load.rate;
         let is_story = !self.options.load.steps.is_empty();
         let why = match self.counts.timeouts {
             0 => {
@@ -104,8 +104,8 @@ impl ExplainedRun {
                 plural(count as usize, "response")
             ),
         };
-        (!is_story && begun > 0.0 && begun < wanted * FEW_OPERATIONS).then(|| {
-            format!("the clients managed only {begun:.0} of the requested {wanted} ops/s: {why}")
+        (!is_story && actual_rate > 0.0 && actual_rate < requested_rate * MIN_RATE_FRACTION).then(|| {
+            format!("the clients managed only {actual_rate:.0} of the requested {requested_rate} ops/s: {why}")
         })
     }
 }

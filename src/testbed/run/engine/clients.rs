@@ -33,7 +33,7 @@ pub struct Client {
     pub final_requests: usize,
     /// The last reply that did not match the pending request, with the reason.
     pub unmatched: Option<String>,
-    /// When each request that Maelstrom's client would have abandoned was sent, by `msg_id`.
+    /// Send times of the requests that Maelstrom's client would have abandoned, by `msg_id`.
     pub abandoned: BTreeMap<i64, Instant>,
 }
 
@@ -60,7 +60,7 @@ pub struct Clients {
     pub next_crash: Option<Instant>,
     /// When the final requests begin.
     pub final_start: Instant,
-    /// Whether an operation is due and is waiting for a free client.
+    /// Whether an operation is due and waiting for a free client.
     pub is_operation_due: bool,
 }
 
@@ -97,7 +97,7 @@ impl Clients {
     }
 
     /// The client that sends `init` to this node after a restart.
-    pub fn restarter_of(&self, node: usize) -> usize {
+    pub fn restart_client_of(&self, node: usize) -> usize {
         self.len() + self.nodes + node
     }
 
@@ -107,7 +107,7 @@ impl Clients {
         (index < self.len() + 2 * self.nodes).then_some(index)
     }
 
-    /// Creates the next position in the history.
+    /// Allocates the next position in the history.
     pub fn create_mark(&mut self, time: Instant) -> Mark {
         self.marks += 1;
         Mark {
@@ -226,8 +226,8 @@ impl Clients {
                     .any(|&free| load.part(free) == load.part(client))
             })
             .collect();
-        let drawn = eligible[self.rng.below(eligible.len() as u64) as usize];
-        free.retain(|&client| load.part(client) == load.part(drawn));
+        let picked = eligible[self.rng.below(eligible.len() as u64) as usize];
+        free.retain(|&client| load.part(client) == load.part(picked));
         let next = free.iter().find(|&&client| client >= self.turn);
         let client = *next.unwrap_or(&free[0]);
         self.end_turn();

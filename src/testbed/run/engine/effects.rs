@@ -11,7 +11,7 @@ struct Pending {
     line: String,
     /// The directions it still applies to, as (source, destination).
     links: Vec<(usize, usize)>,
-    /// For a `lose`, which upcoming message to drop; 1 is the next.
+    /// For a `lose`, which upcoming message to drop (1 means the next one).
     countdown: Option<u64>,
 }
 
@@ -39,7 +39,7 @@ impl Effects {
             Action::Isolate(node) => format!("cut n{node}"),
             Action::Cut(src, dest) => format!("cut n{src} n{dest}"),
             Action::CutLink(one, other) => format!("cut n{one} n{other} both"),
-            // Of the remaining actions, only heals have directions.
+            // Among the remaining actions, only heals affect any links.
             _ => {
                 for cut in self.0.iter_mut().filter(|event| event.countdown.is_none()) {
                     cut.links.retain(|link| !links.contains(link));
@@ -72,7 +72,7 @@ impl Effects {
             .retain(|event| event.countdown.is_some() || !event.links.contains(&(src, dest)));
     }
 
-    /// One sentence for each event that dropped nothing.
+    /// Returns a warning for each event that dropped nothing.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         self.0.iter().map(|event| {
             let reason = match event.countdown {
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_healed_cut_gets_no_credit_for_later_drops() {
+    fn later_drops_are_not_attributed_to_a_healed_cut() {
         let mut effects = effects(&[Action::Isolate(1), Action::Heal, Action::Cut(1, 0)]);
         effects.handle_arrival(1, 0);
         let expected = "'7 cut n1' had no effect: no message tried to cross the cut";

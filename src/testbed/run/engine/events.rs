@@ -11,7 +11,7 @@ pub enum Event {
     Deliver(Packet),
     /// A packet reaches the front of the node's inbox.
     LeaveInbox(Packet),
-    /// This server's inbox delivers the message it was sleeping on.
+    /// This server's inbox wakes up and delivers its next message.
     WakeInbox(usize),
     /// The load's next operation is due.
     NextOperation,
@@ -56,7 +56,7 @@ pub struct Packet {
 impl Engine<'_> {
     pub(super) fn handle_due_events(&mut self) -> Result<(), Failure> {
         loop {
-            self.allow_for_suspension();
+            self.adjust_for_suspension();
             if self.queue.next_time().is_none_or(|due| due > self.awake_at) {
                 return Ok(());
             }

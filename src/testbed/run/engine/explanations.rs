@@ -4,7 +4,7 @@ use super::Engine;
 use super::faults::State;
 use crate::recording::event::Event;
 use crate::sim::nodes::is_reply;
-use crate::sim::world::services::key_in_words;
+use crate::sim::world::services::describe_key;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::words::{MAX_NAMED, plural};
 use crate::workloads::{Rule, Verdict};
@@ -33,8 +33,8 @@ impl Engine<'_> {
         let slot = &self.faults.slots[node];
         let (last_line, longest) = (&slot.last_line, slot.longest_line);
         let unrequested = slot.unrequested_reply.as_ref();
-        if let Some((_, fact)) = unrequested.filter(|(kind, _)| end.contains(kind)) {
-            text += &format!("\n{fact}");
+        if let Some((_, explanation)) = unrequested.filter(|(kind, _)| end.contains(kind)) {
+            text += &format!("\n{explanation}");
         } else if failure.kind == FailureKind::Died && !last_line.is_empty() {
             let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
             text += &format!("\nthe last message sent to it was {quoted}");
@@ -62,8 +62,8 @@ impl Engine<'_> {
         Failure { text, ..failure }
     }
 
-    /// Notes a message to another node without a `msg_id`, or a reply to such a message. Maelstrom's Go
-    /// library has no callback for that reply, and exits.
+    /// Notes a message to another node without a `msg_id`, or a reply to such a message.
+    /// Maelstrom's Go library has no callback for that reply, and exits.
     pub(super) fn note_unrequested_reply(&mut self, src: usize, dest: usize, body: &Json<'_>) {
         let kind = body.get("type").and_then(Json::as_str).unwrap_or_default();
         let has_id = |name| {
@@ -76,19 +76,19 @@ impl Engine<'_> {
         }
         let slots = &mut self.faults.slots;
         match kind.strip_suffix("_ok") {
-            Some(request) if slots[dest].kind_without_id == request => {
+            Some(request) if slots[dest].last_type_without_id == request => {
                 let (src, name) = (&self.node_ids[src], &self.node_ids[dest]);
                 slots[dest].unrequested_reply.get_or_insert_with(|| {
                     let (reply, request) = (clip(kind), clip(request));
-                    let fact = format!(
+                    let explanation = format!(
                         "{src} sent it a `{reply}`, although {name}'s `{request}` had no msg_id and \
                          so expected no reply"
                     );
-                    (reply, fact)
+                    (reply, explanation)
                 });
             }
             None if body.get("msg_id").is_none() => {
-                kind.clone_into(&mut slots[src].kind_without_id)
+                kind.clone_into(&mut slots[src].last_type_without_id)
             }
             _ => {}
         }
@@ -114,7 +114,8 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Lists the stale seq-kv reads of nodes that returned a wrong result. The rest become notes.
+    /// Lists stale seq-kv reads by nodes that returned a wrong result. Other stale reads become
+    /// notes.
     pub(super) fn explain_stale_reads(&self, verdict: &mut Verdict) {
         let text_of = |value: &Option<Json<'_>>| match value {
             Some(value) => value.to_string(),
@@ -125,11 +126,11 @@ impl Engine<'_> {
                 "seq-kv may return stale values: {name} last saw {} as {} when the latest value \
                  was {}",
                 text_of(&old.shown),
-                key_in_words(key),
+                describe_key(key),
                 text_of(&old.newest)
             );
-            let is_asked_by = |client| self.node_ids[self.clients.node_of(client)] == name;
-            if verdict.problems.concerns(is_asked_by) {
+            let is_client_of_node = |client| self.node_ids[self.clients.node_of(client)] == name;
+            if verdict.problems.concerns(is_client_of_node) {
                 let request = old.request.as_int().map(|id| (name.to_owned(), id));
                 verdict.stale_reads.extend(request);
             } else {

@@ -1,9 +1,9 @@
 //! Injects and ends faults, and measures recovery.
 //!
 //! As in Maelstrom, a killed node is restarted with the same arguments and gets `init` again, but
-//! no `topology`. While a node is down or paused, its oldest incoming messages are buffered until
-//! it runs again. A client request may arrive before `init`, and its reply counts. If a node is
-//! killed before it replies, the client times out.
+//! no `topology`. While a node is down or paused, the first few messages sent to it are buffered
+//! until it runs again. A client request may arrive before `init`, and its reply counts. If a node
+//! is killed before it replies, the client times out.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ use hubcast::time::Instant;
 /// How many messages are buffered for a node that is down or paused, as in Maelstrom.
 const MAX_BUFFERED: usize = 10;
 
-/// The longest delay between a restart and its `init`.
+/// The maximum delay between a restart and its `init`.
 ///
 /// Long enough for a client request to get in first, but short compared to crash recovery.
 const INIT_DELAY: Duration = Duration::from_millis(50);
@@ -60,7 +60,7 @@ pub struct NodeSlot {
     /// Messages buffered while the node is not up.
     buffered: Vec<BufferedLine>,
     /// The type of the last message the node sent to a peer without a `msg_id`.
-    pub kind_without_id: String,
+    pub last_type_without_id: String,
     /// The type of the first reply to such a message, and an explanation.
     pub unrequested_reply: Option<(String, String)>,
 }
@@ -290,7 +290,7 @@ impl Engine<'_> {
             return Ok(());
         }
         slot.needs_init = false;
-        let client = format!("c{}", self.clients.restarter_of(node));
+        let client = format!("c{}", self.clients.restart_client_of(node));
         let line = cluster::line(&client, &self.node_ids[node], |body| {
             body.word("type", "init");
             body.int("msg_id", incarnation);
@@ -363,7 +363,6 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Counts and records a dropped message.
     pub(super) fn drop_message(
         &mut self,
         now: Instant,
@@ -382,7 +381,6 @@ impl Engine<'_> {
         self.handle_arrival(now, packet)
     }
 
-    /// Drops a packet because of a partition.
     pub(super) fn drop_packet(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
         self.transport.release(&packet);
         self.drop_message(now, packet.id, DropReason::Partition)
@@ -394,7 +392,7 @@ impl Engine<'_> {
             self.transport.release(&packet);
             return self.reply_as_service(now, packet);
         }
-        match self.transport.network.take_inbox_turn(now, packet.dest) {
+        match self.transport.network.reserve_inbox_slot(now, packet.dest) {
             // The packet goes through the queue even if its turn is now. If the engine is running
             // late, other events may be due before it.
             Some(turn) => self.queue.schedule(turn, Event::LeaveInbox(packet)),

@@ -20,7 +20,7 @@ pub enum Arrival {
     Packet(Packet),
 }
 
-/// The messages for one node or service.
+/// Pending messages for one node or service.
 #[derive(Debug, Default)]
 pub struct Inbox {
     waiting: Queue<Arrival>,

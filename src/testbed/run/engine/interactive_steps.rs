@@ -19,12 +19,12 @@ pub enum InteractiveStep {
     Step(Action),
     /// Drops the in-flight message with this `id` in the recording.
     Lose(u64),
-    /// Reads every node's values, for a value's [trace](crate::explain::causes).
+    /// Reads every node's values, to build a [trace](crate::explain::causes).
     Read,
     End,
 }
 
-/// Carries a step's time in the story, or why it had no effect.
+/// Reports when a step ran, in story time, or why it had no effect.
 pub type StepReply = Sender<Result<Duration, String>>;
 
 pub type InteractiveSteps = Receiver<(InteractiveStep, StepReply)>;
@@ -54,7 +54,7 @@ impl Engine<'_> {
                         _ => self.perform(now, at, action)?,
                     }
                 }
-                InteractiveStep::Lose(id) if !self.lose(now, id)? => {
+                InteractiveStep::Lose(id) if !self.drop_in_flight(now, id)? => {
                     result = Err("the message has already arrived".into());
                 }
                 InteractiveStep::Lose(_) => {}
@@ -85,7 +85,7 @@ impl Engine<'_> {
     }
 
     /// Drops a message. Returns whether it was still in flight.
-    fn lose(&mut self, now: Instant, id: u64) -> Result<bool, Failure> {
+    fn drop_in_flight(&mut self, now: Instant, id: u64) -> Result<bool, Failure> {
         let is_wanted =
             |event: &Queued| matches!(event, Queued::Deliver(packet) if packet.id == id);
         let Some(Queued::Deliver(packet)) = self.queue.remove(is_wanted) else {

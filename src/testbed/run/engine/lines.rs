@@ -26,7 +26,7 @@ pub struct Outputs {
     /// The nodes whose last line was blank.
     blank: BTreeSet<usize>,
     /// The nodes that have written two messages on one line.
-    doubled: BTreeSet<usize>,
+    with_joined_lines: BTreeSet<usize>,
     /// The nodes whose output Maelstrom would no longer read, and why.
     pub ignored: BTreeMap<usize, String>,
 }
@@ -95,7 +95,7 @@ impl Engine<'_> {
 
     fn read_line(&mut self, now: Instant, src: usize, line: &[u8]) -> Result<(), Failure> {
         if line.trim_ascii().is_empty() {
-            if self.outputs.doubled.contains(&src) {
+            if self.outputs.with_joined_lines.contains(&src) {
                 let what = "it is blank and follows a line with two messages, so several threads \
                             are probably writing at once: use a lock, or write each message and \
                             its newline in one call";
@@ -140,7 +140,7 @@ impl Engine<'_> {
         let name = &self.node_ids[src];
         let text = clip(&String::from_utf8_lossy(rest));
         if rest.starts_with(b"{") {
-            self.outputs.doubled.insert(src);
+            self.outputs.with_joined_lines.insert(src);
             self.counts.problems.add_unusable_reply(format!(
                 "{name} wrote two messages on one line; Maelstrom reads the first and drops the \
                  second: {text}"

@@ -8,11 +8,11 @@
 //! messages have the same latency and loss, and are counted in the same way. Faults do not affect
 //! them.
 //!
-//! **Phases.** A run initialises all nodes, applies the load, and sends the final requests. See
+//! **Phases.** A run initialises all nodes, generates load, and sends the final requests. See
 //! `phases.rs`.
 //!
-//! **State.** [`Clients`], [`Transport`], [`Faults`] and [`Observations`] each own their state and do
-//! no I/O. The engine's methods connect them to the host, the recording and the event [`Queue`].
+//! **State.** [`Clients`], [`Transport`], [`Faults`] and [`Observations`] each own their state and
+//! do no I/O. The engine's methods connect them to the host, the recording and the event [`Queue`].
 
 mod clients;
 mod effects;
@@ -73,7 +73,7 @@ pub enum Phase {
     Quiet,
     /// The workload's final requests.
     Final,
-    /// Requests that Maelstrom does not send.
+    /// Extra checks that Maelstrom does not perform.
     Extra,
     /// Fetching link counters.
     Stats,
@@ -102,10 +102,10 @@ pub struct Engine<'a> {
     counts: Counts,
     /// The user's input, if the run is interactive.
     pub interactive_steps: Option<&'a InteractiveSteps>,
-    /// Whether the story's clock waits for the user's first step.
+    /// Whether the story's clock is held until the user's first step.
     waits_for_input: bool,
-    /// Whether the nodes [describe](crate::explain::transcript) each event. If so, events are handled one at
-    /// a time, and the run ends when the load does.
+    /// Whether the nodes [describe](crate::explain::transcript) each event. If so, events are
+    /// handled one at a time, and the run ends when the load does.
     pub is_described: bool,
     progress: Progress,
 }
@@ -209,7 +209,7 @@ impl<'a> Engine<'a> {
         if self.progress.is_shown {
             self.queue.schedule(Instant::ZERO, Event::Progress);
         }
-        self.ask_nodes(self.options.nodes.count, &Request::Init)?;
+        self.send_to_nodes(self.options.nodes.count, &Request::Init)?;
         while self.phase != Phase::Over {
             self.draw_progress();
             if !self.is_described {
@@ -236,7 +236,7 @@ impl<'a> Engine<'a> {
             };
             let before = self.host.now();
             let received = self.host.wait(until);
-            self.allow_for_suspension();
+            self.adjust_for_suspension();
             let handled = received.and_then(|received| match received {
                 Some((node, line)) => self.handle_line(node, &line),
                 // A node may have received values before the wait without sending anything.

@@ -75,13 +75,13 @@ impl Engine<'_> {
         self.log_send(now, line);
         self.log_recv(now, line);
         if client < self.clients.len() {
-            let is_maelstroms = !matches!(self.phase, Phase::Extra | Phase::Stats);
-            self.counts.client_messages += u64::from(is_maelstroms);
+            let is_maelstrom_request = !matches!(self.phase, Phase::Extra | Phase::Stats);
+            self.counts.client_messages += u64::from(is_maelstrom_request);
             let id = self.transport.next_id();
             let short = self.load.shorten(body).map(|fields| {
                 cluster::line(name, dest, |out| {
                     write_members(&fields, out);
-                    // Keep the link to the request.
+                    // Keep `in_reply_to`, which ties the reply to its request.
                     if let Some(reply) = body.get("in_reply_to") {
                         out.value("in_reply_to", reply);
                     }
@@ -101,11 +101,11 @@ impl Engine<'_> {
         slot.last_line.clone_from(&numbered);
         slot.longest_line = slot.longest_line.max(numbered.len());
         self.host.send(node, &numbered)?;
-        self.read_built_in(node)
+        self.snapshot_built_in(node)
     }
 
-    /// Sends a message between servers. `node` wrote either the message or the request it replies
-    /// to.
+    /// Sends a message between servers. `node` is the sender or, for a service's reply, the
+    /// requester.
     fn transmit(
         &mut self,
         now: Instant,

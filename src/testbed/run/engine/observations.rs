@@ -14,13 +14,14 @@ use crate::support::failure::Failure;
 use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 
-/// What the observer is measuring. Faults are identified by their index in the run's list of faults.
+/// What the observer is measuring. Faults are identified by their index in the run's list of
+/// faults.
 #[derive(Debug)]
 pub struct Observations {
     pub observer: Observer,
     /// Tracks how values spread during the latest fault, until any fault begins or ends.
     pub spread: Option<Spread>,
-    /// When each node was sent its outstanding poll.
+    /// The send time of each node's outstanding poll.
     pub open_polls: BTreeMap<usize, Instant>,
     /// Whether a story's values are recorded only when the story itself reads them.
     pub is_unpolled: bool,
@@ -136,7 +137,6 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Builds an observer request for a node.
     pub(super) fn observer_line(
         &self,
         node: usize,

@@ -2,8 +2,8 @@
 //!
 //! The nodes reply to `init`, then to `topology`. The load runs until the time limit, after which
 //! all faults end and the clients go quiet for a while. Each client then sends its final requests,
-//! such as a read of all values, which gives the checker all it needs. Finally, the nodes are asked
-//! for their link counters. These only appear in the report, so any reply, or none, is fine.
+//! such as a read of all values, which give the checker everything it needs. Finally, the nodes are
+//! asked for their link counters. These only appear in the report, so any reply, or none, is fine.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ impl Engine<'_> {
         match self.phase {
             Phase::Init if self.load.profile().has_topology => {
                 self.phase = Phase::Topology;
-                self.ask_nodes(self.options.nodes.count, &Request::Topology)
+                self.send_to_nodes(self.options.nodes.count, &Request::Topology)
             }
             Phase::Init | Phase::Topology => {
                 self.begin_load();
@@ -33,7 +33,7 @@ impl Engine<'_> {
             // Only hubcast supports `stats`.
             Phase::Extra if self.options.nodes.bin.is_none() => {
                 self.phase = Phase::Stats;
-                self.ask_nodes(self.options.nodes.count, &Request::Stats)
+                self.send_to_nodes(self.options.nodes.count, &Request::Stats)
             }
             Phase::Final | Phase::Extra | Phase::Stats => {
                 self.phase = Phase::Over;
@@ -82,8 +82,8 @@ impl Engine<'_> {
 
     /// Whether the load has nothing left to do.
     pub(super) fn is_over(&self) -> bool {
-        let is_awaited = |event: &Event| matches!(event, Event::Deliver(_) | Event::Step(_));
-        self.phase == Phase::Load && self.host.is_idle() && !self.queue.iter().any(is_awaited)
+        let is_pending = |event: &Event| matches!(event, Event::Deliver(_) | Event::Step(_));
+        self.phase == Phase::Load && self.host.is_idle() && !self.queue.iter().any(is_pending)
     }
 
     /// Ends a described run. The checker needs a final read from each running node.
@@ -106,7 +106,7 @@ impl Engine<'_> {
         }
     }
 
-    /// Sends the final requests, or tries again later if operations are still in flight. Those will
+    /// Sends the final requests, or tries again later if operations are still in flight. They will
     /// time out soon.
     pub(super) fn begin_final_phase(&mut self, now: Instant) -> Result<(), Failure> {
         if !self.clients.is_idle() {
@@ -128,22 +128,22 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Sends the requests for checks that Maelstrom lacks.
+    /// Sends the requests for the testbed's extra checks.
     fn begin_extra_requests(&mut self) -> Result<(), Failure> {
         self.phase = Phase::Extra;
         match self.load.extra_request() {
             Some(operation) => {
-                // A node without a client made no final requests, and has had no time to hear about
-                // the other nodes'.
+                // Skip nodes without a client: they got no final requests, and have had no time to
+                // hear about those sent to other nodes.
                 let nodes = self.options.nodes.count.min(self.options.clients());
-                self.ask_nodes(nodes, &Request::Extra(operation))
+                self.send_to_nodes(nodes, &Request::Extra(operation))
             }
             None => Ok(()),
         }
     }
 
     /// Sends `request` to the first `nodes` nodes, using each node's first client.
-    pub(super) fn ask_nodes(&mut self, nodes: usize, request: &Request) -> Result<(), Failure> {
+    pub(super) fn send_to_nodes(&mut self, nodes: usize, request: &Request) -> Result<(), Failure> {
         (0..nodes).try_for_each(|client| {
             self.send_request(client, request.clone())
                 .or_else(|failure| self.check_failure(failure))

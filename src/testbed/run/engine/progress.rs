@@ -9,14 +9,14 @@ use crate::support::words::plural;
 pub struct Progress {
     pub is_shown: bool,
     /// When it was last drawn, in real time, because a virtual clock may stand still for minutes.
-    drawn: Option<std::time::Instant>,
+    last_drawn: Option<std::time::Instant>,
 }
 
 impl Progress {
     pub fn new(is_shown: bool) -> Progress {
         Progress {
             is_shown,
-            drawn: None,
+            last_drawn: None,
         }
     }
 
@@ -24,17 +24,16 @@ impl Progress {
     fn take_due(&mut self) -> bool {
         let is_due = self.is_shown
             && self
-                .drawn
-                .is_none_or(|drawn| drawn.elapsed() >= PROGRESS_INTERVAL);
+                .last_drawn
+                .is_none_or(|last_drawn| last_drawn.elapsed() >= PROGRESS_INTERVAL);
         if is_due {
-            self.drawn = Some(std::time::Instant::now());
+            self.last_drawn = Some(std::time::Instant::now());
         }
         is_due
     }
 
-    /// Erases the line, if it was drawn.
     pub fn clear(&self) {
-        if self.drawn.is_some() {
+        if self.last_drawn.is_some() {
             terminal::clear_progress();
         }
     }

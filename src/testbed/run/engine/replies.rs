@@ -49,7 +49,7 @@ impl Engine<'_> {
             self.handle_observation(now, src, in_reply_to, body);
             return Ok(());
         }
-        if client == self.clients.restarter_of(src) {
+        if client == self.clients.restart_client_of(src) {
             return self.handle_init_ok_after_restart(now, src, in_reply_to, body);
         }
         if client >= self.clients.len() {
@@ -129,10 +129,10 @@ impl Engine<'_> {
         request_time: Instant,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
-        // A node that was paused or down could not reply earlier, but Maelstrom does not excuse a
-        // pause.
+        // A node that was paused or down could not have replied sooner, but Maelstrom makes no
+        // allowance for pauses.
         let slot = &self.faults.slots[node];
-        let excuse = if slot.was_up_since(request_time) {
+        let pause_note = if slot.was_up_since(request_time) {
             ""
         } else if self.options.has_all_quirks() && slot.was_alive_since(request_time) {
             " (a pause delayed the reply)"
@@ -147,7 +147,7 @@ impl Engine<'_> {
         let after = (now - request_time).as_secs_f64();
         let text = format!(
             "{name} sent c{client} its {kind} for a request made {after:.1} s earlier, when the client had \
-             already given up{excuse}"
+             already given up{pause_note}"
         );
         if self.options.has_quirks() {
             let id = self.transport.last_id();
@@ -331,7 +331,8 @@ impl Engine<'_> {
             write_fields(operation.recorded_fields(), line);
             self.load.write_reply(body, line);
         })?;
-        // Built-in nodes are recorded after every message anyway, until they hold too many values.
+        // Built-in nodes already get a snapshot after every message, until they hold too many
+        // values.
         if self.is_story() && (!self.options.virtual_time || self.observations.is_unpolled) {
             self.record_snapshot(now, self.clients.node_of(client), body)
         } else {

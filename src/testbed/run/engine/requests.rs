@@ -125,7 +125,7 @@ impl Engine<'_> {
         {
             operation.client = client;
             operation.node.clone_from(&self.node_ids[node]);
-            // In a described story, nothing follows the last reads.
+            // A described story ends with these reads, so no further requests follow.
             let is_final = matches!(self.phase, Phase::Final | Phase::Extra);
             operation.is_final = is_final && !self.is_described;
             operation.begun = self.clients.create_mark(now);
@@ -172,8 +172,8 @@ impl Engine<'_> {
                 Request::Stats => {}
             }
         });
-        let is_maelstroms = !matches!(request, Request::Extra(_) | Request::Stats);
-        self.counts.client_messages += u64::from(is_maelstroms);
+        let is_maelstrom_request = !matches!(request, Request::Extra(_) | Request::Stats);
+        self.counts.client_messages += u64::from(is_maelstrom_request);
         self.clients.begin_request(client, msg_id, request);
         let id = self.transport.next_id();
         self.recording.record_send(now, id, &line)?;

@@ -22,8 +22,8 @@ use hubcast::time::Instant;
 /// How often `play` polls an external node.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Snapshots after every message stop once a node holds more than this many values. Each snapshot
-/// lists them all, so without a limit a story's cost would be quadratic in its length.
+/// Per-message snapshots stop once a node holds more than this many values. Each snapshot lists
+/// them all, so without a limit a story's cost would be quadratic in its length.
 const MAX_WATCHED: usize = 250;
 
 impl Engine<'_> {
@@ -34,7 +34,7 @@ impl Engine<'_> {
         } else if self.is_story() && !self.options.virtual_time {
             self.stop_watching(self.host.now())?;
         }
-        (0..self.node_ids.len()).try_for_each(|node| self.read_built_in(node))
+        (0..self.node_ids.len()).try_for_each(|node| self.snapshot_built_in(node))
     }
 
     /// Switches to recording only the story's own reads. The report says so, and infers the rest.
@@ -49,7 +49,7 @@ impl Engine<'_> {
     }
 
     /// Reads a node's values if it is a built-in node in a story.
-    pub(super) fn read_built_in(&mut self, node: usize) -> Result<(), Failure> {
+    pub(super) fn snapshot_built_in(&mut self, node: usize) -> Result<(), Failure> {
         let has_begun = matches!(self.phase, Phase::Load | Phase::Quiet | Phase::Final);
         if self.is_watching() && has_begun && !self.is_described {
             self.request_snapshot(node)?;

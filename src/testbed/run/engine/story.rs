@@ -57,8 +57,8 @@ impl Engine<'_> {
         }
     }
 
-    /// Cuts or heals links. Only one partition exists at a time, so this ends the current one and
-    /// starts another with the updated set of cut links.
+    /// Cuts or heals links. Only one partition can be active at a time, so this ends the current
+    /// one and starts another with the updated set of cut links.
     fn change_cuts(&mut self, now: Instant, kind: Kind, action: &Action) -> Result<(), Failure> {
         let mut cut = self.transport.partition().iter().copied().collect();
         action.change_cuts(self.node_ids.len(), &mut cut);

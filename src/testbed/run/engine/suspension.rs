@@ -1,8 +1,9 @@
 //! Handles testbed [suspensions](SUSPENSION), such as Ctrl-Z.
 //!
-//! The testbed plays the network and the clients, so nothing reaches the nodes while it is stopped.
-//! If all overdue events fired at once, requests would time out with their replies still in a pipe,
-//! and the final reads would overtake the values. So the whole schedule is postponed instead.
+//! The testbed acts as the network and the clients, so nothing reaches the nodes while it is
+//! stopped. If all overdue events fired at once, requests would time out with their replies still
+//! in a pipe, and the final reads would overtake the values. So the whole schedule is postponed
+//! instead.
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use hubcast::time::Instant;
 
 impl Engine<'_> {
     /// Postpones all events by however long the testbed was suspended since the last call.
-    pub(super) fn allow_for_suspension(&mut self) {
+    pub(super) fn adjust_for_suspension(&mut self) {
         let before = std::mem::replace(&mut self.awake_at, self.host.now());
         if self.awake_at - before < SUSPENSION {
             return;

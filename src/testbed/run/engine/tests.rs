@@ -8,7 +8,7 @@ use crate::tests::in_scratch_dir;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-/// Nodes on a virtual clock that send a request to a service before they reply to a client.
+/// Virtual nodes that call a service before replying to a client.
 struct ServiceClients {
     service: &'static str,
     /// Whether n0 and n1 reply to each other's clients.

@@ -1,4 +1,4 @@
-//! The state of the network between the servers. A *server* is a node or a service; services are
+//! Network state for traffic between servers. A *server* is a node or a service; services are
 //! numbered after the nodes.
 
 use std::collections::BTreeMap;
@@ -31,9 +31,8 @@ pub struct Transport {
     nodes: usize,
     names: Vec<String>,
     indices: BTreeMap<String, usize>,
-    /// The directions in which the current partition drops messages.
+    /// The (source, destination) pairs cut by the current partition.
     partition: Vec<(usize, usize)>,
-    /// The last message's `id` in the recording.
     last_id: u64,
     /// How many lines the nodes have received.
     delivered_lines: i64,
@@ -90,7 +89,7 @@ impl Transport {
             .is_some_and(|server| self.message_counts[server] > 0)
     }
 
-    /// The `id` of the latest message in the recording.
+    /// The last message's `id` in the recording.
     pub fn last_id(&self) -> u64 {
         self.last_id
     }
@@ -113,7 +112,7 @@ impl Transport {
         numbered
     }
 
-    /// The directions in which the current partition drops messages.
+    /// The (source, destination) pairs cut by the current partition.
     pub fn partition(&self) -> &[(usize, usize)] {
         &self.partition
     }
@@ -171,10 +170,10 @@ impl Transport {
                 // Another program's `delta` may have different fields.
                 let offset = body.get("offset").and_then(Json::as_int);
                 if let Some(Ok(offset)) = offset.map(u64::try_from) {
-                    let high = self.stream_ends.entry((src, dest)).or_default();
+                    let highest_end = self.stream_ends.entry((src, dest)).or_default();
                     let end = offset.saturating_add(values.len() as u64);
-                    server.retransmitted += u64::from(end <= *high);
-                    *high = (*high).max(end);
+                    server.retransmitted += u64::from(end <= *highest_end);
+                    *highest_end = (*highest_end).max(end);
                 }
             }
             // Other programs' message types count only towards the total.

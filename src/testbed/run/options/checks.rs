@@ -39,7 +39,7 @@ impl Options {
         }
         self.nodes.args = [&words, &node_options, trailing].concat();
         if self.nodes.bin.is_none() {
-            // Other code finds hubcast's options by name, so split `--name=value`.
+            // Other code looks up hubcast's options by name, so split `--name=value`.
             let parts = |arg: &str| if arg.starts_with("--") { 2 } else { 1 };
             self.nodes.args = self
                 .nodes
@@ -65,7 +65,7 @@ impl Options {
         Ok(self)
     }
 
-    /// Checks the options that depend on real or virtual time.
+    /// Checks the options that require either real or virtual time.
     fn check_time(&self) -> Result<(), UsageError> {
         // The lesson's own nodes run in memory, too, but only with `broadcast`.
         let can_run_in_memory = self
@@ -137,7 +137,7 @@ impl Options {
         Ok(())
     }
 
-    /// Validates hubcast's arguments. Another program's are opaque.
+    /// Validates hubcast's arguments. Arguments for other programs are not checked.
     fn check_node_args(&self) -> Result<(), UsageError> {
         if self.nodes.bin.is_some() {
             return Ok(());

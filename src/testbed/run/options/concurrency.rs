@@ -2,10 +2,10 @@
 
 use hubcast::config::{self, UsageError};
 
-/// The limit for both forms of `--concurrency`.
+/// The maximum value of `--concurrency`, in either form.
 const MAX_CLIENTS: u64 = 100_000;
 
-/// The number of clients: `10` means ten, `2n` means two for each node.
+/// The number of clients: `10` means ten, `2n` means two per node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Concurrency {
     All(usize),
@@ -28,7 +28,7 @@ impl Concurrency {
         }
     }
 
-    /// The value of `--concurrency`.
+    /// Formats this as a `--concurrency` argument.
     pub fn name(self) -> String {
         match self {
             Concurrency::All(clients) => clients.to_string(),

@@ -1,10 +1,10 @@
-//! Builds a run's fault schedule, and picks a seed that makes it effective.
+//! Builds a run's fault schedule, and picks a seed whose partitions actually separate nodes.
 
 use super::{Job, Options};
 use crate::sim::world::nemesis::{FaultType, Kind, Nemesis, separates_nodes};
 use crate::support::rng::Rng;
 
-/// How many seeds `test` tries before it settles for one that may separate no nodes.
+/// How many seeds `test` tries before giving up on finding one that separates nodes.
 const MAX_SEED_TRIES: u64 = 1000;
 
 impl Options {
@@ -28,8 +28,8 @@ impl Options {
     /// Whether to use only Jepsen's partition kinds. True if the run stands in for Maelstrom or
     /// tests a node written for it. `--nemesis-kind` can select the others.
     pub fn has_jepsens_partitions(&self) -> bool {
-        let is_maelstroms = matches!(self.job, Job::Test | Job::Challenge(_));
-        self.faults.kind.is_none() && (is_maelstroms || self.has_other_processes())
+        let mimics_maelstrom = matches!(self.job, Job::Test | Job::Challenge(_));
+        self.faults.kind.is_none() && (mimics_maelstrom || self.has_external_nodes())
     }
 
     /// Whether to pick a seed whose partitions separate nodes. `test` does this, where possible,
@@ -68,9 +68,9 @@ impl Options {
     /// Whether this seed separates nodes for long enough to matter. A partition that begins just
     /// before the load ends does not.
     fn separates_nodes_with(&self, seed: u64) -> bool {
-        let enough = self.faults.interval.min(self.load.time_limit) / 2;
+        let min_duration = self.faults.interval.min(self.load.time_limit) / 2;
         self.create_nemesis(seed)
             .separations(self.nodes.count, self.load.time_limit)
-            .any(|span| span.end - span.start >= enough)
+            .any(|span| span.end - span.start >= min_duration)
     }
 }

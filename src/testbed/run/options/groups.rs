@@ -1,4 +1,4 @@
-//! The groups that make up a run's [`Options`](super::Options).
+//! The option groups within [`Options`](super::Options).
 
 use std::time::Duration;
 
@@ -31,10 +31,10 @@ pub struct LoadOptions {
     pub quiet: Duration,
 }
 
-/// The faults to inject, besides those of the network.
+/// The faults to inject, apart from message loss and duplication.
 #[derive(Clone, Debug)]
 pub struct FaultOptions {
-    /// The faults, in the order of [`FaultType::ALL`].
+    /// The enabled fault types, in [`FaultType::ALL`] order.
     pub types: Vec<FaultType>,
     /// The kind to use for every fault; `None` picks at random.
     pub kind: Option<&'static str>,
@@ -76,7 +76,7 @@ pub struct RuleOptions {
     pub availability: f64,
     /// The consistency models to check; `None` for the workload's default.
     pub consistency: Option<Consistency>,
-    /// Whether to hold programs other than hubcast to the rules that go beyond Maelstrom's.
+    /// Whether the testbed's stricter rules also apply to programs other than hubcast.
     pub strict: bool,
     /// Whether to imitate Maelstrom's quirks. By default, only for external programs.
     pub quirks: Option<bool>,

@@ -19,14 +19,16 @@ pub struct LatencyTarget {
     /// The highest latency that passes; `None` if it is not checked. The target holds only on a
     /// fast enough network with constant latency and no faults or stalls.
     pub allowed: Option<Duration>,
-    /// The same limit for values in the first round trip. The hub has not measured the network yet,
-    /// so it may batch for a sixth of the target even if the network leaves less time than that.
+    /// Like `allowed`, for values sent during the first round trip. The hub has not measured the
+    /// network yet, so it may batch for a sixth of the target even if the network leaves less time
+    /// than that.
     pub allowed_at_first: Option<Duration>,
 }
 
 impl Options {
-    /// Whether the network differs from the one in the challenges, so their limits do not apply.
-    pub fn has_other_network(&self) -> bool {
+    /// Whether the network settings differ from the challenges', in which case their limits do not
+    /// apply.
+    pub fn has_custom_network(&self) -> bool {
         let defaults = Options::new(Job::Efficient);
         !self.faults.types.is_empty()
             || self.network.loss > 0.0
@@ -40,8 +42,8 @@ impl Options {
     /// Whether the nodes or the load have non-default settings. If so, only challenge 3e's limits
     /// decide the verdict, though the report also shows 3d's.
     ///
-    /// hubcast's log level and data directory do not count. Another program's arguments are opaque,
-    /// so they all do.
+    /// hubcast's log level and data directory do not count. For any other program, every argument
+    /// counts, since its meaning is unknown.
     pub fn is_tuned(&self) -> bool {
         let defaults = Options::new(Job::Efficient);
         let has_node_settings = match self.nodes.bin {
@@ -86,18 +88,19 @@ impl Options {
         let is_checked = self.job == Job::Efficient && is_steady && !self.maelstrom && is_fast;
         // Messages from all other nodes may hit one inbox at the same time.
         let inbox = self.network.service * (self.nodes.count as u32 - 1);
-        // Real processes run a little late. (Maelstrom's threads can be later still.)
-        let machine = if self.virtual_time {
+        // Real processes run a little late. (Maelstrom's threads can lag even more.)
+        let scheduling_margin = if self.virtual_time {
             Duration::ZERO
         } else {
             stalls::MARGIN
         };
-        let guess = Duration::from_millis(within.as_millis() as u64 / 6);
+        let initial_batch_delay = Duration::from_millis(within.as_millis() as u64 / 6);
         Some(LatencyTarget {
             within,
             network,
-            allowed: is_checked.then_some(within + inbox + machine),
-            allowed_at_first: is_checked.then_some(within.max(network + guess) + inbox + machine),
+            allowed: is_checked.then_some(within + inbox + scheduling_margin),
+            allowed_at_first: is_checked
+                .then_some(within.max(network + initial_batch_delay) + inbox + scheduling_margin),
         })
     }
 }

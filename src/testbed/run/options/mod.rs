@@ -69,7 +69,7 @@ pub enum Job {
     Partition,
     /// Like `Efficient`, with partitions, kills and pauses.
     Crash,
-    /// Any workload, without limits.
+    /// Any workload, with no performance limits.
     Workload,
     /// Any workload, with Maelstrom's command line and defaults.
     Test,
@@ -91,7 +91,7 @@ impl Job {
     }
 }
 
-/// The options of a run. They fully determine a virtual run.
+/// A run's options. They fully determine the outcome of a virtual run.
 #[derive(Clone, Debug)]
 pub struct Options {
     pub job: Job,
@@ -191,7 +191,7 @@ impl Options {
 
     pub fn program_args(&self) -> Vec<String> {
         let mut args = Vec::new();
-        // hubcast's default is broadcast, and another program may not have the option.
+        // hubcast's default is broadcast, and other programs may not support the option.
         let is_hubcast = self
             .nodes
             .bin
@@ -222,8 +222,8 @@ impl Options {
 
     /// The consistency models to check; `None` if the workload has no transactions.
     pub fn consistency(&self) -> Option<Consistency> {
-        let usual = workloads::entry(self.workload).consistency?;
-        Some(self.rules.consistency.unwrap_or(usual))
+        let workload_default = workloads::entry(self.workload).consistency?;
+        Some(self.rules.consistency.unwrap_or(workload_default))
     }
 
     pub fn create_load(&self) -> Box<dyn Load> {
@@ -231,12 +231,12 @@ impl Options {
         workloads::create(self.workload, models, self.load.keys, self.nodes.count)
     }
 
-    /// Only `broadcast` has limits.
+    /// Whether this is `broadcast`, the only workload with performance limits.
     pub fn is_broadcast(&self) -> bool {
         self.workload == Name::Broadcast
     }
 
-    /// Whether breaking a rule that goes beyond Maelstrom's invalidates the run. If not, the report
+    /// Whether breaking one of the testbed's stricter rules invalidates the run. If not, the report
     /// only notes it.
     pub fn is_strict(&self) -> bool {
         self.rules.strict || self.nodes.bin.is_none()
@@ -245,27 +245,27 @@ impl Options {
     /// Whether the run imitates Maelstrom's quirks, which affect late replies, delayed messages and
     /// stale `seq-kv` reads.
     pub fn has_quirks(&self) -> bool {
-        self.rules.quirks.unwrap_or(self.has_other_processes())
+        self.rules.quirks.unwrap_or(self.has_external_nodes())
     }
 
     /// Whether the run also imitates the quirks that can fail a correct node: `lww-kv` never
-    /// converges, and a late reply silences a node even if a pause delayed it. This takes an
+    /// converges, and a late reply silences a node even if a pause delayed it. This requires an
     /// explicit `--accidents yes`.
     pub fn has_all_quirks(&self) -> bool {
         self.rules.quirks == Some(true)
     }
 
     /// Whether the nodes are external processes rather than hubcast.
-    fn has_other_processes(&self) -> bool {
+    fn has_external_nodes(&self) -> bool {
         self.nodes.bin.is_some() && !self.virtual_time
     }
 
-    /// Whether the run prints lines to stderr, where a progress line would be in the way.
+    /// Whether the run prints lines to stderr, where a progress line would get in the way.
     pub fn logs_to_stderr(&self) -> bool {
         self.output.log_stderr || self.output.log_net_send || self.output.log_net_recv
     }
 
-    /// The `--data-dir` among the node's arguments.
+    /// The value of `--data-dir` in the node's arguments, if any.
     pub fn given_data_dir(&self) -> Option<&str> {
         let mut args = self.nodes.args.iter().map(String::as_str);
         match args.find_map(|arg| {
@@ -280,7 +280,7 @@ impl Options {
     /// Whether the run must choose a directory for the nodes' journals.
     pub fn needs_data_dir(&self) -> bool {
         let is_given = self.given_data_dir().is_some();
-        // Another program may not have the option.
+        // Other programs may not support the option.
         self.may_kill_nodes() && !self.nodes.volatile && self.nodes.bin.is_none() && !is_given
     }
 

@@ -4,7 +4,7 @@ use super::{Job, Options};
 use crate::support::args::caller;
 
 impl Options {
-    /// The title of the run, such as `workload echo`.
+    /// The run's title, such as `workload echo`.
     pub fn title(&self) -> String {
         match self.job {
             Job::Workload => format!("workload {}", self.workload.name()),
@@ -45,7 +45,7 @@ impl Options {
         }
     }
 
-    /// The names of the nemesis's tools, with this separator.
+    /// The names of the enabled fault types, joined by `separator`.
     pub fn fault_names(&self, separator: &str) -> String {
         let names: Vec<&str> = self
             .faults
@@ -56,7 +56,7 @@ impl Options {
         names.join(separator)
     }
 
-    /// The value of `--availability`; empty if the availability is not checked.
+    /// The value of `--availability`; empty if availability is not checked.
     pub fn availability_name(&self) -> String {
         match self.rules.availability {
             0.0 => String::new(),

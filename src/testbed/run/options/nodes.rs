@@ -34,7 +34,7 @@ pub struct NodeNaming {
     /// `--nodes`
     list: Vec<String>,
     /// Each `--node`.
-    singles: Vec<String>,
+    single_names: Vec<String>,
 }
 
 impl NodeNaming {
@@ -55,7 +55,8 @@ impl NodeNaming {
     }
 
     pub fn add_single(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
-        self.singles.extend(parse_names("--node", [arg.text()?])?);
+        self.single_names
+            .extend(parse_names("--node", [arg.text()?])?);
         Ok(())
     }
 
@@ -73,19 +74,19 @@ impl NodeNaming {
     /// each `--node`. If none is given, the run keeps its default.
     pub fn apply(self, options: &mut Options) -> Result<(), UsageError> {
         let list = match self.count {
-            Some(count) if self.file.is_empty() && self.singles.is_empty() => {
+            Some(count) if self.file.is_empty() && self.single_names.is_empty() => {
                 (options.nodes.count, options.nodes.names) = (count, None);
                 return Ok(());
             }
             Some(count) => (0..count).map(cluster::name).collect(),
             None => self.list,
         };
-        let has_several_sources = [&self.file, &list, &self.singles]
+        let has_several_sources = [&self.file, &list, &self.single_names]
             .iter()
             .filter(|names| !names.is_empty())
             .count()
             > 1;
-        let names = [self.file, list, self.singles].concat();
+        let names = [self.file, list, self.single_names].concat();
         if names.len() > MAX_NODES {
             return Err(UsageError(format!(
                 "{} nodes are too many; the limit is {MAX_NODES}",
@@ -144,7 +145,7 @@ fn parse_names<'a>(
     Ok(names)
 }
 
-/// Why this is not a valid node name, if it isn't.
+/// Returns the reason if this is not a valid node name.
 fn find_error(name: &str) -> Option<String> {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     Some(if name.strip_prefix('c').is_some_and(is_number) {
@@ -168,7 +169,7 @@ mod tests {
     use crate::run::options::Job;
     use crate::tests::in_scratch_dir;
 
-    /// The node names from this command line.
+    /// Parses a command line and returns its node names.
     fn names(line: &str) -> Result<String, String> {
         let args: Vec<String> = line.split(' ').map(String::from).collect();
         let options = Options::new(Job::Test)

@@ -127,8 +127,8 @@ impl Options {
         }
         // The command that reproduces a run adds its own seed and covers just that run. `workload`
         // and `test` put the workload first.
-        let is_first = arg.name == "-w" && matches!(self.job, Job::Workload | Job::Test);
-        if !is_first && !["--seed", "--test-count", "--verbose"].contains(&arg.name) {
+        let is_leading_workload = arg.name == "-w" && matches!(self.job, Job::Workload | Job::Test);
+        if !is_leading_workload && !["--seed", "--test-count", "--verbose"].contains(&arg.name) {
             self.output.typed.extend(
                 [arg.name, arg.value]
                     .into_iter()
@@ -140,7 +140,7 @@ impl Options {
     }
 }
 
-/// Every tool's fault kinds, without duplicates.
+/// All values that `--nemesis-kind` accepts, without duplicates.
 fn fault_kinds() -> Vec<&'static str> {
     let mut kinds = FaultType::Partition.kinds();
     kinds.extend(

@@ -170,17 +170,17 @@ fn a_workload_needs_journals_only_if_its_nodes_are_killed() {
 
 #[test]
 fn detects_non_default_network_and_node_settings() {
-    assert!(!options("efficient").has_other_network());
+    assert!(!options("efficient").has_custom_network());
     assert!(!options("efficient --seed 3 --time-limit 60").is_tuned());
     assert!(options("efficient -- --within-ms 350").is_tuned());
     assert!(options("efficient -- --hubs 5").is_tuned());
     assert!(!options("efficient -- --log debug").is_tuned());
     assert!(!options("efficient -- --within-ms 400 --data-dir mine").is_tuned());
     assert!(options("efficient --bin x -- --fast").is_tuned());
-    assert!(options("efficient --loss 0.05").has_other_network());
-    assert!(options("efficient --service-ms 0.5").has_other_network());
-    assert!(options("efficient --virtual --stall-ms 25").has_other_network());
-    assert!(options("partition").has_other_network());
+    assert!(options("efficient --loss 0.05").has_custom_network());
+    assert!(options("efficient --service-ms 0.5").has_custom_network());
+    assert!(options("efficient --virtual --stall-ms 25").has_custom_network());
+    assert!(options("partition").has_custom_network());
 }
 
 /// The latency target and the highest latency that passes, in milliseconds.

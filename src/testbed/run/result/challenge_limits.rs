@@ -37,7 +37,7 @@ pub fn limits(options: &Options) -> &'static [Limits] {
         Job::Challenge("3d") => &[LIMITS_3D],
         Job::Challenge("3e") => &[LIMITS_3E],
         Job::Challenge(_) | Job::Workload => &[],
-        _ if !options.is_broadcast() || options.has_other_network() => &[],
+        _ if !options.is_broadcast() || options.has_custom_network() => &[],
         _ => &[LIMITS_3D, LIMITS_3E],
     }
 }
@@ -53,7 +53,7 @@ pub fn compared(options: &Options) -> &'static [Limits] {
 }
 
 /// The [`limits`] that decide whether the run passes. With non-default node or load settings, only
-/// 3e's do. Maelstrom has no limits, so none apply to a node checked by its rules alone.
+/// 3e's do. Maelstrom enforces no limits, so none apply when only its rules are checked.
 pub fn deciding(options: &Options) -> &'static [Limits] {
     match limits(options) {
         _ if options.job == Job::Test && !options.is_strict() => &[],

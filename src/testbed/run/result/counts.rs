@@ -104,8 +104,8 @@ pub struct Fault {
     pub start: Instant,
     /// When the partition was healed, or the nodes were started or resumed.
     pub end: Option<Instant>,
-    /// How long after the fault ended it took every node to return all values accepted by then;
-    /// `None` if they never did.
+    /// The time from the end of the fault until every node returned all values accepted by then;
+    /// `None` if that never happened.
     pub recovery: Option<Duration>,
     /// Whether an overlapping fault prevented measuring recovery.
     pub was_interrupted: bool,
@@ -118,7 +118,6 @@ pub struct Fault {
     pub is_unobservable: bool,
 }
 
-/// Counters and measurements for a run.
 #[derive(Clone, Debug, Default)]
 pub struct Counts {
     /// How many client operations began, including final requests.
@@ -137,7 +136,7 @@ pub struct Counts {
     pub links: BTreeMap<String, i64>,
     /// In chronological order.
     pub faults: Vec<Fault>,
-    /// How many of the partitions [separated nodes](crate::sim::world::nemesis::separates_nodes).
+    /// How many partitions [separated nodes](crate::sim::world::nemesis::separates_nodes).
     pub separations: usize,
     /// The periods when the run was starved of CPU.
     pub stalls: Vec<Stall>,
@@ -145,14 +144,14 @@ pub struct Counts {
     pub last_op: Option<Instant>,
     /// When the last message between servers was sent.
     pub last_message: Option<Instant>,
-    /// One sentence for each node whose output Maelstrom would have stopped reading, saying why.
+    /// Why Maelstrom would have stopped reading a node's output, one sentence per affected node.
     pub unread_nodes: Vec<String>,
     /// Protocol violations by the nodes.
     pub problems: Problems,
 }
 
 impl Counts {
-    /// The counts for one of the workload's kinds of operation.
+    /// The counts for one kind of operation.
     pub fn of(&mut self, kind: Kind) -> &mut KindCounts {
         self.kinds
             .iter_mut()

@@ -31,7 +31,7 @@ pub const QUANTILES: [(&str, f64); 5] = [
 pub enum Validity {
     Valid,
     NotValid,
-    /// A checker gave up, and there is no other problem.
+    /// A checker gave up, and no other problem was found.
     Undecided,
 }
 
@@ -92,11 +92,12 @@ impl RunResult {
         }
     }
 
-    /// The problems that remain once those about items have been explained.
+    /// The run's problems, excluding any about individual items, which are explained separately.
     pub fn problems_without_items(&self) -> Vec<String> {
         let list =
             |checked: &Problems| violations(&self.options, &self.counts, &self.verdict, checked);
-        // If the checker found nothing, the problems are gaps in the evidence, which have no items.
+        // If the checker found nothing, the problems are gaps in the evidence, which do not concern
+        // any item.
         if list(&self.verdict.problems).is_empty() {
             return self.problems.clone();
         }
@@ -116,16 +117,17 @@ impl RunResult {
     /// Whether enough operations succeeded. In `efficient` no node is cut off, so all of them
     /// should. But that is the testbed's own rule, and applies only with `is_strict`. Maelstrom
     /// requires only the fraction given in `--availability`.
-    fn is_available_by(&self, is_strict: bool) -> bool {
-        let is_own = self.options.job == Job::Efficient && self.options.rules.availability == 1.0;
-        let is_required = !is_own || (is_strict && !self.counts.has_crashes());
+    fn meets_availability(&self, is_strict: bool) -> bool {
+        let is_testbed_rule =
+            self.options.job == Job::Efficient && self.options.rules.availability == 1.0;
+        let is_required = !is_testbed_rule || (is_strict && !self.counts.has_crashes());
         let share = self.availability.filter(|_| is_required);
         share.is_none_or(|part| part >= self.options.rules.availability)
     }
 
     /// Whether enough operations succeeded.
     pub fn is_available(&self) -> bool {
-        self.is_available_by(self.options.is_strict())
+        self.meets_availability(self.options.is_strict())
     }
 
     /// Unusable replies, unless they are already listed as problems.
@@ -144,19 +146,18 @@ impl RunResult {
         }
         let mut notes = self.verdict.problems.select(&[Rule::Stricter]);
         notes.extend(self.counts.problems.select(&[Rule::Stricter]));
-        if self.is_available_by(false) && !self.is_available_by(true) {
+        if self.meets_availability(false) && !self.meets_availability(true) {
             notes.push("some operations failed, and in efficient all should succeed".into());
         }
         notes
     }
 
-    /// The median and maximum client latency of the workload's first kind of operation, if known.
+    /// The median and maximum client latency for the workload's first operation kind, if known.
     pub fn client_latency(&self) -> Option<[Duration; 2]> {
         let sorted = self.counts.kinds.first()?.sorted_latency();
         Some([quantile(&sorted, 0.5)?, quantile(&sorted, 1.0)?])
     }
 
-    /// The median recovery time.
     pub fn median_recovery(&self) -> Option<Duration> {
         let mut times: Vec<Duration> = self
             .counts
@@ -185,7 +186,7 @@ fn violations(
     checked: &Problems,
 ) -> Vec<String> {
     let is_strict = options.is_strict();
-    let broken = |checked: &Problems| {
+    let broken_rules = |checked: &Problems| {
         [checked, &counts.problems]
             .map(|all| all.select(Rule::deciding(is_strict)))
             .concat()
@@ -195,7 +196,8 @@ fn violations(
         .iter()
         .filter(|kind| kind.outcomes.ok == 0 && kind.outcomes.all() > 0);
     let is_required = |kind: &KindCounts| kind.role == Role::Required;
-    let is_valid = broken(&verdict.problems).is_empty() && !failed_kinds.clone().any(is_required);
+    let is_valid =
+        broken_rules(&verdict.problems).is_empty() && !failed_kinds.clone().any(is_required);
     if is_valid {
         return if is_strict {
             unusable_replies(counts, verdict, &[])
@@ -214,7 +216,7 @@ fn violations(
     }
     problems.extend(unusable_replies(counts, verdict, &causes));
     problems.extend(silence(options, counts).filter(|_| counts.ops > 0));
-    problems.extend(broken(checked));
+    problems.extend(broken_rules(checked));
     problems
 }
 

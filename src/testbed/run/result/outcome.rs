@@ -35,7 +35,7 @@ pub enum Metric {
     Maximum,
     /// The maximum stable latency, compared with hubcast's own latency target.
     Target,
-    /// Like `Target`, for values in the first round trip when they have a higher limit.
+    /// Like `Target`, for values sent during the first round trip, if their limit is higher.
     FirstRoundTrip,
 }
 
@@ -53,8 +53,8 @@ pub struct Check {
 impl Check {
     /// Checks a measurement against its limit. `best_case` estimates its value without stalls.
     pub(super) fn new(metric: Metric, measured: f64, best_case: f64, limit: f64) -> Check {
-        let may_equal = matches!(metric, Metric::Target | Metric::FirstRoundTrip);
-        let is_within = |figure| figure < limit || (may_equal && figure == limit);
+        let is_inclusive = matches!(metric, Metric::Target | Metric::FirstRoundTrip);
+        let is_within = |value| value < limit || (is_inclusive && value == limit);
         let outcome = if is_within(measured) {
             Outcome::Pass
         } else if is_within(best_case) {
@@ -73,7 +73,7 @@ impl Check {
 
 impl RunResult {
     pub fn outcome(&self) -> Outcome {
-        if self.is_available() && self.lacks_polls_after_stalls() {
+        if self.is_available() && self.has_stalled_final_polls() {
             return Outcome::Inconclusive;
         }
         if self.validity != Validity::Valid || !self.is_available() || self.lacks_latency() {
@@ -91,8 +91,8 @@ impl RunResult {
         self.outcome() == Outcome::Fail || self.validity != Validity::Valid
     }
 
-    /// Whether a single run exits with 0. A run with inconclusive latency does, so that a busy
-    /// machine cannot break CI. A run over the message limit never does.
+    /// Whether a single run exits with 0. A run with inconclusive latency exits with 0, so that a
+    /// busy machine cannot break CI. A run over the message limit never does.
     pub fn exits_successfully(&self) -> bool {
         !self.fails() && !self.sends_too_much()
     }

@@ -9,7 +9,7 @@ use crate::run::options::Options;
 use crate::sim::nodes::stalls::Stall;
 use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
 
-/// The minimum time a stall can keep delaying values after it ends.
+/// A stall is assumed to keep delaying values for at least this long after it ends.
 ///
 /// A value that misses its batch goes out with the next one, up to one latency target later. A
 /// message presumed lost is retransmitted after a second.
@@ -69,9 +69,9 @@ impl StallEffect {
 }
 
 impl RunResult {
-    /// Whether the run is invalid only because final polls timed out, each overlapping at least
-    /// [`MIN_RECOVERY`] of stalls in total.
-    pub(super) fn lacks_polls_after_stalls(&self) -> bool {
+    /// Whether the run is invalid only because final polls timed out, and each of them overlapped
+    /// stalls totalling at least [`MIN_RECOVERY`].
+    pub(super) fn has_stalled_final_polls(&self) -> bool {
         let has_stalled = |&[begun, ended]: &[Instant; 2]| {
             self.counts
                 .stalls
@@ -97,14 +97,14 @@ impl RunResult {
     }
 }
 
-/// Whether a stall may have delayed this value, either while it spread or so soon beforehand that
-/// the nodes had not recovered.
+/// Whether a stall may have delayed this value, by happening either while the value spread or so
+/// shortly before that the nodes had not yet recovered.
 fn is_affected(options: &Options, stalls: &[Stall], value: &StableItem) -> bool {
     let &StableItem { known, latency, .. } = value;
-    let aftermath = options
+    let recovery_time = options
         .latency_target()
         .map_or(MIN_RECOVERY, |target| target.within.max(MIN_RECOVERY));
     stalls
         .iter()
-        .any(|stall| stall.start() <= known + latency && known <= stall.end + aftermath)
+        .any(|stall| stall.start() <= known + latency && known <= stall.end + recovery_time)
 }

@@ -39,7 +39,8 @@ impl RunResult {
         self.check_target().iter().map(|check| check.outcome).max()
     }
 
-    /// Splits the values into those known within one round trip of the first, and the rest.
+    /// Splits the values in two: those first seen within a round trip of the earliest value, and
+    /// the rest.
     fn split_at_first_round_trip(&self) -> (Vec<&StableItem>, Vec<&StableItem>) {
         let values = &self.verdict.stable;
         let start = values.iter().map(|value| value.known).min();

@@ -44,7 +44,7 @@ struct State {
     /// Whether writes go to the second file.
     is_writing_other: bool,
     /// The maximum length of the second file, in bytes.
-    room: Option<usize>,
+    free_space: Option<usize>,
     /// Whether the journal was opened or set aside since the last sync. If so, a second file always
     /// fits: the node could not start without it, so an operator would free up space.
     is_starting: bool,
@@ -94,16 +94,15 @@ impl File {
 }
 
 impl Disk {
-    /// The journal's contents.
     pub fn journal(&self) -> Vec<u8> {
         self.0.borrow().file.bytes.clone()
     }
 
     /// Copies the journal as `cp` would. If the node is writing, the copy is cut off somewhere in
-    /// the last turn; the random number `draw` decides where.
-    pub fn copy_journal(&self, draw: u64) -> Vec<u8> {
+    /// the last turn; `seed` decides where.
+    pub fn copy_journal(&self, seed: u64) -> Vec<u8> {
         let mut bytes = self.journal();
-        let rng = &mut Rng::new(draw, "what a copy has");
+        let rng = &mut Rng::new(seed, "what a copy has");
         // A marker follows each sync. The snapshot at the start is fully synced before the file is
         // renamed into place.
         let marker = b"{\"synced\":";
@@ -130,7 +129,6 @@ impl Disk {
         self.0.borrow().file.bytes.len()
     }
 
-    /// Creates a disk that holds this journal.
     pub fn with_journal(bytes: Vec<u8>) -> Disk {
         let file = File {
             stored: bytes.clone(),
@@ -142,12 +140,12 @@ impl Disk {
         })))
     }
 
-    /// Crashes after this many more operations. All later ones fail.
+    /// Crashes after `steps` more operations, so that all later ones fail.
     pub fn crash_after(&self, steps: u64) {
         self.0.borrow_mut().steps_to_crash = Some(steps);
     }
 
-    /// Fails a single operation, after this many more.
+    /// Lets `steps` operations succeed, then fails the next one.
     pub fn fail_after(&self, steps: u64) {
         self.0.borrow_mut().steps_to_error = Some(steps);
     }
@@ -157,8 +155,8 @@ impl Disk {
     }
 
     /// Limits the size of a second file.
-    pub fn limit_room(&self, bytes: usize) {
-        self.0.borrow_mut().room = Some(bytes);
+    pub fn limit_space(&self, bytes: usize) {
+        self.0.borrow_mut().free_space = Some(bytes);
     }
 
     /// Opens the disk for a new process, which reads the journal from the start.
@@ -168,11 +166,10 @@ impl Disk {
         self.clone()
     }
 
-    /// Simulates a crash of the node or its machine. The random number `draw` decides which
-    /// unsynced data survives.
-    pub fn crash(&self, draw: u64) {
+    /// Simulates a crash of the node or its machine. `seed` decides which unsynced data survives.
+    pub fn crash(&self, seed: u64) {
         let state = &mut *self.0.borrow_mut();
-        let rng = &mut Rng::new(draw, "what a crash leaves");
+        let rng = &mut Rng::new(seed, "what a crash leaves");
         (state.steps_to_crash, state.steps_to_error) = (None, None);
         if std::mem::take(&mut state.has_failed_sync) && rng.chance(0.5) {
             // Only the sync failed; the machine keeps running.
@@ -191,8 +188,8 @@ impl Disk {
         (state.is_renamed, state.is_writing_other) = (false, false);
     }
 
-    /// Counts an operation and returns the disk's state, or an error if it fails or the disk has
-    /// crashed.
+    /// Counts an operation and returns the disk's state. Returns an error if the operation is set
+    /// to fail or the disk has crashed.
     fn begin_operation(&mut self) -> io::Result<RefMut<'_, State>> {
         let mut state = self.0.borrow_mut();
         if let Some(steps) = state.steps_to_error {
@@ -227,9 +224,9 @@ impl State {
 
     /// Whether the last write ran out of space.
     fn is_full(&self) -> bool {
-        match (self.room, &self.other) {
-            (Some(room), Some(other)) if self.is_writing_other => {
-                other.bytes.len() > room && !self.is_starting
+        match (self.free_space, &self.other) {
+            (Some(free_space), Some(other)) if self.is_writing_other => {
+                other.bytes.len() > free_space && !self.is_starting
             }
             // An abandoned second file leaves no space for the journal.
             (Some(_), Some(_)) => true,
@@ -344,10 +341,10 @@ mod tests {
     /// Runs `steps` and crashes, with many seeds. Returns the distinct resulting contents.
     fn contents_after_crash(steps: impl Fn(&mut Disk) -> io::Result<()>) -> Vec<String> {
         let mut all: Vec<String> = (0..1000)
-            .map(|draw| {
+            .map(|seed| {
                 let mut disk = Disk::default();
                 steps(&mut disk).expect("no crash");
-                disk.crash(draw);
+                disk.crash(seed);
                 content(&disk)
             })
             .collect();
@@ -366,7 +363,7 @@ mod tests {
         assert_eq!(small, ["ab\n", "ab\n\0", "ab\n\0\0", "ab\nc", "ab\ncd"]);
         let page = PAGES[0];
         let pages = |pages: &str| -> String {
-            let bytes = |page_is: char| match page_is {
+            let bytes = |letter: char| match letter {
                 '0' => "\0".repeat(page),
                 kept => kept.to_string().repeat(page),
             };
@@ -401,7 +398,7 @@ mod tests {
     #[test]
     fn an_oversized_second_file_fills_the_disk_until_discarded() {
         let mut disk = Disk::default();
-        disk.limit_room(3);
+        disk.limit_space(3);
         disk.append(b"as long as it likes").expect("done");
         disk.create().expect("done");
         disk.append(b"new").expect("done");
@@ -414,19 +411,19 @@ mod tests {
 
     #[test]
     fn data_from_a_failed_sync_can_be_readable_until_a_crash() {
-        let is_shown_and_lost = |draw| {
+        let is_readable_then_lost = |seed| {
             let mut disk = Disk::default();
             disk.crash_after(1);
             disk.append(b"ab").expect("done");
             assert!(disk.sync().is_err());
-            disk.crash(draw);
-            let shown = content(&disk);
+            disk.crash(seed);
+            let readable = content(&disk);
             disk.append(b"cd").expect("done");
             disk.sync().expect("done");
-            disk.crash(draw);
-            shown == "ab" && content(&disk) == "\0\0cd"
+            disk.crash(seed);
+            readable == "ab" && content(&disk) == "\0\0cd"
         };
-        assert!((0..100).any(is_shown_and_lost));
+        assert!((0..100).any(is_readable_then_lost));
     }
 
     /// A node and its journal, driven as in the real process.
@@ -481,17 +478,17 @@ mod tests {
 
     #[test]
     fn acks_after_a_failed_sync_and_restart_survive_power_loss() {
-        for draw in 0..100 {
+        for seed in 0..100 {
             let disk = Disk::default();
             let mut first = Process::start(&disk).expect("a new journal");
             first.broadcast(3).expect("stored");
             disk.crash_after(1);
             assert!(first.broadcast(5).is_err(), "its sync fails");
-            disk.crash(draw);
+            disk.crash(seed);
             let mut second = Process::start(&disk).expect("a journal");
             second.broadcast(5).expect("stored");
             second.broadcast(7).expect("stored");
-            disk.crash(draw + 1);
+            disk.crash(seed + 1);
             let third = Process::start(&disk).expect("a journal");
             assert_eq!(third.values(), [3, 5, 7]);
         }
@@ -500,7 +497,7 @@ mod tests {
     #[test]
     fn a_crash_during_startup_loses_nothing() {
         for steps in 0..10 {
-            for draw in 0..100 {
+            for seed in 0..100 {
                 let disk = Disk::default();
                 let mut first = Process::start(&disk).expect("a new journal");
                 first.broadcast(3).expect("stored");
@@ -509,7 +506,7 @@ mod tests {
                 // Startup creates a file, writes three times, syncs it, renames it, and syncs the
                 // directory.
                 assert_eq!(has_started, steps >= 7, "{steps}");
-                disk.crash(draw);
+                disk.crash(seed);
                 let third = Process::start(&disk).expect("a journal");
                 assert_eq!(third.values(), [3]);
             }

@@ -1,6 +1,6 @@
 //! The lesson's own nodes, [`Flood`] and [`Star`], in memory on a virtual clock.
 //!
-//! `--virtual --bin target/release/star` runs the program's own source without a process.
+//! `--virtual --bin target/release/star` runs the program's code inside the testbed's process.
 
 use hubcast::time::Instant;
 

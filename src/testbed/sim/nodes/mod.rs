@@ -2,7 +2,7 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | [`processes`] | nodes of any program; [`signals`] stops them, [`stalls`] detects CPU starvation |
+//! | [`processes`] | any program as a node; [`signals`] stops them, [`stalls`] detects CPU starvation |
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
 //! | [`lesson`], [`sans_io`] | the lesson's nodes in memory |
 //! | [`simulation`] | adapts in-memory nodes to [`Host`] |
@@ -113,8 +113,8 @@ pub trait Host {
         Vec::new()
     }
 
-    /// Reports whether a node is running or how it exited, with its last log lines. If it owes a
-    /// reply, also says whether the reply was stuck in a buffer.
+    /// Reports whether a node is running or how it exited, with its last log lines. If a reply is
+    /// outstanding, also says whether the reply was stuck in a buffer.
     fn exit_report(&mut self, _node: usize, _owes_reply: bool) -> String {
         "the node runs in memory".into()
     }

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use crate::support::args::caller;
 
-/// Which node a program is.
+/// Which node implementation a program is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// A build of hubcast. It runs as a process, and understands hubcast's options.

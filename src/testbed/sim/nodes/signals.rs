@@ -50,7 +50,7 @@ extern "C" fn store_signal(number: c_int) {
 /// background jobs, but they must still be able to stop a run.
 const STOP_REQUESTS: [c_int; 3] = [2, 3, 15];
 
-/// The other signals that are fatal but not crashes: SIGHUP, SIGALRM, SIGXCPU, SIGXFSZ, SIGVTALRM,
+/// Other fatal signals that do not indicate a crash: SIGHUP, SIGALRM, SIGXCPU, SIGXFSZ, SIGVTALRM,
 /// SIGPROF, SIGUSR1 and SIGUSR2.
 const OTHER_FATAL: [c_int; 8] = if IS_LINUX {
     [1, 14, 24, 25, 26, 27, 10, 12]
@@ -106,9 +106,9 @@ fn raise_unhandled(number: c_int) {
     }
 }
 
-/// Installs an abort handler that kills every [`Group`] and writes `last_words` to stderr.
-pub fn handle_abort(last_words: String) {
-    static LAST_WORDS: OnceLock<String> = OnceLock::new();
+/// Installs an abort handler that kills every [`Group`] and writes `exit_message` to stderr.
+pub fn handle_abort(exit_message: String) {
+    static EXIT_MESSAGE: OnceLock<String> = OnceLock::new();
     // This must neither allocate nor block: the aborting thread may hold any lock.
     extern "C" fn on_abort(number: c_int) {
         let try_groups = |_| {
@@ -117,7 +117,7 @@ pub fn handle_abort(last_words: String) {
                 .inspect_err(|_| thread::sleep(Duration::from_millis(1)))
                 .ok()
         };
-        if let Some(text) = LAST_WORDS.get() {
+        if let Some(text) = EXIT_MESSAGE.get() {
             // SAFETY: the pointer and length come from a string that is never dropped.
             unsafe { write(2, text.as_ptr().cast(), text.len()) };
         }
@@ -133,7 +133,7 @@ pub fn handle_abort(last_words: String) {
         std::mem::forget(groups);
         raise_unhandled(number);
     }
-    let _ = LAST_WORDS.set(last_words);
+    let _ = EXIT_MESSAGE.set(exit_message);
     // SAFETY: the handler only uses atomics and async-signal-safe system calls.
     unsafe { signal(ABORT, on_abort as extern "C" fn(c_int) as usize) };
 }
@@ -151,10 +151,10 @@ fn live_groups() -> MutexGuard<'static, BTreeSet<u32>> {
     GROUPS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Like [`store_signals`], but also bounds how long a signal can go unheeded, since checkers and
+/// Like [`store_signals`], but also bounds how long a signal can go unhandled, since checkers and
 /// explanations do not poll for it. After [`GRACE`], a watchdog kills every [`Group`], calls
-/// `last_words` with the signal's number, and exits with status 1.
-pub fn store_signals_with_watchdog(last_words: fn(i32)) {
+/// `exit_message` with the signal's number, and exits with status 1.
+pub fn store_signals_with_watchdog(exit_message: fn(i32)) {
     static WATCHDOG: Once = Once::new();
     store_signals();
     let watch = move || {
@@ -166,9 +166,9 @@ pub fn store_signals_with_watchdog(last_words: fn(i32)) {
             signal_group(id, KILL);
         }
         // Writing to stderr may block.
-        let speaker = thread::Builder::new().spawn(move || last_words(number));
+        let printer = thread::Builder::new().spawn(move || exit_message(number));
         for _ in 0..8 {
-            if speaker.as_ref().is_ok_and(|speaker| !speaker.is_finished()) {
+            if printer.as_ref().is_ok_and(|printer| !printer.is_finished()) {
                 thread::sleep(WATCHDOG_INTERVAL);
             }
         }

@@ -31,14 +31,15 @@ pub const MARGIN: Duration = Duration::from_millis(10);
 /// A testbed stall at least this long is a *suspension*, which pauses the run's schedule.
 pub const SUSPENSION: Duration = Duration::from_millis(500);
 
-/// Several times the margin, so that many short waits in one sample do not add up to a stall, yet
-/// short enough to tell when a stall happened.
+/// The time between samples, a few times the margin. It is short enough that many brief waits in
+/// one sample do not add up to a stall, and that a stall can be placed in time.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(40);
 
 /// How often to look for new node threads and processes. Infrequent, as it scans all of `/proc`.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// One second's worth. For longer waits, only the last second decides whether the nodes were busy.
+/// How many samples to keep: one second's worth. For longer waits, only the last second decides
+/// whether the nodes were busy.
 const SAMPLES: usize = 25;
 
 /// A period in which the testbed or a node was waiting for a CPU.
@@ -48,7 +49,7 @@ pub struct Stall {
     pub node: Option<usize>,
     /// When the stall was sampled, at most one `SAMPLE_INTERVAL` after it ended.
     pub end: Instant,
-    /// Its duration.
+    /// How long the stall lasted.
     pub time: Duration,
 }
 
@@ -161,9 +162,9 @@ impl Shared {
         let mut samples = VecDeque::new();
         let mut was_active = active_time();
         while !self.is_over.load(Ordering::Relaxed) {
-            let asleep = Clock::now();
+            let sleep_start = Clock::now();
             thread::sleep(SAMPLE_INTERVAL);
-            let late = asleep.elapsed().saturating_sub(SAMPLE_INTERVAL);
+            let late = sleep_start.elapsed().saturating_sub(SAMPLE_INTERVAL);
             let is_new = *locked(&self.groups) != groups;
             if is_new || last_search.is_none_or(|at: Clock| at.elapsed() > SEARCH_INTERVAL) {
                 groups.clone_from(&locked(&self.groups));
@@ -173,7 +174,7 @@ impl Shared {
             let (waits, used) = threads.measure();
             samples.push_front(Sample {
                 used,
-                time: asleep.elapsed(),
+                time: sleep_start.elapsed(),
             });
             samples.truncate(SAMPLES);
             // This also covers a suspension that began while this thread was awake.
@@ -227,7 +228,7 @@ fn is_stall(wait: Duration, samples: &VecDeque<Sample>, processors: u32) -> bool
     wait > MARGIN && used < time.min(wait) * processors / 4
 }
 
-/// The testbed's and the nodes' threads.
+/// The threads being monitored, in the testbed and the nodes.
 #[derive(Debug, Default)]
 struct Threads {
     /// Each thread's node (`None` for the testbed) and last [`parse_times`] result, by `schedstat`
@@ -236,7 +237,7 @@ struct Threads {
 }
 
 /// Lists a directory's numeric entries.
-fn list_numbers(dir: &str) -> Vec<u32> {
+fn list_numeric_entries(dir: &str) -> Vec<u32> {
     std::fs::read_dir(dir)
         .into_iter()
         .flatten()
@@ -274,13 +275,13 @@ impl Threads {
     fn search(&mut self, groups: &[u32]) {
         let own = std::process::id();
         let mut found = BTreeMap::new();
-        for process in list_numbers("/proc") {
+        for process in list_numeric_entries("/proc") {
             let stat = std::fs::read_to_string(format!("/proc/{process}/stat"));
             let group = stat.ok().as_deref().and_then(parse_group);
             let node = groups.iter().position(|&known| Some(known) == group);
             let threads = match node {
                 _ if process == own => vec![own],
-                Some(_) => list_numbers(&format!("/proc/{process}/task")),
+                Some(_) => list_numeric_entries(&format!("/proc/{process}/task")),
                 None => continue,
             };
             for thread in threads {
@@ -294,8 +295,8 @@ impl Threads {
         self.threads = found;
     }
 
-    /// Returns the longest wait by any thread since the last call, per node and for the testbed,
-    /// and the nodes' CPU time.
+    /// Returns the longest thread wait in each node and in the testbed since the last call, along
+    /// with the nodes' total CPU time.
     fn measure(&mut self) -> (BTreeMap<Option<usize>, Duration>, Duration) {
         let (mut waits, mut used) = (BTreeMap::new(), Duration::ZERO);
         for (path, (node, before)) in &mut self.threads {

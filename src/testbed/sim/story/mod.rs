@@ -1,5 +1,5 @@
-//! Story files: scripted scenarios for `trace`, `play` and `torture`. Each
-//! line is a setting or a step.
+//! Story files: scripted scenarios for `trace`, `play` and `torture`. Each line is a setting or a
+//! step.
 //!
 //! ```text
 //! # One message is lost. The next one shows it.
@@ -42,7 +42,7 @@ pub const KEY: &str = "0";
 const TXN_SYNTAX: &str = "a transaction is a list of reads ('r KEY') and writes ('w KEY VALUE'), \
                         such as: txn n1 r 1 w 1 6";
 
-/// The latest time for a step, in milliseconds.
+/// The latest time at which a step may run, in milliseconds.
 ///
 /// A hub that probes a dead node sends four messages a second, so a transcript of more than ten
 /// minutes would be useless.
@@ -54,20 +54,20 @@ pub const MAX_NODES: usize = 25;
 /// A step of a story.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// A client sends this value to this node as a `broadcast`.
+    /// A client broadcasts a value via this node.
     Broadcast(usize, i64),
-    /// A client appends this message to the log at this node.
+    /// A client appends a message to the log via this node.
     Send(usize, i64),
     /// A client adds this number to the counter.
     Add(usize, i64),
     /// A client reads from this node: the values, the sum or the log.
     Read(usize),
-    /// A client commits this offset of the log at this node.
+    /// A client commits a log offset via this node.
     Commit(usize, i64),
     /// A client asks this node for the log's committed offset.
     Committed(usize),
-    /// A client sends this transaction to this node. Each part has a key and the value to write, or
-    /// `None` for a read.
+    /// A client sends a transaction to this node. Each operation is a key and the value to write,
+    /// or `None` for a read.
     Txn(usize, Vec<(i64, Option<i64>)>),
     /// The network drops the nth message from the first node to the second. n = 1 is the next
     /// message.
@@ -224,7 +224,7 @@ pub struct Story {
     pub has_journals: bool,
     /// Whether the nodes have exchanged values and measured their links before the first step.
     pub is_warm: bool,
-    /// Whether each running node must have all values at the end.
+    /// Whether every running node must end up with all values.
     pub expects_all: bool,
     /// The steps, in chronological order.
     pub actions: Vec<(Instant, Action)>,
@@ -480,7 +480,6 @@ fn names(workloads: &[Name]) -> String {
 /// The remaining words on a line.
 struct Words<'a> {
     rest: Peekable<SplitWhitespace<'a>>,
-    /// The number of nodes in the story.
     nodes: usize,
 }
 
@@ -587,7 +586,7 @@ impl<'a> Words<'a> {
         })
     }
 
-    /// Reads the parts of a transaction, such as `r 1 w 1 6`.
+    /// Reads a transaction's operations, such as `r 1 w 1 6`.
     fn txn(&mut self) -> Result<Vec<(i64, Option<i64>)>, String> {
         let mut parts = Vec::new();
         while parts.is_empty() || !self.is_empty() {
@@ -602,7 +601,7 @@ impl<'a> Words<'a> {
         Ok(parts)
     }
 
-    /// Returns an error if there is another word.
+    /// Returns an error if any words remain.
     fn end(&mut self) -> Result<(), String> {
         match self.rest.next() {
             None => Ok(()),
@@ -663,10 +662,10 @@ mod tests {
         let story: Story = text.parse().expect("a story");
         assert!(story.nodes == 3 && story.expects_all);
         let actions = story.actions.iter().map(|(_, action)| action.clone());
-        let said = Action::Say("We say Hello.".into());
+        let caption = Action::Say("We say Hello.".into());
         assert_eq!(
             actions.collect::<Vec<_>>(),
-            [Action::Broadcast(1, 11), said]
+            [Action::Broadcast(1, 11), caption]
         );
     }
 

@@ -55,7 +55,8 @@ pub enum Distribution {
 /// The fraction of messages that get a long [JVM](Distribution::Jvm) delay.
 ///
 /// With the mean below, the 99th percentile is about 13 ms, and the maximum over thousands of
-/// messages is 40 to 90 ms. The real Maelstrom measured 3 to 57 ms and 11 to 87 ms.
+/// messages is 40 to 90 ms. In the real Maelstrom, these were 3 to 57 ms and 11 to 87 ms
+/// respectively.
 const JVM_LONG_SHARE: f64 = 0.03;
 
 /// The maximum delay for all other messages.
@@ -137,7 +138,7 @@ impl Network {
 
     /// Queues a message that reaches `dest` at `now`, and returns when it will be delivered.
     /// Returns `None` if there is no service time.
-    pub fn take_inbox_turn(&mut self, now: Instant, dest: usize) -> Option<Instant> {
+    pub fn reserve_inbox_slot(&mut self, now: Instant, dest: usize) -> Option<Instant> {
         if self.config.service.is_zero() {
             return None;
         }
@@ -155,12 +156,12 @@ impl Network {
             Distribution::Exponential => self.config.latency.mul_f64(-(1.0 - fraction).ln()),
             Distribution::Jvm => {
                 let rest = 1.0 - fraction;
-                let late = if rest < JVM_LONG_SHARE {
+                let extra_delay = if rest < JVM_LONG_SHARE {
                     JVM_MAX_SHORT_DELAY + JVM_MEAN_LONG_DELAY.mul_f64(-(rest / JVM_LONG_SHARE).ln())
                 } else {
                     JVM_MAX_SHORT_DELAY.mul_f64(fraction / (1.0 - JVM_LONG_SHARE))
                 };
-                self.config.latency + late.min(JVM_MAX)
+                self.config.latency + extra_delay.min(JVM_MAX)
             }
         }
     }
@@ -226,8 +227,11 @@ mod tests {
             .map(|_| network.send()[0].expect("no loss").as_secs_f64() * 1000.0)
             .collect();
         let max = |run: &[f64]| run.iter().copied().fold(0.0, f64::max);
-        let few = delays.chunks(1000).map(max).fold(f64::MAX, f64::min);
-        assert!(few >= 115.0, "the maximum of a short run: {few}");
+        let lowest_max = delays.chunks(1000).map(max).fold(f64::MAX, f64::min);
+        assert!(
+            lowest_max >= 115.0,
+            "the maximum of a short run: {lowest_max}"
+        );
         delays.sort_by(f64::total_cmp);
         let [min, p95, p99, max] = [0, 95_000, 99_000, 99_999].map(|rank| delays[rank]);
         assert!(min >= 100.0 && p95 <= 102.0, "{min} {p95}");
@@ -250,7 +254,7 @@ mod tests {
     fn each_inbox_delivers_one_message_at_a_time() {
         let mut network = network(|o| o.service = Duration::from_micros(500));
         let mut turn = |micros, dest| {
-            let turn = network.take_inbox_turn(Instant::from_micros(micros), dest);
+            let turn = network.reserve_inbox_slot(Instant::from_micros(micros), dest);
             turn.expect("a turn").as_micros()
         };
         let turns = [turn(1000, 0), turn(1000, 0), turn(1100, 0)];
@@ -261,7 +265,7 @@ mod tests {
 
     #[test]
     fn zero_service_time_delivers_immediately() {
-        let turn = network(|_| ()).take_inbox_turn(Instant::from_millis(7), 0);
+        let turn = network(|_| ()).reserve_inbox_slot(Instant::from_millis(7), 0);
         assert_eq!(turn, None);
     }
 

@@ -33,7 +33,7 @@ impl Topology {
 
     /// The neighbours of node `index` in a cluster of `n` nodes.
     pub fn neighbours(self, n: usize, index: usize) -> Vec<usize> {
-        let near = |candidates: &[Option<usize>]| {
+        let existing = |candidates: &[Option<usize>]| {
             candidates
                 .iter()
                 .flatten()
@@ -41,22 +41,22 @@ impl Topology {
                 .filter(|&other| other < n)
                 .collect()
         };
-        let below = index.checked_sub(1);
+        let previous = index.checked_sub(1);
         match self {
             Topology::Total => (0..n).filter(|&other| other != index).collect(),
-            Topology::Line => near(&[below, Some(index + 1)]),
+            Topology::Line => existing(&[previous, Some(index + 1)]),
             Topology::Grid => {
                 let side = (n as f64).sqrt().ceil() as usize;
-                near(&[
+                existing(&[
                     Some(index + side),
                     index.checked_sub(side),
                     Some(index + 1).filter(|other| !other.is_multiple_of(side)),
-                    below.filter(|_| !index.is_multiple_of(side)),
+                    previous.filter(|_| !index.is_multiple_of(side)),
                 ])
             }
-            Topology::Tree(fan) => {
-                let parent = below.map(|below| below / fan);
-                let children = index * fan + 1..=index * fan + fan;
+            Topology::Tree(fan_out) => {
+                let parent = previous.map(|previous| previous / fan_out);
+                let children = index * fan_out + 1..=index * fan_out + fan_out;
                 parent
                     .into_iter()
                     .chain(children.filter(|&child| child < n))

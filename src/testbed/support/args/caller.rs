@@ -1,11 +1,11 @@
-//! How the user called the testbed, and from which directory.
+//! How the user invoked the testbed, and from which directory.
 //!
 //! | command | its name in messages | a run's files |
 //! |---|---|---|
 //! | `hubcast COMMAND` | as typed; hubcast passes it on | `store/<workload>/<time>/` |
-//! | `maelstrom COMMAND` | the same: Maelstrom can be replaced with a link to hubcast | the same |
+//! | `maelstrom COMMAND` | the same; a symlink to hubcast can replace Maelstrom | the same |
 //! | `testbed COMMAND` | as typed | `target/runs/<command>/` |
-//! | `./run.sh COMMAND` | as typed; the variable `RUN_SH` | the same, in the source tree |
+//! | `./run.sh COMMAND` | as typed; passed in `RUN_SH` | the same, in the source tree |
 //!
 //! Paths are relative to the directory where the command was typed. `run.sh` starts the testbed in
 //! the source tree, and passes the user's directory as `RUN_SH_FROM`.
@@ -37,7 +37,7 @@ fn caller() -> &'static Caller {
     })
 }
 
-/// Records how the testbed was called, and changes to the directory where the command was typed.
+/// Records how the testbed was invoked, and changes to the directory where the command was typed.
 /// `name` is `argv[0]`.
 pub fn set_caller(name: Option<OsString>) {
     let program = std::env::var_os("RUN_SH")
@@ -56,7 +56,7 @@ pub fn set_caller(name: Option<OsString>) {
     });
 }
 
-/// A command that starts the testbed again exactly as the user did.
+/// Builds a command that relaunches the testbed exactly as the user invoked it.
 ///
 /// # Errors
 ///
@@ -78,12 +78,12 @@ pub fn program_name() -> String {
         .map_or("testbed".into(), |name| name.to_string_lossy().into_owned())
 }
 
-/// Whether the user called `hubcast`, or a link to it named `maelstrom`.
+/// Whether the user ran `hubcast`, or a link to it named `maelstrom`.
 pub fn is_hubcast() -> bool {
     program_name() == "hubcast" || is_maelstrom()
 }
 
-/// Whether the user called a link named `maelstrom`, as scripts written for Maelstrom do.
+/// Whether the user ran a link named `maelstrom`, as scripts written for Maelstrom do.
 pub fn is_maelstrom() -> bool {
     program_name() == "maelstrom"
 }

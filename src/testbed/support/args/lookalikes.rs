@@ -1,8 +1,8 @@
 //! Typographic dashes, quotes and spaces that web pages and editors put into command lines. A shell
 //! passes them on unchanged.
 //!
-//! Many published Gossip Glomers solutions have `–-nemesis partition`, with an en dash. Maelstrom
-//! passes these two words to the node instead of reading them as an option.
+//! Many published Gossip Glomers solutions contain `–-nemesis partition`, with an en dash.
+//! Maelstrom passes these two words to the node instead of reading them as an option.
 
 use super::caller::quote;
 use crate::support::args::{STRAY_SPACE_HINT, Spec, find_option, split_node_args, takes_value};
@@ -90,8 +90,8 @@ pub fn describe_words(specs: &[Spec], words: &[String]) -> String {
     format!("arguments passed to the node: {words}{reason}\n")
 }
 
-/// Replaces lookalikes in the name of any of these options. Also returns a note about what was
-/// replaced, or an empty string.
+/// Replaces lookalikes in the names of known options. Also returns a note about what was replaced,
+/// or an empty string.
 ///
 /// With `--bin`, a word that does not begin with `-` belongs to the node, as in Maelstrom, and is
 /// left alone.

@@ -24,8 +24,7 @@ pub struct Arg<'a> {
     pub value: &'a str,
 }
 
-/// Calls `set` for each option. Returns the positional arguments and
-/// everything after `--`.
+/// Calls `set` for each option, and returns the positional arguments and everything after `--`.
 ///
 /// # Errors
 ///
@@ -103,7 +102,7 @@ pub fn split_node_args(args: &[String]) -> (&[String], &[String]) {
 }
 
 /// Splits an argument into an option's name and its attached value: `--rate=5`, `-wecho` or
-/// `-w=echo`. A long option that lacks a dash, such as `-nemesis`, stays whole, so that it is
+/// `-w=echo`. A long option with only one dash, such as `-nemesis`, is not split, so that it is
 /// reported as a typo instead of being read as `-n emesis`.
 fn split_option<'a>(specs: &[Spec], arg: &'a str) -> (&'a str, Option<&'a str>) {
     let (name, value) = match arg.split_once('=') {

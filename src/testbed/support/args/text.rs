@@ -1,4 +1,4 @@
-//! Decodes text files, whichever way an editor saved them.
+//! Decodes text files in the encodings that editors commonly use.
 
 /// Decodes a file, and normalises its line endings to `\n`.
 ///

@@ -17,15 +17,15 @@ pub fn check_headline(result: &ExplainedRun) {
         let Some(timeline) = cause.timeline.as_ref().filter(|it| !it.rows.is_empty()) else {
             continue;
         };
-        let missing = find_unproved(cause, &timeline.text(usize::MAX));
+        let missing = find_unsupported(cause, &timeline.text(usize::MAX));
         let text = timeline.text(200);
         assert!(missing.is_empty(), "{missing:?} of: {cause}\n{text}");
-        assert!(has_right_total(cause, &timeline.facts), "{cause}\n{text}");
+        assert!(has_correct_total(cause, &timeline.facts), "{cause}\n{text}");
     }
 }
 
 /// Whether the total in a counter's headline equals the sum of the timeline's increments.
-fn has_right_total(cause: &Cause, facts: &[String]) -> bool {
+fn has_correct_total(cause: &Cause, facts: &[String]) -> bool {
     let total = cause
         .why
         .split_once("increments add up to ")
@@ -41,7 +41,7 @@ fn has_right_total(cause: &Cause, facts: &[String]) -> bool {
 }
 
 /// Finds the times, nodes and numbers that a cause mentions but its timeline omits.
-fn find_unproved(cause: &Cause, timeline: &str) -> Vec<String> {
+fn find_unsupported(cause: &Cause, timeline: &str) -> Vec<String> {
     let split = |text: &str| -> Vec<String> {
         text.split(|c: char| !c.is_alphanumeric() && !".-".contains(c))
             .map(|word| word.trim_matches('.').to_owned())
@@ -50,7 +50,8 @@ fn find_unproved(cause: &Cause, timeline: &str) -> Vec<String> {
     };
     let (claim, shown) = (split(&cause.why), split(timeline));
     let is_number = |word: &str| word.parse::<f64>().is_ok();
-    // A set value's trace omits message bodies, and an error summary shows just one example.
+    // The trace for a set element omits message bodies, and an error summary shows just one
+    // example.
     let (has_bodies, is_summary) = (timeline.contains(" -> "), cause.item == "errors");
     let is_named = |at: usize| {
         let (word, before) = (&claim[at], at.checked_sub(1).map(|at| claim[at].as_str()));

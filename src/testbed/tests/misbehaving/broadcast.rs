@@ -15,7 +15,7 @@ const MANY_VALUES_WITH_LOSS: &str =
 const MANY_VALUES_WITH_PARTITIONS: &str =
     "partition --node-count 25 --time-limit 4 --rate 200 --quiet 2 --nemesis-interval 0.4";
 
-/// The standard run, which is held to the challenges' limits.
+/// The standard run, with the challenge limits enforced.
 const WITH_LATENCY_LIMITS: &str =
     "efficient --node-count 25 --time-limit 8 --latency 100 --quiet 10";
 
@@ -87,7 +87,7 @@ const CASES: &[Case] = &[
         behaviour: "no longer shows a value that it has shown",
         bug: Sends(&["read_ok"], |reply| {
             if reply.age > LATER {
-                show(reply, |values| values.retain(|&value| !ends_in_07(value)))
+                deliver_values(reply, |values| values.retain(|&value| !ends_in_07(value)))
             } else {
                 reply.deliver()
             }
@@ -109,7 +109,7 @@ const CASES: &[Case] = &[
         behaviour: "shows no values for a while",
         bug: Sends(&["read_ok"], |reply| {
             if HIDDEN.contains(&reply.age) {
-                show(reply, Vec::clear)
+                deliver_values(reply, Vec::clear)
             } else {
                 reply.deliver()
             }
@@ -127,7 +127,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "shows a value twice",
         bug: Sends(&["read_ok"], |reply| {
-            show(reply, |values| values.extend(values.first().copied()))
+            deliver_values(reply, |values| values.extend(values.first().copied()))
         }),
         runs: &[
             strict(Fail, "n1", "partition", &["a read at n1 returned 1 twice"]),
@@ -142,7 +142,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "shows a value that no client sent",
         bug: Sends(&["read_ok"], |reply| {
-            show(reply, |values| values.push(1_000_000))
+            deliver_values(reply, |values| values.push(1_000_000))
         }),
         runs: &[
             strict(
@@ -179,7 +179,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "forwards each value 1.2 s late",
-        // Two such delays exceed the limit of challenge 3e.
+        // Two such delays exceed challenge 3e's limit.
         bug: Sends(&["delta"], |delta| delta.delay(Duration::from_millis(1200))),
         runs: &[strict(
             Fail,
@@ -204,7 +204,7 @@ fn ends_in_07(value: i64) -> bool {
 }
 
 /// Delivers a `read_ok` with modified values.
-pub fn show(reply: &Message<'_>, change: impl FnOnce(&mut Vec<i64>)) -> Effect {
+pub fn deliver_values(reply: &Message<'_>, change: impl FnOnce(&mut Vec<i64>)) -> Effect {
     let mut values = reply
         .list("messages")
         .iter()
@@ -215,8 +215,8 @@ pub fn show(reply: &Message<'_>, change: impl FnOnce(&mut Vec<i64>)) -> Effect {
     reply.deliver_with("messages", Json::Array(values))
 }
 
-/// Replaces each value that ends in 07 with a duplicate, so it is lost while the link's offsets
-/// still agree.
+/// Replaces each value that ends in 07 with a duplicate, so it is lost without disturbing the
+/// link's offsets.
 #[derive(Default)]
 struct LosesValues {
     /// A value the node already holds.

@@ -27,7 +27,7 @@ pub enum Bug {
 
 type Change = fn(&Message<'_>) -> Effect;
 
-/// The index of an input line partway through the run, well after `init` and `topology`.
+/// An input line number partway through the run, well after `init` and `topology`.
 pub const MIDDLE: u64 = 20;
 
 /// A bug whose effect on a message depends on earlier messages.
@@ -112,7 +112,7 @@ impl Node for MisbehavingNode {
     fn handle_line(&mut self, now: Instant, line: &[u8], out: &mut Vec<u8>) {
         match self.receive(now, line) {
             Effect::Deliver(line) => self.node.handle_line(now, &line),
-            Effect::Repeat(line) => {
+            Effect::Duplicate(line) => {
                 self.node.handle_line(now, &line);
                 self.node.handle_line(now, &line);
             }
@@ -133,7 +133,7 @@ impl Node for MisbehavingNode {
                 Effect::Deliver(line) => write_line(&line, out),
                 Effect::Delay(time, line) => self.delayed.push((now + time, line)),
                 Effect::Drop => {}
-                Effect::Repeat(_) | Effect::Write(_) | Effect::Exit => {
+                Effect::Duplicate(_) | Effect::Write(_) | Effect::Exit => {
                     panic!("no mistake does this with a message of the node")
                 }
             }

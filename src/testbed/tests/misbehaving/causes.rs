@@ -115,7 +115,7 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn the_first_line_names_the_bug() {
+fn the_first_problem_names_the_bug() {
     check(CASES);
 }
 

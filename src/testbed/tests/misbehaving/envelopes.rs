@@ -18,7 +18,7 @@ const KNOWN_TYPES: [&str; 7] = [
 const CASES: &[Case] = &[
     Case {
         behaviour: "writes a line that is not JSON",
-        bug: ReceivesAny(|message| write_in_the_middle(message, "I am fine")),
+        bug: ReceivesAny(|message| write_midway(message, "I am fine")),
         runs: &[strict(
             Fail,
             "n1",
@@ -45,7 +45,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "sends in the name of a node that does not exist",
         bug: ReceivesAny(|message| {
-            write_in_the_middle(
+            write_midway(
                 message,
                 r#"{"src":"n99","dest":"n2","body":{"type":"hello"}}"#,
             )
@@ -76,7 +76,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "has an unknown key in the envelope",
         bug: Sends(&["read_ok"], |reply| {
-            reply.deliver_with_start(r#"{"time":1,"#)
+            reply.deliver_with_prefix(r#"{"time":1,"#)
         }),
         runs: &[maelstrom(
             Fail,
@@ -88,7 +88,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "has null for the id in the envelope",
         bug: Sends(&["read_ok"], |reply| {
-            reply.deliver_with_start(r#"{"id":null,"#)
+            reply.deliver_with_prefix(r#"{"id":null,"#)
         }),
         runs: &[maelstrom(
             Fail,
@@ -100,7 +100,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "has an id in the envelope",
         bug: Sends(&["read_ok"], |reply| {
-            reply.deliver_with_start(r#"{"id":7,"#)
+            reply.deliver_with_prefix(r#"{"id":7,"#)
         }),
         runs: &[maelstrom(Pass, ALL, "efficient", VALID)],
     },
@@ -139,7 +139,7 @@ fn rejects_the_same_lines_as_maelstrom() {
 }
 
 /// Writes `line` instead of handling one message partway through the run.
-fn write_in_the_middle(message: &Message<'_>, line: &str) -> Effect {
+fn write_midway(message: &Message<'_>, line: &str) -> Effect {
     if message.received == MIDDLE {
         Effect::Write(line.as_bytes().to_vec())
     } else {

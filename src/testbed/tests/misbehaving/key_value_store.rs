@@ -13,13 +13,13 @@ use crate::sim::nodes::sans_io::Node;
 use crate::workloads::Verdict;
 
 /// A run with enough operations per key to expose each bug.
-const MANY: &str = "workload lin-kv --rate 400";
+const BUSY_RUN: &str = "workload lin-kv --rate 400";
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "forwards all requests to the first node, which has the values",
-        bug: Program(|| Store::start(Variant::Honest)),
-        runs: &[maelstrom(Pass, ALL, MANY, VALID)],
+        bug: Program(|| Store::start(Variant::Correct)),
+        runs: &[maelstrom(Pass, ALL, BUSY_RUN, VALID)],
     },
     Case {
         behaviour: "answers a read with the last value that it has seen itself",
@@ -27,7 +27,7 @@ const CASES: &[Case] = &[
         runs: &[maelstrom(
             Fail,
             ALL,
-            MANY,
+            BUSY_RUN,
             &[
                 "problem: key 0 is not linearizable: c* read *, when it",
                 "sent no message to a node or service between c*'s read at ",
@@ -51,7 +51,7 @@ const CASES: &[Case] = &[
         runs: &[maelstrom(
             Fail,
             ALL,
-            MANY,
+            BUSY_RUN,
             &["problem: key * is not linearizable: c* replaced *, when it"],
         )],
     },
@@ -62,7 +62,7 @@ const CASES: &[Case] = &[
             maelstrom(
                 Pass,
                 ALL,
-                MANY,
+                BUSY_RUN,
                 &[
                     "no read was checked: all * returned null, which Maelstrom accepts as any \
                      value",
@@ -72,7 +72,7 @@ const CASES: &[Case] = &[
             strict(
                 Fail,
                 ALL,
-                MANY,
+                BUSY_RUN,
                 &["problem: n* returned null for key 0 after a write to it had succeeded"],
             ),
         ],
@@ -83,7 +83,7 @@ const CASES: &[Case] = &[
         runs: &[maelstrom(
             Pass,
             ALL,
-            MANY,
+            BUSY_RUN,
             &["this run fails: n* replied with error 20 (key does not exist) for key"],
         )],
     },
@@ -112,10 +112,10 @@ fn run_with_partitions(variant: Variant, seed: u64) -> (Verdict, u64) {
 fn a_linearizable_store_is_valid_under_partitions() {
     let (mut runs, mut timeouts) = (0, 0);
     for seed in seeds(3) {
-        let (verdict, lost) = run_with_partitions(Variant::Honest, seed);
+        let (verdict, run_timeouts) = run_with_partitions(Variant::Correct, seed);
         assert_eq!(verdict.problems.all(), [""; 0], "seed {seed}");
         assert_eq!(verdict.undecided, [""; 0], "seed {seed}");
-        (runs, timeouts) = (runs + 1, timeouts + lost);
+        (runs, timeouts) = (runs + 1, timeouts + run_timeouts);
     }
     assert!(timeouts > 20 * runs, "{timeouts}");
 }
@@ -143,7 +143,7 @@ fn most_counterexamples_have_only_a_few_operations() {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Variant {
     /// The store is linearizable.
-    Honest,
+    Correct,
     /// Reads return the last value that the node itself has seen.
     LocalReads,
     /// The first node acknowledges some writes without storing them.
@@ -156,7 +156,7 @@ enum Variant {
     ForgetsKeys,
 }
 
-/// `LosesWrites` drops one out of this many writes.
+/// `LosesWrites` drops every nth write.
 const WRITES_PER_LOSS: u64 = 10;
 
 const REMEMBERED_WRITES: u64 = 20;
@@ -165,8 +165,8 @@ struct Store {
     variant: Variant,
     name: String,
     /// The node that holds the data.
-    first: String,
-    /// The data on the first node. Other nodes keep only the writes that they forwarded.
+    primary: String,
+    /// The first node stores all the data here. The others only cache the writes they forward.
     values: BTreeMap<String, Json<'static>>,
     writes: u64,
 }
@@ -180,7 +180,7 @@ impl Store {
         Box::new(Store {
             variant,
             name: String::new(),
-            first: String::new(),
+            primary: String::new(),
             values: BTreeMap::new(),
             writes: 0,
         })
@@ -196,7 +196,7 @@ impl Store {
             "init" => {
                 self.name = text(body.get("node_id"));
                 let nodes = body.get("node_ids").and_then(Json::as_array);
-                self.first = text(nodes.and_then(|nodes| nodes.first()));
+                self.primary = text(nodes.and_then(|nodes| nodes.first()));
                 (src, format!(r#"{{"type":"init_ok","in_reply_to":{id}}}"#))
             }
             "forward" => {
@@ -211,9 +211,9 @@ impl Store {
                 let reply = body.get("answer").expect("an answer");
                 (text(body.get("client")), reply.to_string())
             }
-            "read" | "write" | "cas" if self.name == self.first => (src, self.apply(body)),
-            "read" if self.variant == Variant::LocalReads && self.copy(body).is_some() => {
-                let value = self.copy(body).expect("a value");
+            "read" | "write" | "cas" if self.name == self.primary => (src, self.apply(body)),
+            "read" if self.variant == Variant::LocalReads && self.cached_value(body).is_some() => {
+                let value = self.cached_value(body).expect("a value");
                 (
                     src,
                     format!(r#"{{"type":"read_ok","in_reply_to":{id},"value":{value}}}"#),
@@ -224,7 +224,7 @@ impl Store {
                     self.values.insert(key.to_string(), value.clone());
                 }
                 let forward = format!(r#"{{"type":"forward","client":"{src}","request":{body}}}"#);
-                (self.first.clone(), forward)
+                (self.primary.clone(), forward)
             }
             _ => return None,
         };
@@ -234,8 +234,8 @@ impl Store {
         ))
     }
 
-    /// Returns the last value that this node has seen for the request's key.
-    fn copy(&self, request: &Json<'static>) -> Option<&Json<'static>> {
+    /// Returns the last value this node saw for the requested key.
+    fn cached_value(&self, request: &Json<'static>) -> Option<&Json<'static>> {
         self.values.get(&request.get("key")?.to_string())
     }
 

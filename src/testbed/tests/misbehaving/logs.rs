@@ -45,7 +45,9 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "appends messages twice",
-        bug: Receives(&["send"], |request| Effect::Repeat(request.line.to_vec())),
+        bug: Receives(&["send"], |request| {
+            Effect::Duplicate(request.line.to_vec())
+        }),
         runs: &[strict(
             Fail,
             "n1",

@@ -11,7 +11,7 @@ pub struct Message<'a> {
     json: &'a Json<'a>,
     /// The body's `type`, or an empty string.
     pub kind: &'a str,
-    /// The time since `init`.
+    /// Time elapsed since `init`.
     pub age: Duration,
     /// The number of lines that the node has received so far.
     pub received: u64,
@@ -22,7 +22,7 @@ pub enum Effect {
     /// The message is delivered, possibly modified.
     Deliver(Vec<u8>),
     /// The message is delivered twice.
-    Repeat(Vec<u8>),
+    Duplicate(Vec<u8>),
     Delay(Duration, Vec<u8>),
     Drop,
     /// The node does not receive the message, and writes this line instead.
@@ -87,7 +87,7 @@ impl<'a> Message<'a> {
     }
 
     /// Delivers the message with `start` in place of its opening brace.
-    pub fn deliver_with_start(&self, start: &str) -> Effect {
+    pub fn deliver_with_prefix(&self, start: &str) -> Effect {
         Effect::Deliver([start.as_bytes(), &self.line[1..]].concat())
     }
 
@@ -102,25 +102,25 @@ impl<'a> Message<'a> {
     }
 
     /// Delivers the message after applying `change` to its body.
-    pub fn deliver_changed(&self, change: impl FnOnce(&mut Members)) -> Effect {
+    pub fn deliver_modified(&self, change: impl FnOnce(&mut Members)) -> Effect {
         change_body(self.json, change).into()
     }
 
     pub fn deliver_from(&self, sender: &str) -> Effect {
-        self.deliver_with_party("src", sender)
+        self.deliver_with_address("src", sender)
     }
 
     pub fn deliver_to(&self, receiver: &str) -> Effect {
-        self.deliver_with_party("dest", receiver)
+        self.deliver_with_address("dest", receiver)
     }
 
-    fn deliver_with_party(&self, field: &str, party: &str) -> Effect {
+    fn deliver_with_address(&self, field: &str, address: &str) -> Effect {
         let Json::Object(mut members) = self.json.to_static() else {
             panic!("a message is an object");
         };
         for (name, value) in &mut members {
             if name == field {
-                *value = Json::String(party.to_owned().into());
+                *value = Json::String(address.to_owned().into());
             }
         }
         Json::Object(members).into()

@@ -60,10 +60,10 @@ struct Run {
     verdict: Verdict,
     /// The name of the node that misbehaves, or [`ALL`].
     node: &'static str,
-    /// The testbed's command and its options.
+    /// The testbed command line.
     command: &'static str,
-    /// Patterns that must each match a line of output. `*` matches anything, and the prefix `first
-    /// ` restricts a pattern to the first problem.
+    /// Patterns that must each match a line of output. `*` matches anything, and the prefix
+    /// `first ` restricts a pattern to the first problem.
     patterns: &'static [&'static str],
 }
 
@@ -125,10 +125,11 @@ const LATER: Duration = Duration::from_millis(700);
 const LATE: Duration = Duration::from_millis(5300);
 
 /// Default options, which a run's own options override.
-const SMALL: &str = "--node-count 5 --time-limit 1 --latency 2 --quiet 1 --bin misbehaving";
+const DEFAULT_OPTIONS: &str =
+    "--node-count 5 --time-limit 1 --latency 2 --quiet 1 --bin misbehaving";
 
-/// A short latency target, because the network takes only a few milliseconds here and a run with
-/// faults should recover within two seconds.
+/// The latency target is short because network latency is only a few milliseconds here, and runs
+/// with faults should recover within two seconds.
 const SETTINGS: [&str; 2] = ["--within-ms", "20"];
 
 /// Runs a cluster in virtual time, calling `start` to create each node.
@@ -155,7 +156,7 @@ fn seeds(default: u64) -> RangeInclusive<u64> {
 
 /// Checks that every case gets the expected verdicts.
 fn check(cases: &'static [Case]) {
-    let wrong: Vec<String> = cases
+    let failures: Vec<String> = cases
         .iter()
         .flat_map(|case| {
             case.runs
@@ -165,7 +166,7 @@ fn check(cases: &'static [Case]) {
         .filter(|(case, run, seed)| !run.has_expected_result(case, *seed))
         .map(|(case, run, seed)| run.describe(case, seed))
         .collect();
-    assert!(wrong.is_empty(), "wrong verdicts: {wrong:#?}");
+    assert!(failures.is_empty(), "wrong verdicts: {failures:#?}");
 }
 
 impl Run {
@@ -198,7 +199,9 @@ impl Run {
                 None => report.lines().find(|line| has_text(text, line)),
             }
         };
-        let missing: Vec<_> = (self.patterns.iter())
+        let missing: Vec<_> = self
+            .patterns
+            .iter()
             .filter(|text| find_line(text).is_none())
             .collect();
         let is_expected = verdict == self.verdict && missing.is_empty();
@@ -223,12 +226,12 @@ impl Run {
     fn options(&self, seed: u64) -> Options {
         // The defaults go after the command or workload name.
         let end = self.command.find(" --").unwrap_or(self.command.len());
-        let (command, own) = self.command.split_at(end);
+        let (command, overrides) = self.command.split_at(end);
         let rules = match self.rules {
             Rules::Strict => "--strict",
             Rules::Maelstrom => "",
         };
-        let line = format!("{command} {SMALL}{own} {rules} --seed {seed}");
+        let line = format!("{command} {DEFAULT_OPTIONS}{overrides} {rules} --seed {seed}");
         match cli::parse_line(&line) {
             Ok(Command::Run(options)) => *options,
             other => panic!("{line}: {other:?}"),
@@ -264,7 +267,7 @@ impl Run {
     }
 }
 
-/// The control: unless a correct node passes, the other verdicts mean nothing.
+/// The control case. The other verdicts are meaningless unless a correct node passes.
 const CORRECT: &[Case] = &[Case {
     behaviour: "follows the protocol",
     bug: Bug::None,

@@ -1,10 +1,10 @@
-//! Nodes that reject requests. Error 11 is definite, so the request must not take effect. After
-//! error 13, it may or may not.
+//! Nodes that reject requests. Error 11 is definite, so the request must not take effect. Error 13
+//! is indefinite, so it may.
 
 use std::collections::BTreeSet;
 
 use super::Bug::{Receives, Stateful};
-use super::broadcast::show;
+use super::broadcast::deliver_values;
 use super::{
     ALL, Case, Effect, Fail, LATER, Message, Pass, StatefulBug, VALID, check, maelstrom, strict,
 };
@@ -178,7 +178,7 @@ impl StatefulBug for DropsRejectedValues {
 
     fn send(&mut self, message: &Message<'_>) -> Effect {
         match message.kind {
-            "read_ok" if message.age > LATER => show(message, |values| {
+            "read_ok" if message.age > LATER => deliver_values(message, |values| {
                 values.retain(|&value| !Self::is_rejected(value));
             }),
             "broadcast_ok" if self.rejected.remove(&message.int("in_reply_to")) => {

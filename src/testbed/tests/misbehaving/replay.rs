@@ -16,8 +16,10 @@ fn contradictions<'a>(
     run: &Recorded<'_>,
     verdict: &'a Verdict,
 ) -> Vec<(&'a str, AnomalyKind, Vec<usize>)> {
-    let found = verdict.problems.contradictions().iter();
-    found
+    verdict
+        .problems
+        .contradictions()
+        .iter()
         .map(|found| {
             let operations = found.operations.iter().map(|id| {
                 let operation = find_operation(run, *id).expect("a recorded operation");
@@ -41,7 +43,8 @@ pub fn check_recording(options: &Options, result: &RunResult, dir: &Path) {
     let files = Files::read(dir).expect("a recording");
     let run = files.parse();
     let models = options.consistency().unwrap_or(Consistency::READ_COMMITTED);
-    let again = replay(&run, models);
-    let [live, recorded] = [&result.verdict, &again].map(|verdict| contradictions(&run, verdict));
+    let replayed = replay(&run, models);
+    let [live, recorded] =
+        [&result.verdict, &replayed].map(|verdict| contradictions(&run, verdict));
     assert_eq!(live, recorded);
 }

@@ -93,7 +93,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "leaves out the type of its replies",
         bug: Sends(&["echo_ok"], |reply| {
-            reply.deliver_changed(|body| body.retain(|(name, _)| name != "type"))
+            reply.deliver_modified(|body| body.retain(|(name, _)| name != "type"))
         }),
         runs: &[maelstrom(
             Fail,
@@ -149,7 +149,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "leaves the message in one broadcast_ok",
-        bug: Stateful(|| Box::new(LeavesMessageOnce::default())),
+        bug: Stateful(|| Box::new(EchoesMessageOnce::default())),
         runs: &[maelstrom(
             Pass,
             "n1",
@@ -170,7 +170,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "leaves out the type of its topology_ok",
         bug: Sends(&["topology_ok"], |reply| {
-            reply.deliver_changed(|body| body.retain(|(name, _)| name != "type"))
+            reply.deliver_modified(|body| body.retain(|(name, _)| name != "type"))
         }),
         runs: &[maelstrom(
             Fail,
@@ -200,16 +200,16 @@ fn replies_with_wrong_fields_are_treated_as_in_maelstrom() {
 
 /// Echoes the `message` field in the first `broadcast_ok`.
 #[derive(Default)]
-struct LeavesMessageOnce {
-    was_left: bool,
+struct EchoesMessageOnce {
+    has_echoed: bool,
 }
 
-impl StatefulBug for LeavesMessageOnce {
+impl StatefulBug for EchoesMessageOnce {
     fn send(&mut self, message: &Message<'_>) -> Effect {
-        if message.kind != "broadcast_ok" || self.was_left {
+        if message.kind != "broadcast_ok" || self.has_echoed {
             return message.deliver();
         }
-        self.was_left = true;
+        self.has_echoed = true;
         message.deliver_with("message", Json::Int(1))
     }
 }

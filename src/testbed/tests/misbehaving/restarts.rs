@@ -1,4 +1,4 @@
-//! Nodes that do not survive a restart, after which a request may arrive before `init`.
+//! Nodes that fail when a request arrives before `init`, as it can after a restart.
 
 use super::Bug::ReceivesAny;
 use super::{ALL, Case, Effect, Fail, Message, check, maelstrom};
@@ -7,12 +7,12 @@ use super::{ALL, Case, Effect, Fail, Message, check, maelstrom};
 const KILLS: &str = "workload echo --node-count 1 --time-limit 10 --rate 60 --concurrency 50n \
                      --quiet 0 --nemesis kill --nemesis-interval 0.2";
 
-/// A run that continues past a malformed line, after which a node stays up for 10 s.
+/// A run that continues past a malformed line and then keeps the node up for 10 s.
 const TEST_KILLS: &str = "test -w echo --node-count 3 --time-limit 60 --rate 100 --concurrency 100n \
                           --nemesis kill --nemesis-interval 5";
 
-/// Part of the advice to the node's author.
-const RULE: &str = " before init, as it can in Maelstrom: until init, a node must ignore";
+/// An excerpt from the advice shown to the user.
+const ADVICE: &str = " before init, as it can in Maelstrom: until init, a node must ignore";
 
 const CASES: &[Case] = &[
     Case {
@@ -24,7 +24,7 @@ const CASES: &[Case] = &[
                 message.deliver()
             }
         }),
-        runs: &[maelstrom(Fail, ALL, KILLS, &["n0 died; ", RULE])],
+        runs: &[maelstrom(Fail, ALL, KILLS, &["n0 died; ", ADVICE])],
     },
     Case {
         behaviour: "answers a request before its init without its name",
@@ -36,7 +36,7 @@ const CASES: &[Case] = &[
             }
         }),
         runs: &[
-            maelstrom(Fail, ALL, KILLS, &["n0 wrote a malformed line: ", RULE]),
+            maelstrom(Fail, ALL, KILLS, &["n0 wrote a malformed line: ", ADVICE]),
             // The node replies to `init`, but nobody reads the reply.
             maelstrom(
                 Fail,
@@ -45,7 +45,7 @@ const CASES: &[Case] = &[
                 &[
                     "n0 did not reply to its second init within 10 s: Maelstrom would stop \
                      reading n0's output at *, because n0 wrote a malformed line: ",
-                    RULE,
+                    ADVICE,
                 ],
             ),
         ],

@@ -8,23 +8,23 @@ use super::Bug::{Sends, Stateful};
 use super::{ALL, Case, Effect, Fail, Message, Pass, StatefulBug, check, maelstrom, strict};
 
 /// A run with enough transactions for some to write to a key twice.
-const MANY: &str = "workload txn-rw-register --rate 400 --time-limit 3";
+const BUSY_RUN: &str = "workload txn-rw-register --rate 400 --time-limit 3";
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "shows only one of the writes of a transaction",
         bug: Stateful(|| Box::new(ShowsOneWrite::default())),
         runs: &[
-            strict(Fail, ALL, MANY, &[" is torn: it saw T"]),
-            maelstrom(Pass, ALL, MANY, &["this run fails: T"]),
+            strict(Fail, ALL, BUSY_RUN, &[" is torn: it saw T"]),
+            maelstrom(Pass, ALL, BUSY_RUN, &["this run fails: T"]),
         ],
     },
     Case {
         behaviour: "shows an intermediate value",
         bug: Stateful(|| Box::new(DropsLastWrite::default())),
         runs: &[
-            strict(Fail, "n1", MANY, &[" before it finished (G1b)"]),
-            maelstrom(Fail, "n1", MANY, &[" before it finished (G1b)"]),
+            strict(Fail, "n1", BUSY_RUN, &[" before it finished (G1b)"]),
+            maelstrom(Fail, "n1", BUSY_RUN, &[" before it finished (G1b)"]),
         ],
     },
     Case {
@@ -37,8 +37,8 @@ const CASES: &[Case] = &[
             reply.deliver_with("txn", Json::Array(steps))
         }),
         runs: &[
-            maelstrom(Pass, ALL, MANY, &["this run fails: T"]),
-            strict(Fail, ALL, MANY, &[" and then read nothing from it"]),
+            maelstrom(Pass, ALL, BUSY_RUN, &["this run fails: T"]),
+            strict(Fail, ALL, BUSY_RUN, &[" and then read nothing from it"]),
         ],
     },
 ];

@@ -1,11 +1,11 @@
-//! How long a value takes to reach every running node, no matter when the hub dies.
+//! Checks that values reach every running node quickly, no matter when the hub dies.
 
 use super::*;
 
 /// How long a broadcast may take to reach every running node.
 const BOUND: Duration = secs(3);
 
-/// The load on the cluster, apart from the value being timed.
+/// The background load, in addition to the value being timed.
 #[derive(Clone, Copy, Debug)]
 enum Traffic {
     Nothing,

@@ -64,7 +64,7 @@ impl Count {
 
 /// A network or client event in the cluster's queue.
 enum TestEvent {
-    /// A line from the first node arrives at the second.
+    /// A line arrives, as (source, destination, line).
     Line(usize, usize, Vec<u8>),
     /// A client sends the next value to this node.
     Value(usize),
@@ -76,7 +76,7 @@ struct Value {
     start: Instant,
     /// For each node, whether the value has arrived there.
     arrivals: Vec<bool>,
-    /// How long it took to reach the most recent node.
+    /// The time from the send to the latest arrival.
     spread_time: Duration,
 }
 
@@ -155,7 +155,8 @@ impl Scenario {
         self.cluster.now()
     }
 
-    /// Schedules `rate` values per second for the next `time`, sent at random to `nodes`.
+    /// Schedules `rate` values per second for a duration of `time`, each to a random one of
+    /// `nodes`.
     fn add_load(&mut self, rate: u64, time: Duration, nodes: std::ops::Range<usize>) {
         let count = rate * time.as_micros() as u64 / 1_000_000;
         for step in 0..count {
@@ -192,7 +193,7 @@ impl Scenario {
             }
             Step::Event(TestEvent::Line(src, dest, line)) => {
                 if !self.network.is_cut(src, dest) {
-                    self.note_arrivals(dest, &line);
+                    self.record_arrivals(dest, &line);
                     self.cluster.deliver(dest, &line);
                 }
                 dest
@@ -215,7 +216,7 @@ impl Scenario {
     }
 
     /// Records the values that reach `dest` for the first time in this message.
-    fn note_arrivals(&mut self, dest: usize, line: &[u8]) {
+    fn record_arrivals(&mut self, dest: usize, line: &[u8]) {
         let json = Json::parse(line).expect("JSON");
         let message = Message::read(&json).expect("a message");
         let values = message.body.get("values").and_then(Json::as_array);
@@ -299,11 +300,11 @@ impl Scenario {
     }
 
     fn has_all(&self, node: usize, values: &IntervalSet) -> bool {
-        let own = self.cluster.node::<Broadcast>(node).workload().values();
+        let held = self.cluster.node::<Broadcast>(node).workload().values();
         // The cheap length check usually settles it.
-        own.len() >= values.len() && {
-            let own: Vec<_> = own.ranges().collect();
-            values.without(&own).is_empty()
+        held.len() >= values.len() && {
+            let held: Vec<_> = held.ranges().collect();
+            values.without(&held).is_empty()
         }
     }
 

@@ -5,18 +5,18 @@ use crate::test_size::full_or_reduced;
 
 /// Cuts these directed links for 60 s at 50 values per second. Returns the message counts when the
 /// links heal and when the cluster is idle again.
-fn run_partition(nodes: usize, directions: &[(usize, usize)]) -> (u64, u64) {
+fn run_partition(nodes: usize, cut_links: &[(usize, usize)]) -> (u64, u64) {
     let mut test = Scenario::new(nodes, ms(100), Distribution::Constant);
     test.add_load(50, secs(80), 0..nodes);
     test.run_for(secs(10));
     test.reset_counts();
-    test.network.cut(directions);
+    test.network.cut(cut_links);
     test.run_for(secs(60));
-    let meanwhile = test.count_all_sent().messages();
-    test.network.heal(directions);
+    let during_outage = test.count_all_sent().messages();
+    test.network.heal(cut_links);
     test.run_until_quiet();
     assert_eq!(test.count_incomplete(), 0);
-    (meanwhile, test.count_all_sent().messages())
+    (during_outage, test.count_all_sent().messages())
 }
 
 /// Checks that a one-way partition between the hub and its leaves costs at most 50% more messages
@@ -25,8 +25,8 @@ fn check_one_way_partitions(nodes: usize) {
     let from_hub: Vec<_> = (1..nodes).map(|leaf| (HUB, leaf)).collect();
     let to_hub: Vec<_> = (1..nodes).map(|leaf| (leaf, HUB)).collect();
     let both = run_partition(nodes, &[from_hub.clone(), to_hub.clone()].concat());
-    for (name, directions) in [("from the hub", from_hub), ("to the hub", to_hub)] {
-        let one = run_partition(nodes, &directions);
+    for (name, cut_links) in [("from the hub", from_hub), ("to the hub", to_hub)] {
+        let one = run_partition(nodes, &cut_links);
         let ratio = one.0 as f64 / both.0 as f64;
         let total_ratio = one.1 as f64 / both.1 as f64;
         println!(
@@ -99,8 +99,8 @@ fn values_reach_all_connected_nodes_quickly_during_a_fault() {
     }
 }
 
-/// Both directions between the hub and each of its 24 leaves.
-fn hub_directions() -> Vec<(usize, usize)> {
+/// The links between the hub and its 24 leaves, in both directions.
+fn hub_links() -> Vec<(usize, usize)> {
     (1..25)
         .flat_map(|leaf| [(HUB, leaf), (leaf, HUB)])
         .collect()
@@ -110,19 +110,19 @@ fn hub_directions() -> Vec<(usize, usize)> {
 /// off for `time`.
 fn after_hub_outage(is_killed: bool, time: Duration) -> Scenario {
     let mut test = Scenario::standard();
-    let directions = hub_directions();
+    let cut_links = hub_links();
     test.add_load(20, secs(20) + time, 1..25);
     test.run_for(secs(5));
     if is_killed {
         test.cluster.kill(HUB, 0);
     } else {
-        test.network.cut(&directions);
+        test.network.cut(&cut_links);
     }
     test.run_for(time);
     if is_killed {
         test.start(HUB);
     } else {
-        test.network.heal(&directions);
+        test.network.heal(&cut_links);
     }
     test
 }
@@ -132,7 +132,7 @@ fn a_backup_takes_over_if_the_hub_is_cut_off_before_any_load() {
     for idle in [0, 500, 3000] {
         let mut test = Scenario::standard();
         test.run_for(ms(idle));
-        test.network.cut(&hub_directions());
+        test.network.cut(&hub_links());
         test.add_load(20, secs(8), 1..25);
         test.run_for(secs(8));
         let counted = ms(idle + 2000)..ms(idle + 6500);
@@ -174,9 +174,9 @@ fn backup_links_close_within_10_s_of_the_hubs_return() {
     for is_killed in [false, true] {
         let mut test = after_hub_outage(is_killed, secs(8));
         let is_between_leaves = |src, dest| src != HUB && dest != HUB;
-        let meanwhile = test.count_sent(is_between_leaves);
-        println!("killed {is_killed}, during the outage: {meanwhile:?} between leaves");
-        assert!(meanwhile.deltas > 100, "there was a backup hub");
+        let during_outage = test.count_sent(is_between_leaves);
+        println!("killed {is_killed}, during the outage: {during_outage:?} between leaves");
+        assert!(during_outage.deltas > 100, "there was a backup hub");
         test.run_for(secs(10));
         test.reset_counts();
         test.run_until_quiet();
@@ -192,12 +192,12 @@ fn backup_links_close_within_10_s_of_the_hubs_return() {
 #[ignore = "slow: ./run.sh test-long"]
 fn the_hub_catches_up_within_3_s_of_a_ten_minute_partition() {
     let mut test = Scenario::standard();
-    let directions = hub_directions();
+    let cut_links = hub_links();
     test.add_load(50, secs(620), 1..25);
     test.run_for(secs(5));
-    test.network.cut(&directions);
+    test.network.cut(&cut_links);
     test.run_for(secs(600));
-    let waiting: u64 = test
+    let unacknowledged: u64 = test
         .cluster
         .nodes()
         .iter()
@@ -205,7 +205,7 @@ fn the_hub_catches_up_within_3_s_of_a_ten_minute_partition() {
         .map(|(_, link)| link.nxt - link.una)
         .sum();
     let values = test.all_values.clone();
-    test.network.heal(&directions);
+    test.network.heal(&cut_links);
     let mut time = 0;
     while !test.has_all(HUB, &values) && time < 3000 {
         test.run_for(ms(100));
@@ -213,10 +213,10 @@ fn the_hub_catches_up_within_3_s_of_a_ten_minute_partition() {
     }
     let count = values.len();
     println!(
-        "{count} values; {waiting} unacknowledged items on all links (bound 2000); the hub has all \
+        "{count} values; {unacknowledged} unacknowledged items on all links (bound 2000); the hub has all \
          values after {time} ms (bound 3000)"
     );
-    assert!(count > 30_000 && waiting < 2000 && time < 3000);
+    assert!(count > 30_000 && unacknowledged < 2000 && time < 3000);
 }
 
 #[test]

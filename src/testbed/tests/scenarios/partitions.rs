@@ -115,13 +115,13 @@ fn check_challenges(seeds: RangeInclusive<u64>) {
                 "{id}, seed {seed}"
             );
             for bin in ["--bin star", ""] {
-                let sound = run_built_in(&options(bin));
+                let correct = run_built_in(&options(bin));
                 assert!(
-                    sound.passes(),
+                    correct.passes(),
                     "{id}, seed {seed} {bin}: {}",
-                    sound.verdict_line()
+                    correct.verdict_line()
                 );
-                assert_eq!(sound.counts.separations, 2, "{id}, seed {seed}");
+                assert_eq!(correct.counts.separations, 2, "{id}, seed {seed}");
             }
         }
     }
@@ -176,7 +176,7 @@ fn effective_partitions_are_counted_without_a_warning() {
 }
 
 #[test]
-fn the_verdicts_partition_count_matches_the_table() {
+fn partition_count_in_the_verdict_matches_the_table() {
     let line = "--node-count 5 --rate 5 --time-limit 60 --nemesis partition --nemesis-interval 2";
     let result = run_built_in(&parse(Job::Test, line));
     let text = result.report(Layout {

@@ -11,7 +11,7 @@ use crate::workloads::errors::ERRORS;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-const PAGE: &str = include_str!("../../../docs/workloads.md");
+const REFERENCE: &str = include_str!("../../../docs/workloads.md");
 
 /// The fields of each message type.
 type Types = BTreeMap<String, BTreeSet<String>>;
@@ -25,7 +25,7 @@ fn code_words(text: &str) -> BTreeSet<String> {
 
 /// The table rows under this heading, split into cells.
 fn rows(heading: &str) -> Vec<Vec<&'static str>> {
-    let section = PAGE
+    let section = REFERENCE
         .split("\n## ")
         .find(|part| part.starts_with(heading))
         .unwrap_or_else(|| panic!("no section '{heading}'"));
@@ -35,7 +35,7 @@ fn rows(heading: &str) -> Vec<Vec<&'static str>> {
 }
 
 /// A workload's requests and replies, as documented.
-fn types_on_page(workload: &str) -> Types {
+fn documented_types(workload: &str) -> Types {
     let rows = rows("Requests and replies")
         .into_iter()
         .filter(|row| code_words(row[0]).contains(workload));
@@ -98,7 +98,7 @@ fn types_in_run(workload: Name) -> Types {
 #[ignore = "slow: ./run.sh test-long"]
 fn the_reference_lists_each_request_and_reply_with_its_fields() {
     for (name, workload) in Name::ALL {
-        assert_eq!(types_on_page(name), types_in_run(workload), "{name}");
+        assert_eq!(documented_types(name), types_in_run(workload), "{name}");
     }
 }
 
@@ -113,10 +113,10 @@ fn the_reference_lists_each_error_code_with_its_meaning() {
             is_definite.into(),
         ]
     });
-    let shown: Vec<_> = rows
+    let documented: Vec<_> = rows
         .iter()
         .filter(|row| row[0].parse::<i64>().is_ok())
         .map(|row| [row[0], row[1], row[2]].map(String::from))
         .collect();
-    assert_eq!(shown, expected);
+    assert_eq!(documented, expected);
 }

@@ -133,7 +133,7 @@ fn the_cluster_converges_after_a_leaf_and_the_hub_restart() {
 /// The nodes' initial clock reading, in microseconds.
 const CLOCK: u64 = 1_700_000_000_000_000;
 
-/// The reading after the clocks are set back, in microseconds.
+/// The clock reading after the clocks are set back, in microseconds.
 const SET_BACK: u64 = 1_600_000_000_000_000;
 
 /// What happens to the restarted nodes' journals.
@@ -248,7 +248,7 @@ fn no_leaf_value_is_lost_no_matter_when_the_hub_is_killed() {
     assert!(worst <= ms(4500), "{worst:?}");
 }
 
-/// An idle cluster in which every node has the same 100,000 values.
+/// An idle cluster in which every node holds the same 100,000 values.
 fn with_100_000_values() -> Scenario {
     let mut test = Scenario::standard();
     for _ in 0..100_000 {
@@ -268,7 +268,10 @@ fn after_a_restart_nodes_exchange_only_missing_values() {
             test.cluster.kill(node, 0);
             test.run_for(secs(5));
             test.reset_counts();
-            let before: Vec<u64> = (test.cluster.nodes().iter())
+            let before: Vec<u64> = test
+                .cluster
+                .nodes()
+                .iter()
                 .map(|node| node.items())
                 .collect();
             if is_busy {

@@ -69,37 +69,37 @@ const SEEDS: u64 = 40;
 fn run_on_stalling_machines(within: u64) -> (f64, usize, usize, u64) {
     let (mut messages, mut late, mut values, mut longest) = (0.0, 0, 0, 0);
     for seed in 1..=SEEDS {
-        let plain = Options::new(Job::Efficient);
+        let defaults = Options::new(Job::Efficient);
         let network = NetworkConfig {
             latency_dist: Distribution::Jvm,
-            ..plain.network
+            ..defaults.network
         };
-        let mut options = plain;
+        let mut options = defaults;
         options.faults.stall = ms(25);
         options.network = network;
         options.seed = seed;
         options.nodes.args = vec!["--within-ms".into(), within.to_string()];
         let result = run_options(&options);
         let (server, ops) = (result.counts.server.total, result.counts.ops);
-        let own = server as f64 / ops as f64;
+        let run_messages = server as f64 / ops as f64;
         let times = &result.verdict.stable_latencies();
-        let own_late = times.iter().filter(|&&time| time > within).count();
-        let own_longest = times.last().copied().unwrap_or_default();
+        let run_late = times.iter().filter(|&&time| time > within).count();
+        let run_longest = times.last().copied().unwrap_or_default();
         println!(
-            "{within} ms, seed {seed}: {own:.3} messages per operation, {own_late} of {} values \
-             late, at most {own_longest} ms",
+            "{within} ms, seed {seed}: {run_messages:.3} messages per operation, {run_late} of {} values \
+             late, at most {run_longest} ms",
             times.len()
         );
-        messages += own / SEEDS as f64;
-        (late, values) = (late + own_late, values + times.len());
-        longest = longest.max(own_longest);
+        messages += run_messages / SEEDS as f64;
+        (late, values) = (late + run_late, values + times.len());
+        longest = longest.max(run_longest);
     }
     (messages, late, values, longest)
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn under_stalls_at_most_1_in_1000_values_is_up_to_50_ms_late() {
+fn stalls_make_at_most_1_in_1000_values_late_and_by_at_most_50_ms() {
     let mut violations = Vec::new();
     for (within, bound) in [(400, 1.70), (585, 1.10), (1700, 0.39)] {
         let (messages, late, values, longest) = run_on_stalling_machines(within);

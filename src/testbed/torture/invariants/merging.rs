@@ -3,7 +3,7 @@
 //! Every state is built by merging, so two things must hold after each turn:
 //!
 //! - The node has lost nothing: merging its earlier state into the current one changes nothing.
-//! - The state survives being written and read back.
+//! - The state survives a serialisation round trip.
 //!
 //! By the end, all nodes must have the same state. If the workload has a replicated log, its
 //! [voters](super::voters) must agree.
@@ -89,10 +89,10 @@ pub struct MergeChecker<W> {
     /// The first cluster ID seen in this run.
     first_id: Option<ClusterId>,
     /// Whether journal losses have ever left a majority of voters without that ID.
-    may_found_again: bool,
+    may_form_new_cluster: bool,
     /// The ID of an earlier cluster. Its nodes are not checked until they leave it.
     stale_id: Option<ClusterId>,
-    /// Whether any state was lost because its only holder lost it.
+    /// Whether the only copy of some state has been lost.
     has_lost_state: bool,
 }
 
@@ -145,7 +145,7 @@ impl<W: Merging> MergeChecker<W> {
             old_copies: BTreeSet::new(),
             clusters: vec![None; plan.nodes],
             first_id: None,
-            may_found_again: false,
+            may_form_new_cluster: false,
             stale_id: None,
             has_lost_state: false,
         }
@@ -165,7 +165,8 @@ impl<W: Merging> MergeChecker<W> {
     fn lose_id(&mut self, node: usize) {
         self.clusters[node] = None;
         let voters = self.clusters.len().min(MAX_VOTERS);
-        self.may_found_again |= is_majority(voters, |&voter| self.clusters[voter] != self.first_id);
+        self.may_form_new_cluster |=
+            is_majority(voters, |&voter| self.clusters[voter] != self.first_id);
     }
 
     /// Checks a node's cluster ID. Returns whether the node belongs to the earlier cluster.
@@ -186,7 +187,7 @@ impl<W: Merging> MergeChecker<W> {
             return Ok(true);
         }
         let first = *self.first_id.get_or_insert(id);
-        self.voters.is_loss_possible |= id != first && self.may_found_again;
+        self.voters.is_loss_possible |= id != first && self.may_form_new_cluster;
         if id != first && !self.voters.is_loss_possible {
             return Err(format!(
                 "is in cluster {id}, although {first} was committed"
@@ -272,9 +273,9 @@ impl<W: Merging> Invariants for MergeChecker<W> {
         !W::IS_REPLICATED || is_blocked || component.iter().all(agrees)
     }
 
-    /// Once committed entries are lost, the states may differ for good: another message may reuse a
-    /// lost offset, and a digest does not show which of the two a node has. The voters must still
-    /// converge.
+    /// Once committed entries are lost, the states may diverge permanently: another message may
+    /// reuse a lost offset, and a digest does not show which of the two a node has. The voters must
+    /// still converge.
     fn is_complete(&self, _nodes: &[Box<dyn AnyNode>]) -> bool {
         if !W::IS_REPLICATED {
             true

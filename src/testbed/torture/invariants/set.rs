@@ -13,7 +13,7 @@ use crate::torture::plan::Plan;
 #[derive(Debug)]
 pub struct SetChecker {
     /// Extracts a node's set.
-    integers: fn(&dyn AnyNode) -> &IntervalSet,
+    get_set: fn(&dyn AnyNode) -> &IntervalSet,
     /// All values that clients have sent.
     sent: IntervalSet,
     /// The values each node must have: everything delivered to its current incarnation, plus what
@@ -28,9 +28,9 @@ pub struct SetChecker {
 }
 
 impl SetChecker {
-    pub fn new(plan: &Plan, integers: fn(&dyn AnyNode) -> &IntervalSet) -> SetChecker {
+    pub fn new(plan: &Plan, get_set: fn(&dyn AnyNode) -> &IntervalSet) -> SetChecker {
         SetChecker {
-            integers,
+            get_set,
             sent: IntervalSet::new(),
             expected: vec![IntervalSet::new(); plan.nodes],
             unsynced: vec![Vec::new(); plan.nodes],
@@ -80,7 +80,7 @@ impl Invariants for SetChecker {
     }
 
     fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
-        let values = (self.integers)(node);
+        let values = (self.get_set)(node);
         let expected = &mut self.expected[index];
         if let Some(missing) = expected.iter().find(|value| !values.contains(*value)) {
             return Err(format!(
@@ -107,7 +107,7 @@ impl Invariants for SetChecker {
     }
 
     fn is_synced(&self, nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
-        let values = |node: usize| (self.integers)(&*nodes[node]);
+        let values = |node: usize| (self.get_set)(&*nodes[node]);
         component
             .windows(2)
             .all(|pair| values(pair[0]).ranges().eq(values(pair[1]).ranges()))
@@ -120,7 +120,7 @@ impl Invariants for SetChecker {
 
     fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<(usize, String)> {
         nodes.iter().enumerate().find_map(|(index, node)| {
-            let values = (self.integers)(&**node);
+            let values = (self.get_set)(&**node);
             let is_missing = |value: &i64| !values.contains(*value) && !self.lost.contains(value);
             let missing = self.sent.iter().find(is_missing)?;
             Some((index, missing.to_string()))

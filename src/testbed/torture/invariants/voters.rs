@@ -12,9 +12,9 @@ use crate::torture::plan::is_majority;
 /// One voter's log. It is empty for non-voters.
 #[derive(Clone, Debug, Default)]
 pub struct VoterLog {
-    /// Whether the voter has no log, because it has lost its memory.
+    /// Whether the voter has lost its memory, and with it the log.
     has_lost_memory: bool,
-    /// The term of the leader that this log came from.
+    /// The term of the leader that sent this log.
     term: u64,
     /// The index of the first entry. Earlier entries have been replaced by a snapshot.
     start: u64,
@@ -114,7 +114,7 @@ pub struct Voters {
     states: BTreeMap<u64, String>,
     /// Voters that restarted without their memory and do not know it yet.
     unaware: BTreeSet<usize>,
-    /// The term in the last old copy each voter restored. The copy may be the only trace of that
+    /// The term each voter last restored from an old copy. That copy may be the only trace of the
     /// term, so the others may have reused it.
     restored_terms: BTreeMap<usize, u64>,
     /// Whether a committed entry may have been lost because a majority of voters no longer have it.
@@ -142,10 +142,10 @@ impl Voters {
             return Ok(());
         };
         if log.has_lost_memory && self.unaware.remove(&index) {
-            // The voter mistook its restart for the cluster's first start, because it reached
-            // nobody who remembered it. Now it discards what it has committed since.
-            let given_up = self.logs.insert(index, VoterLog::default());
-            self.is_loss_possible |= self.is_any_at_risk(&given_up.unwrap_or_default());
+            // The voter mistook its restart for the cluster's first start, because no peer it
+            // reached remembered it. Now it discards what it has committed since.
+            let discarded = self.logs.insert(index, VoterLog::default());
+            self.is_loss_possible |= self.is_any_at_risk(&discarded.unwrap_or_default());
         }
         self.check_term(index, &log)?;
         if log.commit != self.logs[&index].commit && !self.is_loss_possible {
@@ -173,7 +173,7 @@ impl Voters {
     }
 
     /// Checks that logs of the same term agree wherever they overlap (Raft's *log matching*). This
-    /// must survive any loss, because the voters of one term never compare their entries.
+    /// must survive any loss, because voters in the same term never compare their entries.
     fn check_term(&self, index: usize, log: &VoterLog) -> Result<(), String> {
         let term = log.term;
         for (&voter, other) in self.logs.iter().filter(|(_, other)| other.term == term) {
@@ -286,8 +286,8 @@ impl Voters {
     /// Whether any committed entry in the `lost` log is now stored by less than a majority.
     ///
     /// An entry is safe while a majority stores it, because any two majorities overlap. Otherwise a
-    /// majority without it may carry on while cut off from the rest. Hence the rule: *a committed
-    /// entry may be lost only if at some moment less than a majority had it on disk.*
+    /// majority that lacks it may carry on while cut off from the rest. Hence the rule: *a
+    /// committed entry may be lost only if at some moment less than a majority had it on disk.*
     fn is_any_at_risk(&self, lost: &VoterLog) -> bool {
         self.committed.iter().any(|(&at, entry)| {
             lost.contains(at, entry)

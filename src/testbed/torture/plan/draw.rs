@@ -54,7 +54,7 @@ fn draw_effective(draw: impl FnMut() -> FaultEffect) -> FaultEffect {
 }
 
 impl Plan {
-    /// Draws a plan with this workload, or with a random one.
+    /// Draws a plan for `workload`, or for a random workload if `None`.
     pub fn draw_for(workload: Option<Name>, seed: u64) -> Plan {
         let rng = &mut Rng::new(seed, "torture");
         let nodes = 1 + rng.below(MAX_NODES) as usize;
@@ -104,11 +104,11 @@ impl Plan {
         plan.draw_crashes(&mut Rng::new(seed, "crashes"));
         plan.draw_large_state(&mut Rng::new(seed, "large state"));
         plan.draw_restarts(&mut Rng::new(seed, "clocks"));
-        plan.draw_machine(&mut Rng::new(seed, "machine"));
+        plan.draw_stalls_and_jvm_delays(&mut Rng::new(seed, "machine"));
         plan.draw_disk_faults(&mut Rng::new(seed, "disks"));
         plan.draw_rolling_restart(&mut Rng::new(seed, "rolling restart"));
         plan.draw_partial_partition(&mut Rng::new(seed, "graph"));
-        plan.draw_small_scale(&mut Rng::new(seed, "limits"));
+        plan.draw_small_limits(&mut Rng::new(seed, "limits"));
         plan.draw_deaths(&mut Rng::new(seed, "deaths"));
         plan.draw_old_copies(&mut Rng::new(seed, "old copies"));
         plan.draw_earlier_journals(&mut Rng::new(seed, "wipes"));
@@ -165,7 +165,7 @@ impl Plan {
         rng.below(self.nodes as u64) as usize
     }
 
-    /// Draws a time before the heal.
+    /// Draws a time before the network heals.
     pub(super) fn draw_time(&self, rng: &mut Rng) -> Instant {
         Instant::from_micros(rng.below(self.heal.as_micros()))
     }
@@ -175,9 +175,9 @@ impl Plan {
     }
 
     fn draw_requests(&mut self, rng: &mut Rng) {
-        let times = 1 + rng.below(200);
+        let arrivals = 1 + rng.below(200);
         let mut last_dense = 0;
-        for _ in 0..times {
+        for _ in 0..arrivals {
             let time = self.draw_time(rng);
             let node = self.draw_node(rng);
             // One in a hundred is a burst. Some bursts are larger than a batch, and one in ten is
@@ -243,7 +243,7 @@ impl Plan {
         }
     }
 
-    /// Adds a partial partition to some plans. It lasts until the heal.
+    /// Adds a partial partition to some plans. It lasts until the network heals.
     fn draw_partial_partition(&mut self, rng: &mut Rng) {
         let (start, end, effect) = (self.draw_time(rng), self.heal, self.draw_graph(rng));
         if rng.chance(0.1) && effect.has_effect() {
@@ -271,20 +271,20 @@ impl Plan {
     }
 
     pub(super) fn draw_kill(&self, rng: &mut Rng) -> Kill {
-        let one = self.draw_node(rng);
+        let victim = self.draw_node(rng);
         let mut nodes: Vec<usize> = match rng.below(4) {
             0 => (0..self.nodes).collect(),
             1 => (0..self.nodes).filter(|_| rng.chance(0.4)).collect(),
-            _ => vec![one],
+            _ => vec![victim],
         };
         if nodes.is_empty() {
-            nodes.push(one);
+            nodes.push(victim);
         }
         Kill {
             nodes,
             // A turn writes and syncs. A compaction needs about seven more operations.
             crash_after: rng.chance(0.7).then(|| rng.below(20)),
-            disk_draw: rng.next(),
+            disk_seed: rng.next(),
             ..Kill::default()
         }
     }
@@ -373,7 +373,7 @@ impl Plan {
             kill.is_disk_error = kill.crash_after.is_some() && rng.chance(0.3);
         }
         if rng.chance(0.3) {
-            // Snapshots with many values are slow.
+            // Large snapshots are slow to write.
             let max = if self.requests.len() > MAX_REQUESTS {
                 0.01
             } else {
@@ -394,7 +394,7 @@ impl Plan {
         for _ in 0..1 + rng.below(2 * first) {
             let kill = Kill {
                 nodes: vec![rng.below(first) as usize],
-                disk_draw: rng.next(),
+                disk_seed: rng.next(),
                 earlier_epoch: rng.chance(0.3).then(|| 1 + rng.below(FIRST_EPOCH - 1)),
                 is_journal_lost: self.may_lose_journals(),
                 ..Kill::default()
@@ -444,7 +444,7 @@ impl Plan {
         for (node, start) in deaths {
             let kill = Kill {
                 nodes: vec![node],
-                disk_draw: rng.next(),
+                disk_seed: rng.next(),
                 ..Kill::default()
             };
             self.add_kill(start, end, kill);
@@ -452,7 +452,7 @@ impl Plan {
     }
 
     /// Adds stalls to some plans, as on a busy machine, and JVM-like delays to others.
-    fn draw_machine(&mut self, rng: &mut Rng) {
+    fn draw_stalls_and_jvm_delays(&mut self, rng: &mut Rng) {
         if rng.chance(0.3) {
             self.max_stall = Duration::from_millis(1 + rng.below(50));
             self.mean_stall_gap = Duration::from_millis(100 + rng.below(3000));

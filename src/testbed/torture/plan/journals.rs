@@ -28,9 +28,9 @@ impl Plan {
             .expect("an endless sequence")
     }
 
-    /// Simulates operator errors in some clusters with a replicated log. One, several or all voters
-    /// restart from older copies, taken one after another while the nodes were running. Or all
-    /// nodes stop, and one comes back without its journal.
+    /// Simulates operator errors in some clusters with a replicated log. Some or all voters restart
+    /// from older copies, taken one after another while the nodes were running. Or all nodes stop,
+    /// and one comes back without its journal.
     pub(super) fn draw_old_copies(&mut self, rng: &mut Rng) {
         if !self.has_replicated_log() || !self.has_journals() || !rng.chance(0.5) {
             return;
@@ -52,9 +52,9 @@ impl Plan {
             if end > self.heal {
                 continue;
             }
-            let one = rng.below(voters as u64) as usize;
+            let victim = rng.below(voters as u64) as usize;
             let mut kill = Kill {
-                nodes: vec![one],
+                nodes: vec![victim],
                 crash_after: None,
                 ..self.draw_kill(rng)
             };
@@ -89,20 +89,22 @@ impl Plan {
         if !self.has_replicated_log() || !self.has_journals() {
             return;
         }
-        // A minority of the voters, and some of the other nodes.
+        // Pick a minority of voters, plus some non-voters.
         let voters = self.nodes.min(MAX_VOTERS);
-        let mut few = Vec::new();
+        let mut minority = Vec::new();
         for node in 0..self.nodes {
-            let is_rest = |voter: &usize| *voter != node && !few.contains(voter);
-            if rng.chance(if node < voters { 0.5 } else { 0.2 }) && is_majority(voters, is_rest) {
-                few.push(node);
+            let is_remaining = |voter: &usize| *voter != node && !minority.contains(voter);
+            if rng.chance(if node < voters { 0.5 } else { 0.2 })
+                && is_majority(voters, is_remaining)
+            {
+                minority.push(node);
             }
         }
         let start = self.draw_time(rng);
         let end = (start + draw_ms(rng, 1, 4000)).min(self.heal);
         match rng.below(4) {
-            0 => self.add_wipe(few, start, end, rng),
-            1 | 2 if !few.is_empty() => {
+            0 => self.add_wipe(minority, start, end, rng),
+            1 | 2 if !minority.is_empty() => {
                 // Half the time, these nodes were offline during the wipe and never joined this
                 // cluster.
                 let start = if rng.chance(0.5) {
@@ -110,7 +112,7 @@ impl Plan {
                 } else {
                     Instant::ZERO
                 };
-                self.add_stale_journals(few, start, end, rng);
+                self.add_stale_journals(minority, start, end, rng);
             }
             _ => {}
         }
@@ -129,7 +131,7 @@ impl Plan {
         if !offline.is_empty() {
             let kill = Kill {
                 nodes: offline,
-                disk_draw: rng.next(),
+                disk_seed: rng.next(),
                 ..Kill::default()
             };
             self.add_kill(start, (end + draw_ms(rng, 0, 8000)).min(self.heal), kill);
@@ -159,7 +161,7 @@ impl Plan {
         };
         let kill = Kill {
             nodes,
-            disk_draw: rng.next(),
+            disk_seed: rng.next(),
             stale_at: Some(time),
             ..Kill::default()
         };

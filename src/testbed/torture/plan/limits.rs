@@ -59,7 +59,7 @@ impl Demand {
     }
 
     /// The smallest value of `limit` that accommodates this demand.
-    fn needs(self, limit: Limit) -> usize {
+    fn min_limit(self, limit: Limit) -> usize {
         use Limit::*;
         match limit {
             _ if is_harmless(limit) => Demand::ONE.in_unit_of(limit),
@@ -96,7 +96,7 @@ impl Plan {
     /// Whether the load is within the limits, so that a node has no reason to reject or delay it.
     pub fn is_within_limits(&self) -> bool {
         let demand = self.demand(self.response_time());
-        let has_room = |&limit: &Limit| self.limit(limit) >= demand.needs(limit);
+        let has_room = |&limit: &Limit| self.limit(limit) >= demand.min_limit(limit);
         Limit::ALL.iter().all(has_room)
     }
 
@@ -112,7 +112,7 @@ impl Plan {
     }
 
     /// Shrinks some limits in a third of the plans, and also caps the bandwidth in some of those.
-    pub(super) fn draw_small_scale(&mut self, rng: &mut Rng) {
+    pub(super) fn draw_small_limits(&mut self, rng: &mut Rng) {
         if self.has_large_state || !rng.chance(0.35) {
             return;
         }
@@ -132,11 +132,17 @@ impl Plan {
             2
         };
         let bytes = requests * REQUEST_BYTES;
-        // Catching a queue that only counts items takes small byte limits with large count limits.
-        let shares = [(0.2, 0.2), (0.5, 0.5), (1.0, 1.0), (0.0, 1.0), (0.3, 1.0)];
-        let (counts, sizes) = shares[rng.below(shares.len() as u64) as usize];
-        let share = |limit| if is_in_bytes(limit) { sizes } else { counts };
-        self.draw_limits(share, |limit| match limit {
+        // Small byte limits with large count limits expose queues that only count items.
+        let chances = [(0.2, 0.2), (0.5, 0.5), (1.0, 1.0), (0.0, 1.0), (0.3, 1.0)];
+        let (count_chance, byte_chance) = chances[rng.below(chances.len() as u64) as usize];
+        let shrink_chance = |limit| {
+            if is_in_bytes(limit) {
+                byte_chance
+            } else {
+                count_chance
+            }
+        };
+        self.draw_limits(shrink_chance, |limit| match limit {
             // A digest packs several keys into the space of one request.
             Limit::DigestBytes => REQUEST_BYTES / 4,
             // Few runs exercise these limits, so one item must be enough to hit them.
@@ -155,7 +161,7 @@ impl Plan {
                 self.small_limits.insert(segment, value);
             }
         }
-        // A transfer needs a queue that holds one part, which may end with the largest request.
+        // The queue must fit one transfer part, which may end with the largest request.
         let largest = self.streams.iter().map(|stream| stream.call.bytes()).max();
         let part = self.limit(Limit::PartBytes) + 2 * (largest.unwrap_or(0) + REQUEST_BYTES);
         if self.has_replicated_log() && self.limit(Limit::QueueBytes) < part {
@@ -166,7 +172,7 @@ impl Plan {
     /// Draws limits that only just [fit the load](Plan::is_within_limits).
     pub(super) fn draw_sufficient_limits(&mut self) {
         let demand = self.demand(self.response_time());
-        self.draw_limits(|_| 0.7, |limit| demand.needs(limit));
+        self.draw_limits(|_| 0.7, |limit| demand.min_limit(limit));
     }
 
     /// Shrinks each limit with probability `chance`, to between one and eight times its `floor`.

@@ -11,7 +11,7 @@ use super::limits::{Demand, REQUEST_BYTES};
 /// The key length for [`Call::BulkKeys`], in bytes. Digests include keys this long in full.
 pub const BULK_KEY_BYTES: usize = 30;
 
-/// The length of the value in [`Call::HugeRead`], in bytes.
+/// The value size for [`Call::HugeRead`], in bytes.
 pub const HUGE_READ_BYTES: usize = 100_000;
 
 /// Requests sent at regular intervals, without waiting for replies.
@@ -19,7 +19,7 @@ pub const HUGE_READ_BYTES: usize = 100_000;
 pub struct Stream {
     /// When the first request is sent.
     pub start: Instant,
-    /// The time between two requests. If it is zero, the node gets them all in one turn.
+    /// The time between requests. If zero, they all arrive in one turn.
     pub interval: Duration,
     pub count: u32,
     /// The target node. `None` means round-robin over all nodes.
@@ -27,10 +27,10 @@ pub struct Stream {
     pub call: Call,
 }
 
-/// What a request asks for, in any workload.
+/// A workload-independent request type.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Call {
-    /// Writes or appends a value of this many bytes to the one hot key.
+    /// Writes or appends a value of this many bytes to the single hot key.
     Write(usize),
     /// Reads the hot key.
     Read,
@@ -38,7 +38,7 @@ pub enum Call {
     BulkValue(usize),
     /// Commits offsets for this many new keys (`kafka`).
     BulkKeys(usize),
-    /// A transaction that writes a value, then reads it too many times to fit in one line.
+    /// A transaction that writes a value, then reads it until the reply cannot fit in a line.
     HugeRead,
     /// A request with extreme integers in every field.
     Edge,
@@ -82,17 +82,17 @@ impl Plan {
         let single = self.requests.iter().map(|request| (request.time, 0));
         let mut all: Vec<(Instant, usize)> = streamed.chain(single).collect();
         all.sort_unstable();
-        let (mut most, mut first, mut bytes) = (Demand::default(), 0, 0);
+        let (mut peak, mut first, mut bytes) = (Demand::default(), 0, 0);
         for (last, &(time, size)) in all.iter().enumerate() {
             bytes += size + REQUEST_BYTES;
             while time - all[first].0 > period {
                 bytes -= all[first].1 + REQUEST_BYTES;
                 first += 1;
             }
-            most.requests = most.requests.max(last + 1 - first);
-            most.bytes = most.bytes.max(bytes);
+            peak.requests = peak.requests.max(last + 1 - first);
+            peak.bytes = peak.bytes.max(bytes);
         }
-        most
+        peak
     }
 
     /// The total bytes stored by [bulk](Call::is_bulk) requests.

@@ -130,11 +130,11 @@ pub enum FaultEffect {
     Partition(&'static str, Vec<(usize, usize)>),
     /// The node is paused.
     Pause(usize),
-    /// Nodes are killed, and started again at the end of the fault.
+    /// Nodes are killed, then restarted when the fault ends.
     Kill(Kill),
 }
 
-/// A restart after the faults.
+/// One step of a rolling restart.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Restart {
     /// How long the node stays down.
@@ -154,7 +154,7 @@ pub struct Kill {
     /// real process does.
     pub is_disk_error: bool,
     /// Decides which unsynced data survives.
-    pub disk_draw: u64,
+    pub disk_seed: u64,
     /// The epoch the nodes restart with, if their clocks were set back.
     pub earlier_epoch: Option<u64>,
     /// Whether the nodes' journals are lost.
@@ -264,7 +264,7 @@ impl Plan {
         self.has_round_trips_below(Duration::from_millis(10))
     }
 
-    /// Whether every round trip that a node can measure is shorter than this.
+    /// Whether all measurable round trips are shorter than `time`.
     pub fn has_round_trips_below(&self, time: Duration) -> bool {
         let is_pause = |fault: &Fault| matches!(fault.effect, FaultEffect::Pause(_));
         self.network.latency * 2 < time

@@ -1,4 +1,4 @@
-//! Searches for a smaller plan that also fails.
+//! Shrinks a failing plan.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::sim::world::network::Distribution;
 /// reliable network. A change is kept if `fails` still returns true.
 pub fn shrink(plan: &Plan, fails: impl Fn(&Plan) -> bool) -> Plan {
     let mut plan = plan.clone();
-    // Each change makes the plan smaller or its network better, so this loop ends.
+    // Every change simplifies the plan, so this loop terminates.
     while let Some(smaller) = smaller_plans(&plan).into_iter().find(&fails) {
         plan = smaller;
     }

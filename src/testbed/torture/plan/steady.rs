@@ -29,7 +29,7 @@ const WORKLOADS: [(Name, usize); 6] = [
     (Name::PnCounter, 1),
 ];
 
-/// The number of requests that each node gets in a window.
+/// Requests per node in each window.
 const WINDOW_REQUESTS: u32 = 8;
 
 /// The length of a bulk value, in bytes.
@@ -116,8 +116,8 @@ impl Plan {
     fn draw_steady_load(&mut self, focus: Focus, rng: &mut Rng) {
         let gap = Duration::from_secs(1) + self.max_latency() * 4;
         let window = gap * WINDOW_REQUESTS;
-        let warm = self.warm_up_end();
-        let start = warm + window;
+        let warmed_up = self.warm_up_end();
+        let start = warmed_up + window;
         let is_long = focus == Focus::CatchUp || rng.chance(0.7);
         let end = if is_long {
             start + self.settle_time() + window
@@ -133,7 +133,7 @@ impl Plan {
             _ => pick(rng, &[10, 10, 500]),
         };
         if focus == Focus::CatchUp {
-            let bulk_start = pick(rng, &[warm, start + self.settle_time()]);
+            let bulk_start = pick(rng, &[warmed_up, start + self.settle_time()]);
             self.draw_bulk(bulk_start, window / 2, end, rng);
         }
         let last = end + self.settle_time() + window;
@@ -156,8 +156,8 @@ impl Plan {
         let nodes = self.nodes;
         let mut add = |rng: &mut Rng, start, interval, count, call| {
             // The last node is the most likely to be a non-voter.
-            let any = rng.below(nodes as u64) as usize;
-            let node = Some(pick(rng, &[any, nodes - 1, nodes - 1]));
+            let random_node = rng.below(nodes as u64) as usize;
+            let node = Some(pick(rng, &[random_node, nodes - 1, nodes - 1]));
             self.streams.push(Stream {
                 start,
                 interval,
@@ -166,12 +166,12 @@ impl Plan {
                 call,
             });
         };
-        // Each of these requests is sent before the previous one can be answered. With jitter they
+        // Each request is sent before the previous reply can arrive. With jitter they
         // are even closer together, so many overtake each other.
         let has_jitter = self.network.latency_dist != Distribution::Constant;
         let overlap = self.network.latency.min(window / 100) / if has_jitter { 4 } else { 1 };
         if focus != Focus::CatchUp && (rng.chance(0.6) || has_jitter) {
-            add(rng, warm, overlap, 90, write);
+            add(rng, warmed_up, overlap, 90, write);
         }
         if focus != Focus::CatchUp && rng.chance(0.5) {
             add(rng, Instant::ZERO, gap / 2, 2 * WINDOW_REQUESTS, Call::Edge);
@@ -180,7 +180,7 @@ impl Plan {
             let during = start + (end - start) / 2;
             add(rng, during, overlap, 100, write);
             if rng.chance(0.5) {
-                add(rng, warm, Duration::ZERO, 100, Call::Read);
+                add(rng, warmed_up, Duration::ZERO, 100, Call::Read);
             }
             if matches!(self.config.workload, Name::Txn | Name::TxnListAppend) && rng.chance(0.15) {
                 add(rng, last, Duration::ZERO, 1, Call::HugeRead);
@@ -199,8 +199,8 @@ impl Plan {
     }
 
     fn draw_steady_fault(&self, focus: Focus, is_long: bool, rng: &mut Rng) -> Option<FaultEffect> {
-        let any = rng.below(self.nodes as u64) as usize;
-        let node = pick(rng, &[0, any, any, self.nodes - 1]);
+        let random_node = rng.below(self.nodes as u64) as usize;
+        let node = pick(rng, &[0, random_node, random_node, self.nodes - 1]);
         let has_graph = focus != Focus::CatchUp && rng.chance(if is_long { 0.6 } else { 0.2 });
         let effect = match rng.below(5) {
             _ if has_graph => self.draw_graph(rng),
@@ -220,8 +220,8 @@ impl Plan {
         effect.has_effect().then_some(effect)
     }
 
-    /// Builds up a large state over `time`, beginning at `start`. From `slow_from`, the links are
-    /// so slow that transferring it outlasts their timeouts.
+    /// Builds up a large state over `time`, beginning at `start`. After `slow_from`, the links are
+    /// too slow to transfer it within their timeouts.
     fn draw_bulk(&mut self, start: Instant, time: Duration, slow_from: Instant, rng: &mut Rng) {
         let bandwidth = Bandwidth {
             start: slow_from,

@@ -9,13 +9,13 @@ use hubcast::workload::Name;
 use super::{MAX_DELAY, Plan};
 use crate::sim::world::network::{Distribution, JVM_MAX};
 
-/// The time allowed for all values to reach all nodes after a
+/// How long the nodes have to converge after a
 /// [simple partition](Plan::is_simple_partition).
 ///
 /// It is the sum of:
 /// - the time until the hub's next round-robin probe (250 ms),
 /// - five latencies of at most 100 ms: the probe, its reply, the probes to all nodes, their
-///   replies, and the way down,
+///   replies, and the final delivery,
 /// - the batching delay (150 ms),
 /// - another probe, if a neighbour was probed unsuccessfully just before.
 const SIMPLE_PARTITION_LIMIT: Duration = Duration::from_millis(1300);
@@ -35,11 +35,11 @@ const HOP_TURNS: u32 = 5;
 /// How long Maelstrom's clients wait for a reply.
 pub const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The number of messages on a request's longest path: to a voter, the leader, the other voters,
+/// The number of hops on a request's longest path: to a voter, the leader, the other voters,
 /// and back.
 const REQUEST_LEGS: u32 = 6;
 
-/// How long the nodes on that path may spend gathering commands.
+/// How long the nodes on that path may spend batching commands.
 const GATHERING_TIME: Duration = Duration::from_millis(50);
 
 /// How many copies of the same data the time limits allow a link to carry. The cost checks are
@@ -60,8 +60,7 @@ impl Plan {
         if self.hubs() > 1 { 4 } else { 2 }
     }
 
-    /// The deadline in a steady run for the nodes to connect, measure the network and elect a
-    /// leader.
+    /// When a steady run's nodes must have connected, measured the network and elected a leader.
     pub fn warm_up_end(&self) -> Instant {
         Instant::ZERO + VOTER_TIMEOUT + self.max_latency() * 40
     }
@@ -111,7 +110,7 @@ impl Plan {
     /// The extra time needed to push the whole load through small limits and limited bandwidth.
     /// Each round takes a round trip plus a delayed ack.
     fn backlog_time(&self) -> Duration {
-        let round = self.max_retry_pause() / 3 + link::ack_delay(self.config.within);
+        let round = self.max_backoff() / 3 + link::ack_delay(self.config.within);
         round * self.count_rounds() + self.transmission_time(self.demand(Duration::MAX).bytes)
     }
 
@@ -124,7 +123,7 @@ impl Plan {
         if self.is_simple_partition {
             return SIMPLE_PARTITION_LIMIT;
         }
-        let hop = self.max_retry_pause() + self.hop_time() + self.config.within;
+        let hop = self.max_backoff() + self.hop_time() + self.config.within;
         MAX_DELAY * 2 + hop * self.diameter() + self.consensus_time() + self.backlog_time()
     }
 
@@ -133,7 +132,7 @@ impl Plan {
     /// After both `complete` and the last delayed message, there may be one more delayed ack and,
     /// with some settings, one more retransmission. A final ack then tells each hub's guards to
     /// stop watching it. If that ack was dropped before the network healed, the guards ping the hub
-    /// after a [pause](Plan::watch_pause). A node whose clock was set back raises its epoch and
+    /// after a [pause](Plan::max_ping_wait). A node whose clock was set back raises its epoch and
     /// greets its neighbours again after twice the latency target.
     pub fn quiet_limit(&self, complete: Instant) -> Instant {
         let last = complete.max(self.heal + MAX_DELAY * 2);
@@ -144,8 +143,8 @@ impl Plan {
         };
         last + greeting_delay
             + link::ack_delay(self.config.within) * 2
-            + self.watch_pause(last - Instant::ZERO)
-            + self.max_retry_pause()
+            + self.max_ping_wait(last - Instant::ZERO)
+            + self.max_backoff()
             + self.hop_time()
             + self.consensus_time()
             + self.backlog_time()
@@ -172,18 +171,18 @@ impl Plan {
     /// on top.
     pub fn survivors_limit(&self) -> Duration {
         let since_start = self.heal + MAX_DELAY * 2 - Instant::ZERO;
-        self.watch_pause(since_start) + self.sync_time_without_hub() + self.consensus_time()
+        self.max_ping_wait(since_start) + self.sync_time_without_hub() + self.consensus_time()
     }
 
-    /// The longest wait for a guard's next ping, if it has been watching for at most `watched`.
+    /// The longest wait for a guard's next ping, after watching for up to `watched`.
     ///
     /// The first pause is three times the sum of the round trip and the ack delay, and it doubles
     /// with each ping. After `n` pings, the guard has therefore waited 2^n - 1 times the first
     /// pause, which is at least three ack delays.
-    fn watch_pause(&self, watched: Duration) -> Duration {
+    fn max_ping_wait(&self, watched: Duration) -> Duration {
         let ack_delay = link::ack_delay(self.config.within);
         let first_pauses = watched.div_duration_f64(ack_delay * 3) as u32 + 1;
-        let first = (self.max_retry_pause() / 3 + ack_delay) * 3;
+        let first = (self.max_backoff() / 3 + ack_delay) * 3;
         first * (1 << first_pauses.ilog2().min(MAX_WATCH_DOUBLINGS))
     }
 
@@ -196,9 +195,9 @@ impl Plan {
     /// batch along the way. Before any of this, a link may have to wait out a full backoff, and
     /// delayed messages can arrive later still.
     fn sync_time_without_hub(&self) -> Duration {
-        let round_trips = self.max_retry_pause() / 3 * (2 * 6 + 8);
+        let round_trips = self.max_backoff() / 3 * (2 * 6 + 8);
         let batches = link::ack_delay(self.config.within) + self.config.within * 4;
-        round_trips + batches + self.max_retry_pause() + MAX_DELAY * 2 + self.backlog_time()
+        round_trips + batches + self.max_backoff() + MAX_DELAY * 2 + self.backlog_time()
     }
 
     /// How long one hop's messages and stalls can take.
@@ -210,7 +209,7 @@ impl Plan {
     /// can reach every voter and has all entries.
     fn consensus_time(&self) -> Duration {
         if self.has_replicated_log() {
-            (VOTER_TIMEOUT + self.max_retry_pause()) * 4
+            (VOTER_TIMEOUT + self.max_backoff()) * 4
         } else {
             Duration::ZERO
         }
@@ -218,7 +217,7 @@ impl Plan {
 
     /// The cap on a link's backoff: at least three times the longest round trip it could have
     /// measured.
-    fn max_retry_pause(&self) -> Duration {
+    fn max_backoff(&self) -> Duration {
         let round_trip = match self.network.latency_dist {
             Distribution::Constant => self.network.latency * 2,
             Distribution::Jvm => (self.network.latency + JVM_MAX) * 2,

@@ -12,7 +12,7 @@ use crate::sim::world::network::Distribution;
 use crate::torture::statistics::Counter;
 
 impl Run<'_> {
-    /// Checks a node after its turn. This is the end of a step.
+    /// Checks a node after its turn, which completes a step.
     pub(super) fn check_turn(&mut self, index: usize) -> Result<(), String> {
         if self.cluster.is_held(index) {
             // The node has had no turn yet.
@@ -118,8 +118,8 @@ impl Run<'_> {
     /// This holds only if one of them has received a new item since the last change. Otherwise no
     /// node has anything to send, so none notices that its hub is silent.
     ///
-    /// After the heal it always holds: only dead nodes are missing, and a dead hub's guards notice
-    /// its silence.
+    /// Once the network has healed, it always holds: only dead nodes are missing, and a dead hub's
+    /// guards notice its silence.
     pub(super) fn check_components(&mut self) -> Result<(), String> {
         let now = self.cluster.now();
         let since = std::mem::replace(&mut self.last_change, now);
@@ -191,7 +191,7 @@ impl Run<'_> {
             .collect()
     }
 
-    /// Checks the cluster once there is nothing left to do. `complete` is when the nodes converged.
+    /// Checks the cluster once it is idle. `complete` is when the nodes converged.
     pub(super) fn check_quiet(&mut self, complete: Option<Instant>) -> Result<(), String> {
         for (index, node) in self.cluster.nodes().iter().enumerate() {
             if let Some((peer, _)) = node.links().into_iter().find(|(_, link)| !link.is_quiet) {
@@ -239,7 +239,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Explains which links still have a timer at `next`, although all nodes have everything.
+    /// Lists the links that still have a timer set for `next` after the nodes converged.
     pub(super) fn describe_activity(&self, next: Instant) -> String {
         let mut timers = Vec::new();
         for (index, node) in self.cluster.nodes().iter().enumerate() {

@@ -1,5 +1,5 @@
-//! A run's clients. They send the operations of the workload's [`Load`], and pass the replies to
-//! its checker, as in any other testbed run.
+//! A run's clients. They send operations from the workload's [`Load`], and pass the replies to its
+//! checker, as in any other testbed run.
 //!
 //! A client waits until its node replies or is killed. A request may only expire silently if the
 //! network is so slow that an error could arrive late; the client then gives up once the cluster is
@@ -27,8 +27,8 @@ const MAX_FINAL_OPERATIONS: usize = 5;
 /// it must measure a slow network first.
 const MAX_REJECTIONS: u32 = 2;
 
-/// The longest a node keeps a request waiting. A `lin-kv` node times out sooner, even on a healthy
-/// network if it is slow, so its timeouts count as only a fraction of a rejection.
+/// The longest a node keeps a request waiting. A `lin-kv` node times out sooner, even on a slow but
+/// healthy network, so its timeouts count as only a fraction of a rejection.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
 
 /// The minimum time before `lin-kv` expires a request.
@@ -61,7 +61,7 @@ struct Group {
     final_operations: usize,
     /// How long final operations have waited without success. An outright rejection counts as
     /// [`MAX_WAIT`].
-    rejected_for: Duration,
+    time_rejected: Duration,
 }
 
 /// A request in flight.
@@ -73,7 +73,7 @@ struct Request {
     first_reply: Option<Json<'static>>,
 }
 
-/// All clients, and the checker of their operations.
+/// All clients, and the workload's checker.
 #[derive(Debug)]
 pub struct Clients {
     load: Box<dyn Load>,
@@ -107,10 +107,10 @@ impl Clients {
             clients: 2,
             idle: BTreeSet::from([node, node + plan.nodes]),
             final_operations: 0,
-            rejected_for: Duration::ZERO,
+            time_rejected: Duration::ZERO,
         };
         let is_lin_kv = plan.config.workload == Name::LinKv;
-        let (may_time_out, is_error_in_time) = if is_lin_kv {
+        let (may_time_out, is_error_timely) = if is_lin_kv {
             let is_slow = plan.network.latency >= SLOW_LATENCY;
             (is_slow || plan.network.loss > 0.0, plan.has_fast_network())
         } else {
@@ -125,13 +125,13 @@ impl Clients {
             marks: 0,
             needs_majority: plan.has_replicated_log(),
             may_time_out,
-            may_be_silent: plan.has_replicated_log() && !is_error_in_time,
+            may_be_silent: plan.has_replicated_log() && !is_error_timely,
             silent_wait: if is_lin_kv { MIN_WAIT } else { MAX_WAIT },
             is_final: false,
         }
     }
 
-    /// Whether a client is waiting for a reply that is still due.
+    /// Whether any client still expects a reply.
     pub fn is_waiting(&self, now: Instant) -> bool {
         self.waiting.values().next_back().is_some_and(|request| {
             !self.may_be_silent || now - request.operation.begun.time < MAX_WAIT
@@ -143,16 +143,16 @@ impl Clients {
     ///
     /// # Errors
     ///
-    /// A final operation has timed out too often.
+    /// Fails if a final operation times out too many times.
     pub fn time_out(&mut self) -> Result<bool, String> {
         if !self.may_be_silent || self.waiting.is_empty() {
             return Ok(false);
         }
-        let unanswered = self.describe_waiting();
+        let description = self.describe_waiting();
         for Request { operation, .. } in std::mem::take(&mut self.waiting).into_values() {
             let expiry = operation.begun.time + self.silent_wait;
             self.handle_error(expiry, &operation, ErrorCode::Timeout as i64)
-                .map_err(|reason| format!("{unanswered}: {reason}"))?;
+                .map_err(|reason| format!("{description}: {reason}"))?;
             self.end(operation.client);
         }
         Ok(true)
@@ -215,7 +215,7 @@ impl Clients {
             if count == MAX_FINAL_OPERATIONS {
                 return None;
             }
-            // The checker must not take the normal operation for a final one: a poll may show
+            // The checker must not mistake the normal operation for a final one: a poll may show
             // messages that were not known when the others chose what to read.
             let count = count.checked_sub(usize::from(self.needs_majority));
             let operation = match count {
@@ -319,7 +319,7 @@ impl Clients {
         Ok(None)
     }
 
-    /// Handles an error reply. Every request is valid.
+    /// Handles an error reply, given that clients send only valid requests.
     fn handle_error(
         &mut self,
         now: Instant,
@@ -331,12 +331,12 @@ impl Clients {
         if self.needs_majority && is_one_of([Timeout, TemporarilyUnavailable]) {
             if self.is_final {
                 let group = &mut self.groups[operation.client];
-                group.rejected_for += if code == Timeout as i64 {
+                group.time_rejected += if code == Timeout as i64 {
                     (now - operation.begun.time).min(MAX_WAIT)
                 } else {
                     MAX_WAIT
                 };
-                if group.rejected_for <= MAX_WAIT * MAX_REJECTIONS {
+                if group.time_rejected <= MAX_WAIT * MAX_REJECTIONS {
                     group.final_operations -= 1;
                 } else if !(self.may_time_out && code == Timeout as i64) {
                     return Err("all nodes were connected and quiet before the request".into());
@@ -379,11 +379,11 @@ impl Clients {
         }
     }
 
-    /// Checks all operations of the run.
+    /// Runs the checker on the whole history.
     ///
     /// # Errors
     ///
-    /// The problems that the checker has found.
+    /// Lists the problems found.
     pub fn check(&self) -> Result<(), String> {
         let mut verdict = self.load.verdict();
         // Maelstrom fails runs where almost nothing happens, but torture generates some on purpose.
@@ -409,7 +409,7 @@ mod tests {
 
     use super::*;
 
-    /// Replies to every waiting request with this ID.
+    /// Sends the same `id` in reply to every waiting request.
     fn reply_to_all(clients: &mut Clients, id: i64) {
         let numbers: Vec<i64> = clients.waiting.keys().copied().collect();
         for number in numbers {
@@ -443,8 +443,8 @@ mod tests {
     }
 
     #[test]
-    fn requests_may_go_unanswered_only_on_a_slow_network() {
-        for (workload, latency, may) in [
+    fn requests_may_expire_silently_only_on_a_slow_network() {
+        for (workload, latency, may_expire_silently) in [
             (Name::LinKv, 2, false),
             (Name::LinKv, 100, true),
             (Name::TxnListAppend, 100, false),
@@ -459,8 +459,11 @@ mod tests {
             let mut clients = Clients::new(&plan);
             clients.begin_operation(Instant::ZERO, 0, 0);
             assert!(clients.is_waiting(Instant::ZERO + MIN_WAIT));
-            assert_eq!(clients.is_waiting(Instant::ZERO + MAX_WAIT), !may);
-            assert_eq!(clients.time_out(), Ok(may));
+            assert_eq!(
+                clients.is_waiting(Instant::ZERO + MAX_WAIT),
+                !may_expire_silently
+            );
+            assert_eq!(clients.time_out(), Ok(may_expire_silently));
         }
     }
 

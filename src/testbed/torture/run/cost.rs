@@ -20,7 +20,7 @@ use crate::torture::statistics::Counter;
 
 /// How many copies of the state a node may hold: a snapshot, a log up to twice that size, and the
 /// messages `kafka` stores separately.
-const STATES: usize = 4;
+const STATE_COPIES: usize = 4;
 
 /// Additional allowance, in multiples of the largest byte limit: compaction slack, cached replies,
 /// and waiting, pending and uncommitted commands.
@@ -31,18 +31,18 @@ const BUFFERS: usize = 5;
 const JOURNAL_FACTOR: usize = 5;
 
 /// How many digests a link may carry in each direction while a node catches up.
-const DIGESTS: usize = 5;
+const MAX_DIGESTS: usize = 5;
 
-/// The bytes of bulk values and keys that a link has carried since the fault ended.
+/// Bytes of bulk data sent over a link since the fault ended.
 #[derive(Clone, Copy, Debug, Default)]
-struct Carried {
+struct BulkBytes {
     values: usize,
     keys: usize,
 }
 
-/// What the links have carried, by source and destination.
+/// Catch-up traffic, by source and destination.
 #[derive(Debug, Default)]
-pub struct CatchUp(BTreeMap<(usize, usize), Carried>);
+pub struct CatchUp(BTreeMap<(usize, usize), BulkBytes>);
 
 /// The size of a node's longest queue to a suspect neighbour, in bytes.
 fn longest_queue<W: Workload>(node: &dyn AnyNode) -> usize {
@@ -78,16 +78,16 @@ impl Run<'_> {
     pub(super) fn check_sizes(&mut self, index: usize) -> Result<(), String> {
         let (state, request) = self.measure_requests();
         // The item that crosses a limit is still accepted.
-        let bound = STATES * state + BUFFERS * (self.plan.largest_byte_limit() + request);
+        let bound = STATE_COPIES * state + BUFFERS * (self.plan.largest_byte_limit() + request);
         let node = &*self.cluster.nodes()[index];
         // A queue holds all recent load until its link has noticed the fault.
         let (plan, now) = (self.plan, self.cluster.now());
-        let is_noticed = plan
+        let is_fault_detected = plan
             .faults
             .iter()
             .any(|fault| fault.start + plan.settle_time() <= now && now <= fault.end);
         let queue = match self.plan.config.workload {
-            _ if !is_noticed => 0,
+            _ if !is_fault_detected => 0,
             Name::Kafka => longest_queue::<Log>(node),
             Name::LinKv => longest_queue::<LinKv>(node),
             Name::TxnListAppend => longest_queue::<TxnListAppend>(node),
@@ -153,7 +153,7 @@ impl Run<'_> {
         let copies = 1 + usize::from(is_kafka);
         for (what, bytes, bound) in [
             ("values", carried.values, missing * copies * 3 / 2),
-            ("keys", carried.keys, missing * 3 / 2 + state * DIGESTS),
+            ("keys", carried.keys, missing * 3 / 2 + state * MAX_DIGESTS),
         ] {
             if bytes > bound {
                 return Err(format!(

@@ -19,14 +19,14 @@ impl Run<'_> {
             FaultEffect::Kill(kill) => {
                 for &index in &kill.nodes {
                     self.kills[index] += 1;
-                    let is_crash_later = match kill.crash_after {
+                    let is_crash_deferred = match kill.crash_after {
                         Some(steps) if kill.is_disk_error => {
                             self.cluster.fail_disk_after(index, steps)
                         }
                         Some(steps) => self.cluster.crash_after(index, steps),
                         None => false,
                     };
-                    if !is_crash_later {
+                    if !is_crash_deferred {
                         self.kill(index, kill);
                     }
                 }
@@ -93,7 +93,7 @@ impl Run<'_> {
 
     pub(super) fn kill(&mut self, index: usize, kill: &Kill) {
         let has_crashed = self.cluster.is_down(index);
-        self.cluster.kill(index, kill.disk_draw ^ index as u64);
+        self.cluster.kill(index, kill.disk_seed ^ index as u64);
         if kill.is_journal_lost {
             self.cluster.lose_journal(index);
         }
@@ -108,9 +108,9 @@ impl Run<'_> {
             is_memory_lost |= copy.is_empty();
             self.invariants.handle_old_copy(index);
         }
-        let is_older = is_memory_lost || copy.is_some();
+        let is_rolled_back = is_memory_lost || copy.is_some();
         self.clients
-            .handle_kill(self.cluster.now(), index, is_older);
+            .handle_kill(self.cluster.now(), index, is_rolled_back);
         let has_lost_items = self
             .invariants
             .handle_kill(index, is_memory_lost, self.is_healed);

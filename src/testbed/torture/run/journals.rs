@@ -31,7 +31,7 @@ impl Run<'_> {
         self.plan.has_journals() && self.cluster_ids().len() > 1
     }
 
-    /// Whether a majority of the voters is running, admitted and in one cluster.
+    /// Whether a majority of voters are running, admitted and in the same cluster.
     fn has_majority(&self) -> bool {
         self.cluster_ids().into_iter().any(|id| {
             is_majority(self.plan.nodes.min(MAX_VOTERS), |&voter| {

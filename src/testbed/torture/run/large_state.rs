@@ -12,21 +12,21 @@ use crate::sim::nodes::cluster;
 const REQUESTS: usize = 1100;
 
 /// The total size of the long keys and values. A state of 512 KiB or more is split into parts.
-const SIZE: usize = 700 << 10;
+const TOTAL_BYTES: usize = 700 << 10;
 
 /// The longest `kafka` key, in bytes. Messages are not part of the voters' state.
 const MAX_KEY: usize = 4096;
 
-/// The length of a long value in the other workloads, in bytes.
-const VALUE: usize = 64 << 10;
+/// The size of a long value for other workloads, in bytes.
+const VALUE_BYTES: usize = 64 << 10;
 
 /// Returns the request lines, with the long keys and values spread evenly among them.
 pub fn requests(workload: Name) -> Vec<Vec<u8>> {
     let length = match workload {
         Name::Kafka => MAX_KEY,
-        _ => VALUE,
+        _ => VALUE_BYTES,
     };
-    let gap = REQUESTS * length / SIZE;
+    let gap = REQUESTS * length / TOTAL_BYTES;
     let request = |index: usize| {
         let is_long = index.is_multiple_of(gap);
         let key = format!("large {}", if is_long { index } else { 0 });

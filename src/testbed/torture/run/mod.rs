@@ -47,8 +47,8 @@ const AUDITS: u32 = 8;
 struct Packet {
     src: usize,
     dest: usize,
-    /// The sender's epoch and the latest receiver epoch it has seen. `None` for `direct` and
-    /// `census` messages, which are not sent over a link.
+    /// The sender's epoch, and the latest epoch it has seen from the receiver. `None` for `direct`
+    /// and `census` messages, which are not sent over a link.
     epochs: Option<(u64, u64)>,
     line: Rc<[u8]>,
     items: Rc<[Json<'static>]>,
@@ -60,7 +60,7 @@ enum Event {
     Requests(usize, Vec<i64>),
     /// A node receives this many stream requests in one turn.
     Calls(usize, Call, usize),
-    /// The first node receives the requests that make the state large.
+    /// The first node receives the requests that build a large state.
     LargeState,
     /// A node receives an operation's follow-up request.
     FollowUp(usize, Vec<u8>),
@@ -69,7 +69,7 @@ enum Event {
     EndFault(usize),
     /// This node's journal is copied, so that a later fault can restore it as of this time.
     CopyJournal(usize, Instant),
-    /// The node in this rolling restart comes back.
+    /// A node comes back up during a rolling restart.
     EndRestart(usize),
     /// The network stops dropping, duplicating and reordering messages. All faults have ended, but
     /// some nodes may still be dead.
@@ -122,7 +122,7 @@ struct Run<'a> {
 ///
 /// # Errors
 ///
-/// A sentence giving the time, the node and the violated invariant.
+/// Names the time, the node and the violated invariant.
 pub fn run(plan: &Plan) -> Result<Statistics, String> {
     let mut run = Run::new(plan);
     run.run_to_end()

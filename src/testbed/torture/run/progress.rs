@@ -1,4 +1,4 @@
-//! Progress checks for steady runs: who must be served, and how fast.
+//! Progress checks for steady runs: which nodes must serve, and how fast.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -13,11 +13,11 @@ use crate::sim::world::network::Distribution;
 use crate::torture::plan::{CLIENT_TIMEOUT, Call, Fault, FaultEffect, Plan, is_majority};
 use crate::torture::statistics::{Counter, Statistics};
 
-/// One request in this many may be slow, or fail during a fault. A node cannot tell a slow route
-/// from a broken one, and must try the better route again now and then.
+/// Up to one in `TOLERANCE` requests may be slow, or fail during a fault. A node cannot tell a slow
+/// route from a broken one, and must try the better route again now and then.
 const TOLERANCE: usize = 10;
 
-/// The allowed noise in median latency, since leaders briefly wait to gather commands.
+/// The allowed noise in median latency, since leaders briefly wait to batch commands.
 const LATENCY_SLACK: Duration = Duration::from_millis(20);
 
 /// A steady run's requests, checked once they have all had time to complete.
@@ -32,7 +32,7 @@ impl Progress<'_> {
     /// Runs all checks that apply to the plan, and counts them.
     pub fn check(&self, statistics: &mut Statistics) -> Result<(), String> {
         let plan = self.plan;
-        self.check_errors_are_in_time()?;
+        self.check_errors_are_timely()?;
         if !plan.is_within_limits() {
             return Ok(());
         }
@@ -186,7 +186,7 @@ impl Progress<'_> {
     ///
     /// A node can only allow for that once it has measured the network, and paused nodes are
     /// exempt.
-    fn check_errors_are_in_time(&self) -> Result<(), String> {
+    fn check_errors_are_timely(&self) -> Result<(), String> {
         let plan = self.plan;
         if !matches!(plan.config.workload, Name::Kafka | Name::TxnListAppend) || plan.nodes == 1 {
             return Ok(());
@@ -214,8 +214,8 @@ impl Progress<'_> {
     }
 }
 
-/// Whether a node must serve clients during a fault. It must if it has a two-way connection to a
-/// voter with two-way connections to a majority. Without a replicated log, any running node must.
+/// Whether a node must serve clients during a fault: it can reach a voter that can reach a
+/// majority, all over two-way links. Without a replicated log, every running node must serve.
 fn must_be_served(plan: &Plan, effect: &FaultEffect, node: usize) -> bool {
     let is_connected = |a: usize, b: usize| match effect {
         FaultEffect::Partition(_, cut) => !cut.contains(&(a, b)) && !cut.contains(&(b, a)),

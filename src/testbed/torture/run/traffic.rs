@@ -1,4 +1,4 @@
-//! The clients of a plan's [streams](crate::torture::plan::Stream).
+//! Clients that send a plan's [streams](crate::torture::plan::Stream).
 //!
 //! Each request gets its own client: `s0`, `s1` and so on. The workload's checker does not know
 //! their keys. Replies and their timing are recorded for the progress checks.

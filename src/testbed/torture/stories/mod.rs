@@ -1,6 +1,6 @@
 //! The built-in stories that `torture --bin` plays against a user's node.
 //!
-//! They only use faults that a challenge can produce: no kills, no duplicates, and no latency
+//! They only use faults that occur in the challenges: no kills, no duplicates, and no latency
 //! above 100 ms. Kafka's challenges have no partitions, so its stories have no faults at all.
 
 use std::time::Duration;
@@ -132,8 +132,8 @@ mod tests {
                 assert!(stories[..index].iter().all(|it| it.parsed != story.parsed));
                 assert!(story.parsed.text.lines().all(|line| line.len() <= 78));
                 assert!(story.without_latency().parsed.latency.is_zero());
-                let patient = story.with_silence(6 * SILENCE);
-                for (story, silence) in [(story, SILENCE), (&patient, 6 * SILENCE)] {
+                let extended = story.with_silence(6 * SILENCE);
+                for (story, silence) in [(story, SILENCE), (&extended, 6 * SILENCE)] {
                     let [.., (last, _), (end, Action::End)] = &story.parsed.actions[..] else {
                         panic!("{story:?}");
                     };

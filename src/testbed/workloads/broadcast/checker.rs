@@ -59,9 +59,9 @@ use crate::workloads::{
 #[derive(Debug, Default)]
 pub struct Set {
     elements: BTreeMap<i64, Element>,
-    /// Each final read with its node and values.
+    /// The final reads, as (operation, node, values).
     final_reads: Vec<(OperationId, String, IntervalSet)>,
-    /// The (node, format) pairs already reported as returning wrongly formatted values.
+    /// The format errors already reported, as (node, description).
     wrong_formats: BTreeSet<(String, &'static str)>,
     problems: Problems,
 }
@@ -84,8 +84,8 @@ impl Set {
 
     /// Records a final read. The caller must also pass it to [`Set::handle_read`].
     pub fn handle_final_read(&mut self, read: OperationId, node: &str, values: &[i64]) {
-        let shown = values.iter().copied().collect();
-        self.final_reads.push((read, node.to_owned(), shown));
+        let returned = values.iter().copied().collect();
+        self.final_reads.push((read, node.to_owned(), returned));
     }
 
     /// Reports a non-integer element in a read. It may be a value in the wrong format, such as "0"
@@ -110,11 +110,11 @@ impl Set {
 
     /// Reports only the first element in this format per node. The rest are probably the same bug.
     #[track_caller]
-    fn report_format(&mut self, node: &str, element: &Json<'_>, form: &'static str) {
-        if self.wrong_formats.insert((node.to_owned(), form)) {
+    fn report_format(&mut self, node: &str, element: &Json<'_>, description: &'static str) {
+        if self.wrong_formats.insert((node.to_owned(), description)) {
             let element = clip(&element.to_string());
             self.problems
-                .add_unusable_reply(format!("{node} returned {form}, such as {element}"));
+                .add_unusable_reply(format!("{node} returned {description}, such as {element}"));
         }
     }
 
@@ -128,11 +128,14 @@ impl Set {
         if !values.is_sorted() {
             values.sort_unstable();
         }
-        for same in values.chunk_by(i64::eq).filter(|same| same.len() > 1) {
+        for duplicates in values
+            .chunk_by(i64::eq)
+            .filter(|duplicates| duplicates.len() > 1)
+        {
             let text = format!(
                 "a read at {node} returned {} {}",
-                same[0],
-                times(same.len())
+                duplicates[0],
+                times(duplicates.len())
             );
             self.problems.add_stricter(text);
         }
@@ -140,7 +143,7 @@ impl Set {
         // Both sides are sorted, so one pass finds every value.
         let mut values = values.into_iter().peekable();
         for (&value, element) in &mut self.elements {
-            while let Some(other) = values.next_if(|&shown| shown < value) {
+            while let Some(other) = values.next_if(|&returned| returned < value) {
                 add_unknown(&mut self.problems, node, other);
             }
             if values.next_if_eq(&value).is_some() {
@@ -192,7 +195,7 @@ impl Set {
             && self
                 .final_reads
                 .iter()
-                .any(|(_, _, shown)| lost.iter().all(|&value| shown.contains(value)));
+                .any(|(_, _, returned)| lost.iter().all(|&value| returned.contains(value)));
         verdict.lost = lost.into_iter().collect();
         if !verdict.lost.is_empty() {
             verdict.problems.add(self.describe_loss(&verdict.lost));
@@ -201,7 +204,7 @@ impl Set {
         let lost = verdict
             .lost
             .iter()
-            .map(|value| self.contradict(*value, None, format!("value {value} was lost")));
+            .map(|value| self.build_contradiction(*value, None, format!("value {value} was lost")));
         verdict.problems.add_contradictions(lost);
         verdict.problems.append(&problems);
         verdict.problems.append(&self.problems);
@@ -226,13 +229,13 @@ impl Set {
     /// Reports and returns the known values that are missing from a final read.
     fn check_final_read(
         &self,
-        (read, node, shown): &(OperationId, String, IntervalSet),
+        (read, node, returned): &(OperationId, String, IntervalSet),
         problems: &mut Problems,
     ) -> Vec<i64> {
         let missing: Vec<i64> = self
             .elements
             .iter()
-            .filter(|&(&value, element)| element.known.is_some() && !shown.contains(value))
+            .filter(|&(&value, element)| element.known.is_some() && !returned.contains(value))
             .map(|(&value, _)| value)
             .collect();
         if let [first, ..] = missing[..] {
@@ -242,14 +245,19 @@ impl Set {
                 was_or_were(missing.len()),
                 name_some(&missing)
             );
-            problems.add_about(self.contradict(first, Some(*read), text));
+            problems.add_about(self.build_contradiction(first, Some(*read), text));
         }
         missing
     }
 
     /// Builds the contradiction between a lost value's broadcast and `read`, which defaults to the
     /// last read that missed the value.
-    fn contradict(&self, value: i64, read: Option<OperationId>, text: String) -> Contradiction {
+    fn build_contradiction(
+        &self,
+        value: i64,
+        read: Option<OperationId>,
+        text: String,
+    ) -> Contradiction {
         let element = &self.elements[&value];
         let read = read.or(element.last_absent).unwrap_or(element.sent);
         Contradiction::new(value, AnomalyKind::LostValue, [element.sent], read, text)

@@ -14,9 +14,9 @@ pub struct Element {
     pub known: Option<(Mark, OperationId)>,
     /// Whether its broadcast was acknowledged. Otherwise only a read can make it known.
     pub is_acknowledged: bool,
-    /// When the last read that returned the value began.
+    /// The start of the last read that returned the value.
     pub last_present: Option<Mark>,
-    /// Of the reads that missed the value, the one that started last.
+    /// The most recently started read that missed the value.
     pub last_absent: Option<OperationId>,
     /// The error code, if its broadcast failed with a definite error.
     pub rejected: Option<i64>,

@@ -45,7 +45,7 @@ pub const G_SET: Protocol = Protocol {
 
 /// The load, which adds the values 0, 1, 2 and so on.
 #[derive(Debug)]
-pub struct Growing {
+pub struct SetLoad {
     protocol: &'static Protocol,
     next: i64,
     /// The acknowledged values.
@@ -55,9 +55,9 @@ pub struct Growing {
     checker: Set,
 }
 
-impl Growing {
-    pub fn new(protocol: &'static Protocol) -> Growing {
-        Growing {
+impl SetLoad {
+    pub fn new(protocol: &'static Protocol) -> SetLoad {
+        SetLoad {
             protocol,
             next: 0,
             accepted: Vec::new(),
@@ -88,7 +88,7 @@ impl Growing {
     }
 }
 
-impl Load for Growing {
+impl Load for SetLoad {
     fn profile(&self) -> Profile {
         self.protocol.profile
     }
@@ -197,7 +197,7 @@ impl Load for Growing {
     }
 }
 
-impl Recovery for Growing {
+impl Recovery for SetLoad {
     fn require_accepted(&mut self) -> usize {
         self.required.clone_from(&self.accepted);
         self.required.sort_unstable();
@@ -212,11 +212,11 @@ impl Recovery for Growing {
         let mut values = self.shown_values(body)?;
         values.sort_unstable();
         // Both sides are sorted, so one pass finds every required value.
-        let mut shown = values.into_iter();
+        let mut returned = values.into_iter();
         Some(
             self.required
                 .iter()
-                .all(|value| shown.by_ref().any(|seen| seen == *value)),
+                .all(|value| returned.by_ref().any(|seen| seen == *value)),
         )
     }
 }
@@ -228,9 +228,9 @@ mod tests {
 
     #[test]
     fn recovery_requires_all_accepted_values_in_any_order() {
-        let load = Growing {
+        let load = SetLoad {
             required: vec![3, 7],
-            ..Growing::new(&G_SET)
+            ..SetLoad::new(&G_SET)
         };
         let has_required = |text: &str| {
             let body = Json::parse(text.as_bytes()).expect("JSON");
@@ -246,18 +246,18 @@ mod tests {
     }
 
     /// Runs with node 1 adding `element` to every read. Returns the problems under Maelstrom's
-    /// rules and under ours.
+    /// rules and the strict rules.
     fn problems_with(protocol: &'static Protocol, element: &Json<'static>) -> [Vec<String>; 2] {
-        let (mut load, mut values) = (Growing::new(protocol), Vec::new());
+        let (mut load, mut values) = (SetLoad::new(protocol), Vec::new());
         problems(&mut load, |node, request| {
             if let Some(value) = request.get(protocol.value) {
                 values.push(value.to_static());
                 return encode_body(protocol.add.name(), |_| ());
             }
             let other = (node == 1).then(|| element.clone());
-            let shown = values.iter().cloned().chain(other).collect();
+            let returned = values.iter().cloned().chain(other).collect();
             encode_body("read_ok", |body| {
-                body.value(protocol.values, &Json::Array(shown))
+                body.value(protocol.values, &Json::Array(returned))
             })
         });
         let problems = load.verdict().problems;
@@ -277,15 +277,15 @@ mod tests {
                 problems_with(&G_SET, &element),
             ];
             assert_eq!(broadcast, set);
-            let [maelstroms, ours] = set;
-            assert_eq!(maelstroms, [""; 0]);
-            assert_eq!(ours[0], unknown);
+            let [maelstrom_problems, strict_problems] = set;
+            assert_eq!(maelstrom_problems, [""; 0]);
+            assert_eq!(strict_problems[0], unknown);
         }
     }
 
     #[test]
-    fn each_wrong_format_is_reported_once_as_a_useless_reply() {
-        let mut load = Growing::new(&BROADCAST);
+    fn each_wrong_format_is_reported_once_as_an_unusable_reply() {
+        let mut load = SetLoad::new(&BROADCAST);
         let mut read = |elements: &str| {
             let body = format!(r#"{{"messages":{elements}}}"#);
             let body = Json::parse(body.as_bytes()).expect("JSON").to_static();
@@ -304,7 +304,7 @@ mod tests {
 
     #[test]
     fn a_read_without_a_list_is_rejected() {
-        let mut load = Growing::new(&BROADCAST);
+        let mut load = SetLoad::new(&BROADCAST);
         for body in [r#"{"messages":{}}"#, r#"{"messages":"x"}"#, "{}"] {
             let body = Json::parse(body.as_bytes()).expect("JSON");
             let rejection = load.handle_ok(&executed(load.read()), &body);
@@ -315,7 +315,7 @@ mod tests {
 
     #[test]
     fn only_broadcast_can_treat_errors_and_timeouts_as_failures() {
-        let (broadcast, set) = (Growing::new(&BROADCAST), Growing::new(&G_SET));
+        let (broadcast, set) = (SetLoad::new(&BROADCAST), SetLoad::new(&G_SET));
         assert!(broadcast.profile().has_definite_errors && broadcast.read().is_idempotent);
         assert!(!set.profile().has_definite_errors && !set.read().is_idempotent);
     }

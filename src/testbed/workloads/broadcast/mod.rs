@@ -5,14 +5,14 @@ pub mod element;
 pub mod load;
 
 use super::Entry;
-use load::Growing;
+use load::SetLoad;
 
 pub const BROADCAST: Entry = Entry {
     has_integer_items: true,
-    ..Entry::new(|_, _, _| Box::new(Growing::new(&load::BROADCAST)), "value")
+    ..Entry::new(|_, _, _| Box::new(SetLoad::new(&load::BROADCAST)), "value")
 };
 
 pub const G_SET: Entry = Entry {
     has_integer_items: true,
-    ..Entry::new(|_, _, _| Box::new(Growing::new(&load::G_SET)), "value")
+    ..Entry::new(|_, _, _| Box::new(SetLoad::new(&load::G_SET)), "value")
 };

@@ -15,7 +15,7 @@
 //! - If nothing is subtracted (`g-counter`), a node's non-overlapping reads never decrease. This
 //!   holds across restarts too: a returned sum is a promise, and the journal keeps it.
 //!
-//! Counting an addition twice goes undetected if another of the same size is missing.
+//! Counting an addition twice goes undetected if another with the same delta is missing.
 //!
 //! Checking a read takes constant time. The verdict builds the possible sums as ranges, one unknown
 //! addition at a time. Deltas are small, so there are few ranges.
@@ -27,7 +27,7 @@ use crate::workloads::{
     AnomalyKind, Contradiction, Mark, OperationId, Peak, PossibleSums, Problems, Verdict,
 };
 
-/// The number of additions with each delta.
+/// Addition counts, keyed by delta.
 type Additions = BTreeMap<i64, u64>;
 
 /// The checker. Operations must be reported in the order they happen.
@@ -43,7 +43,7 @@ pub struct Counter {
     rejected: Additions,
     /// The highest sum that each node has returned.
     highest: BTreeMap<String, Option<Peak>>,
-    /// Each final read with its node and sum.
+    /// The final reads, as (operation, node, sum).
     final_reads: Vec<(OperationId, String, i64)>,
     problems: Problems,
 }
@@ -99,7 +99,7 @@ impl Counter {
 
     /// The possible sums if any subset of `uncertain` happened, as sorted, inclusive, non-adjacent
     /// ranges.
-    fn acceptable(&self, uncertain: &[&Additions]) -> Vec<(i64, i64)> {
+    fn possible_sums(&self, uncertain: &[&Additions]) -> Vec<(i64, i64)> {
         let mut ranges = vec![(self.sum, self.sum)];
         for (&delta, &count) in uncertain.iter().copied().flatten() {
             for _ in 0..count {
@@ -112,37 +112,37 @@ impl Counter {
     /// A sum does not reveal which additions it includes, so the verdict lists no lost values.
     pub fn verdict(&self) -> Verdict {
         let mut problems = Problems::default();
-        let maelstroms = self.acceptable(&[&self.open, &self.rejected]);
-        let ours = self.acceptable(&[&self.open]);
+        let maelstrom = self.possible_sums(&[&self.open, &self.rejected]);
+        let strict = self.possible_sums(&[&self.open]);
         // Sort by node, because reply order can vary between runs with the same seed.
         let mut reads: Vec<_> = self.final_reads.iter().collect();
         reads.sort_by_key(|(_, node, _)| (node.len(), node));
         for (read, node, value) in &reads {
             let has_value = |&(first, last): &(i64, i64)| (first..=last).contains(value);
-            let shows = format!("{node}'s final read returned {value}, but");
-            if !maelstroms.iter().any(has_value) {
-                let sums = format_sums(self.sum, &maelstroms);
+            let returned = format!("{node}'s final read returned {value}, but");
+            if !maelstrom.iter().any(has_value) {
+                let sums = format_sums(self.sum, &maelstrom);
                 // The sum does not reveal which addition is missing or duplicated.
                 problems.add_about(Contradiction {
                     item: None,
                     kind: AnomalyKind::WrongSum,
                     operations: vec![*read],
-                    text: format!("{shows} the acknowledged increments add up to {sums}"),
+                    text: format!("{returned} the acknowledged increments add up to {sums}"),
                 });
-            } else if !ours.iter().any(has_value) {
-                let sums = format_sums(self.sum, &ours);
+            } else if !strict.iter().any(has_value) {
+                let sums = format_sums(self.sum, &strict);
                 problems.add_stricter(format!(
-                    "{shows} without the increments that failed with a definite error, the sum is \
+                    "{returned} without the increments that failed with a definite error, the sum is \
                      {sums}"
                 ));
             }
         }
         for pair in reads.windows(2) {
-            if let [(_, one, shows), (_, other, instead)] = pair
-                && shows != instead
+            if let [(_, one, returned), (_, other, other_returned)] = pair
+                && returned != other_returned
             {
                 problems.add_stricter(format!(
-                    "final reads differ: {one} returned {shows}, {other} returned {instead}"
+                    "final reads differ: {one} returned {returned}, {other} returned {other_returned}"
                 ));
             }
         }
@@ -156,7 +156,7 @@ impl Counter {
             sums: Some(PossibleSums {
                 final_reads: self.final_reads.iter().map(|(.., sum)| *sum).collect(),
                 acknowledged: self.sum,
-                ranges: maelstroms,
+                ranges: maelstrom,
             }),
             ..problems.verdict()
         }
@@ -165,8 +165,8 @@ impl Counter {
 
 /// The union of `ranges` and `ranges` shifted by `delta`.
 fn add_optional(ranges: &[(i64, i64)], delta: i64) -> Vec<(i64, i64)> {
-    let moved = ranges.iter().map(|(a, b)| (a + delta, b + delta));
-    let mut all: Vec<_> = ranges.iter().copied().chain(moved).collect();
+    let shifted = ranges.iter().map(|(a, b)| (a + delta, b + delta));
+    let mut all: Vec<_> = ranges.iter().copied().chain(shifted).collect();
     all.sort_unstable();
     let mut merged: Vec<(i64, i64)> = Vec::new();
     for (first, last) in all {
@@ -304,12 +304,12 @@ mod tests {
             ]
         };
         assert_eq!(verdict(3), [vec![""; 0], vec![]]);
-        let ours = "n0's final read returned 7, but without the increments that failed with a \
+        let strict = "n0's final read returned 7, but without the increments that failed with a \
                     definite error, the sum is 3";
-        assert_eq!(verdict(7), [vec![], vec![ours]]);
-        let maelstroms = "n0's final read returned 5, but the acknowledged increments add up to 3 \
+        assert_eq!(verdict(7), [vec![], vec![strict]]);
+        let maelstrom = "n0's final read returned 5, but the acknowledged increments add up to 3 \
                           (counting indeterminate ones: 3 or 7)";
-        assert_eq!(verdict(5), [vec![maelstroms], vec![]]);
+        assert_eq!(verdict(5), [vec![maelstrom], vec![]]);
     }
 
     #[test]
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sum_with_subtractions_may_decrease() {
+    fn the_sum_may_decrease_if_deltas_are_negative() {
         let mut counter = acknowledged(&[3, -1]);
         read(&mut counter, 100, "n1", 3);
         read(&mut counter, 110, "n1", 2);

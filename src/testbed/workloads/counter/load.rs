@@ -6,7 +6,7 @@ use super::checker::Counter;
 use crate::support::rng::Rng;
 use crate::workloads::{Kind, Load, Operation, Profile, Verdict};
 
-/// The numbers that clients add.
+/// The distribution of deltas that clients add.
 #[derive(Debug)]
 pub struct Deltas {
     min: i64,
@@ -15,18 +15,18 @@ pub struct Deltas {
 }
 
 /// The largest delta. Maelstrom draws from `-5..5`.
-const MAX: i64 = 4;
+const MAX_DELTA: i64 = 4;
 
 /// The deltas for `g-counter`. Maelstrom takes `pn-counter`'s operations and filters out the
 /// negative additions. That removes a quarter of all operations, so additions make up a third of
 /// what is left.
-pub const GROWING: Deltas = Deltas {
+pub const NON_NEGATIVE: Deltas = Deltas {
     min: 0,
     share: 1.0 / 3.0,
 };
 
 /// The deltas for `pn-counter`, half of which are negative.
-pub const BOTH: Deltas = Deltas {
+pub const SIGNED: Deltas = Deltas {
     min: -5,
     share: 0.5,
 };
@@ -71,7 +71,7 @@ impl Load for Sum {
         if !rng.chance(share) {
             return read();
         }
-        add(min + rng.below((MAX - min + 1) as u64) as i64)
+        add(min + rng.below((MAX_DELTA - min + 1) as u64) as i64)
     }
 
     fn replay(&mut self, _client: usize, kind: Kind, request: &Json<'_>) -> Option<Operation> {
@@ -138,30 +138,34 @@ mod tests {
     use super::*;
     use crate::workloads::tests::{encode_body, problems};
 
-    /// Runs against nodes that share one sum. `counts` says how many times the nth addition is
-    /// applied, and `shows` maps the real sum to the one that node 1 returns.
-    fn run(deltas: Deltas, counts: impl Fn(u64) -> i64, shows: impl Fn(i64) -> i64) -> Vec<String> {
+    /// Runs against nodes that share one sum. `times_applied` says how many times the nth addition is
+    /// applied, and `view` maps the real sum to the one that node 1 returns.
+    fn run(
+        deltas: Deltas,
+        times_applied: impl Fn(u64) -> i64,
+        view: impl Fn(i64) -> i64,
+    ) -> Vec<String> {
         let (mut sum, mut added) = (0, 0);
         problems(&mut Sum::new(deltas), |node, request| {
             let Some(delta) = request.get("delta").and_then(Json::as_int) else {
-                let shown = if node == 1 { shows(sum) } else { sum };
-                return encode_body("read_ok", |body| body.int("value", shown));
+                let returned = if node == 1 { view(sum) } else { sum };
+                return encode_body("read_ok", |body| body.int("value", returned));
             };
             added += 1;
-            sum += delta * counts(added);
+            sum += delta * times_applied(added);
             encode_body("add_ok", |_| ())
         })
     }
 
     #[test]
     fn nodes_that_apply_each_addition_once_pass() {
-        assert_eq!(run(GROWING, |_| 1, |sum| sum), [""; 0]);
-        assert_eq!(run(BOTH, |_| 1, |sum| sum), [""; 0]);
+        assert_eq!(run(NON_NEGATIVE, |_| 1, |sum| sum), [""; 0]);
+        assert_eq!(run(SIGNED, |_| 1, |sum| sum), [""; 0]);
     }
 
     #[test]
     fn a_node_that_returns_a_stale_sum_is_caught() {
-        let problems = run(GROWING, |_| 1, |sum| sum.min(20));
+        let problems = run(NON_NEGATIVE, |_| 1, |sum| sum.min(20));
         assert!(problems[0].starts_with("n1's final read returned 20, but the acknowledged"));
         assert!(problems[1].starts_with("final reads differ: n0 returned "));
     }
@@ -169,7 +173,7 @@ mod tests {
     #[test]
     fn a_node_that_counts_an_addition_twice_is_caught() {
         let twice = |added| if added % 7 == 3 { 2 } else { 1 };
-        let problems = run(GROWING, twice, |sum| sum);
+        let problems = run(NON_NEGATIVE, twice, |sum| sum);
         assert!(
             problems[0].starts_with("n0's final read returned "),
             "{problems:?}"
@@ -185,13 +189,13 @@ mod tests {
 
     #[test]
     fn additions_are_a_third_of_g_counter_and_half_of_pn_counter() {
-        assert!((0.32..0.35).contains(&share(GROWING)));
-        assert!((0.49..0.51).contains(&share(BOTH)));
+        assert!((0.32..0.35).contains(&share(NON_NEGATIVE)));
+        assert!((0.49..0.51).contains(&share(SIGNED)));
     }
 
     #[test]
     fn errors_and_timeouts_leave_the_outcome_unknown() {
-        let mut load = Sum::new(GROWING);
+        let mut load = Sum::new(NON_NEGATIVE);
         assert!(!load.profile().has_definite_errors);
         assert!(
             !load

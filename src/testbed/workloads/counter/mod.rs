@@ -1,11 +1,11 @@
-//! `g-counter` and `pn-counter`: the sum must contain each addition once.
+//! `g-counter` and `pn-counter`: each addition must count exactly once.
 
 pub mod checker;
 pub mod load;
 
 use super::Entry;
-use load::{BOTH, GROWING, Sum};
+use load::{NON_NEGATIVE, SIGNED, Sum};
 
-pub const G_COUNTER: Entry = Entry::new(|_, _, _| Box::new(Sum::new(GROWING)), "sum");
+pub const G_COUNTER: Entry = Entry::new(|_, _, _| Box::new(Sum::new(NON_NEGATIVE)), "sum");
 
-pub const PN_COUNTER: Entry = Entry::new(|_, _, _| Box::new(Sum::new(BOTH)), "sum");
+pub const PN_COUNTER: Entry = Entry::new(|_, _, _| Box::new(Sum::new(SIGNED)), "sum");

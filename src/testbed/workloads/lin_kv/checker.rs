@@ -23,8 +23,8 @@ const MAX_STEPS: u64 = 3_000_000_000;
 /// The step budget for finding counterexamples.
 const MAX_EXPLANATION_STEPS: u64 = 500_000_000;
 
-/// Replaces both budgets when replaying a recorded history. Worth a few tenths of a second.
-const FEW_STEPS: u64 = 10_000_000;
+/// Replaces both budgets when replaying a recorded history. Takes a few tenths of a second.
+const REPLAY_STEPS: u64 = 10_000_000;
 
 /// All operations recorded so far.
 #[derive(Debug, Default)]
@@ -35,8 +35,8 @@ pub struct Registers {
     /// When each key's last successful change ended, and the value it set.
     newest: BTreeMap<i64, (Mark, i64)>,
     /// How many reads returned an integer, and how many returned null.
-    shown: [usize; 2],
-    /// Whether searches stop after [`FEW_STEPS`].
+    returned: [usize; 2],
+    /// Whether searches stop after [`REPLAY_STEPS`].
     is_limited: bool,
     problems: Problems,
 }
@@ -58,14 +58,14 @@ impl Registers {
         (record.client, record.node, record.begun) = (client, node.to_owned(), Some(at));
     }
 
-    /// Records a success. `shown` is the value returned, if it was a read.
-    pub fn handle_ok(&mut self, number: i64, at: Mark, shown: Option<i64>) {
+    /// Records a success. `returned` is the value returned, if it was a read.
+    pub fn handle_ok(&mut self, number: i64, at: Mark, returned: Option<i64>) {
         let record = &mut self.records[number as usize];
-        match shown {
-            Some(_) => self.shown[0] += 1,
+        match returned {
+            Some(_) => self.returned[0] += 1,
             None => drop(self.written.entry(record.key).or_insert(at)),
         }
-        record.action = shown.map(Action::Read).or(record.action);
+        record.action = returned.map(Action::Read).or(record.action);
         record.ended = Some(at);
         if let Some(Action::Write(value) | Action::Cas(_, value)) = record.action {
             self.newest.insert(record.key, (at, value));
@@ -74,7 +74,7 @@ impl Registers {
 
     /// Records that a read returned null.
     pub fn handle_null(&mut self, number: i64) {
-        self.shown[1] += 1;
+        self.returned[1] += 1;
         self.check_existence(number, "returned null for");
     }
 
@@ -120,7 +120,7 @@ impl Registers {
         let mut keys: Vec<(i64, Vec<&Record>)> = keys.into_iter().collect();
         keys.sort_by_key(|(_, records)| records.len());
         let mut verdict = self.problems.verdict();
-        if let [0, nulls] = self.shown
+        if let [0, nulls] = self.returned
             && nulls > 0
         {
             verdict.warnings.push(format!(
@@ -129,7 +129,7 @@ impl Registers {
             ));
         }
         let (mut steps, mut explanation_steps) = if self.is_limited {
-            (FEW_STEPS, FEW_STEPS)
+            (REPLAY_STEPS, REPLAY_STEPS)
         } else {
             (MAX_STEPS, MAX_EXPLANATION_STEPS)
         };

@@ -5,7 +5,7 @@
 //!
 //! 1. End it at the first operation that cannot be ordered.
 //! 2. Start it as late as possible, allowing any initial value.
-//! 3. Remove operations in between, as long as the rest still has no order. An operation that could
+//! 3. Remove operations in between, as long as there is still no order. An operation that could
 //!    have changed the value is made optional instead, so there must be no order regardless of
 //!    whether or when it happened.
 //!
@@ -96,7 +96,7 @@ impl Part {
         search(&spans, &start, steps)
     }
 
-    /// Returns `true` if there is an order or the search gives up.
+    /// Returns `true` if a valid order exists or the search gives up.
     fn may_have_order(&self, steps: &mut u64) -> bool {
         !matches!(self.search(steps), SearchResult::NoOrder { .. })
     }
@@ -154,7 +154,7 @@ impl Part {
     }
 }
 
-/// Finds the latest-starting part with no order, then makes as much of it optional as possible.
+/// Finds the shortest suffix with no valid order, then makes as much of it optional as possible.
 fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
     let end = spans[last].ended;
     // The operations that start before `last` ends, in start order.
@@ -190,16 +190,16 @@ fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
         count *= 2;
     }
     // With half as many operations, the part is either empty or can be ordered.
-    let (mut few, mut many) = (count / 2, count.min(whole.len()));
-    while few + 1 < many {
-        let middle = (few + many) / 2;
+    let (mut low, mut high) = (count / 2, count.min(whole.len()));
+    while low + 1 < high {
+        let middle = (low + high) / 2;
         if newest(middle).may_have_order(steps) {
-            few = middle;
+            low = middle;
         } else {
-            many = middle;
+            high = middle;
         }
     }
-    let mut part = newest(many);
+    let mut part = newest(high);
     for position in (0..part.spans.len()).rev() {
         let (index, span) = part.spans[position];
         if index != last && span.ended.is_some() {
@@ -256,9 +256,11 @@ impl Violation {
     /// Summarises the problem in one sentence.
     pub fn summary(&self) -> String {
         let last = self.operations.last().expect("the last operation");
-        let (client, did, node) = (last.id.client, last.text(), &last.node);
+        let (client, description, node) = (last.id.client, last.text(), &last.node);
         let (key, times, why) = (self.key, last.times(), self.why());
-        format!("key {key} is not linearizable: c{client} {did} at {node} ({times}), when {why}")
+        format!(
+            "key {key} is not linearizable: c{client} {description} at {node} ({times}), when {why}"
+        )
     }
 
     /// Explains why the last operation is impossible, given the values the key could have held.
@@ -268,8 +270,8 @@ impl Violation {
             others => format!(", or {} through other operations", format_values(others)),
         };
         let possible = self.possible.as_deref();
-        // These are the values that a read could have returned. A cas from one of them can still be
-        // wrong.
+        // A read could have returned any of these values, but a cas from one of them may still be
+        // invalid.
         if let Some(Action::Cas(from, to)) = self.operations.last().map(|last| last.action)
             && possible.is_some_and(|values| values.contains(&from))
         {
@@ -292,8 +294,12 @@ impl Violation {
             self.key
         );
         for shown in &self.operations {
-            let (client, node, did) = (shown.id.client, &shown.node, shown.text());
-            let _ = writeln!(text, "  {:<22}  c{client} at {node} {did}", shown.times());
+            let (client, node, description) = (shown.id.client, &shown.node, shown.text());
+            let _ = writeln!(
+                text,
+                "  {:<22}  c{client} at {node} {description}",
+                shown.times()
+            );
         }
         text
     }

@@ -299,13 +299,13 @@ impl Search<'_> {
             .filter(|open| !matches!(open.action, Action::Write(_)))
             .fold(Flags::default(), |flags, open| flags.with(open.pending));
         // Once the operation is linearized and has ended, its flags no longer matter.
-        let both = ended.pending.with(ended.used);
+        let own_flags = ended.pending.with(ended.used);
         let (mut done, mut seen) = (Frontier::default(), Frontier::default());
         let mut queue = VecDeque::new();
         for configuration in self.configurations.iter() {
             let is_pending = configuration.flags.intersects(ended.pending);
             if !is_pending {
-                done.add(configuration.without(both), self.steps);
+                done.add(configuration.without(own_flags), self.steps);
             }
             // A settled write may still take effect, until it ends.
             let may_be_used = is_write && !configuration.flags.intersects(ended.used);
@@ -327,7 +327,7 @@ impl Search<'_> {
                     operation == index
                 };
                 if is_in_order {
-                    done.add(next.without(both), self.steps);
+                    done.add(next.without(own_flags), self.steps);
                 } else if !is_last && seen.add(next, self.steps) {
                     queue.push_back(next);
                 }
@@ -345,7 +345,7 @@ impl Search<'_> {
         self.configurations = done;
         self.open.remove(position);
         self.free_flags
-            .extend((0..MAX_FLAGS).filter(|&flag| both.intersects(Flags::one(flag))));
+            .extend((0..MAX_FLAGS).filter(|&flag| own_flags.intersects(Flags::one(flag))));
         Ok(())
     }
 

@@ -2,21 +2,21 @@ pub use super::search::MAX_FLAGS;
 use super::search::{Action, Limit, SearchResult, Span, Value, search};
 use crate::support::rng::Rng;
 
-fn has_order(left: &[Span], value: Value) -> bool {
-    if left.iter().all(|operation| operation.ended.is_none()) {
+fn has_order(remaining: &[Span], value: Value) -> bool {
+    if remaining.iter().all(|operation| operation.ended.is_none()) {
         return true;
     }
-    let first_end = left
+    let first_end = remaining
         .iter()
         .filter_map(|operation| operation.ended)
         .min()
         .expect("a completed operation");
-    (0..left.len()).any(|next| {
-        let Span { action, begun, .. } = left[next];
+    (0..remaining.len()).any(|next| {
+        let Span { action, begun, .. } = remaining[next];
         let fits = action
             .required_value()
             .is_none_or(|needed| value == Some(needed));
-        let mut rest = left.to_vec();
+        let mut rest = remaining.to_vec();
         rest.remove(next);
         begun < first_end && fits && has_order(&rest, Some(action.new_value()))
     })
@@ -67,7 +67,7 @@ fn random_history(rng: &mut Rng) -> Vec<Span> {
 #[ignore = "slow: ./run.sh test-long"]
 fn the_search_agrees_with_brute_force() {
     let mut rng = Rng::new(1, "histories");
-    let mut with_order = 0;
+    let mut linearizable_count = 0;
     const HISTORIES: usize = 20_000;
     for _ in 0..HISTORIES {
         let history = random_history(&mut rng);
@@ -78,11 +78,11 @@ fn the_search_agrees_with_brute_force() {
             expected,
             "{history:?}: {found:?}"
         );
-        with_order += usize::from(expected);
+        linearizable_count += usize::from(expected);
     }
     assert!(
-        (HISTORIES / 10..HISTORIES / 2).contains(&with_order),
-        "{with_order}"
+        (HISTORIES / 10..HISTORIES / 2).contains(&linearizable_count),
+        "{linearizable_count}"
     );
 }
 

@@ -137,10 +137,10 @@ mod tests {
             for &(from, to) in &pairs {
                 reaches[from][to] = true;
             }
-            for by in 0..nodes {
+            for via in 0..nodes {
                 for from in 0..nodes {
                     for to in 0..nodes {
-                        reaches[from][to] |= reaches[from][by] && reaches[by][to];
+                        reaches[from][to] |= reaches[from][via] && reaches[via][to];
                     }
                 }
             }

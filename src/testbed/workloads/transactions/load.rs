@@ -36,7 +36,8 @@ pub trait Checker: Debug {
     /// Records that transaction `number` was sent.
     fn handle_begin(&mut self, number: usize, at: Mark);
 
-    /// Records that the next reply contains a non-integer key. Steps with such keys are omitted.
+    /// Records that the upcoming reply contains a non-integer key. Steps with such keys are
+    /// omitted.
     fn handle_other_key(&mut self);
 
     /// Records an acknowledgement. The operation's `id` is the transaction's number.

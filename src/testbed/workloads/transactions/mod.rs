@@ -35,5 +35,5 @@ pub fn report_empty_graph(problems: &mut Problems) {
 pub const NOTHING_READ: &str = "no read was checked: no transaction read a written value";
 
 /// The reason given for an undecided verdict when the cycle search hits a limit.
-pub const TOO_MANY: &str = "the transactions have too many dependencies for a complete cycle \
+pub const TOO_MANY_DEPENDENCIES: &str = "the transactions have too many dependencies for a complete cycle \
                             search";

@@ -11,9 +11,9 @@ use hubcast::config::UsageError;
 pub enum Cycle {
     /// Write-write dependencies only (G0).
     DirtyWrite,
-    /// Adds write-read dependencies (G1c).
+    /// Also allows write-read dependencies (G1c).
     CircularFlow,
-    /// Adds one write that overwrites a version read by another transaction (G-single-item).
+    /// Also allows one write over a version that another transaction read (G-single-item).
     ReadSkew,
     /// Allows several such writes, but never two in a row (G-nonadjacent-item).
     LongFork,

@@ -36,17 +36,17 @@ pub fn decode<Step>(
     for step in encoded.ok_or("replied to a transaction without a txn list")? {
         match step.as_array() {
             Some([Json::String(kind), Json::Int(key), value]) => {
-                steps.push(decode(kind, *key, value).ok_or_else(|| describe_wrong_step(step))?);
+                steps.push(decode(kind, *key, value).ok_or_else(|| describe_malformed_step(step))?);
             }
             Some([Json::String(_), key, _]) => other_key = other_key.or(Some(key.to_string())),
-            _ => return Err(describe_wrong_step(step)),
+            _ => return Err(describe_malformed_step(step)),
         }
     }
     Ok(Decoded { steps, other_key })
 }
 
 /// Describes a malformed step, phrased to follow the node's name.
-fn describe_wrong_step(step: &Json<'_>) -> String {
+fn describe_malformed_step(step: &Json<'_>) -> String {
     let reason = match step.as_array() {
         Some([_, _]) => "has no value; use null for a missing key",
         Some([..]) => "is not of the form [kind, key, value]",

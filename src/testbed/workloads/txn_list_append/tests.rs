@@ -12,15 +12,15 @@ use crate::workloads::{KeyDistribution, Load, Rule};
 
 type State = BTreeMap<i64, Vec<i64>>;
 
-/// Runs against nodes that share one state. `sees` chooses what node 1 reads, given the states
+/// Runs against nodes that share one state. `view` chooses what node 1 reads, given the states
 /// after and before the last transaction.
-fn run(sees: impl Fn(&State, &State) -> State) -> Vec<String> {
+fn run(view: impl Fn(&State, &State) -> State) -> Vec<String> {
     let (mut lists, mut before) = (State::new(), State::new());
     let mut load =
         Transactions::<Lists>::new(Consistency::STRICT_SERIALIZABLE, KeyDistribution::default());
     problems(&mut load, |node, request| {
         let mut seen = match node {
-            1 => sees(&lists, &before),
+            1 => view(&lists, &before),
             _ => lists.clone(),
         };
         before = lists.clone();

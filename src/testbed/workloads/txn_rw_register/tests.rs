@@ -20,12 +20,12 @@ fn encode_steps(steps: &[Step]) -> Json<'static> {
     }))
 }
 
-/// Runs against nodes that share one state. `sees` chooses what node 1 reads, given the
+/// Runs against nodes that share one state. `view` chooses what node 1 reads, given the
 /// transaction's number, the current state, and the state before the last write.
 fn run(
-    sees: impl Fn(usize, &BTreeMap<i64, i64>, &BTreeMap<i64, i64>) -> BTreeMap<i64, i64>,
+    view: impl Fn(usize, &BTreeMap<i64, i64>, &BTreeMap<i64, i64>) -> BTreeMap<i64, i64>,
 ) -> Vec<String> {
-    let (mut state, mut half) = (BTreeMap::new(), BTreeMap::new());
+    let (mut state, mut partial) = (BTreeMap::new(), BTreeMap::new());
     let mut count = 0;
     problems(
         &mut Transactions::<Registers>::new(
@@ -36,7 +36,7 @@ fn run(
             let decoded = steps::decode(request, Registers::decode_step);
             let mut steps = decoded.expect("steps").steps;
             let mut seen = match node {
-                1 => sees(count, &state, &half),
+                1 => view(count, &state, &partial),
                 _ => state.clone(),
             };
             count += 1;
@@ -44,7 +44,7 @@ fn run(
                 match step {
                     Step::Read(key, value) => *value = seen.get(key).copied(),
                     Step::Write(key, value) => {
-                        half = state.clone();
+                        partial = state.clone();
                         let value = value.expect("requests write values");
                         seen.insert(*key, value);
                         state.insert(*key, value);
@@ -85,7 +85,7 @@ fn serial_execution_is_valid() {
 
 #[test]
 fn a_node_that_exposes_part_of_a_transaction_is_caught() {
-    let problems = run(|count, state, half| if count < 900 { half } else { state }.clone());
+    let problems = run(|count, state, partial| if count < 900 { partial } else { state }.clone());
     let torn = |problem: &String| problem.contains(" is torn: it saw T");
     let intermediate = |problem: &String| problem.ends_with("before it finished (G1b)");
     assert!(problems.iter().any(torn), "{problems:?}");

@@ -15,7 +15,7 @@ use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, Verdic
 #[derive(Debug, Default)]
 pub struct Ids {
     /// The last operation and node to return each id, keyed by its [canonical] form.
-    senders: BTreeMap<String, (OperationId, String)>,
+    issuers: BTreeMap<String, (OperationId, String)>,
     range: Option<[Json<'static>; 2]>,
     /// How many times each duplicate id was returned.
     duplicated: BTreeMap<String, u64>,
@@ -29,7 +29,7 @@ impl Ids {
                 "{node} returned the id {id}, which Maelstrom cannot compare with {other}"
             ));
         }
-        if let Some((other, first)) = self.senders.get(&canonical(id)) {
+        if let Some((other, first)) = self.issuers.get(&canonical(id)) {
             *self.duplicated.entry(canonical(id)).or_insert(1) += 1;
             // Users type string ids without the quotes.
             let item = id.as_str().map_or_else(|| id.to_string(), String::from);
@@ -45,7 +45,7 @@ impl Ids {
                 self.problems.add_about(found(text));
             }
         }
-        self.senders
+        self.issuers
             .insert(canonical(id), (operation, node.to_owned()));
     }
 
@@ -130,9 +130,9 @@ mod tests {
     use super::*;
     use crate::workloads::Rule;
 
-    fn problems(given: &[(&str, &str)]) -> Vec<String> {
+    fn problems(replies: &[(&str, &str)]) -> Vec<String> {
         let mut ids = Ids::default();
-        for (node, id) in given {
+        for (node, id) in replies {
             let id = Json::parse(id.as_bytes()).expect("JSON");
             ids.handle_id(OperationId::default(), node, &id);
         }
@@ -147,8 +147,8 @@ mod tests {
             .iter()
             .map(Json::to_string)
             .collect();
-        let given: Vec<_> = ids.iter().map(|id| ("n0", id.as_str())).collect();
-        problems(&given).is_empty()
+        let replies: Vec<_> = ids.iter().map(|id| ("n0", id.as_str())).collect();
+        problems(&replies).is_empty()
     }
 
     #[test]

@@ -54,11 +54,11 @@ pub fn saved_page(
     sentences: &[Sentence],
 ) -> String {
     let run = files.parse();
-    let ((items, more), tell) = (items(parsed, &run), causes::explain_each(&run));
+    let ((items, omitted), explain_item) = (items(parsed, &run), causes::explain_each(&run));
     let explanations = items
         .iter()
         .filter_map(|item| {
-            let why = explain_why(&tell(Some(item)).ok()?);
+            let why = explain_why(&explain_item(Some(item)).ok()?);
             Some(format!("{}:{}", string(item), string(&why)))
         })
         .collect::<Vec<_>>()
@@ -67,7 +67,7 @@ pub fn saved_page(
     if files.messages.size() > MAX_SAVED {
         note += "The story is too long to show in full; this is its beginning.";
     }
-    if more > 0 {
+    if omitted > 0 {
         note += &format!(" Only {} of its items are explained here.", items.len());
     }
     let run = run_as_json(files, sentences, MAX_SAVED);
@@ -87,7 +87,7 @@ pub fn fill(story: &Story, program: Option<&Program>, command: &str, fields: &st
     let (story, command) = (story_as_json(story), string(command));
     let data = format!(r#"{{"story":{story},"program":"{kind}","command":{command},{fields}}}"#);
     // In JSON, `<` occurs only in strings, where it can be escaped. The data goes in last, so that
-    // nothing in it is taken for a placeholder.
+    // nothing in it is mistaken for a placeholder.
     TEMPLATE
         .replace("<!--STYLE-->", &[STYLESHEET, STYLE].concat())
         .replace("<!--HEADER-->", &header("hubcast", "playground", PRESENT))
@@ -103,7 +103,8 @@ pub fn run_as_json(files: &Files, sentences: &[Sentence], max: u64) -> String {
     format!(r#"{{"lines":{lines},"sentences":[{sentences}]}}"#)
 }
 
-/// Returns a line of the transcript as JSON. `message` counts the messages between nodes from 0.
+/// Returns a line of the transcript as JSON. `message` is a zero-based index into the messages
+/// between nodes.
 fn sentence_as_json(sentence: &Sentence) -> String {
     let (at, mark) = (sentence.at.as_micros(), sentence.mark());
     let message = sentence.message.map_or("null".into(), |n| n.to_string());

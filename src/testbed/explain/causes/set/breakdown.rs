@@ -1,4 +1,4 @@
-//! The message breakdown of a run: what its messages were for.
+//! Breaks down a run's messages by purpose.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -20,13 +20,13 @@ pub struct MessageBreakdown {
     useful: usize,
     /// Messages whose values the receiver already had.
     redundant: usize,
-    /// Messages with values that the network dropped.
+    /// Dropped messages that carried values.
     dropped: usize,
     /// Replies without values.
     replies: usize,
     /// All others, by type.
     others: BTreeMap<String, usize>,
-    /// How many redundant messages per value flooding sends because of cycles in the topology.
+    /// The redundant messages per value that flooding would send due to cycles in the topology.
     flooding_waste: usize,
 }
 
@@ -104,7 +104,7 @@ fn count_flooding_waste(values: &Values<'_>) -> usize {
 impl fmt::Display for MessageBreakdown {
     /// Describes the cost per value, without a trailing full stop.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let each = |count: usize| {
+        let per_value = |count: usize| {
             let share = count as f64 / self.values as f64;
             match share {
                 10.0.. => format!("{share:.0}"),
@@ -134,9 +134,9 @@ impl fmt::Display for MessageBreakdown {
         let parts: Vec<String> = parts
             .iter()
             .filter(|(count, _)| count * 20 >= self.values)
-            .map(|(count, what)| format!("{} {what}", each(*count)))
+            .map(|(count, what)| format!("{} {what}", per_value(*count)))
             .collect();
-        let total = each(self.useful + self.redundant + self.dropped + self.replies + rest);
+        let total = per_value(self.useful + self.redundant + self.dropped + self.replies + rest);
         let messages = if total == "1" { "message" } else { "messages" };
         let parts = parts.join(", ");
         write!(f, "each value costs {total} {messages}: {parts}")

@@ -1,4 +1,4 @@
-//! Where a lost value stopped spreading.
+//! Finds where a lost value stopped spreading.
 //!
 //! Every sentence is a fact from the recording. Before claiming that a value was never sent, we
 //! search all messages for it, including those that only
@@ -55,8 +55,8 @@ impl<'a> Spread<'a> {
         }
         // An ignored node's output is missing from the recording.
         if let Some(unread) = self.run.unread.iter().find(|unread| {
-            let had = self.arrivals.get(&unread.node);
-            had.is_some_and(|(had, _)| unread.end.is_none_or(|end| *had < end))
+            let arrival = self.arrivals.get(&unread.node);
+            arrival.is_some_and(|(at, _)| unread.end.is_none_or(|end| *at < end))
         }) {
             let (name, at) = (self.name(unread.node), seconds(unread.start.time));
             let text = format!(
@@ -77,7 +77,7 @@ impl<'a> Spread<'a> {
             );
             return stop("lost for a reason that is not known", text);
         }
-        if let Some(text) = self.find_kill_of_all() {
+        if let Some(text) = self.describe_all_holders_killed() {
             return stop("killed with all nodes that had it", text);
         }
         let mut explanation = missing
@@ -94,13 +94,13 @@ impl<'a> Spread<'a> {
     }
 
     /// Describes the last kill, if every node that received the value was killed afterwards.
-    fn find_kill_of_all(&self) -> Option<String> {
+    fn describe_all_holders_killed(&self) -> Option<String> {
         if self.missing.len() < self.last_reads.len() {
             return None;
         }
         let kills: Vec<(Instant, usize)> = (0..self.run.nodes.len())
             .filter_map(|node| Some((node, self.last_receipt(node, &self.mentions)?)))
-            .map(|(node, had)| Some((self.run.next_kill(node, had)?.time, node)))
+            .map(|(node, received)| Some((self.run.next_kill(node, received)?.time, node)))
             .collect::<Option<_>>()?;
         let (last, _) = *kills.iter().max()?;
         let killed: Vec<usize> = kills
@@ -132,10 +132,10 @@ impl<'a> Spread<'a> {
             .min_by_key(|(at, _)| *at)
     }
 
-    /// Follows the value towards one node that is missing it.
+    /// Traces how far the value got towards one node that is missing it.
     fn follow_to(&self, node: usize) -> Finding {
-        let had = self.last_receipt(node, &self.carriers);
-        let since = match had.map(|had| self.run.next_kill(node, had)) {
+        let received = self.last_receipt(node, &self.carriers);
+        let since = match received.map(|received| self.run.next_kill(node, received)) {
             None => Mark::default(),
             Some(Some(kill)) => kill,
             Some(None) => return self.explain_received(node),
@@ -156,12 +156,12 @@ impl<'a> Spread<'a> {
             let text = self.describe_attempts(name, &attempts);
             let failure = "dropped and not sent again";
             (Progress::Sent, first.sent, failure, text)
-        } else if let Some(had) = had {
-            let [at, killed] = [had, since].map(|at| seconds(at.time));
+        } else if let Some(received) = received {
+            let [at, killed] = [received, since].map(|at| seconds(at.time));
             let text = format!(
                 "{name} received it at {at} and was killed at {killed}. It was never retransmitted."
             );
-            (Progress::Received, had, "forgotten in a restart", text)
+            (Progress::Received, received, "forgotten in a restart", text)
         } else {
             return self.explain_never_sent(node);
         };
@@ -242,8 +242,11 @@ impl<'a> Spread<'a> {
             let conclusion = conclude(Some("not passed on"), text, &[self.origin]);
             return (Progress::Unconnected, self.operation.begun.time, conclusion);
         };
-        let is_own = |each: &Message<'_>| each.src == Party::Node(peer);
-        let dest = self.messages(&self.mentions).any(is_own).then_some(node);
+        let is_from_peer = |each: &Message<'_>| each.src == Party::Node(peer);
+        let dest = self
+            .messages(&self.mentions)
+            .any(is_from_peer)
+            .then_some(node);
         let to = dest.map_or("any node", |dest| self.name(dest));
         // The payload may matter, for example if it has a hop count.
         let body = message.map_or(String::new(), |index| {
@@ -260,11 +263,11 @@ impl<'a> Spread<'a> {
     /// take precedence.
     fn describe_next(&self, src: usize, dest: Option<usize>, since: Mark) -> String {
         let name = self.name(src);
-        let is_own = |each: &&Message<'_>| {
+        let is_on_link = |each: &&Message<'_>| {
             let link = each.link().filter(|(from, _)| *from == src);
             link.is_some_and(|(_, to)| dest.is_none_or(|dest| dest == to))
         };
-        let mut later = self.run.messages_after(since).iter().filter(is_own);
+        let mut later = self.run.messages_after(since).iter().filter(is_on_link);
         let mut with_values = later.clone().filter(|each| self.values.has_values(each));
         let next = with_values.next().or_else(|| later.next());
         let kill = self.run.next_kill(src, since);
@@ -282,11 +285,16 @@ impl<'a> Spread<'a> {
             });
             return format!(" {name}'s next message was {}.{rest}", describe(next));
         }
-        let Some(last) = self.run.messages.iter().rfind(is_own) else {
+        let Some(last) = self.run.messages.iter().rfind(is_on_link) else {
             return String::new();
         };
-        let is_open = last.body.get("msg_id").is_some() && self.run.find_reply(last).is_none();
-        let reply = if is_open { ", which got no reply" } else { "" };
+        let is_unanswered =
+            last.body.get("msg_id").is_some() && self.run.find_reply(last).is_none();
+        let reply = if is_unanswered {
+            ", which got no reply"
+        } else {
+            ""
+        };
         let error = self.run.describe_error(src, [last.sent.time; 2]);
         let last = describe(last);
         format!(" {name}'s last message was {last}{reply}.{error}")

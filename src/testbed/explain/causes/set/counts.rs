@@ -15,7 +15,7 @@ impl Values<'_> {
             .any(|field| field.split('.').next() == Some(message.kind()))
     }
 
-    /// Whether all values that the nodes returned arrived in recognized messages.
+    /// Whether all values that the nodes returned arrived in recognised messages.
     pub(super) fn are_recognised(&self) -> bool {
         !self.carriers.fields.is_empty() && self.carriers.unexplained == 0
     }
@@ -25,14 +25,14 @@ impl Values<'_> {
         *self.never_retried.get_or_init(|| {
             let mut all = BTreeSet::new();
             for item in 0..self.items.len() {
-                let mut lost = Vec::new();
+                let mut dropped_links = Vec::new();
                 for index in &self.carriers.mentions.get(item) {
                     let Message { src, dest, .. } = &self.run.messages[*index];
-                    if lost.contains(&(src, dest)) {
+                    if dropped_links.contains(&(src, dest)) {
                         return None;
                     }
                     if self.run.messages[*index].dropped.is_some() {
-                        lost.push((src, dest));
+                        dropped_links.push((src, dest));
                         all.insert(*index);
                     }
                 }
@@ -41,8 +41,8 @@ impl Values<'_> {
         })
     }
 
-    /// Says how many of the values that a node received are in its final read; empty if all are.
-    /// With `are_mentions`, this counts the values that messages only mentioned.
+    /// Says how many of the values that a node received are in its final read; empty if all are. If
+    /// `are_mentions` is set, counts values that were only mentioned instead.
     pub(super) fn describe_returned(&self, node: usize, are_mentions: bool) -> String {
         let counts = self.returned.get_or_init(|| {
             let mut counts = vec![[(0, 0); 2]; self.run.nodes.len()];

@@ -7,12 +7,12 @@ use hubcast::time::Instant;
 use super::Values;
 use crate::recording::reader::Recorded;
 
-/// How some values spread over the nodes.
+/// How a few values spread through the cluster.
 #[derive(Clone, Debug, Default)]
 pub struct Flights {
     /// The number of values.
     pub values: usize,
-    /// When the first of them was sent by a client.
+    /// When a client sent the first value.
     pub start: Instant,
     /// The messages that carry them, in send order.
     pub messages: Vec<Flight>,

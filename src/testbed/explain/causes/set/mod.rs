@@ -26,8 +26,8 @@ use crate::support::words::{duration, seconds};
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
 
-/// Events at most this far apart share a sentence.
-const SAME_MOMENT: Duration = Duration::from_millis(5);
+/// Events within this window are merged into one sentence.
+const MERGE_WINDOW: Duration = Duration::from_millis(5);
 
 /// The shortest forwarding delay worth mentioning.
 const MIN_HOLD: Duration = Duration::from_millis(20);
@@ -48,8 +48,8 @@ pub struct Values<'a> {
     links: BTreeSet<(usize, usize)>,
     /// The result of [`Values::count_never_retried`].
     never_retried: OnceCell<Option<usize>>,
-    /// For each node, (returned by its final read, received) counts: one pair for carried values
-    /// and one for values that were only mentioned.
+    /// Per node, how many values its final read returned and how many it received. The first pair
+    /// counts carried values; the second, values that were only mentioned.
     returned: OnceCell<Vec<[(usize, usize); 2]>>,
 }
 
@@ -63,7 +63,7 @@ struct Spread<'a> {
     origin: usize,
     /// The messages that carry the value, in send order.
     carriers: Vec<usize>,
-    /// The same, plus those that only [mention](Carriers::mentions) it.
+    /// Like `carriers`, but includes messages that only [mention](Carriers::mentions) it.
     mentions: Vec<usize>,
     /// When each node first had the value, and the index of the message that delivered it (`None`
     /// if a client did).
@@ -75,7 +75,7 @@ struct Spread<'a> {
 }
 
 /// Why a message did not arrive.
-struct Drop {
+struct DropCause {
     /// The subject: the network, a partition or a node.
     subject: String,
     /// The verb phrase, in the present and past tense.
@@ -167,7 +167,7 @@ fn conclude(failure: Option<&'static str>, conclusion: String, nodes: &[usize]) 
     }
 }
 
-/// Says how many other items failed like the first. `all` lists the run's values.
+/// Says how many other items failed in the same way. `all` lists the run's values.
 fn describe_others(all: &[i64], items: &[String]) -> String {
     let count = items.len() - 1;
     let numbers: Option<Vec<i64>> = items.iter().map(|item| item.parse().ok()).collect();
@@ -210,7 +210,8 @@ impl Explainer for Values<'_> {
         sentences
             .extend(spread.describe_deliveries(arrivals, |message| spread.describe_wait(message)));
         if spread.missing.is_empty() {
-            sentences.extend(spread.describe_deliveries(spread.refills(), |_| " again".into()));
+            sentences
+                .extend(spread.describe_deliveries(spread.redeliveries(), |_| " again".into()));
         }
         sentences.extend(spread.describe_drops());
         sentences.extend(spread.describe_heal());
@@ -267,26 +268,28 @@ impl<'a> Spread<'a> {
 
     fn describe_request(&self) -> Sentence {
         let (client, origin) = (self.operation.client, self.name(self.origin));
-        let answer = match (self.operation.outcome, self.operation.duration()) {
+        let status = match (self.operation.outcome, self.operation.duration()) {
             (Outcome::Ok, Some(Duration::ZERO)) => "acknowledged immediately".into(),
             (Outcome::Ok, Some(time)) => format!("acknowledged after {}", duration(time)),
             (Outcome::Failed, _) => "rejected".into(),
             _ => "never acknowledged".into(),
         };
-        let words = format!("c{client} sends it to {origin}; {answer}");
+        let words = format!("c{client} sends it to {origin}; {status}");
         Sentence::at_nodes(self.operation.begun.time, &[self.origin], '@', words)
     }
 
     /// The messages that restored the value to nodes killed after receiving it.
-    fn refills(&self) -> impl Iterator<Item = usize> {
-        self.arrivals.iter().filter_map(|(&node, (had, _))| {
-            let killed = self.run.next_kill(node, *had)?;
-            let later = self.carriers.iter().filter_map(|&index| {
-                let (dest, at) = self.run.messages[index].delivery()?;
-                (dest == node && at > killed).then_some((at, index))
-            });
-            Some(later.min()?.1)
-        })
+    fn redeliveries(&self) -> impl Iterator<Item = usize> {
+        self.arrivals
+            .iter()
+            .filter_map(|(&node, (received_at, _))| {
+                let killed = self.run.next_kill(node, *received_at)?;
+                let later = self.carriers.iter().filter_map(|&index| {
+                    let (dest, at) = self.run.messages[index].delivery()?;
+                    (dest == node && at > killed).then_some((at, index))
+                });
+                Some(later.min()?.1)
+            })
     }
 
     /// Describes the delivery of these messages, each followed by its `remark`. Nodes that got the
@@ -305,7 +308,7 @@ impl<'a> Spread<'a> {
             .collect();
         arrivals.sort_unstable();
         arrivals
-            .chunk_by(|a, b| a.0 == b.0 && b.1.time - a.1.time <= SAME_MOMENT)
+            .chunk_by(|a, b| a.0 == b.0 && b.1.time - a.1.time <= MERGE_WINDOW)
             .map(|group| {
                 let (src, at, _, message) = group[0];
                 let mut nodes: Vec<usize> = group.iter().map(|(_, _, dest, _)| *dest).collect();
@@ -323,11 +326,11 @@ impl<'a> Spread<'a> {
         let earlier = self.messages(&self.carriers).filter(|each| {
             each.sent < message.sent && (each.src, each.dest) == (message.src, message.dest)
         });
-        let had = message.link().and_then(|(src, _)| self.arrivals.get(&src));
-        let kept = had.map_or(Duration::ZERO, |(had, _)| message.sent.time - had.time);
+        let arrival = message.link().and_then(|(src, _)| self.arrivals.get(&src));
+        let held = arrival.map_or(Duration::ZERO, |(at, _)| message.sent.time - at.time);
         match earlier.count() {
-            0 if kept < MIN_HOLD => String::new(),
-            0 => format!(" (held for {})", duration(kept)),
+            0 if held < MIN_HOLD => String::new(),
+            0 => format!(" (held for {})", duration(held)),
             failed => format!(" (attempt {})", failed + 1),
         }
     }
@@ -339,11 +342,11 @@ impl<'a> Spread<'a> {
             let message = &self.run.messages[*index];
             if let Some((src, dest)) = message.link()
                 && let Some((at, _)) = &message.dropped
-                && let Some(Drop { subject, verbs, .. }) = self.find_drop(message)
+                && let Some(DropCause { subject, verbs, .. }) = self.find_drop(message)
                 && self
                     .arrivals
                     .get(&dest)
-                    .is_none_or(|(had, _)| *had > message.sent)
+                    .is_none_or(|(received_at, _)| *received_at > message.sent)
             {
                 let messages = drops.entry(format!("{subject} {}", verbs[0])).or_default();
                 messages.push((src, dest, at.time, *index));
@@ -354,7 +357,7 @@ impl<'a> Spread<'a> {
             .map(|(drops, messages)| {
                 let (src, _, at, first) = messages[0];
                 let last = messages.iter().map(|(_, _, at, _)| *at).max();
-                let until = last.filter(|last| *last - at > SAME_MOMENT);
+                let until = last.filter(|last| *last - at > MERGE_WINDOW);
                 let until =
                     until.map_or(String::new(), |last| format!("until {}, ", seconds(last)));
                 let sources: BTreeSet<usize> = messages.iter().map(|(src, ..)| *src).collect();
@@ -371,7 +374,7 @@ impl<'a> Spread<'a> {
     }
 
     /// Why a message did not arrive; `None` if it did, or if the reason is unknown.
-    fn find_drop(&self, message: &Message<'_>) -> Option<Drop> {
+    fn find_drop(&self, message: &Message<'_>) -> Option<DropCause> {
         let (at, why) = message.dropped.as_ref()?;
         let (subject, verbs, end) = match (why, message.dest) {
             (DropReason::Partition, _) => {
@@ -403,7 +406,7 @@ impl<'a> Spread<'a> {
             }
             _ => ("the network".into(), ["drops", "dropped"], None),
         };
-        Some(Drop {
+        Some(DropCause {
             subject,
             verbs,
             end,
@@ -426,8 +429,7 @@ impl<'a> Spread<'a> {
         Some(Sentence::at_nodes(at.time, &[dest], '*', words).with_message(src, index))
     }
 
-    /// Describes the healing of the last partition that blocked the value from a node still missing
-    /// it.
+    /// Reports when the last partition that blocked the value healed, if the value is missing.
     fn describe_heal(&self) -> Option<Sentence> {
         let last = self.messages(&self.carriers).filter(|each| {
             matches!(each.dropped, Some((_, DropReason::Partition)))

@@ -337,7 +337,7 @@ fn the_first_cause_summarises_the_other_values() {
 }
 
 #[test]
-fn nodes_share_a_clause_only_if_they_lack_the_same_values() {
+fn nodes_are_grouped_only_if_missing_the_same_values() {
     let sent: String = (1..=9)
         .map(|value| format!("{value} c0 n0 broadcast {value}\n"))
         .collect();

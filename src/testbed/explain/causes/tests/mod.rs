@@ -1,4 +1,4 @@
-//! Explains small recordings, written in this shorthand:
+//! Tests explanations on small recordings, written in this shorthand:
 //!
 //! ```text
 //! 100 c0 n0 broadcast 6        a client sends a value and gets a reply
@@ -17,10 +17,10 @@ use super::*;
 use crate::recording::reader::Files;
 use crate::recording::stream::Stream;
 
-/// In milliseconds.
+/// The network latency, in milliseconds.
 const LATENCY: u64 = 20;
 
-/// The files of a three-node run.
+/// Builds a three-node recording from the shorthand.
 pub fn files(text: &str) -> Files {
     let init = r#"{"type":"init","node_id":"n0","node_ids":["n0","n1","n2"]}"#;
     let mut messages = vec![(0, send(0, 0, "c0", "n0", init))];
@@ -170,7 +170,7 @@ fn names_the_node_that_did_not_forward_a_value() {
 }
 
 #[test]
-fn blames_all_losses_on_nodes_never_sending_messages() {
+fn reports_one_cause_when_nodes_send_no_messages() {
     let text = "
         100 c0 n0 broadcast 5
         300 c0 n0 broadcast 6
@@ -261,7 +261,7 @@ fn a_small_counter_is_not_mistaken_for_values() {
 
 #[test]
 fn reads_as_much_of_a_damaged_recording_as_possible() {
-    let whole = files(SENT_ONCE);
+    let intact = files(SENT_ONCE);
     let cut = |start: &[u8], stream: &Stream| {
         let lines = stream.lines(0).flat_map(|line| line.expect("a line").text);
         let mut text: Vec<u8> = start.iter().copied().chain(lines).collect();
@@ -271,11 +271,11 @@ fn reads_as_much_of_a_damaged_recording_as_possible() {
     let broken = Files::from_text(
         cut(
             b"\xff\n{}\nnull\n{\"event\":\"recv\",\"id\":99}\n",
-            &whole.messages,
+            &intact.messages,
         ),
         cut(
             b"[]\n\n{\"event\":\"ok\",\"client\":\"c9\"}\n",
-            &whole.history,
+            &intact.history,
         ),
     );
     let run = broken.parse();
@@ -306,8 +306,8 @@ fn a_slow_node_is_not_told_to_flush() {
         let silences = unanswered::find_silences(&files.parse());
         silences[0].explanation.conclusion.clone()
     };
-    let in_a_buffer = failure("");
-    assert!(in_a_buffer.contains("flush each line"), "{in_a_buffer}");
+    let buffered = failure("");
+    assert!(buffered.contains("flush each line"), "{buffered}");
     let busy = failure(r#"8000 n0 n1 {"type":"values","values":[1]}"#);
     assert!(busy.contains("kept sending other messages"), "{busy}");
 }

@@ -3,7 +3,7 @@
 use crate::explain::causes::{Explanation, explain};
 use crate::recording::reader::{Files, Recorded};
 
-/// A recording with two or more nodes. All times are in milliseconds.
+/// A recording under construction. All times are in milliseconds.
 pub struct Sample {
     /// The lines of `messages.jsonl` and `history.jsonl`, each with its time.
     messages: Vec<(u64, String)>,
@@ -40,15 +40,15 @@ impl Sample {
         self.messages.push((arrived, arrival));
     }
 
-    /// A message that a partition drops.
+    /// Adds a message that a partition drops.
     pub fn drop(&mut self, at: u64, src: &str, dest: &str, body: &str) {
         self.send([at, at], src, dest, body);
         let (_, arrival) = self.messages.last_mut().expect("an arrival");
         *arrival = arrival.replace("\"recv\"", "\"drop\",\"why\":\"partition\"");
     }
 
-    /// A node's request to a service, which replies immediately.
-    pub fn ask(&mut self, at: u64, node: &str, service: &str, request: &str, reply: &str) {
+    /// Adds a node's call to a service, with an immediate reply.
+    pub fn call_service(&mut self, at: u64, node: &str, service: &str, request: &str, reply: &str) {
         let id = self.messages.len();
         self.send(
             [at, at],
@@ -64,19 +64,19 @@ impl Sample {
         );
     }
 
-    /// A successful operation. `request` and `reply` are history fields.
-    pub fn operate(
+    /// Adds a successful operation. `request` and `reply` are history fields.
+    pub fn add_op(
         &mut self,
         times: [u64; 2],
         client_and_node: (usize, &str),
         request: &str,
         reply: &str,
     ) {
-        self.operate_with_outcome(times, client_and_node, request, ("ok", reply));
+        self.add_op_with_outcome(times, client_and_node, request, ("ok", reply));
     }
 
-    /// An operation that ends with `ok`, `fail` or `info`.
-    pub fn operate_with_outcome(
+    /// Adds an operation that ends with `ok`, `fail` or `info`.
+    pub fn add_op_with_outcome(
         &mut self,
         [begun, ended]: [u64; 2],
         (client, node): (usize, &str),

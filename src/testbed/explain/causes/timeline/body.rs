@@ -30,7 +30,7 @@ pub fn has_number(value: &Json<'_>) -> bool {
 
 /// Whether a value contains one of these words, on its own or as a number in a string.
 pub fn mentions(value: &Json<'_>, words: &[String]) -> bool {
-    let is_in = |text: &str| {
+    let has_word = |text: &str| {
         words
             .iter()
             .any(|word| word == text || numbers(text).any(|number| number == word))
@@ -40,8 +40,8 @@ pub fn mentions(value: &Json<'_>, words: &[String]) -> bool {
         Json::Array(elements) => elements.iter().any(|element| mentions(element, words)),
         Json::Object(members) => members
             .iter()
-            .any(|(name, value)| is_in(name) || mentions(value, words)),
-        Json::String(text) => is_in(text),
+            .any(|(name, value)| has_word(name) || mentions(value, words)),
+        Json::String(text) => has_word(text),
         other => words.contains(&other.to_string()),
     }
 }
@@ -52,16 +52,16 @@ pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
         .take(MAX_FIELDS)
         .map(|(name, value)| format!(" {name}={}", shorten(value, focus)))
         .collect();
-    cut(&fields, MAX_FIELDS)
+    elide(&fields, MAX_FIELDS)
 }
 
-/// Shortens a name chosen by a node.
+/// Shortens a node-supplied name, such as a message type.
 pub fn clip(text: &str) -> String {
-    cut(text, MAX_VALUE)
+    elide(text, MAX_VALUE)
 }
 
 /// Replaces the middle of a string with dots if it exceeds `limit` characters.
-fn cut(text: &str, limit: usize) -> String {
+fn elide(text: &str, limit: usize) -> String {
     let length = text.chars().count();
     if length <= limit {
         return text.into();
@@ -71,7 +71,7 @@ fn cut(text: &str, limit: usize) -> String {
     format!("{head}...{tail}")
 }
 
-/// Shortens a long value, keeping the parts in focus and both ends of an array.
+/// Shortens a long value, keeping the parts in focus and the first and last array elements.
 fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
     let text = value.to_string();
     if text.chars().count() <= MAX_VALUE {
@@ -85,9 +85,9 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
                 .take(3)
                 .chain([0, 1, count.saturating_sub(2), count - 1])
                 .collect();
-            let is_whole = kept.range(..count).count() == count;
+            let is_complete = kept.range(..count).count() == count;
             let parts = join(count, kept, |at| shorten(&elements[at], focus));
-            let total = if is_whole {
+            let total = if is_complete {
                 String::new()
             } else {
                 format!("({count} items)")

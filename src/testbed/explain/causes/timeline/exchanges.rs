@@ -18,7 +18,7 @@ use crate::support::words::{list, plural};
 /// The maximum number of message types to name in a sentence.
 const MAX_KINDS: usize = 4;
 
-/// The requests and replies of a run. Messages are indices into [`Recorded::messages`].
+/// A run's requests and replies. Messages are indices into [`Recorded::messages`].
 #[derive(Debug)]
 pub struct Exchanges<'a> {
     pub run: &'a Recorded<'a>,
@@ -85,8 +85,8 @@ impl<'a> Exchanges<'a> {
         [request, reply]
     }
 
-    /// The follow-up messages of an unsuccessful poll: its commit and the reply.
-    pub fn further_messages(&self, operation: &Operation<'_>) -> Vec<usize> {
+    /// The messages that follow an unsuccessful poll: its commit and the reply to that commit.
+    pub fn follow_up_messages(&self, operation: &Operation<'_>) -> Vec<usize> {
         let ([_, Some(reply)], Some(ended)) = (self.of_operation(operation), operation.ended)
         else {
             return Vec::new();
@@ -144,7 +144,7 @@ impl<'a> Exchanges<'a> {
         Some(&self.run.messages[self.reply(request)?]).filter(|reply| reply.kind() == "error")
     }
 
-    /// What the services held, and which calls to annotate.
+    /// The services' state over time, and the calls to annotate.
     pub fn ledger(&self) -> &Ledger {
         self.ledger.get_or_init(|| Ledger::new(self))
     }

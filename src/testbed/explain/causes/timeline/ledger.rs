@@ -1,4 +1,4 @@
-//! Tracks what `lin-kv` and `seq-kv` held over time, to find the calls worth annotating.
+//! Tracks what `lin-kv` and `seq-kv` stored over time, to find the calls worth annotating.
 //!
 //! The testbed runs the services, so it records which replies were stale. Current values are
 //! derived from the successful writes.
@@ -39,7 +39,7 @@ pub struct Ledger {
     pub calls: BTreeMap<Key, Vec<usize>>,
 }
 
-/// As much of a key's history as the annotations need. Values are JSON.
+/// The parts of a key's history needed for annotations. Values are JSON.
 #[derive(Default)]
 struct Register {
     /// The current value, the write that stored it, and when the key first took that value.
@@ -50,7 +50,7 @@ struct Register {
     written: BTreeMap<Party, String>,
 }
 
-/// The key in a request to a service.
+/// The key named in a service request.
 pub fn key_of(run: &Recorded<'_>, index: usize) -> Option<Key> {
     let message = &run.messages[index];
     let Party::Service(service) = message.dest else {

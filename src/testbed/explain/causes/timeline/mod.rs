@@ -54,7 +54,7 @@ pub struct Focus<'a> {
     pub values: Vec<String>,
     /// If non-empty, only service calls for these keys are shown.
     pub followed: Vec<Key>,
-    /// Facts derived from the history alone.
+    /// Facts derived only from the history.
     pub facts: Vec<String>,
 }
 
@@ -91,7 +91,7 @@ impl Timeline {
         let (required, mut optional) = select::select(exchanges, &focus);
         loop {
             let shown = required.iter().chain(optional.iter().flatten()).copied();
-            let timeline = Timeline::of(exchanges, &focus, &shown.collect(), excess);
+            let timeline = Timeline::from_messages(exchanges, &focus, &shown.collect(), excess);
             let lines = timeline.rows_text(terminal::width()).lines().count();
             let is_too_long = exchanges.run.timeline_lines.is_some_and(|max| lines > max);
             if !is_too_long || optional.pop().is_none() {
@@ -100,8 +100,9 @@ impl Timeline {
         }
     }
 
-    /// A timeline of the `shown` messages. `excess` counts the operations that did not fit.
-    fn of(
+    /// Builds a timeline from the `shown` messages. `excess` counts the operations that did not
+    /// fit.
+    fn from_messages(
         exchanges: &Exchanges<'_>,
         focus: &Focus<'_>,
         shown: &BTreeSet<usize>,
@@ -160,8 +161,9 @@ impl Timeline {
 
     /// The rows, indented and wrapped to `width` columns.
     pub fn rows_text(&self, width: usize) -> String {
-        let wrap =
-            |row: &Sentence| hang(&format!("{:>10}  ", seconds(row.at)), 4, &row.words, width);
+        let wrap = |row: &Sentence| {
+            wrap_hanging(&format!("{:>10}  ", seconds(row.at)), 4, &row.words, width)
+        };
         self.rows.iter().map(wrap).collect()
     }
 
@@ -169,12 +171,12 @@ impl Timeline {
     pub fn fact_texts(&self, width: usize) -> impl Iterator<Item = String> {
         self.facts
             .iter()
-            .map(move |fact| hang("  ", 0, fact, width))
+            .map(move |fact| wrap_hanging("  ", 0, fact, width))
     }
 }
 
 /// Wraps `words` to the right of `margin`, with a hanging indent of `indent` columns.
-fn hang(margin: &str, indent: usize, words: &str, width: usize) -> String {
+fn wrap_hanging(margin: &str, indent: usize, words: &str, width: usize) -> String {
     let words = terminal::strip_controls(words).replace('\n', " ");
     if margin.len() + words.chars().count() <= width {
         return format!("{margin}{words}\n");
@@ -254,10 +256,10 @@ fn describe_message(
     if let Some(reply) = exchanges.reply(index).filter(|at| !shown.contains(at)) {
         let reply = &run.messages[reply];
         let kind = body::clip(reply.kind());
-        let fate = reply.dropped.map_or("", |_| ", DROPPED");
+        let suffix = reply.dropped.map_or("", |_| ", DROPPED");
         // On an annotated write, the reply time would only push the note out of sight.
         if notes.is_empty() || !is_followed() || reply.dropped.is_some() {
-            notes.push(format!("{kind} at {}{fate}", seconds(reply.sent.time)));
+            notes.push(format!("{kind} at {}{suffix}", seconds(reply.sent.time)));
         }
     }
     if let Some(id) = message.body.get("in_reply_to")

@@ -1,9 +1,9 @@
 //! Picks the messages to show in a timeline.
 //!
 //! The operations' own requests and replies come first, with the service calls that produced the
-//! wrong result. The remaining rows go to the exchanges that score highest: those sent during an
-//! operation, containing its key or value, or reaching the node in question. Each further message
-//! of the same kind scores lower.
+//! wrong result. The remaining rows go to the exchanges that score highest: those that were sent
+//! during an operation, contain its key or value, or reach the node in question. Each additional
+//! message of the same kind scores lower.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,8 +23,8 @@ const MAX_EXAMINED: usize = 200;
 /// The minimum score for a message to get a row.
 const MIN_SCORE: u32 = 15;
 
-/// Messages count as repeats if they share an operation, sender, type and fate, and agree on
-/// whether they go to a node in focus.
+/// The key for grouping similar messages: operation, sender, type, whether the message was dropped,
+/// and whether it informs a node in focus.
 type Kind<'a> = (Option<usize>, Party, &'a str, bool, bool);
 
 struct Candidate<'a> {
@@ -50,7 +50,7 @@ fn find_sources(
             .reply(call)
             .filter(|reply| Some(*reply) < response)
     };
-    let calls: Vec<_> = ends(exchanges.sent_during(operation, Duration::ZERO))
+    let calls: Vec<_> = drop_middle(exchanges.sent_during(operation, Duration::ZERO))
         .into_iter()
         .rev()
         .filter_map(|call| Some((call, replied(call)?, key_of(run, call)?)))
@@ -88,7 +88,7 @@ fn find_sources(
 }
 
 /// The rows for a message: the message, any non-empty reply, and any write cited in a note.
-fn rows_of(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<usize> {
+fn rows_for(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<usize> {
     let run = exchanges.run;
     let is_informative = |reply: &usize| {
         let reply = &run.messages[*reply];
@@ -124,13 +124,13 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (BTreeSet<usize>,
         .chain(
             first_source
                 .iter()
-                .flat_map(|call| rows_of(exchanges, focus, *call)),
+                .flat_map(|call| rows_for(exchanges, focus, *call)),
         )
         .chain(
             focus
                 .operations
                 .last()
-                .map_or(Vec::new(), |last| exchanges.further_messages(last)),
+                .map_or(Vec::new(), |last| exchanges.follow_up_messages(last)),
         )
         .chain(focus.messages.iter().copied())
     {
@@ -156,7 +156,7 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (BTreeSet<usize>,
         .skip(1)
         .filter_map(|each| find_sources(exchanges, focus, each).first().copied());
     for call in earlier.chain(other_sources.iter().copied()) {
-        add(rows_of(exchanges, focus, call));
+        add(rows_for(exchanges, focus, call));
     }
     let (Some(&first), Some(&last)) = (required.first(), required.last()) else {
         return (required, optional);
@@ -164,36 +164,37 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (BTreeSet<usize>,
     let mut candidates = find_candidates(exchanges, focus, [first, last]);
     let mut repeats: BTreeMap<Kind<'_>, u32> = BTreeMap::new();
     loop {
-        let worth = |each: &Candidate<'_>| each.score / (1 + repeats.get(&each.kind).unwrap_or(&0));
+        let weight =
+            |each: &Candidate<'_>| each.score / (1 + repeats.get(&each.kind).unwrap_or(&0));
         let best = (0..candidates.len())
             .rev()
-            .max_by_key(|&at| worth(&candidates[at]));
-        let Some(best) = best.filter(|&at| worth(&candidates[at]) >= MIN_SCORE) else {
+            .max_by_key(|&at| weight(&candidates[at]));
+        let Some(best) = best.filter(|&at| weight(&candidates[at]) >= MIN_SCORE) else {
             break;
         };
         let best = candidates.remove(best);
-        if add(rows_of(exchanges, focus, best.index)) {
+        if add(rows_for(exchanges, focus, best.index)) {
             *repeats.entry(best.kind).or_default() += 1;
         }
     }
     (required, optional)
 }
 
-/// Keeps both ends of a long list.
-fn ends(mut indices: Vec<usize>) -> Vec<usize> {
+/// Drops the middle of a long list.
+fn drop_middle(mut indices: Vec<usize>) -> Vec<usize> {
     if indices.len() > 2 * MAX_EXAMINED {
         indices.drain(MAX_EXAMINED..indices.len() - MAX_EXAMINED);
     }
     indices
 }
 
-/// Maps messages to the operation (by position in the focus) during which they were sent, either by
-/// its node or by a node it was waiting for.
+/// Maps each message sent during an operation to that operation's position in the focus. This
+/// covers messages from the operation's node and from any peer it was waiting for.
 fn find_owners(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeMap<usize, usize> {
     let messages = &exchanges.run.messages;
     let mut owners = BTreeMap::new();
     for (position, operation) in focus.operations.iter().enumerate() {
-        let direct = ends(exchanges.sent_during(operation, GRACE));
+        let direct = drop_middle(exchanges.sent_during(operation, GRACE));
         let mut indirect = Vec::new();
         for &index in &direct {
             let call = &messages[index];
@@ -216,7 +217,7 @@ fn find_owners(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeMap<usize, 
                 }));
             }
         }
-        for index in direct.into_iter().chain(ends(indirect)) {
+        for index in direct.into_iter().chain(drop_middle(indirect)) {
             owners.entry(index).or_insert(position);
         }
     }
@@ -242,7 +243,7 @@ fn find_candidates<'a>(
             && (nodes.contains(&message.src) || nodes.contains(&message.dest))
             && is_in_time
     });
-    let mut indices: BTreeSet<usize> = ends(nearby.collect()).into_iter().collect();
+    let mut indices: BTreeSet<usize> = drop_middle(nearby.collect()).into_iter().collect();
     indices.extend(owners.keys());
 
     let score = |index: usize| {
@@ -264,9 +265,9 @@ fn find_candidates<'a>(
         let informed = if is_query { message.src } else { message.dest };
         let is_to_witness = nodes.contains(&informed);
         let ended = owner.and_then(|owner| focus.operations[owner].ended);
-        let is_afterwards = ended.is_some_and(|ended| ended.time < message.sent.time);
+        let is_after_end = ended.is_some_and(|ended| ended.time < message.sent.time);
         let is_relevant = match message.dest {
-            Party::Service(_) if is_afterwards => has_value || focus.values.is_empty(),
+            Party::Service(_) if is_after_end => has_value || focus.values.is_empty(),
             _ if owner.is_some() => !is_dropped || is_to_witness || has_value || nodes.len() == 1,
             Party::Service(_) => has_value && has_key && message.kind() != "read",
             _ if is_dropped => has_value && is_to_witness,
@@ -307,7 +308,7 @@ fn is_about_other_key(body: &Json<'_>, focus: &Focus<'_>) -> bool {
     })
 }
 
-/// Whether a service key is followed by the focus, or contains the number of a focused key.
+/// Whether a service key is in `focus.followed`, or contains a focused key's number.
 pub fn is_followed(focus: &Focus<'_>, key: &Key) -> bool {
     focus.followed.contains(key) || mentions(&Json::String(key.1.as_str().into()), &focus.keys)
 }

@@ -19,10 +19,10 @@ fn timeline(sample: Sample) -> Timeline {
 #[test]
 fn shows_at_most_twelve_messages_and_counts_the_rest() {
     let mut sample = Sample::new(&["n0"]);
-    sample.operate([10, 90], (1, "n0"), READ, "");
+    sample.add_op([10, 90], (1, "n0"), READ, "");
     for at in 20..50 {
         let (cas, error) = (r#""type":"cas","key":7"#, r#""type":"error","code":22"#);
-        sample.ask(at, "n0", "seq-kv", cas, error);
+        sample.call_service(at, "n0", "seq-kv", cas, error);
     }
     let timeline = timeline(sample);
     let text = timeline.text(200);
@@ -36,10 +36,10 @@ fn shows_at_most_twelve_messages_and_counts_the_rest() {
 #[test]
 fn marks_a_dropped_message_only_if_it_is_part_of_the_witness() {
     let mut sample = Sample::new(&["n0", "n1"]);
-    sample.operate([10, 11], (1, "n0"), READ, "");
+    sample.add_op([10, 11], (1, "n0"), READ, "");
     sample.drop(100, "n0", "n1", r#""type":"heartbeat""#);
     sample.drop(200, "n0", "n1", r#""type":"copy","value":42"#);
-    sample.operate([300, 301], (2, "n1"), READ, "");
+    sample.add_op([300, 301], (2, "n1"), READ, "");
     let text = timeline(sample).text(80);
     assert!(text.contains("0.200 s  n0 -> n1  copy value=42  (DROPPED: partition)"));
     assert_eq!(text.matches("DROPPED").count(), 1, "{text}");
@@ -49,7 +49,7 @@ fn marks_a_dropped_message_only_if_it_is_part_of_the_witness() {
 #[test]
 fn long_and_unprintable_messages_fit_the_terminal() {
     let mut sample = Sample::new(&["n0", "n1"]);
-    sample.operate([10, 90], (1, "n0"), READ, "");
+    sample.add_op([10, 90], (1, "n0"), READ, "");
     let values: Vec<i32> = (0..5000).collect();
     let body = format!(
         r#""type":"a\u001b[2J\nb","values":{values:?},"text":"{}""#,
@@ -68,7 +68,7 @@ fn long_and_unprintable_messages_fit_the_terminal() {
 #[test]
 fn shows_a_dropped_reply_that_has_no_in_reply_to() {
     let mut sample = Sample::new(&["n0", "n1"]);
-    sample.operate([10, 90], (1, "n1"), READ, "");
+    sample.add_op([10, 90], (1, "n1"), READ, "");
     sample.send([11, 20], "n1", "n0", r#""type":"ask""#);
     sample.drop(21, "n0", "n1", r#""type":"tell""#);
     let text = timeline(sample).text(80);
@@ -81,17 +81,17 @@ fn timeline_of_writes(second_reads: &str) -> String {
     let (add, read) = (r#""op":"add","delta":1"#, r#""type":"read","key":7"#);
     let value = |value| format!(r#""type":"read_ok","value":{value}"#);
     let write = |value| format!(r#""type":"write","key":7,"value":{value}"#);
-    sample.operate([10, 60], (1, "n0"), add, "");
-    sample.operate([11, 70], (2, "n0"), add, "");
-    sample.ask(20, "n0", "lin-kv", read, r#""type":"error","code":20"#);
-    sample.ask(30, "n0", "lin-kv", &write(2), r#""type":"write_ok""#);
-    sample.ask(40, "n0", "lin-kv", read, &value(second_reads));
-    sample.ask(65, "n0", "lin-kv", &write(3), r#""type":"write_ok""#);
+    sample.add_op([10, 60], (1, "n0"), add, "");
+    sample.add_op([11, 70], (2, "n0"), add, "");
+    sample.call_service(20, "n0", "lin-kv", read, r#""type":"error","code":20"#);
+    sample.call_service(30, "n0", "lin-kv", &write(2), r#""type":"write_ok""#);
+    sample.call_service(40, "n0", "lin-kv", read, &value(second_reads));
+    sample.call_service(65, "n0", "lin-kv", &write(3), r#""type":"write_ok""#);
     timeline(sample).text(200)
 }
 
 #[test]
-fn flags_overwriting_a_concurrent_write_without_reading_it() {
+fn flags_a_blind_overwrite_of_a_concurrent_write() {
     let text = timeline_of_writes("1");
     let mark = "value=3  (replaces 2, written for a concurrent request)";
     assert!(text.contains(mark), "{text}");

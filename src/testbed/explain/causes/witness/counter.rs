@@ -1,5 +1,5 @@
 //! Witnesses for `g-counter` and `pn-counter`. An item is either an increment's number (starting at
-//! 1) or a node's name, meaning its last read.
+//! 1) or a node's name, which selects that node's last read.
 //!
 //! A wrong sum does not say which increment is missing, so the checker names only the read. The
 //! witness follows the keys that the sum came from. Unless stale replies account for all of the
@@ -20,7 +20,7 @@ use crate::workloads::{Contradiction, Problems};
 /// The maximum number of nodes whose sums are listed.
 const MAX_NODES: usize = 6;
 
-/// The maximum number of peers to show a last message from, for each wrong read.
+/// For each wrong read, show the last message from at most this many peers.
 const MAX_PEERS: usize = 2;
 
 pub struct Increments<'a> {
@@ -95,7 +95,7 @@ impl<'a> Increments<'a> {
     }
 
     /// Finds the followed keys whose last read before the node replied was stale. Returns those
-    /// messages and the total amount they were behind by.
+    /// messages and how far behind their values were in total.
     fn find_stale_reads(&self, exchanges: &Exchanges<'a>, focus: &Focus<'a>) -> (Vec<usize>, i64) {
         let (messages, ledger, read) =
             (&self.run.messages, exchanges.ledger(), focus.operations[0]);
@@ -216,28 +216,27 @@ impl<'a> Increments<'a> {
     fn find_divergence(&self, node: usize) -> Option<&'a Operation<'a>> {
         let mut adds: Vec<&Operation<'_>> = self.acknowledged().collect();
         adds.sort_by_key(|add| add.ended);
-        let (mut counted, mut due) = (0, 0);
-        let (mut exact, mut first_wrong) = (0, None);
+        let (mut counted, mut expected) = (0, 0);
+        let (mut last_correct, mut first_wrong) = (0, None);
         for read in self.reads(node) {
             while let Some(add) = adds.get(counted).filter(|add| add.ended < Some(read.begun)) {
-                (counted, due) = (counted + 1, due + delta(add));
+                (counted, expected) = (counted + 1, expected + delta(add));
             }
             match sum(read) {
-                Some(sum) if sum == due => (exact, first_wrong) = (counted, None),
-                Some(sum) => first_wrong = first_wrong.or(Some((counted, due.abs_diff(sum)))),
+                Some(sum) if sum == expected => (last_correct, first_wrong) = (counted, None),
+                Some(sum) => first_wrong = first_wrong.or(Some((counted, expected.abs_diff(sum)))),
                 None => {}
             }
         }
         let (end, error) = first_wrong?;
-        let suspects = &adds[exact.min(end.saturating_sub(1))..end];
+        let suspects = &adds[last_correct.min(end.saturating_sub(1))..end];
         let matching = suspects
             .iter()
             .find(|add| delta(add).unsigned_abs() == error);
         matching.or(suspects.first()).copied()
     }
 
-    /// Adds what the reader last heard from its peers before the wrong read, and how long those
-    /// replies took.
+    /// Adds the last messages that the node got from peers before its wrong read, with round trips.
     fn add_last_deliveries(&self, witness: &mut Witness<'a>, exchanges: &Exchanges<'a>) {
         let Some(&read) = witness.focus.operations.last() else {
             return;
@@ -324,7 +323,7 @@ impl<'a> Items<'a> for Increments<'a> {
             };
             return Ok(Witness::new(title, summary, vec![read]));
         };
-        let mut witness = Witness::of(self.run, title, found);
+        let mut witness = Witness::from_contradiction(self.run, title, found);
         witness.focus.facts = self.describe_sums(node);
         let focus = &mut witness.focus;
         let Some(&read) = focus.operations.first() else {
@@ -332,8 +331,9 @@ impl<'a> Items<'a> for Increments<'a> {
         };
         focus.followed = self.find_keys(exchanges, read);
         let (stale, lag) = self.find_stale_reads(exchanges, focus);
-        let due: i64 = self.acknowledged().map(delta).sum();
-        let is_explained = lag != 0 && sum(read).and_then(|sum| sum.checked_add(lag)) == Some(due);
+        let expected: i64 = self.acknowledged().map(delta).sum();
+        let is_explained =
+            lag != 0 && sum(read).and_then(|sum| sum.checked_add(lag)) == Some(expected);
         if is_explained {
             focus.messages = stale;
         } else if let Some((add, rows)) = self.find_bad_update(exchanges, &focus.followed) {

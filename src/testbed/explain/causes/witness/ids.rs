@@ -52,15 +52,16 @@ impl<'a> Items<'a> for Ids<'a> {
         let (id, operations) = (item.trim_matches('"'), &self.run.operations);
         let title = format!("id {id}");
         let Some(&(at, count)) = self.duplicates.get(id) else {
-            let is_it = |each: &&Operation<'_>| id_of(each).as_deref() == Some(id);
+            let has_id = |each: &&Operation<'_>| id_of(each).as_deref() == Some(id);
             let only = operations
                 .iter()
-                .find(is_it)
+                .find(has_id)
                 .ok_or_else(|| format!("no node returned the id {item}"))?;
             let summary = "it was returned once".into();
             return Ok(Witness::new(title, summary, vec![only]));
         };
-        let mut witness = Witness::of(self.run, title, &self.problems.contradictions()[at]);
+        let mut witness =
+            Witness::from_contradiction(self.run, title, &self.problems.contradictions()[at]);
         witness.focus.facts = vec![format!("This id was returned {}.", times(count))];
         witness.focus.values.push(id.into());
         let Some(&last) = witness.focus.operations.last() else {

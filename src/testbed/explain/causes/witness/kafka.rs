@@ -22,7 +22,7 @@ pub struct Logs<'a> {
     run: &'a Recorded<'a>,
     /// The sends to each key, by start time.
     sends: BTreeMap<String, Vec<&'a Operation<'a>>>,
-    /// The first contradiction about each message, by [`rank`].
+    /// Each message's first contradiction, ordered by [`rank`].
     anomalies: BTreeMap<String, Contradiction>,
 }
 
@@ -40,8 +40,9 @@ pub fn read_entries<'a>(poll: &'a Operation<'_>) -> BTreeMap<&'a str, Vec<(i64, 
         .collect()
 }
 
-/// The first `list_committed_offsets` in a story that misses an earlier commit, among the nodes
-/// that `are_compared`. Returns the offset, the commit and the list.
+/// Finds the first `list_committed_offsets` in a story that misses an earlier commit.
+/// `are_compared` selects which pairs of nodes to check. Returns the offset, the commit and the
+/// list.
 pub fn find_missed_commit<'a>(
     run: &'a Recorded<'a>,
     are_compared: impl Fn(Option<usize>, Option<usize>) -> bool,
@@ -202,8 +203,8 @@ impl<'a> Items<'a> for Logs<'a> {
             && found.kind == AnomalyKind::UnknownMessage
         {
             let title = format!("message {message} of key {key}");
-            let mut witness = Witness::of(self.run, title, found);
-            // What the key's log should have held, and where else that number was sent.
+            let mut witness = Witness::from_contradiction(self.run, title, found);
+            // Show the last send to this key, and the last send of this number to any key.
             let is_earlier = |send: &&Operation<'_>| send.begun < found.operations[0].begun;
             let own = self.sends.get(key).into_iter().flatten().copied();
             witness.add_context(own.rev().find(is_earlier));
@@ -235,7 +236,7 @@ impl<'a> Items<'a> for Logs<'a> {
         };
         let title = format!("message {message} of key {key}");
         let mut witness = match self.anomalies.get(item) {
-            Some(found) => Witness::of(self.run, title, found),
+            Some(found) => Witness::from_contradiction(self.run, title, found),
             None => self.follow(title, key, sends[at]),
         };
         if let Some(AnomalyKind::LostMessage | AnomalyKind::UnseenMessage) = witness.anomaly {

@@ -1,4 +1,4 @@
-//! Explains the workloads whose failures are a few operations that contradict each other.
+//! Explains failures that come down to a few contradictory operations.
 //!
 //! The checker exports those operations as a [`Contradiction`]. Each workload's file turns them
 //! into a [`Witness`], and all witnesses are shown the same way: the violated rule, then a
@@ -30,14 +30,18 @@ struct Witness<'a> {
     title: String,
     /// The kind of anomaly; `None` if nothing is wrong.
     anomaly: Option<AnomalyKind>,
-    /// The violated rule, or else the outcome, without a full stop.
+    /// The violated rule (or the outcome, if none), with no trailing full stop.
     summary: String,
     focus: Focus<'a>,
 }
 
 impl<'a> Witness<'a> {
     /// Creates a witness from a checker's contradiction.
-    fn of(run: &'a Recorded<'a>, title: String, found: &Contradiction) -> Witness<'a> {
+    fn from_contradiction(
+        run: &'a Recorded<'a>,
+        title: String,
+        found: &Contradiction,
+    ) -> Witness<'a> {
         let operations = found
             .operations
             .iter()
@@ -81,7 +85,7 @@ trait Items<'a> {
     fn witness(&self, item: &str, exchanges: &Exchanges<'a>) -> Result<Witness<'a>, String>;
 }
 
-/// The witnesses of a run.
+/// A run's witnesses.
 pub struct Witnesses<'a> {
     items: Box<dyn Items<'a> + 'a>,
     exchanges: Exchanges<'a>,
@@ -159,7 +163,7 @@ impl Explainer for Witnesses<'_> {
     }
 }
 
-/// How an operation ended, as the summary of a witness.
+/// Describes how an operation ended, for a witness's summary.
 pub(super) fn outcome(run: &Recorded<'_>, operation: &Operation<'_>) -> String {
     let node = operation.node.map_or("its node", |node| &run.nodes[node]);
     match operation.outcome {

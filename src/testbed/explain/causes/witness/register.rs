@@ -10,7 +10,7 @@ use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::support::words::plural;
 use crate::workloads::Problems;
 
-/// The maximum number of the checker's operations to show, leaving room for messages in between.
+/// Show at most this many operations from the checker, to leave room for the messages between them.
 const MAX_OPERATIONS: usize = 3;
 
 pub struct Keys<'a> {
@@ -64,7 +64,7 @@ impl<'a> Items<'a> for Keys<'a> {
         let title = format!("key {item}");
         let mut found = self.problems.contradictions().iter();
         let mut witness = match found.find(|found| found.item.as_deref() == Some(item)) {
-            Some(found) => Witness::of(self.run, title, found),
+            Some(found) => Witness::from_contradiction(self.run, title, found),
             None => {
                 let count = plural(all.len(), "operation");
                 let summary = format!("no violation was found in its {count}");

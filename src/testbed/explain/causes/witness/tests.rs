@@ -33,16 +33,16 @@ fn a_wrong_sum_is_shown_with_the_first_bad_update() {
             ["n0", "n1"][client],
             format!(r#""op":"add","delta":{delta}"#),
         );
-        sample.operate([at, at + 9], (client, node), &add, "");
+        sample.add_op([at, at + 9], (client, node), &add, "");
         let write = format!(r#""type":"write","key":"sum","value":{sum}"#);
-        sample.ask(at + 1, node, "seq-kv", &write, WRITE_OK);
+        sample.call_service(at + 1, node, "seq-kv", &write, WRITE_OK);
     }
-    sample.operate([900, 910], (0, "n0"), READ, r#""value":4"#);
+    sample.add_op([900, 910], (0, "n0"), READ, r#""value":4"#);
     let (read, reply) = (
         r#""type":"read","key":"sum""#,
         r#""type":"read_ok","value":4"#,
     );
-    sample.ask(901, "n0", "seq-kv", read, reply);
+    sample.call_service(901, "n0", "seq-kv", read, reply);
     let explanation = sample.explain(None);
     assert_shows(
         &explanation,
@@ -62,11 +62,11 @@ fn a_shared_offset_is_shown_with_both_writes() {
     let mut sample = Sample::new(&["n0", "n1"]);
     for (client, node, message) in [(0, "n0", 1), (1, "n1", 2)] {
         let send = format!(r#""op":"send","key":"7","msg":{message}"#);
-        sample.operate([10 + message, 60], (client, node), &send, r#""offset":0"#);
+        sample.add_op([10 + message, 60], (client, node), &send, r#""offset":0"#);
         let write = format!(r#""type":"write","key":"7","value":[{message}]"#);
-        sample.ask(30 + message, node, "lin-kv", &write, WRITE_OK);
+        sample.call_service(30 + message, node, "lin-kv", &write, WRITE_OK);
     }
-    sample.ask(40, "n0", "lin-kv", r#""type":"write","key":"8""#, WRITE_OK);
+    sample.call_service(40, "n0", "lin-kv", r#""type":"write","key":"8""#, WRITE_OK);
     let explanation = sample.explain(None);
     assert_shows(
         &explanation,
@@ -80,10 +80,10 @@ fn a_shared_offset_is_shown_with_both_writes() {
 fn names_the_last_poll_that_missed_a_message() {
     let mut sample = Sample::new(&["n0", "n1"]);
     let send = r#""op":"send","key":"7","msg":21"#;
-    sample.operate([10, 11], (0, "n0"), send, r#""offset":0"#);
+    sample.add_op([10, 11], (0, "n0"), send, r#""offset":0"#);
     let poll = r#""op":"poll","offsets":{"7":0}"#;
-    sample.operate([50, 51], (1, "n1"), poll, r#""msgs":{"7":[]}"#);
-    sample.operate([60, 61], (0, "n0"), poll, r#""msgs":{"7":[[0,21]]}"#);
+    sample.add_op([50, 51], (1, "n1"), poll, r#""msgs":{"7":[]}"#);
+    sample.add_op([60, 61], (0, "n0"), poll, r#""msgs":{"7":[[0,21]]}"#);
     let explanation = sample.explain(Some("7/21"));
     assert_eq!(explanation.failure, None);
     assert_shows(
@@ -100,10 +100,10 @@ fn a_stale_read_is_shown_with_the_write_it_missed() {
     let mut sample = Sample::new(&["n0", "n1"]);
     for (at, value) in [(10, 1), (30, 2)] {
         let write = format!(r#""op":"write","key":7,"value":{value}"#);
-        sample.operate([at, at + 2], (0, "n0"), &write, "");
+        sample.add_op([at, at + 2], (0, "n0"), &write, "");
     }
     sample.drop(31, "n0", "n1", r#""type":"copy","value":2"#);
-    sample.operate(
+    sample.add_op(
         [50, 60],
         (1, "n1"),
         r#""op":"read","key":7"#,
@@ -129,7 +129,7 @@ fn float_hint_only_appears_for_numeric_ids_above_2_pow_53() {
         let mut sample = Sample::new(&["n0", "n1"]);
         for (at, client, node) in [(10, 0, "n0"), (20, 1, "n1")] {
             let id = format!(r#""id":{id}"#);
-            sample.operate([at, at + 1], (client, node), r#""op":"generate""#, &id);
+            sample.add_op([at, at + 1], (client, node), r#""op":"generate""#, &id);
         }
         let explanation = sample.explain(None);
         assert_shows(&explanation, &["n0 -> c0", "n1 -> c1", "sent no messages"]);
@@ -147,7 +147,7 @@ fn reports_the_transactions_in_a_cycle_and_the_weakest_model_violated() {
     ] {
         let request = format!(r#""op":"txn","name":"T{number}","txn":[{request}]"#);
         let reply = format!(r#""shown":[{shown}]"#);
-        sample.operate([at, at + 5], (client, node), &request, &reply);
+        sample.add_op([at, at + 5], (client, node), &request, &reply);
     }
     let explanation = sample.explain(None);
     assert!(
@@ -163,7 +163,7 @@ fn a_wrong_echo_is_shown_with_the_previous_request() {
     let mut sample = Sample::new(&["n0"]);
     for (at, text) in [(10, "a"), (20, "b")] {
         let echo = format!(r#""op":"echo","value":"{text}""#);
-        sample.operate([at, at + 1], (0, "n0"), &echo, r#""echo":"a""#);
+        sample.add_op([at, at + 1], (0, "n0"), &echo, r#""echo":"a""#);
     }
     let explanation = sample.explain(None);
     assert_eq!(explanation.title, "echo 2");
@@ -174,9 +174,9 @@ fn a_wrong_echo_is_shown_with_the_previous_request() {
 fn an_unsent_message_is_shown_with_the_last_send_to_its_key() {
     let mut sample = Sample::new(&["n0"]);
     let send = r#""op":"send","key":"7","msg":21"#;
-    sample.operate([10, 11], (0, "n0"), send, r#""offset":0"#);
+    sample.add_op([10, 11], (0, "n0"), send, r#""offset":0"#);
     let poll = r#""op":"poll","offsets":{"7":0}"#;
-    sample.operate([50, 51], (1, "n0"), poll, r#""msgs":{"7":[[21,0]]}"#);
+    sample.add_op([50, 51], (1, "n0"), poll, r#""msgs":{"7":[[21,0]]}"#);
     let expected = ["c0 -> n0", "n0 -> c1", "returned message 0 for key 7"];
     assert_shows(&sample.explain(None), &expected);
 }

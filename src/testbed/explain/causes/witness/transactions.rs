@@ -1,7 +1,7 @@
 //! Witnesses for `txn-rw-register` and `txn-list-append`. An item is a transaction, such as `T7`.
 //!
-//! The history is checked against one consistency model after another, from weak to strong, so that
-//! a transaction is shown with the weakest model that it violates.
+//! The history is checked against each consistency model in turn, from weakest to strongest, so
+//! that a transaction is shown with the weakest model that it violates.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -28,7 +28,7 @@ const MODELS: [&str; 5] = [
 pub struct Transactions<'a> {
     run: &'a Recorded<'a>,
     by_name: BTreeMap<&'a str, &'a Operation<'a>>,
-    /// The violations of each of the [`MODELS`].
+    /// The violations found under each model in [`MODELS`].
     violations: [OnceCell<Problems>; MODELS.len()],
 }
 
@@ -60,9 +60,11 @@ impl<'a> Transactions<'a> {
         }
     }
 
-    /// The weakest model that a transaction violates, and its smallest contradiction under that
-    /// model.
-    fn find_violation(&self, wanted: &Operation<'_>) -> Option<(&'static str, &Contradiction)> {
+    /// The weakest model that a transaction violates, with the smallest contradiction as proof.
+    fn find_violation(
+        &self,
+        transaction: &Operation<'_>,
+    ) -> Option<(&'static str, &Contradiction)> {
         MODELS
             .iter()
             .zip(&self.violations)
@@ -73,7 +75,7 @@ impl<'a> Transactions<'a> {
                 });
                 let own = found.contradictions().iter().filter(|found| {
                     let mut ids = found.operations.iter();
-                    ids.any(|id| id.begun == wanted.begun && id.client == wanted.client)
+                    ids.any(|id| id.begun == transaction.begun && id.client == transaction.client)
                 });
                 Some((*model, own.min_by_key(|found| found.operations.len())?))
             })
@@ -83,8 +85,8 @@ impl<'a> Transactions<'a> {
 impl<'a> Items<'a> for Transactions<'a> {
     /// The transactions that violate the run's consistency models, or the defaults if unknown.
     fn wrong(&self) -> Vec<String> {
-        let usual = || entry(self.run.workload()?).consistency;
-        let models = self.run.consistency.or_else(usual).unwrap_or_default();
+        let defaults = || entry(self.run.workload()?).consistency;
+        let models = self.run.consistency.or_else(defaults).unwrap_or_default();
         replay(self.run, models).problems.items()
     }
 
@@ -108,7 +110,7 @@ impl<'a> Items<'a> for Transactions<'a> {
         };
         let mut witness = match self.find_violation(transaction) {
             Some((model, found)) => {
-                let mut witness = Witness::of(self.run, item.into(), found);
+                let mut witness = Witness::from_contradiction(self.run, item.into(), found);
                 // The weakest model forbids only dirty writes. Anything else that its check finds,
                 // such as a value that nobody wrote, is wrong under every model.
                 let is_dirty_write = matches!(found.kind, AnomalyKind::Cycle(Cycle::DirtyWrite, _));

@@ -83,7 +83,7 @@ impl Log {
                     if !topic.polled.contains(&message) {
                         topic.unseen.insert(message);
                     }
-                    topic.extend(number("offset"), time);
+                    topic.record_offset(number("offset"), time);
                 }
             }
             ("ok", "poll") => {
@@ -112,7 +112,7 @@ impl Log {
                 topic.unseen.remove(&message);
             }
         }
-        topic.extend(Some(highest), time);
+        topic.record_offset(Some(highest), time);
         let process = self.processes.entry(process).or_default();
         let offset = process.offsets.entry(key.to_owned()).or_insert(-1);
         *offset = highest.max(*offset);
@@ -172,10 +172,8 @@ impl Log {
                 .map(|(key, topic)| (Edn::text(key), describe(&topic.unseen)));
             Edn::Map(pairs.collect())
         };
-        let first = |unseen: &BTreeSet<i64>| {
-            let first = unseen.iter().take(MAX_UNSEEN);
-            Edn::list(first.map(Edn::word))
-        };
+        let first =
+            |unseen: &BTreeSet<i64>| Edn::list(unseen.iter().take(MAX_UNSEEN).map(Edn::word));
         (!topics.is_empty()).then(|| {
             Edn::map([
                 (":time", Edn::word(self.last_reply)),
@@ -188,7 +186,7 @@ impl Log {
 
 impl Topic {
     /// Records an offset seen in a reply.
-    fn extend(&mut self, offset: Option<i64>, time: i64) {
+    fn record_offset(&mut self, offset: Option<i64>, time: i64) {
         let end = self.ends.last().map_or(-1, |(end, _)| *end);
         if let Some(offset) = offset.filter(|offset| *offset > end) {
             self.ends.push((offset, time));

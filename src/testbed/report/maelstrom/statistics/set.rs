@@ -1,4 +1,4 @@
-//! The results of Jepsen's `set-full`.
+//! The results that Jepsen's `set-full` checker would report.
 //!
 //! They come from the [checker's](crate::workloads::broadcast::checker) record of each value.
 //! Unlike the testbed's verdict, they depend on the very last read, whichever node served it.
@@ -29,7 +29,7 @@ fn millis(element: &Element) -> u128 {
     element.latency().as_millis()
 }
 
-/// The values with this fate, in ascending order.
+/// The values with this outcome, in ascending order.
 fn select(verdict: &Verdict, fate: Fate) -> Vec<(i64, Element)> {
     verdict
         .elements
@@ -56,13 +56,13 @@ impl Stalest {
         Stalest { values, ops }
     }
 
-    /// Keeps the op at this index of the history if a description quotes it.
+    /// Saves this op if one of the descriptions quotes it.
     pub fn handle_event(&mut self, index: usize, op: &Op) {
-        let is_of = |id: OperationId| (id.client, id.begun.time) == (op.client, op.begun);
+        let is_same_op = |id: OperationId| (id.client, id.begun.time) == (op.client, op.begun);
         for (value, element) in &self.values {
             let key = match op.kind {
-                "ok" if element.known.is_some_and(|(_, id)| is_of(id)) => ":known",
-                "invoke" if element.last_absent.is_some_and(is_of) => ":last-absent",
+                "ok" if element.known.is_some_and(|(_, id)| is_same_op(id)) => ":known",
+                "invoke" if element.last_absent.is_some_and(is_same_op) => ":last-absent",
                 _ => continue,
             };
             let name = if op.operation == "read" {

@@ -41,13 +41,12 @@ const SECOND: u64 = 1_000_000;
 /// would exhaust memory.
 const MAX_OUTPUT: usize = 1 << 30;
 
-/// A step of the simulation.
 #[derive(Debug)]
 pub enum Step<E> {
     /// One of the owner's events is due.
     Event(E),
-    /// This node's timer fired or its stall ended. It has had a turn, or will once its current
-    /// stall ends.
+    /// This node's timer fired or its stall ended. The node has run a turn or, if it is stalled,
+    /// will run one when the stall ends.
     Timer(usize),
     /// This node sent a line, without its newline.
     Sent(usize, Vec<u8>),
@@ -154,16 +153,16 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// Sets the length at which journals are compacted. `room` caps each disk's free space for the
+    /// Sets the length at which journals are compacted. `free_space` caps the space for each disk's
     /// compacted copy, in bytes.
-    pub fn set_compaction(&mut self, length: u64, room: Option<usize>) {
+    pub fn set_compaction(&mut self, length: u64, free_space: Option<usize>) {
         self.min_compaction_length = length;
         for disk in &self.disks {
-            room.inspect(|&room| disk.limit_room(room));
+            free_space.inspect(|&free_space| disk.limit_space(free_space));
         }
     }
 
-    /// Makes each node stall now and then, as if paused. `times` holds the longest stall (0 for
+    /// Makes each node stall occasionally, as if paused. `times` holds the longest stall (0 for
     /// none) and the mean gap between stalls.
     pub fn set_stalls(&mut self, times: [Duration; 2], seed: u64) {
         if !times[0].is_zero() {
@@ -207,16 +206,15 @@ impl<E> Cluster<E> {
     }
 
     /// Kills a node. It loses its memory and queued input, and lines for it are dropped until it
-    /// [restarts](Cluster::start). The random number `draw` decides which unsynced data survives on
-    /// its disk.
-    pub fn kill(&mut self, node: usize, draw: u64) {
+    /// [restarts](Cluster::start). `seed` decides which unsynced data survives on its disk.
+    pub fn kill(&mut self, node: usize, seed: u64) {
         self.down.insert(node);
         self.paused.remove(&node);
         self.waiting.remove(&node);
         self.set_timer(node, None);
         self.journals[node] = None;
         if let Some(disk) = self.disks.get(node) {
-            disk.crash(draw);
+            disk.crash(seed);
         }
     }
 
@@ -230,8 +228,8 @@ impl<E> Cluster<E> {
             .is_some()
     }
 
-    /// Fails one disk operation after this many more. The node exits if the real process would.
-    /// Returns whether the node has a disk.
+    /// Lets `steps` disk operations succeed, then fails the next one. The node exits if the real
+    /// process would. Returns whether the node has a disk.
     pub fn fail_disk_after(&mut self, node: usize, steps: u64) -> bool {
         self.disks
             .get(node)
@@ -271,7 +269,7 @@ impl<E> Cluster<E> {
     pub fn start_at(&mut self, index: usize, epoch: u64) {
         self.down.remove(&index);
         if let Some(processor) = self.processors.get_mut(index) {
-            // A node never starts in a stall.
+            // A node is never stalled when it starts.
             processor.draw_next_stall(self.now);
         }
         self.nodes[index] = create_node_with_limits(
@@ -293,12 +291,11 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// Copies a node's journal, possibly mid-write. The random number `draw` decides where the copy
-    /// ends.
-    pub fn copy_journal(&self, node: usize, draw: u64) -> Vec<u8> {
+    /// Copies a node's journal, possibly mid-write. `seed` decides where the copy ends.
+    pub fn copy_journal(&self, node: usize, seed: u64) -> Vec<u8> {
         self.disks
             .get(node)
-            .map_or(Vec::new(), |disk| disk.copy_journal(draw))
+            .map_or(Vec::new(), |disk| disk.copy_journal(seed))
     }
 
     /// Copies a node's journal between turns.
@@ -351,7 +348,6 @@ impl<E> Cluster<E> {
         self.nodes[node].poll_event()
     }
 
-    /// Takes a node's latest cluster error.
     pub fn poll_cluster_error(&mut self, node: usize) -> Option<ClusterError> {
         self.nodes[node].poll_cluster_error()
     }
@@ -415,7 +411,7 @@ impl<E> Cluster<E> {
         self.run_waiting(node);
     }
 
-    /// Runs a node's queued input in one turn, unless it is still stalled or paused.
+    /// Handles a node's queued input in one turn, unless the node is still stalled or paused.
     fn run_waiting(&mut self, node: usize) {
         if self.down.contains(&node) || self.paused.contains(&node) {
             return;
@@ -513,8 +509,8 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// Whether a node survives this journal result. As in the real process, a failed compaction is
-    /// only a warning.
+    /// Whether a node keeps running after a journal operation with this result. As in the real
+    /// process, a failed compaction is only a warning.
     fn survives(&mut self, node: usize, stored: io::Result<Option<io::Error>>) -> bool {
         match stored {
             Ok(None) => true,

@@ -76,7 +76,8 @@ fn one_value_takes_24_deltas_24_acks_and_4_monitoring_messages() {
     assert!(links.all(|(_, link)| link.is_quiet));
 }
 
-/// Returns a two-node cluster with node 0 stalled and two values queued, and when the stall ends.
+/// Returns a two-node cluster in which node 0 is stalled with two values queued, and the stall's
+/// end time.
 fn cluster_with_a_stall() -> (Cluster<()>, Instant) {
     let mut cluster = Cluster::new(2, &Config::default());
     cluster.init();
@@ -113,7 +114,7 @@ fn timers_are_deferred_until_a_stall_ends() {
 }
 
 #[test]
-fn a_paused_or_killed_node_gets_no_turn_when_its_stall_ends() {
+fn a_paused_or_killed_node_does_not_run_when_its_stall_ends() {
     let (mut cluster, end) = cluster_with_a_stall();
     cluster.pause(0);
     assert_eq!(cluster.timer_of[0], None);

@@ -18,7 +18,8 @@ pub use reader::{log_warnings, read_log, read_log_since};
 /// The maximum combined size of a log and its index, in bytes.
 const MAX_LOG: u64 = 16 << 20;
 
-/// Long lines get a new entry every this many bytes, so they can be read and truncated in parts.
+/// The number of bytes between entries within a long line, so that it can be read and truncated in
+/// parts.
 const MAX_LINE: u64 = 64 << 10;
 
 /// Whether a log line merely echoes a message. Maelstrom's libraries log every message.
@@ -128,22 +129,22 @@ impl NodeLog {
         })
     }
 
-    /// Appends a chunk of output. `is_new` is true if it starts a line.
+    /// Appends a chunk of output. `starts_line` is true if it starts a line.
     ///
     /// # Errors
     ///
     /// If an I/O operation fails.
-    pub fn write(&mut self, now: Instant, piece: &[u8], is_new: bool) -> io::Result<()> {
-        let first_line = if is_new || self.since_entry >= MAX_LINE {
+    pub fn write(&mut self, now: Instant, chunk: &[u8], starts_line: bool) -> io::Result<()> {
+        let first_line = if starts_line || self.since_entry >= MAX_LINE {
             Some(0)
         } else {
-            piece
+            chunk
                 .iter()
                 .position(|&byte| byte == b'\n')
                 .map(|end| end + 1)
         };
-        self.since_entry += piece.len() as u64;
-        if let Some(offset) = first_line.filter(|&offset| offset < piece.len()) {
+        self.since_entry += chunk.len() as u64;
+        if let Some(offset) = first_line.filter(|&offset| offset < chunk.len()) {
             let start = self.text_length + offset as u64;
             let entry = Entry {
                 start,
@@ -153,10 +154,10 @@ impl NodeLog {
             .to_string();
             self.times.write_all(entry.as_bytes())?;
             self.times_length += entry.len() as u64;
-            self.since_entry = (piece.len() - offset) as u64;
+            self.since_entry = (chunk.len() - offset) as u64;
         }
-        self.text.write_all(piece)?;
-        self.text_length += piece.len() as u64;
+        self.text.write_all(chunk)?;
+        self.text_length += chunk.len() as u64;
         if self.text_length + self.times_length > self.limit {
             self.truncate()?;
         }
@@ -185,7 +186,7 @@ impl NodeLog {
         let Some((position, gap)) = entries.find(is_gap) else {
             return Ok(());
         };
-        let lost_from = match entries.peek() {
+        let omitted_from = match entries.peek() {
             Some((_, after_marker)) if gap.omitted > 0 => after_marker.start,
             _ => gap.start,
         };
@@ -196,7 +197,7 @@ impl NodeLog {
         let Some(tail_start) = tail.first().map(|entry| entry.start) else {
             return Ok(());
         };
-        let omitted = gap.omitted + tail_start - lost_from;
+        let omitted = gap.omitted + tail_start - omitted_from;
         let marker = format!("[log truncated: {omitted} bytes omitted here]\n");
 
         let mut source = File::open(&self.path)?;

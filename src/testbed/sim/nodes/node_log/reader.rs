@@ -13,7 +13,7 @@ use hubcast::time::Instant;
 /// The memory budget in bytes, split equally among a run's logs.
 const MAX_LOADED: usize = 16 << 20;
 
-/// The smallest share in bytes, enough for a stack trace.
+/// The minimum budget per log in bytes, enough for a stack trace.
 const MIN_SHARE: usize = 16 << 10;
 
 /// The per-line overhead, in bytes.
@@ -29,18 +29,18 @@ pub(super) struct Excerpt {
 }
 
 impl Excerpt {
-    /// Reads the lines written at or after `since`, up to `room` bytes.
-    pub fn read(log: &Path, since: Instant, room: usize) -> Excerpt {
+    /// Reads the lines written at or after `since`, up to `budget` bytes.
+    pub fn read(log: &Path, since: Instant, budget: usize) -> Excerpt {
         let cost = |line: &str| line.len() + LINE_OVERHEAD;
         let mut excerpt = Excerpt::default();
         let (mut head_size, mut tail_size) = (0, 0);
         for_each_line(log, since, |at, line| {
-            if head_size < room / 2 {
+            if head_size < budget / 2 {
                 head_size += cost(&line);
                 return excerpt.head.push((at, line));
             }
             tail_size += cost(&line);
-            while tail_size > room / 2
+            while tail_size > budget / 2
                 && let Some((_, oldest)) = excerpt.tail.pop_front()
             {
                 tail_size -= cost(&oldest);

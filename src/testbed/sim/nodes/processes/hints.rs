@@ -7,29 +7,29 @@ use std::path::Path;
 use crate::sim::nodes::memory_limit;
 
 /// How many bytes to read when diagnosing a script; enough for most first lines.
-const MAX_START: u64 = 200;
+const HEADER_SIZE: u64 = 200;
 
 /// The program's first bytes; empty if it is unreadable, though it may still be executable.
-fn read_start(program: &Path) -> Vec<u8> {
+fn read_header(program: &Path) -> Vec<u8> {
     let mut start = Vec::new();
-    let _ = File::open(program).and_then(|file| file.take(MAX_START).read_to_end(&mut start));
+    let _ = File::open(program).and_then(|file| file.take(HEADER_SIZE).read_to_end(&mut start));
     start
 }
 
 /// Whether a program is a text file with no `#!` line. Linux will not execute it, but shells fall
 /// back to sh, and so does Maelstrom.
 pub fn is_plain_script(program: &Path) -> bool {
-    let start = read_start(program);
+    let start = read_header(program);
     let is_text = !start.is_empty() && !start.contains(&0);
     is_text && !start.starts_with(b"#!") && !start.starts_with(b"\xef\xbb\xbf#!")
 }
 
-/// Advice to build `program` first, if it is source code in a compiled language. A file with a `#!`
-/// line is a script, whatever its extension.
+/// Suggests building `program` first if it is source code in a compiled language. A file with a
+/// `#!` line is a script, whatever its extension.
 pub fn build_hint(program: &Path) -> Option<String> {
     const BINARY: &str = "the binary";
     const LAUNCHER: &str = "a script that starts it";
-    let (language, fault_type, result) = match program.extension()?.to_str()? {
+    let (language, tool, result) = match program.extension()?.to_str()? {
         "go" => ("Go", "go build", BINARY),
         "rs" => ("Rust", "cargo build", BINARY),
         "c" => ("C", "cc", BINARY),
@@ -44,17 +44,17 @@ pub fn build_hint(program: &Path) -> Option<String> {
         _ => return None,
     };
     is_plain_script(program).then(|| {
-        format!("it is {language} source code; compile it with `{fault_type}` and pass {result} to --bin")
+        format!("it is {language} source code; compile it with `{tool}` and pass {result} to --bin")
     })
 }
 
-/// A failure suffix explaining why a script cannot run as saved, or why sh ran it. Empty if the
-/// file is fine.
+/// An error message suffix that explains why a script cannot run as is, or why it was run by sh.
+/// Empty if the file is fine.
 pub fn script_hint(program: &Path) -> String {
     if let Some(hint) = build_hint(program) {
         return format!("; {hint}");
     }
-    let start = read_start(program);
+    let start = read_header(program);
     let first = start.split(|&byte| byte == b'\n').next().unwrap_or(&[]);
     let hint = if start.starts_with(b"\xef\xbb\xbf#!") {
         "; a byte-order mark hides its #! line: save the file without one"
@@ -96,7 +96,7 @@ pub fn error_hint(error: &io::Error) -> String {
 /// ...` in JavaScript and Python, `Exception in thread ...` in Java, and the like.
 pub fn is_error(line: &str) -> bool {
     /// Prefixes used by languages that do not name an error type.
-    const STARTS: [&str; 6] = [
+    const PREFIXES: [&str; 6] = [
         "panic: ",
         "fatal error: ",
         "Fatal error: ",
@@ -115,7 +115,7 @@ pub fn is_error(line: &str) -> bool {
     let is_ruby = line.ends_with("Error)");
     let is_rust = line.starts_with("thread '") && line.contains(" panicked at ");
     let is_named = is_name && (name.ends_with("Error") || name.ends_with("Exception"));
-    is_rust || is_ruby || is_named || STARTS.iter().any(|start| line.starts_with(start))
+    is_rust || is_ruby || is_named || PREFIXES.iter().any(|start| line.starts_with(start))
 }
 
 // From <errno.h>. All but the last are the same on Linux, macOS and the BSDs.

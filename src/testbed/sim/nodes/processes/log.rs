@@ -11,9 +11,9 @@ use hubcast::time::Instant;
 const READ_SIZE: usize = 64 << 10;
 
 /// How many trailing bytes of stderr to keep for error reports. A ten-line stack trace is 1 kB.
-pub const MAX_LAST: usize = 16 << 10;
+pub const MAX_TAIL: usize = 16 << 10;
 
-/// Lines longer than this many bytes are split on the testbed's stderr.
+/// Lines longer than this many bytes are split when forwarded to the testbed's stderr.
 const MAX_LINE: usize = 64 << 10;
 
 #[derive(Debug)]
@@ -21,16 +21,16 @@ pub struct Log {
     pub file: NodeLog,
     pub run_start: std::time::Instant,
     /// If set, lines also go to the testbed's stderr, prefixed with this name.
-    pub shown_as: Option<String>,
+    pub display_name: Option<String>,
 }
 
 impl Log {
-    /// Copies a node's stderr to the log until EOF, keeping the last [`MAX_LAST`] bytes in
-    /// `stderr_end`.
-    pub fn copy_from(&mut self, mut stderr: impl Read, stderr_end: &Mutex<Vec<u8>>) {
+    /// Copies a node's stderr to the log until EOF, keeping the last [`MAX_TAIL`] bytes in
+    /// `stderr_tail`.
+    pub fn copy_from(&mut self, mut stderr: impl Read, stderr_tail: &Mutex<Vec<u8>>) {
         let mut chunk = vec![0; READ_SIZE];
-        let mut is_new = true;
-        let mut shown = self.shown_as.take().map(|name| Lines::new(&name));
+        let mut starts_line = true;
+        let mut forwarded = self.display_name.take().map(|name| Lines::new(&name));
         loop {
             let count = match stderr.read(&mut chunk) {
                 Err(error) if error.kind() == ErrorKind::Interrupted => continue,
@@ -40,19 +40,19 @@ impl Log {
             let text = &chunk[..count];
             // Ignore errors: a full disk or a closed stderr must not stop the node.
             let now = Instant::ZERO + self.run_start.elapsed();
-            let _ = self.file.write(now, text, is_new);
+            let _ = self.file.write(now, text, starts_line);
             let _ = self.file.flush();
-            if let Some(shown) = &mut shown {
-                let _ = io::stderr().write_all(&shown.add(text));
+            if let Some(forwarded) = &mut forwarded {
+                let _ = io::stderr().write_all(&forwarded.add(text));
             }
-            is_new = text.ends_with(b"\n");
-            let mut last = locked(stderr_end);
-            last.extend_from_slice(&text[count.saturating_sub(MAX_LAST)..]);
-            let extra = last.len().saturating_sub(MAX_LAST);
+            starts_line = text.ends_with(b"\n");
+            let mut last = locked(stderr_tail);
+            last.extend_from_slice(&text[count.saturating_sub(MAX_TAIL)..]);
+            let extra = last.len().saturating_sub(MAX_TAIL);
             last.drain(..extra);
         }
-        if let Some(shown) = &mut shown {
-            let _ = io::stderr().write_all(&shown.end());
+        if let Some(forwarded) = &mut forwarded {
+            let _ = io::stderr().write_all(&forwarded.end());
         }
     }
 }
@@ -114,14 +114,14 @@ mod tests {
             let mut log = Log {
                 file: NodeLog::open(dir, "n0").expect("a log"),
                 run_start: std::time::Instant::now(),
-                shown_as: None,
+                display_name: None,
             };
             let flood = "many words\n".repeat(3 << 20) + "panic: the end\n";
             let last = Mutex::default();
             log.copy_from(flood.as_bytes(), &last);
             let text = fs::read(log_path(dir, "n0")).expect("a log");
             assert!(text.len() <= 16 << 20);
-            let end = &flood.as_bytes()[flood.len() - MAX_LAST..];
+            let end = &flood.as_bytes()[flood.len() - MAX_TAIL..];
             assert!(text.ends_with(end) && *locked(&last) == end);
         });
     }

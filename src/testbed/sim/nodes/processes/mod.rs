@@ -38,7 +38,7 @@ use hubcast::json::Json;
 use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
 use log::Log;
-use process::{End, Event, EventKind, OpenLine, Process};
+use process::{End, Event, EventKind, PartialLine, Process};
 
 /// How many lines may be queued for the engine, across all nodes.
 const MAX_EVENTS: usize = 256;
@@ -49,17 +49,17 @@ const MAX_UNREAD: usize = 64 << 20;
 
 /// How long a node has to exit after EOF before it is killed. An interpreter on a busy machine
 /// needs a few hundred milliseconds.
-const EXIT_TIME: Duration = Duration::from_secs(2);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How many lines of output to keep after closing the nodes' stdin.
 const MAX_LATE_LINES: usize = 10_000;
 
 /// How long a node that has closed its outputs may take to exit. The OS closes a process's files
 /// before it terminates.
-const EXITING_TIME: Duration = Duration::from_millis(20);
+const EXIT_DELAY: Duration = Duration::from_millis(20);
 
 /// How often to check whether a node has exited.
-const END_INTERVAL: Duration = Duration::from_millis(2);
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// How often to check for signals while waiting.
 const SIGNAL_INTERVAL: Duration = Duration::from_millis(100);
@@ -134,7 +134,7 @@ impl Processes {
         let log = Log {
             file: log,
             run_start: self.started,
-            shown_as: self.log_stderr.then(|| name.clone()),
+            display_name: self.log_stderr.then(|| name.clone()),
         };
         let mut command = Command::new(&self.program);
         if is_plain_script(&self.program) {
@@ -161,8 +161,9 @@ impl Processes {
     /// so exit statuses are ignored.
     pub fn stop(mut self) {
         self.end_input();
-        // Nodes that have closed their outputs may still be exiting. The others get no more time.
-        thread::sleep(EXITING_TIME);
+        // Nodes that have closed their outputs may still be exiting. The rest are killed without a
+        // further wait.
+        thread::sleep(EXIT_DELAY);
     }
 }
 
@@ -245,9 +246,9 @@ impl Host for Processes {
     }
 
     fn partial_line(&self, index: usize) -> String {
-        match &*locked(&self.nodes[index].pipes.open_line) {
-            Some(OpenLine { length: 0, .. }) => String::new(),
-            Some(OpenLine { length, text }) => {
+        match &*locked(&self.nodes[index].pipes.partial_line) {
+            Some(PartialLine { length: 0, .. }) => String::new(),
+            Some(PartialLine { length, text }) => {
                 let bytes = plural(*length, "byte");
                 format!("; it wrote {bytes} with no trailing newline: {text}")
             }
@@ -268,7 +269,7 @@ impl Host for Processes {
     fn exit_report(&mut self, index: usize, owes_reply: bool) -> String {
         let partial_line = self.partial_line(index);
         let node = &mut self.nodes[index];
-        let has_output = locked(&node.pipes.open_line).is_some();
+        let has_output = locked(&node.pipes.partial_line).is_some();
         if !has_output && node.pipes.is_stdout_open() {
             // Capture these lines before closing stdin, since any error after that is not the
             // cause.
@@ -308,7 +309,7 @@ impl Host for Processes {
             hints += &format!("\nits working directory was {}", self.dir.display());
         }
         if has_ended && let Some(limit) = memory_limit::describe() {
-            // The runtimes of Go, Java and JavaScript reserve gigabytes when they start.
+            // The Go, Java and JavaScript runtimes reserve gigabytes at startup.
             hints += &format!("\n{limit}");
         }
         end + &partial_line + &self.nodes[index].last_log_lines(has_ended) + &hints
@@ -333,7 +334,7 @@ impl Processes {
     /// it buffers its input or output.
     fn writes_after_eof(&mut self, index: usize) -> bool {
         self.close_stdin_of(index..index + 1);
-        locked(&self.nodes[index].pipes.open_line).is_some()
+        locked(&self.nodes[index].pipes.partial_line).is_some()
     }
 
     /// Closes a node's stdin and returns whether it then writes a reply.
@@ -352,7 +353,7 @@ impl Processes {
         for node in &mut self.nodes[nodes.clone()] {
             node.input = None;
         }
-        wait_for(EXIT_TIME, || {
+        wait_for(EXIT_TIMEOUT, || {
             // Keep draining, or the nodes would block on full pipes.
             while let Ok(event) = self.events.try_recv() {
                 if let EventKind::Line(line) = event.kind {
@@ -372,7 +373,7 @@ impl Processes {
 fn wait_for(time: Duration, mut has_happened: impl FnMut() -> bool) {
     let deadline = std::time::Instant::now() + time;
     while !has_happened() && std::time::Instant::now() < deadline {
-        thread::sleep(END_INTERVAL);
+        thread::sleep(EXIT_POLL_INTERVAL);
     }
 }
 

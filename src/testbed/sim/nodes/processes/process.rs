@@ -12,8 +12,8 @@ use std::thread;
 use std::time::Duration;
 
 use super::hints::is_error;
-use super::log::{Log, MAX_LAST};
-use super::{EXIT_TIME, EXITING_TIME, wait_for};
+use super::log::{Log, MAX_TAIL};
+use super::{EXIT_DELAY, EXIT_TIMEOUT, wait_for};
 use crate::sim::nodes::signals::{self, Group};
 use crate::sim::nodes::{is_echo, locked};
 use crate::support::terminal::strip_controls;
@@ -21,17 +21,17 @@ use hubcast::message::clip;
 use hubcast::stdio::{self, Line, Lines};
 
 /// How many trailing stderr lines to show for a failed node.
-const LAST_LINES: usize = 10;
+const TAIL_LINES: usize = 10;
 
 /// How many bytes of an unterminated line are shown; enough to recognise it.
 const MAX_SHOWN: usize = 200;
 
 /// How long to wait for a failed node to exit and its stderr to drain.
-const FAILED_NODE_TIME: Duration = Duration::from_millis(200);
+const FAILED_NODE_TIMEOUT: Duration = Duration::from_millis(200);
 
 #[derive(Debug)]
 pub struct Process {
-    /// Counts from 0.
+    /// Starts at 0 and increases whenever the process is replaced.
     pub incarnation: u64,
     pub group: Group,
     /// Lines for the node's stdin; `None` once the testbed has closed it.
@@ -45,8 +45,8 @@ pub struct Process {
 
 /// A line that has no newline yet.
 #[derive(Debug, Default, PartialEq)]
-pub struct OpenLine {
-    /// In bytes; 0 if the last line is complete.
+pub struct PartialLine {
+    /// The length in bytes; 0 if the last line is complete.
     pub length: usize,
     /// The start of the line, or a later part if it is long.
     pub text: String,
@@ -60,9 +60,9 @@ pub struct Pipes {
     /// How many bytes are queued for stdin.
     pub unread: AtomicUsize,
     /// The tail of stderr.
-    stderr_end: Mutex<Vec<u8>>,
+    stderr_tail: Mutex<Vec<u8>>,
     /// The unfinished line on stdout; `None` if the node has written nothing at all.
-    pub open_line: Mutex<Option<OpenLine>>,
+    pub partial_line: Mutex<Option<PartialLine>>,
     /// Both outputs close when the node exits, unless a child process has inherited them.
     is_stdout_closed: AtomicBool,
     is_stderr_closed: AtomicBool,
@@ -147,14 +147,14 @@ impl Process {
                 };
                 events.send(event).is_ok()
             };
-            read_lines(stdout, &pipes.open_line, send);
+            read_lines(stdout, &pipes.partial_line, send);
             pipes.is_stdout_closed.store(true, Ordering::Relaxed);
             // The receiver reads that flag, so set it first.
             send(EventKind::Closed);
         })?;
         let pipes = Arc::clone(&node.pipes);
         thread().spawn(move || {
-            log.copy_from(stderr, &pipes.stderr_end);
+            log.copy_from(stderr, &pipes.stderr_tail);
             pipes.is_stderr_closed.store(true, Ordering::Relaxed);
         })?;
         Ok(node)
@@ -167,14 +167,14 @@ impl Process {
     /// which is unchanged if it had already exited. SIGKILL is ambiguous: it was ours if stderr was
     /// still open, and someone else's otherwise.
     pub fn end(&mut self) -> End {
-        wait_for(FAILED_NODE_TIME, || !self.pipes.is_any_output_open());
-        thread::sleep(EXITING_TIME);
+        wait_for(FAILED_NODE_TIMEOUT, || !self.pipes.is_any_output_open());
+        thread::sleep(EXIT_DELAY);
         let is_stderr_open = || self.pipes.is_stderr_open();
         let was_running = *self.was_running.get_or_insert_with(is_stderr_open);
         let status = self.group.end();
         // The group is dead, so its last log lines are in the pipe. They drain quickly, unless a
         // process that left the group holds it open.
-        wait_for(EXIT_TIME, || !is_stderr_open());
+        wait_for(EXIT_TIMEOUT, || !is_stderr_open());
         match status {
             Ok(status) if was_running && status.signal() == Some(signals::KILL) => End::Killed,
             Ok(status) => End::Exited(status.to_string()),
@@ -191,11 +191,11 @@ impl Process {
             .is_some_and(|length| length > 0 && length == written())
     }
 
-    /// A clause with the last lines of stderr. After a crash, it leads with the error and quotes
-    /// from there.
+    /// Formats the last lines of stderr for an error message. After a crash, the error comes first,
+    /// and the quoted lines are chosen to include it.
     pub fn last_log_lines(&self, has_ended: bool) -> String {
-        let text = locked(&self.pipes.stderr_end);
-        let is_partial = text.len() >= MAX_LAST;
+        let text = locked(&self.pipes.stderr_tail);
+        let is_partial = text.len() >= MAX_TAIL;
         let text = strip_controls(&String::from_utf8_lossy(text.trim_ascii_end()));
         if text.is_empty() {
             return "; it wrote nothing to stderr".into();
@@ -210,12 +210,12 @@ impl Process {
         if lines.is_empty() {
             return "; its stderr ends with copies of messages only".into();
         }
-        let last = lines.len().saturating_sub(LAST_LINES);
+        let last = lines.len().saturating_sub(TAIL_LINES);
         let crash = lines.iter().rposition(|line| is_error(line));
         match crash.filter(|_| has_ended) {
             Some(crash) => {
                 let from = crash.min(last);
-                let shown = &lines[from..lines.len().min(from + LAST_LINES)];
+                let shown = &lines[from..lines.len().min(from + TAIL_LINES)];
                 let mut error = lines[crash].trim().to_owned();
                 if let Some(next) = lines.get(crash + 1).filter(|_| error.ends_with(':')) {
                     // Rust prints the location first, and the reason on the next line.
@@ -246,11 +246,11 @@ fn write_lines(
     }
 }
 
-/// Forwards a node's stdout to the engine until either closes. `send` returns whether the engine is
-/// still listening.
+/// Forwards a node's stdout to the engine until EOF or until the engine stops. `send` returns
+/// whether the engine is still listening.
 fn read_lines(
     mut stdout: impl Read,
-    open_line: &Mutex<Option<OpenLine>>,
+    partial_line: &Mutex<Option<PartialLine>>,
     send: impl Fn(EventKind) -> bool,
 ) {
     let mut lines = Lines::default();
@@ -266,7 +266,7 @@ fn read_lines(
                 Line::TooLong => EventKind::TooLong,
             };
             // Update this first, because the engine may read it as soon as it gets the event.
-            *locked(open_line) = Some(OpenLine::default());
+            *locked(partial_line) = Some(PartialLine::default());
             if !send(event) {
                 return;
             }
@@ -276,7 +276,7 @@ fn read_lines(
         // A single read may end one line and start the next.
         open = open.max(start.len());
         let start = String::from_utf8_lossy(&start[..start.len().min(MAX_SHOWN)]);
-        *locked(open_line) = Some(OpenLine {
+        *locked(partial_line) = Some(PartialLine {
             length: open,
             text: start.into_owned(),
         });
@@ -294,13 +294,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn open_line_is_cleared_before_the_engine_is_notified() {
+    fn the_partial_line_is_cleared_before_the_engine_is_notified() {
         // An unbuffered program writes the newline separately.
         let pieces = b"Starting".chain(&b"\n"[..]);
-        let open_line = Mutex::default();
+        let partial_line = Mutex::default();
         let was_sent = std::cell::Cell::new(false);
-        read_lines(pieces, &open_line, |_| {
-            assert_eq!(*locked(&open_line), Some(OpenLine::default()));
+        read_lines(pieces, &partial_line, |_| {
+            assert_eq!(*locked(&partial_line), Some(PartialLine::default()));
             was_sent.replace(true);
             true
         });
@@ -309,13 +309,13 @@ mod tests {
 
     #[test]
     fn counts_a_partial_line_that_arrives_with_a_complete_one() {
-        let open_line = Mutex::<Option<OpenLine>>::default();
+        let partial_line = Mutex::<Option<PartialLine>>::default();
         let at_the_end = std::cell::RefCell::default();
         let output = b"{}\n{\"src\"".chain(Watched(|| {
-            at_the_end.replace(locked(&open_line).take());
+            at_the_end.replace(locked(&partial_line).take());
         }));
-        read_lines(output, &open_line, |_| true);
-        let expected = OpenLine {
+        read_lines(output, &partial_line, |_| true);
+        let expected = PartialLine {
             length: 6,
             text: "{\"src\"".into(),
         };

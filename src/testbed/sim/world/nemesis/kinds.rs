@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use crate::support::rng::Rng;
 
-/// A kind of partition. The nemesis chooses from the first six at random. The others happen only if
-/// the user asks for them.
+/// A kind of partition. The nemesis chooses from the first six at random. The others are only used
+/// on request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Isolates one random node.
@@ -73,7 +73,7 @@ impl Kind {
         }
     }
 
-    /// Draws the (source, destination) directions that this partition cuts.
+    /// Picks the (source, destination) pairs that this partition cuts.
     pub fn directions(self, nodes: usize, rng: &mut Rng) -> Vec<(usize, usize)> {
         let mut order: Vec<usize> = (0..nodes).collect();
         rng.shuffle(&mut order);
@@ -120,13 +120,13 @@ pub fn separates_nodes(nodes: usize, cut: &[(usize, usize)]) -> bool {
         || !first_reaches_all(&|dest, src| cut.contains(&(src, dest)))
 }
 
-/// The directions from the first `count` of `order` to the others.
+/// The links from the first `count` nodes in `order` to the rest.
 fn crossing(order: &[usize], count: usize) -> impl Iterator<Item = (usize, usize)> {
     let (one, other) = order.split_at(count.min(order.len()));
     one.iter().flat_map(|&a| other.iter().map(move |&b| (a, b)))
 }
 
-/// Both directions between the first `count` of `order` and the others.
+/// The links between the first `count` nodes in `order` and the rest, in both directions.
 fn split(order: &[usize], count: usize) -> Vec<(usize, usize)> {
     crossing(order, count)
         .flat_map(|(a, b)| [(a, b), (b, a)])
@@ -134,7 +134,7 @@ fn split(order: &[usize], count: usize) -> Vec<(usize, usize)> {
 }
 
 /// Which nodes to kill or pause. The nemesis chooses from the first four kinds at random. The
-/// others happen only if the user asks for them.
+/// others are only used on request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Victims {
     /// One random node.

@@ -14,9 +14,9 @@
 //! **Challenges.** A random schedule may never separate any nodes, so challenges use a
 //! [decisive](Nemesis::with_decisive_partitions) one.
 //!
-//! **Several tools.** The tools take turns, and one fault in four overlaps with another tool's.
-//! (Jepsen schedules each tool independently, so some fault is nearly always active and recovery
-//! can't be observed.)
+//! **Multiple fault types.** The types take turns, and one fault in four overlaps with a fault of
+//! another type. (Jepsen schedules each type independently, so some fault is nearly always active
+//! and recovery can't be observed.)
 
 mod kinds;
 
@@ -27,7 +27,6 @@ use std::time::Duration;
 use crate::support::rng::Rng;
 pub use kinds::{Kind, Victims, separates_nodes};
 
-/// A type of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FaultType {
     Partition,
@@ -49,7 +48,7 @@ impl FaultType {
         }
     }
 
-    /// The names of the fault kinds that this tool supports.
+    /// The `--nemesis-kind` names that this fault type supports.
     pub fn kinds(self) -> Vec<&'static str> {
         match self {
             FaultType::Partition => Kind::ALL.map(Kind::name).into(),
@@ -58,7 +57,6 @@ impl FaultType {
     }
 }
 
-/// The start of a fault.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FaultStart {
     /// Messages in these directions are dropped.
@@ -129,8 +127,8 @@ impl<T: Copy + PartialEq> ShuffledValues<T> {
     }
 }
 
-/// With several tools, the probability that a second fault starts before the first ends. It is low
-/// enough that most faults get their own recovery.
+/// The probability that a second fault starts before the first ends, if several types are enabled.
+/// It is low enough that most faults get their own recovery.
 const OVERLAP_CHANCE: f64 = 0.25;
 
 /// A run's fault schedule.
@@ -150,7 +148,7 @@ pub struct Nemesis {
 
 impl Nemesis {
     /// `types` must not be empty if any steps are drawn. `kind` restricts all faults to one kind,
-    /// which every tool must [support](Tool::kinds).
+    /// which every type must [support](FaultType::kinds).
     pub fn new(types: &[FaultType], kind: Option<&str>, interval: Duration, seed: u64) -> Nemesis {
         let index = |names: &[&str]| names.iter().position(|name| Some(*name) == kind);
         let kinds = match index(&FaultType::Partition.kinds()) {
@@ -180,7 +178,7 @@ impl Nemesis {
     }
 
     /// Schedules two partitions that are sure to separate nodes during a load of this length.
-    /// Partitions must be the only tool.
+    /// Partitions must be the only fault type.
     ///
     /// The first splits the cluster in half, so that both sides take requests. It lasts for 30 to
     /// 35% of the load, which in a challenge is longer than a client's 5 s timeout. The second
@@ -205,8 +203,8 @@ impl Nemesis {
         self
     }
 
-    /// Plays the schedule for a load of this length. Yields the time span of each partition that
-    /// [separates nodes](separates_nodes), measured from the start of the load.
+    /// Simulates the schedule for a load of this length. Yields the time span of each partition
+    /// that [separates nodes](separates_nodes), measured from the start of the load.
     pub fn separations(
         mut self,
         nodes: usize,
@@ -440,7 +438,7 @@ mod tests {
     }
 
     #[test]
-    fn several_tools_take_turns_and_at_most_two_faults_overlap() {
+    fn fault_types_take_turns_and_at_most_two_overlap() {
         let mut nemesis = Nemesis::new(&FaultType::ALL, None, Duration::from_secs(1), 7);
         let (mut active, mut begun, mut overlaps) = (Vec::new(), Vec::new(), 0);
         for _ in 0..600 {

@@ -35,7 +35,7 @@ pub const NAMES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 /// How many states `seq-kv` keeps, as in Maelstrom.
 const STATES: u64 = 32;
 
-/// How many replicas `lww-kv` has. Maelstrom's code has 2, its documentation says 5.
+/// How many replicas `lww-kv` has. Maelstrom's code uses 2, although its documentation says 5.
 const REPLICAS: usize = 2;
 
 /// A reply's fields, without `in_reply_to`.
@@ -75,7 +75,7 @@ pub struct Services {
 }
 
 /// Formats a JSON key for use in prose, such as `"sum"` or `key 7`.
-pub fn key_in_words(key: &str) -> String {
+pub fn describe_key(key: &str) -> String {
     if key.starts_with('"') {
         key.into()
     } else {
@@ -102,8 +102,8 @@ impl Services {
     /// Lets `seq-kv` reads go backwards, as in Maelstrom.
     ///
     /// Maelstrom draws a state between the client's last one and the newest. It keeps only the
-    /// newest 32 in a ring, so an index that is too old wraps around to another state. The client
-    /// is credited with the index that was drawn, not the state that it actually read.
+    /// newest 32 in a ring, so an index that is too old wraps around to another state. It then
+    /// remembers the drawn index for the client, rather than the state actually read.
     pub fn disable_monotonic_reads(&mut self) {
         self.has_monotonic_reads = false;
     }
@@ -271,7 +271,7 @@ impl Replica {
 fn evaluate(
     body: &Json<'_>,
     current: Option<&Json<'static>>,
-    is_creation_allowed: bool,
+    can_create: bool,
 ) -> (Option<Json<'static>>, Reply) {
     let missing = || (None, error(KeyDoesNotExist, "key does not exist".into()));
     match (body.get("type").and_then(Json::as_str), current) {
@@ -282,9 +282,8 @@ fn evaluate(
         }
         (Some("cas"), current) => {
             let create = field(body, "create_if_not_exists");
-            // As in Clojure, every value except null and false is true.
-            let is_creating =
-                is_creation_allowed && !matches!(create, Json::Null | Json::Bool(false));
+            // As in Clojure, every value except null and false is truthy.
+            let is_creating = can_create && !matches!(create, Json::Null | Json::Bool(false));
             if current.is_none() && !is_creating {
                 return missing();
             }

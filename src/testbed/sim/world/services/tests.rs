@@ -158,7 +158,7 @@ fn lin_kv_always_returns_the_last_write() {
 #[test]
 fn seq_kv_reads_are_stale_but_monotonic() {
     let mut services = Services::new(1);
-    let (mut shown, mut old, mut fresh) = ([0; 3], 0, 0);
+    let (mut shown, mut stale, mut fresh) = ([0; 3], 0, 0);
     for step in 1..=500 {
         ask(&mut services, "seq-kv", "writer", &write(step));
         for (client, shown) in shown.iter_mut().enumerate() {
@@ -170,13 +170,13 @@ fn seq_kv_reads_are_stale_but_monotonic() {
             assert!(now >= *shown, "{client} goes back from {shown} to {now}");
             assert!(now > step - STATES as i64, "{now} is too old at {step}");
             *shown = now;
-            old += u32::from(now < step);
+            stale += u32::from(now < step);
             fresh += u32::from(now == step);
         }
     }
     assert!(
-        old > 200 && fresh > 50,
-        "{old} old states, {fresh} fresh ones"
+        stale > 200 && fresh > 50,
+        "{stale} old states, {fresh} fresh ones"
     );
 }
 
@@ -207,21 +207,21 @@ fn infrequent_readers_can_go_backwards_as_in_maelstrom() {
     services.disable_monotonic_reads();
     // The ring wraps three times between the second client's reads, so they still increase.
     assert_eq!(decreases(&mut services)[1], 0);
-    let mut going_back = 0;
+    let mut regressions = 0;
     for seed in 0..200 {
         let mut services = Services::new(seed);
         services.disable_monotonic_reads();
         (1..=100).for_each(|step| drop(ask(&mut services, "seq-kv", "writer", &write(step))));
         let mut read = || value(&ask(&mut services, "seq-kv", "n0", READ));
-        going_back += u32::from(read() > read());
+        regressions += u32::from(read() > read());
     }
-    assert!((50..100).contains(&going_back), "{going_back} of 200");
+    assert!((50..100).contains(&regressions), "{regressions} of 200");
 }
 
 #[test]
 fn a_stale_read_is_remembered_until_the_client_catches_up() {
     let mut services = Services::new(1);
-    let (mut old, mut fresh) = (0, 0);
+    let (mut stale, mut fresh) = (0, 0);
     for step in 1..=100 {
         ask(&mut services, "seq-kv", "writer", &write(step));
         let read = format!(r#"{{"type":"read","key":"x","msg_id":{step}}}"#);
@@ -232,7 +232,7 @@ fn a_stale_read_is_remembered_until_the_client_catches_up() {
             assert_eq!(replies, []);
             continue;
         }
-        old += 1;
+        stale += 1;
         let reply = StaleRead {
             request: Json::Int(step),
             shown: (shown > 0).then_some(Json::Int(shown)),
@@ -241,8 +241,8 @@ fn a_stale_read_is_remembered_until_the_client_catches_up() {
         assert_eq!(replies, [("n0", r#""x""#, &reply)]);
     }
     assert!(
-        old > 20 && fresh > 20,
-        "{old} old answers, {fresh} new ones"
+        stale > 20 && fresh > 20,
+        "{stale} old answers, {fresh} new ones"
     );
 }
 

@@ -62,7 +62,7 @@ fn a_challenge_5b_failure_fits_on_one_screen() {
 }
 
 /// The maximum number of entries a poll returns per log with `KeyPerEntry`.
-const PAGE: i64 = 8;
+const PAGE_SIZE: i64 = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Variant {
@@ -78,8 +78,8 @@ enum Variant {
 
 struct Log {
     variant: Variant,
-    /// The offset to return for each message seen before.
-    repeated: BTreeMap<String, i64>,
+    /// The offset to return for each previously seen message.
+    seen: BTreeMap<String, i64>,
 }
 
 fn pair(offset: i64, message: Json<'static>) -> Json<'static> {
@@ -90,17 +90,17 @@ impl Log {
     fn new(variant: Variant) -> Log {
         Log {
             variant,
-            repeated: BTreeMap::new(),
+            seen: BTreeMap::new(),
         }
     }
 
     /// Appends a message and returns its offset.
     async fn append(&mut self, node: &mut Node, key: &str, message: &Json<'static>) -> i64 {
         if self.variant == Variant::IgnoreRepeatedNumbers {
-            if let Some(offset) = self.repeated.get(&message.to_string()) {
+            if let Some(offset) = self.seen.get(&message.to_string()) {
                 return *offset;
             }
-            self.repeated.insert(message.to_string(), 0);
+            self.seen.insert(message.to_string(), 0);
         }
         if self.variant != Variant::KeyPerEntry {
             let append = |log: &Json<'static>| {
@@ -146,7 +146,7 @@ impl Log {
     }
 }
 
-/// Polls logs that are stored as one value each.
+/// Polls logs that are each stored as a single value.
 async fn read_logs(node: &mut Node, offsets: &[(String, i64)]) -> Vec<Vec<Json<'static>>> {
     let keys = offsets.iter().map(|(key, _)| format!("log/{key}"));
     let logs = node.read("lin-kv", &keys.collect::<Vec<_>>()).await;
@@ -163,12 +163,12 @@ async fn read_logs(node: &mut Node, offsets: &[(String, i64)]) -> Vec<Vec<Json<'
         .collect()
 }
 
-/// Polls up to [`PAGE`] entries from logs that have a key per entry. Each round reads the next
-/// entry of every log that has not ended.
+/// Polls up to [`PAGE_SIZE`] entries from logs that have a key per entry. Each round reads the next
+/// entry of every log that is not yet exhausted.
 async fn read_entries(node: &mut Node, offsets: &[(String, i64)]) -> Vec<Vec<Json<'static>>> {
     let mut entries = vec![Vec::new(); offsets.len()];
     let mut open: Vec<usize> = (0..offsets.len()).collect();
-    for step in 0..PAGE {
+    for step in 0..PAGE_SIZE {
         let keys = open.iter().map(|&log| {
             let (key, from) = &offsets[log];
             format!("log/{key}/{}", from + step)

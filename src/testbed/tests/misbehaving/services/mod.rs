@@ -36,11 +36,11 @@ trait Solution: 'static {
 #[derive(Default)]
 struct Pipes {
     now: Instant,
-    /// Messages that the node has not received yet.
+    /// Messages that the node has yet to read.
     input: VecDeque<Json<'static>>,
     output: Vec<u8>,
     /// When the current wait for a message times out, if ever.
-    waits_until: Option<Instant>,
+    deadline: Option<Instant>,
 }
 
 /// A node that handles one request at a time.
@@ -81,13 +81,16 @@ impl sans_io::Node for Program {
 
     fn end_turn(&mut self, now: Instant, out: &mut Vec<u8>) {
         self.pipes.borrow_mut().now = now;
-        let is_waiting = (self.code.as_mut()).poll(&mut Context::from_waker(Waker::noop()));
-        assert!(is_waiting.is_pending(), "a node runs for ever");
+        let status = self
+            .code
+            .as_mut()
+            .poll(&mut Context::from_waker(Waker::noop()));
+        assert!(status.is_pending(), "a node runs for ever");
         out.append(&mut self.pipes.borrow_mut().output);
     }
 
     fn poll_timeout(&self) -> Option<Instant> {
-        self.pipes.borrow().waits_until
+        self.pipes.borrow().deadline
     }
 }
 
@@ -123,7 +126,7 @@ impl Node {
     async fn receive_until(&self, end: Option<Instant>) -> Option<Json<'static>> {
         poll_fn(|_| {
             let pipes = &mut *self.pipes.borrow_mut();
-            pipes.waits_until = end;
+            pipes.deadline = end;
             match pipes.input.pop_front() {
                 None if end.is_none_or(|end| pipes.now < end) => Poll::Pending,
                 message => Poll::Ready(message),

@@ -9,7 +9,7 @@ use crate::tests::misbehaving::Bug::Program;
 use crate::tests::misbehaving::{ALL, Case, Fail, Pass, VALID, check, maelstrom, strict};
 
 /// A light run, and one whose transactions often touch the same lists.
-const FEW: &str = "workload txn-list-append --rate 80 --time-limit 2";
+const LIGHT: &str = "workload txn-list-append --rate 80 --time-limit 2";
 const CONTENDED: &str = "workload txn-list-append --rate 80 --time-limit 3 --key-count 2 \
                          --max-txn-length 6";
 
@@ -17,7 +17,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "executes transactions by cas of one value in lin-kv",
         bug: Program(|| start(Transactions::new(Variant::OneValue))),
-        runs: &[maelstrom(Pass, ALL, FEW, VALID)],
+        runs: &[maelstrom(Pass, ALL, LIGHT, VALID)],
     },
     Case {
         behaviour: "answers reads from the last state that it has had",
@@ -26,7 +26,7 @@ const CASES: &[Case] = &[
             maelstrom(
                 Fail,
                 ALL,
-                FEW,
+                LIGHT,
                 &[
                     "problem: stale read (G-single-item-realtime): T* ended before T*, but T* read key * without T",
                     "T*: stale read (G-single-item-realtime): T*, so T* came before T",
@@ -46,7 +46,7 @@ const CASES: &[Case] = &[
         runs: &[maelstrom(
             Fail,
             ALL,
-            FEW,
+            LIGHT,
             &[
                 "problem: aborted read (G1a): T* appended, although T* failed with definite error \
                  30",
@@ -62,7 +62,7 @@ const CASES: &[Case] = &[
             maelstrom(
                 Fail,
                 ALL,
-                FEW,
+                LIGHT,
                 &[
                     "problem: * (G*): T",
                     "n* -> lin-kv  cas key=",
@@ -72,7 +72,7 @@ const CASES: &[Case] = &[
             strict(
                 Fail,
                 ALL,
-                FEW,
+                LIGHT,
                 &["problem: n*'s final read of key * is missing *, which T* appended"],
             ),
         ],
@@ -190,12 +190,15 @@ impl Solution for Transactions {
             Variant::SeparateSteps => {
                 let mut completed = Vec::new();
                 for step in &steps {
-                    completed.extend(self.execute_at_once(node, std::slice::from_ref(step)).await);
+                    completed.extend(
+                        self.execute_atomically(node, std::slice::from_ref(step))
+                            .await,
+                    );
                 }
                 completed
             }
             Variant::StaleReads if !has_append => execute(&self.lists, &steps, false).1,
-            _ => self.execute_at_once(node, &steps).await,
+            _ => self.execute_atomically(node, &steps).await,
         };
         let is_rejected = |step| {
             let (is_append, _, value) = parts(step);
@@ -220,7 +223,7 @@ impl Transactions {
     }
 
     /// Executes the steps atomically on the value that holds all lists.
-    async fn execute_at_once(
+    async fn execute_atomically(
         &mut self,
         node: &mut Node,
         steps: &[Json<'static>],

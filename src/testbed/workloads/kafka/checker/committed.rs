@@ -56,7 +56,7 @@ impl Committed {
         problems: &mut Problems,
     ) {
         let commits = self.keys.entry(key).or_default();
-        let lists = match offset {
+        let prefix = match offset {
             Some(offset) => format!("{node} listed offset {offset} of key {key} as committed"),
             None => format!("{node} listed no committed offset for key {key}"),
         };
@@ -65,18 +65,18 @@ impl Committed {
                 Some(requested) => format!("the highest commit was {requested}"),
                 None => "no client had committed one".into(),
             };
-            problems.add_stricter(format!("{lists}, but {highest}"));
+            problems.add_stricter(format!("{prefix}, but {highest}"));
         }
         let peak = commits.listed.entry(node.to_owned()).or_default();
         // Offsets are never negative, so -1 means none.
         if let Some(before) = Peak::update(peak, when, offset.unwrap_or(-1)) {
-            let text = format!("{lists}, but had already acknowledged or listed offset {before}");
+            let text = format!("{prefix}, but had already acknowledged or listed offset {before}");
             problems.add_anomaly(Rule::Stricter, AnomalyKind::ForgottenCommit, text);
         } else if let Some(highest) = commits.acknowledged.filter(|_| is_final)
             && offset < Some(highest)
         {
             problems.add_stricter(format!(
-                "{lists} at the end of the run, but a node had acknowledged offset {highest}"
+                "{prefix} at the end of the run, but a node had acknowledged offset {highest}"
             ));
         }
     }

@@ -15,15 +15,15 @@ use crate::workloads::Problems;
 #[derive(Debug, Default)]
 pub struct FinalPolls {
     /// The messages returned, by node and key.
-    shown: BTreeMap<String, BTreeMap<i64, IntervalSet>>,
+    returned: BTreeMap<String, BTreeMap<i64, IntervalSet>>,
     /// The nodes whose final polls were cut short by a failed poll.
     interrupted: BTreeSet<String>,
 }
 
 impl FinalPolls {
-    pub fn add(&mut self, node: &str, shown: &Entries) {
-        let polls = self.shown.entry(node.to_owned()).or_default();
-        for (&key, entries) in shown {
+    pub fn add(&mut self, node: &str, returned: &Entries) {
+        let polls = self.returned.entry(node.to_owned()).or_default();
+        for (&key, entries) in returned {
             for (_, message) in entries {
                 polls.entry(key).or_default().insert(*message);
             }
@@ -37,16 +37,19 @@ impl FinalPolls {
 
     /// The nodes that replied to a final poll.
     pub fn nodes(&self) -> Vec<String> {
-        self.shown.keys().cloned().collect()
+        self.returned.keys().cloned().collect()
     }
 
     /// Reports messages that are missing from a node's final polls.
     pub fn check(&self, keys: &BTreeMap<i64, KeyLog>, problems: &mut Problems) {
-        for (node, shown) in &self.shown {
+        for (node, returned) in &self.returned {
             let mut missing = Vec::new();
             for (key, log) in keys {
                 for message in log.required_messages() {
-                    if shown.get(key).is_none_or(|shown| !shown.contains(message)) {
+                    if returned
+                        .get(key)
+                        .is_none_or(|returned| !returned.contains(message))
+                    {
                         missing.push(format!("{message} of key {key}"));
                     }
                 }

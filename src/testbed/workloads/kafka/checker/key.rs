@@ -14,7 +14,7 @@ pub struct KeyLog {
     pub was_empty: bool,
     /// Whether a poll returned this key even though it wasn't requested.
     pub was_unrequested: bool,
-    /// For each offset, the start time of the last poll whose reply stopped just short of it.
+    /// For each offset, the start of the last poll that stopped just short of it.
     ends: BTreeMap<i64, Mark>,
     /// The latest poll from each offset. A poll supersedes earlier ones at or above its offset.
     polls: BTreeMap<i64, OperationId>,
@@ -30,7 +30,8 @@ struct Message {
     known: Option<Mark>,
     is_acknowledged: bool,
     is_polled: bool,
-    /// Its offsets, each with the first operation to report it. A correct node assigns only one.
+    /// Its offsets, paired with the operation that first reported each. A correct node assigns only
+    /// one.
     offsets: Vec<(i64, OperationId)>,
     /// The error code, if its send failed with a definite error.
     rejected: Option<i64>,
@@ -138,7 +139,7 @@ impl KeyLog {
         problems: &mut Problems,
     ) {
         let sent = self.messages.entry(message).or_default();
-        if sent.offsets.iter().any(|(shown, _)| *shown == offset) {
+        if sent.offsets.iter().any(|(recorded, _)| *recorded == offset) {
             return;
         }
         let (send, item) = (sent.sent, item(key, message));
@@ -151,9 +152,9 @@ impl KeyLog {
             problems.add_about(found);
         }
         sent.offsets.push((offset, operation));
-        let here = self.entries.entry(offset).or_default();
-        here.push(message);
-        if let [other, _, ..] = here[..] {
+        let occupants = self.entries.entry(offset).or_default();
+        occupants.push(message);
+        if let [other, _, ..] = occupants[..] {
             let earlier = &self.messages[&other];
             let reported = earlier.offsets.iter().find(|(at, _)| *at == offset);
             let (_, reporter) = *reported.expect("an entry has its offset");

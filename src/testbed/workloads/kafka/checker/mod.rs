@@ -133,16 +133,16 @@ impl Log {
         }
     }
 
-    /// Records that a poll from the `requested` offsets returned the entries in `shown`.
+    /// Records that a poll from the `requested` offsets returned the entries in `returned`.
     pub fn handle_poll_ok(
         &mut self,
         [begun, replied]: [Mark; 2],
         (client, node): (usize, &str),
         requested: &Offsets,
-        shown: &Entries,
+        returned: &Entries,
     ) {
         let poll = OperationId { begun, client };
-        for (&key, entries) in shown {
+        for (&key, entries) in returned {
             let log = self.keys.entry(key).or_default();
             if !requested.contains_key(&key) {
                 log.was_unrequested = true;
@@ -161,7 +161,7 @@ impl Log {
         }
         for (&key, &from) in requested {
             self.keys.entry(key).or_default().add_request(from, poll);
-            let entries = shown.get(&key).map_or(&[][..], Vec::as_slice);
+            let entries = returned.get(&key).map_or(&[][..], Vec::as_slice);
             let highest = entries.iter().map(|(offset, _)| *offset).max();
             if entries.is_empty() || entries.len() < self.longest {
                 let end = highest.map_or(from, |offset| offset.saturating_add(1));
@@ -172,8 +172,8 @@ impl Log {
     }
 
     /// Records a final poll. The caller must also pass it to [`Log::handle_poll_ok`].
-    pub fn handle_final_poll(&mut self, node: &str, shown: &Entries) {
-        self.final_polls.add(node, shown);
+    pub fn handle_final_poll(&mut self, node: &str, returned: &Entries) {
+        self.final_polls.add(node, returned);
     }
 
     /// Records that a client at `node` lost its keys because one of its final polls failed.

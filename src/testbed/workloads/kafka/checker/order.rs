@@ -49,7 +49,7 @@ struct Sighting {
     operation: OperationId,
     /// The client's previous poll, if it returned the first message.
     previous: Option<OperationId>,
-    /// The offset that the poll asked for.
+    /// The offset that the poll requested.
     from: Option<i64>,
 }
 
@@ -102,8 +102,8 @@ impl Order {
             }
             _ => {}
         }
-        for two in entries.windows(2) {
-            self.add_pair((Pair::WithinPoll, two[0].1, two[1].1), || {
+        for window in entries.windows(2) {
+            self.add_pair((Pair::WithinPoll, window[0].1, window[1].1), || {
                 Sighting::new(node, poll)
             });
         }
@@ -185,19 +185,19 @@ fn describe_early_start(node: &str, key: i64, from: i64, first: i64) -> String {
     format!("a poll at {node} asked for key {key} from offset {from}, but got offset {first}")
 }
 
-/// Finds the first message skipped by a reply that jumps from offset `from` to `shown`, and returns
-/// it with a description.
+/// Finds the first message skipped by a reply that jumps from offset `from` to `returned`.
+/// Returns it with a description.
 fn find_skip(
     key: i64,
     entries: &BTreeMap<i64, Vec<i64>>,
     node: &str,
-    (from, shown): (i64, i64),
+    (from, returned): (i64, i64),
 ) -> Option<(i64, String)> {
-    let (offset, messages) = entries.range(from..shown).next()?;
+    let (offset, messages) = entries.range(from..returned).next()?;
     let message = messages[0];
     let text = format!(
         "a poll at {node} skipped offset {offset} of key {key} (message {message}) and returned \
-         offset {shown}"
+         offset {returned}"
     );
     Some((message, text))
 }

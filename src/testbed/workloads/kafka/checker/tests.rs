@@ -29,7 +29,7 @@ fn key_1(entries: &[(i64, i64)]) -> Entries {
     Entries::from([(1, entries.to_vec())])
 }
 
-/// Maps a node to the client that polls it, which has the same number.
+/// The client that polls this node. The two share a number.
 fn client(node: &str) -> usize {
     node[1..].parse().expect("a node")
 }
@@ -146,8 +146,8 @@ fn the_same_message_may_appear_under_two_keys() {
     log.handle_send_ok(Mark::at(50), SENDER, (2, 10), 0);
     assert_eq!(log.verdict().lost, [10]);
     let when = [110, 111].map(Mark::at);
-    let shown = Entries::from([(2, vec![(0, 10)])]);
-    log.handle_poll_ok(when, (1, "n1"), &Offsets::from([(2, 0)]), &shown);
+    let returned = Entries::from([(2, vec![(0, 10)])]);
+    log.handle_poll_ok(when, (1, "n1"), &Offsets::from([(2, 0)]), &returned);
     assert_eq!(problems(&log), NONE);
 }
 
@@ -157,8 +157,8 @@ fn incomplete_final_polls_at_one_node_break_only_our_own_rule() {
     poll(&mut log, 100, "n1", 0, &THREE);
     log.handle_final_poll("n1", &key_1(&THREE));
     log.handle_final_poll("n2", &key_1(&THREE[..2]));
-    let lacks = "n2 is missing 1 message that was acknowledged or seen: 12 of key 1".to_owned();
-    assert_eq!(problems_by_rules(&log), [vec![], vec![lacks]]);
+    let missing = "n2 is missing 1 message that was acknowledged or seen: 12 of key 1".to_owned();
+    assert_eq!(problems_by_rules(&log), [vec![], vec![missing]]);
     assert_eq!(log.verdict().lost, []);
 }
 
@@ -206,25 +206,25 @@ fn acknowledging_the_same_offset_twice_is_inconsistent() {
     let mut log = acknowledged(1);
     log.begin_send(send_of(3), 1, 11);
     log.handle_send_ok(Mark::at(50), 3, (1, 11), 0);
-    let two = "offset 0 of key 1 was assigned twice: to messages 10 and 11".to_owned();
-    assert!(problems(&log).contains(&two));
+    let conflict = "offset 0 of key 1 was assigned twice: to messages 10 and 11".to_owned();
+    assert!(problems(&log).contains(&conflict));
 }
 
 #[test]
 fn offsets_within_a_reply_must_increase() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (2, 12), (1, 11)]);
-    let back = "a poll at n1 returned offset 2 of key 1 before offset 1".to_owned();
-    assert!(problems(&log).contains(&back));
+    let out_of_order = "a poll at n1 returned offset 2 of key 1 before offset 1".to_owned();
+    assert!(problems(&log).contains(&out_of_order));
 }
 
 #[test]
-fn a_client_must_not_get_a_message_twice() {
+fn a_client_must_not_receive_a_message_twice() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
     poll(&mut log, 110, "n1", 2, &THREE[1..]);
-    let back = "a poll at n1 asked for key 1 from offset 2, but got offset 1".to_owned();
-    assert_eq!(problems_by_rules(&log), [vec![back], vec![]]);
+    let out_of_order = "a poll at n1 asked for key 1 from offset 2, but got offset 1".to_owned();
+    assert_eq!(problems_by_rules(&log), [vec![out_of_order], vec![]]);
 }
 
 #[test]
@@ -232,10 +232,10 @@ fn starting_at_the_wrong_offset_breaks_only_our_own_rule() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 1, &THREE);
     poll(&mut log, 100, "n2", 0, &THREE[1..]);
-    let back = "a poll at n1 asked for key 1 from offset 1, but got offset 0".to_owned();
+    let out_of_order = "a poll at n1 asked for key 1 from offset 1, but got offset 0".to_owned();
     let skip =
         "a poll at n2 skipped offset 0 of key 1 (message 10) and returned offset 1".to_owned();
-    assert_eq!(problems_by_rules(&log), [vec![], vec![skip, back]]);
+    assert_eq!(problems_by_rules(&log), [vec![], vec![skip, out_of_order]]);
 }
 
 #[test]
@@ -332,16 +332,16 @@ fn an_unrequested_key_fails_maelstrom_only_if_it_is_empty() {
     let mut log = acknowledged(1);
     let when = [100, 101].map(Mark::at);
     log.handle_poll_ok(when, (1, "n1"), &Offsets::new(), &key_1(&[]));
-    let [maelstroms, ours] = problems_by_rules(&log);
-    assert!(maelstroms[1].contains("crashes Maelstrom's checker"));
+    let [maelstrom, strict] = problems_by_rules(&log);
+    assert!(maelstrom[1].contains("crashes Maelstrom's checker"));
     let unrequested = "a poll at n1 returned key 1, which was not requested".to_owned();
-    assert_eq!(ours, std::slice::from_ref(&unrequested));
+    assert_eq!(strict, std::slice::from_ref(&unrequested));
     poll(&mut log, 110, "n1", 0, &THREE[..1]);
     assert_eq!(problems_by_rules(&log), [vec![], vec![unrequested]]);
 }
 
 #[test]
-fn a_requested_key_without_messages_is_only_a_note() {
+fn an_empty_requested_key_only_adds_a_note() {
     let mut log = Log::default();
     poll(&mut log, 100, "n1", 0, &[]);
     let verdict = log.verdict();

@@ -81,7 +81,7 @@ pub fn read_entries(body: &Json<'_>) -> Option<Entries> {
 }
 
 /// The first entry in a `poll_ok` that is not an `[offset, message]` pair.
-pub fn wrong_entry<'a>(body: &'a Json<'a>) -> Option<&'a Json<'a>> {
+pub fn find_malformed_entry<'a>(body: &'a Json<'a>) -> Option<&'a Json<'a>> {
     body.get("msgs")?
         .as_object()?
         .iter()

@@ -43,16 +43,16 @@ use crate::workloads::{
     Repetition, Rule, Verdict,
 };
 use bodies::{
-    encode_offsets, list_request, read_entries, read_offsets, request_with_offsets, send_request,
-    unknown_items, wrong_entry,
+    encode_offsets, find_malformed_entry, list_request, read_entries, read_offsets,
+    request_with_offsets, send_request, unknown_items,
 };
 use known::KnownOffsets;
 
 /// The fraction of operations that are assigns, as in Maelstrom.
-const ASSIGNS: f64 = 1.0 / 64.0;
+const ASSIGN_FRACTION: f64 = 1.0 / 64.0;
 
 /// The fraction of assigns that also name all keys with unseen messages, as in Maelstrom.
-const UNSEEN_ASSIGNS: f64 = 1.0 / 3.0;
+const UNSEEN_ASSIGN_FRACTION: f64 = 1.0 / 3.0;
 
 /// The mean time between a client's crashes, as in Maelstrom.
 const CRASH_INTERVAL: Duration = Duration::from_secs(30);
@@ -69,7 +69,7 @@ const MAX_RECORDED: usize = 40;
 #[derive(Debug, Default)]
 pub struct Kafka {
     pool: Pool,
-    /// The operation that was postponed for an assign: its key and, for a send, its message.
+    /// The operation postponed to make room for an assign: its key and, for a send, its message.
     postponed: Option<(i64, Option<i64>)>,
     clients: BTreeMap<usize, Client>,
     known: KnownOffsets,
@@ -90,18 +90,18 @@ struct Client {
 }
 
 /// The highest offset for each key, or -1 if it has no entries.
-fn highest_offsets(shown: &Entries) -> Offsets {
+fn highest_offsets(returned: &Entries) -> Offsets {
     let highest = |entries: &Vec<(i64, i64)>| entries.iter().map(|entry| entry.0).max();
-    shown
+    returned
         .iter()
         .map(|(&key, entries)| (key, highest(entries).unwrap_or(-1)))
         .collect()
 }
 
 /// The offsets to commit after a poll: the highest offset of each key with entries.
-fn offsets_to_commit(shown: &Entries) -> Offsets {
-    let mut offsets = highest_offsets(shown);
-    offsets.retain(|key, _| !shown[key].is_empty());
+fn offsets_to_commit(returned: &Entries) -> Offsets {
+    let mut offsets = highest_offsets(returned);
+    offsets.retain(|key, _| !returned[key].is_empty());
     offsets
 }
 
@@ -129,7 +129,7 @@ impl Kafka {
     /// Draws an assign to run in place of an operation on `key`.
     fn draw_assign(&self, key: i64, rng: &mut Rng) -> Operation {
         let mut keys = vec![key];
-        if rng.chance(UNSEEN_ASSIGNS) {
+        if rng.chance(UNSEEN_ASSIGN_FRACTION) {
             keys.extend(self.known.unseen_keys().filter(|&unseen| unseen != key));
         }
         list_request(keys.into_iter())
@@ -148,8 +148,8 @@ impl Kafka {
     }
 
     fn handle_poll_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
-        let Some(shown) = read_entries(body) else {
-            return Err(match wrong_entry(body) {
+        let Some(returned) = read_entries(body) else {
+            return Err(match find_malformed_entry(body) {
                 Some(entry) => format!(
                     "returned {} in a poll instead of an [offset, message] pair",
                     clip(&entry.to_string())
@@ -165,15 +165,15 @@ impl Kafka {
             self.checker.handle_unknown_item(&operation.node, &item);
         }
         self.checker
-            .handle_poll_ok(when, (operation.client, &operation.node), &from, &shown);
-        let committed = offsets_to_commit(&shown);
+            .handle_poll_ok(when, (operation.client, &operation.node), &from, &returned);
+        let committed = offsets_to_commit(&returned);
         self.checker
             .handle_commit_ok(when, &operation.node, &committed);
-        let highest = highest_offsets(&shown);
+        let highest = highest_offsets(&returned);
         let targets = &mut self.clients.entry(operation.client).or_default().targets;
         targets.retain(|key, target| highest.get(key).is_none_or(|offset| offset < target));
         if operation.is_final {
-            self.checker.handle_final_poll(&operation.node, &shown);
+            self.checker.handle_final_poll(&operation.node, &returned);
             if from.is_empty() {
                 self.checker.interrupt_final_polls(&operation.node);
             }
@@ -240,7 +240,7 @@ impl Load for Kafka {
 
     fn next_operation(&mut self, client: usize, rng: &mut Rng) -> Operation {
         let (key, message) = self.postponed.take().unwrap_or_else(|| self.pool.draw(rng));
-        if rng.chance(ASSIGNS) {
+        if rng.chance(ASSIGN_FRACTION) {
             self.postponed = Some((key, message));
             return self.draw_assign(key, rng);
         }
@@ -324,13 +324,13 @@ impl Load for Kafka {
         if operation.kind != Kind::Poll {
             return None;
         }
-        let shown = read_entries(body)?;
+        let returned = read_entries(body)?;
         let client = self.clients.entry(operation.client).or_default();
         let positions = &mut client.positions;
-        for (key, offset) in highest_offsets(&shown) {
+        for (key, offset) in highest_offsets(&returned) {
             raise(positions, key, offset.saturating_add(1));
         }
-        let offsets = offsets_to_commit(&shown);
+        let offsets = offsets_to_commit(&returned);
         if offsets.is_empty() {
             return None;
         }
@@ -363,8 +363,8 @@ impl Load for Kafka {
         if let Some(offset) = body.get("offset") {
             line.value("offset", offset);
         }
-        if let Some(shown) = body.get("msgs") {
-            line.value("msgs", shown);
+        if let Some(returned) = body.get("msgs") {
+            line.value("msgs", returned);
         }
         if let Some(listed) = body.get("offsets") {
             line.value("listed", listed);
@@ -416,14 +416,14 @@ impl Recovery for Kafka {
     }
 
     fn has_required(&self, body: &Json<'_>) -> Option<bool> {
-        let shown = read_entries(body)?;
-        let is_shown = |(key, offset): (&i64, &i64)| {
-            shown
+        let returned = read_entries(body)?;
+        let is_returned = |(key, offset): (&i64, &i64)| {
+            returned
                 .get(key)
                 .and_then(|entries| entries.first())
                 .is_some_and(|(first, _)| first == offset)
         };
-        Some(self.required.iter().all(is_shown))
+        Some(self.required.iter().all(is_returned))
     }
 }
 

@@ -8,7 +8,7 @@ struct Logs {
     entries: Entries,
     committed: Offsets,
     /// The maximum number of entries per key in a reply.
-    page: Option<usize>,
+    page_size: Option<usize>,
 }
 
 fn offsets(request: &Json<'_>) -> Offsets {
@@ -34,7 +34,7 @@ impl Logs {
             }
             Some("poll") => {
                 let requested = offsets(request);
-                encode_body("poll_ok", |body| self.show(&requested, body))
+                encode_body("poll_ok", |body| self.write_entries(&requested, body))
             }
             Some("commit_offsets") => {
                 for (key, offset) in offsets(request) {
@@ -49,15 +49,15 @@ impl Logs {
         }
     }
 
-    fn show(&self, requested: &Offsets, body: &mut Object<'_>) {
+    fn write_entries(&self, requested: &Offsets, body: &mut Object<'_>) {
         body.object("msgs", |msgs| {
             for (key, from) in requested {
                 let log = self.entries.get(key).map_or(&[][..], Vec::as_slice);
-                let page = self.page.unwrap_or(usize::MAX);
+                let page_size = self.page_size.unwrap_or(usize::MAX);
                 let pairs = log
                     .iter()
                     .filter(|(offset, _)| offset >= from)
-                    .take(page)
+                    .take(page_size)
                     .map(|&(offset, message)| {
                         Json::Array(vec![Json::Int(offset), Json::Int(message)])
                     });
@@ -67,15 +67,18 @@ impl Logs {
     }
 }
 
-/// Runs the load and returns its problems. Before each request, `damage` is called with the logs,
+/// Runs the load and returns its problems. Before each request, `corrupt` is called with the logs,
 /// the node and the request.
-fn run(page: Option<usize>, mut damage: impl FnMut(&mut Logs, usize, &Json<'_>)) -> Vec<String> {
+fn run(
+    page_size: Option<usize>,
+    mut corrupt: impl FnMut(&mut Logs, usize, &Json<'_>),
+) -> Vec<String> {
     let mut logs = Logs {
-        page,
+        page_size,
         ..Logs::default()
     };
     problems(&mut Kafka::default(), |node, request| {
-        damage(&mut logs, node, request);
+        corrupt(&mut logs, node, request);
         logs.reply(request)
     })
 }
@@ -187,8 +190,8 @@ fn new_and_crashed_clients_have_no_keys_to_poll() {
 fn a_poll_commits_the_last_offset_of_each_nonempty_key() {
     let (mut load, mut rng) = (Kafka::default(), Rng::new(1, "clients"));
     let poll = next(&mut load, &mut rng, Kind::Poll);
-    let shown = r#"{"type":"poll_ok","msgs":{"1":[[3,1],[4,2]],"2":[]}}"#;
-    let commit = reply(&mut load, &poll, shown).expect("a commit");
+    let returned = r#"{"type":"poll_ok","msgs":{"1":[[3,1],[4,2]],"2":[]}}"#;
+    let commit = reply(&mut load, &poll, returned).expect("a commit");
     assert_eq!(commit.kind, Kind::CommitOffsets);
     assert_eq!(commit.fields[0].1.to_string(), r#"{"1":4}"#);
     let empty = r#"{"type":"poll_ok","msgs":{"1":[],"2":null}}"#;

@@ -4,8 +4,8 @@
 //! of the first group only reads, and all other clients write and compare-and-set. Only the first
 //! group's keys are ever read, because Jepsen's `reserve` counts clients across all groups.
 //!
-//! A group moves to a new key once more than [`MAX_PROCESSES`] clients have used the old one. A
-//! client counts as new after an unknown outcome.
+//! A group moves to a new key once more than [`MAX_PROCESSES`] clients have used the old one. After
+//! an unknown outcome, a client counts as a new one.
 
 use std::time::Duration;
 
@@ -25,12 +25,12 @@ const VALUES: u64 = 5;
 /// The maximum number of clients per key.
 ///
 /// With more than ten nodes, a single group exceeds this and Maelstrom starts no operations at all.
-/// The testbed uses [`MORE_PROCESSES`] instead.
+/// The testbed uses [`EXTRA_PROCESSES`] instead.
 const MAX_PROCESSES: usize = 20;
 
 /// The number of replacement clients allowed per key when its group exceeds [`MAX_PROCESSES`]. This
 /// matches the allowance with five nodes.
-const MORE_PROCESSES: usize = 10;
+const EXTRA_PROCESSES: usize = 10;
 
 /// The minimum client timeout.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -81,7 +81,7 @@ impl LinKv {
         }
         let group = &mut self.groups[client / size];
         let limit = if size > MAX_PROCESSES {
-            size + MORE_PROCESSES
+            size + EXTRA_PROCESSES
         } else {
             MAX_PROCESSES
         };

@@ -23,7 +23,7 @@ use crate::workloads::transactions::graph;
 /// completes. A hundred million edges take about a second.
 const MAX_STEPS: usize = 100_000_000;
 
-/// The cap on stored dependencies. Any more would take over half a gibibyte.
+/// The cap on stored dependencies. More would take over 512 MiB.
 const MAX_EDGES: usize = 5_000_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -28,10 +28,10 @@ fn closure(count: usize, edges: &[(usize, usize)]) -> Vec<Vec<bool>> {
     edges
         .iter()
         .for_each(|&(from, to)| reaches[from][to] = true);
-    for by in 0..count {
+    for via in 0..count {
         for from in 0..count {
             for to in 0..count {
-                reaches[from][to] |= reaches[from][by] && reaches[by][to];
+                reaches[from][to] |= reaches[from][via] && reaches[via][to];
             }
         }
     }
@@ -76,9 +76,9 @@ fn forbidden_cycles_agree_with_brute_force() {
             let reaches = closure(count, &flow);
             let has_flow = has_loop(reaches.clone());
             // Each non-rw edge may be followed by one rw edge.
-            let extended = flow.iter().flat_map(|&(from, by)| {
+            let extended = flow.iter().flat_map(|&(from, via)| {
                 rw.iter()
-                    .filter(move |(start, _)| *start == by)
+                    .filter(move |(start, _)| *start == via)
                     .map(move |&(_, to)| (from, to))
             });
             let forked = [flow.clone(), extended.collect()].concat();

@@ -268,11 +268,11 @@ impl<'a> Analysis<'a> {
     /// Reports acknowledged appends that are missing from a final read.
     pub fn check_final_reads(&mut self) {
         for (node, key, elements) in &self.history.final_reads {
-            let shown: BTreeSet<i64> = elements.iter().copied().collect();
+            let returned: BTreeSet<i64> = elements.iter().copied().collect();
             let appends = self.writers.range((*key, i64::MIN)..=(*key, i64::MAX));
             for (&(_, element), &(number, _)) in appends {
                 let is_done = matches!(self.outcome(number), Outcome::Done { .. });
-                if is_done && !shown.contains(&element) {
+                if is_done && !returned.contains(&element) {
                     self.problems.add_stricter(format!(
                         "{node}'s final read of key {key} is missing {element}, which T{number} \
                          appended"

@@ -18,7 +18,7 @@ impl Lists {
     /// Reports anomalies in `node`'s reply to transaction `number`.
     pub(super) fn check_reply(&mut self, node: &str, number: usize, steps: &[Step]) {
         let mut expected: BTreeMap<i64, Expected> = BTreeMap::new();
-        let mut shown: BTreeSet<(i64, i64)> = BTreeSet::new();
+        let mut returned: BTreeSet<(i64, i64)> = BTreeSet::new();
         for step in steps {
             match step {
                 Step::Other(key) => {
@@ -29,7 +29,7 @@ impl Lists {
                     self.anomalies.add(AnomalyKind::NotAList, &[number], text);
                 }
                 Step::Append(key, element) => {
-                    if self.models.forbids_dirty_reads() && shown.contains(&(*key, *element)) {
+                    if self.models.forbids_dirty_reads() && returned.contains(&(*key, *element)) {
                         let text = format!(
                             "T{number} at {node} read {element} from key {key} before it \
                              appended {element}"
@@ -44,7 +44,7 @@ impl Lists {
                     if let Some(expected) = expected.get(key) {
                         self.check_expected(node, number, *key, elements, expected);
                     }
-                    shown.extend(elements.iter().map(|&element| (*key, element)));
+                    returned.extend(elements.iter().map(|&element| (*key, element)));
                     let (is_whole, elements) = (true, elements.clone());
                     expected.insert(*key, Expected { is_whole, elements });
                 }
@@ -53,10 +53,10 @@ impl Lists {
     }
 
     fn check_duplicates(&mut self, node: &str, number: usize, key: i64, elements: &[i64]) {
-        let mut once = BTreeSet::new();
-        if let Some(twice) = elements.iter().find(|element| !once.insert(**element)) {
+        let mut seen = BTreeSet::new();
+        if let Some(duplicate) = elements.iter().find(|element| !seen.insert(**element)) {
             let text = format!(
-                "T{number} at {node} read {twice} twice in one list of key {key}, but it was \
+                "T{number} at {node} read {duplicate} twice in one list of key {key}, but it was \
                  appended once"
             );
             self.anomalies

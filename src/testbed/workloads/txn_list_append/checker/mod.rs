@@ -40,7 +40,7 @@ use hubcast::json::Json;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::Describe;
 use crate::workloads::transactions::load::Checker;
-use crate::workloads::transactions::{Consistency, NOTHING_READ, TOO_MANY};
+use crate::workloads::transactions::{Consistency, NOTHING_READ, TOO_MANY_DEPENDENCIES};
 use crate::workloads::{Mark, Operation, OperationId, Problems, Verdict, elements};
 use analysis::{Analysis, Reason};
 use versions::{VersionId, Versions};
@@ -181,7 +181,7 @@ impl Checker for Lists {
             verdict.warnings.push(NOTHING_READ.into());
         }
         if !is_complete {
-            verdict.undecided.push(TOO_MANY.into());
+            verdict.undecided.push(TOO_MANY_DEPENDENCIES.into());
         }
         verdict
     }
@@ -191,7 +191,9 @@ impl Lists {
     fn handle_txn_ok(&mut self, node: &str, number: usize, steps: &[Step]) {
         let requested = self.requested.remove(&number).unwrap_or_default();
         let is_same = |(requested, done): (&Step, &Step)| match (requested, done) {
-            (Step::Read(key, _), Step::Read(shown, _) | Step::Other(shown)) => key == shown,
+            (Step::Read(key, _), Step::Read(returned, _) | Step::Other(returned)) => {
+                key == returned
+            }
             (requested, done) => requested == done,
         };
         let steps_match =
@@ -269,8 +271,8 @@ const MAX_SHOWN: usize = 8;
 fn format_list(elements: &[i64]) -> String {
     let hidden = elements.len().saturating_sub(MAX_SHOWN);
     let more = (hidden > 0).then(|| "..".to_owned());
-    let shown = elements[hidden..].iter().map(i64::to_string);
-    let parts: Vec<String> = more.into_iter().chain(shown).collect();
+    let returned = elements[hidden..].iter().map(i64::to_string);
+    let parts: Vec<String> = more.into_iter().chain(returned).collect();
     format!("[{}]", parts.join(", "))
 }
 

@@ -44,8 +44,8 @@ impl HistoryAnalysis<'_> {
             }
         }
         for (number, writes) in self.writes.iter().enumerate() {
-            let counts = with_final && self.committed[number];
-            for (&key, &value) in writes.iter().filter(|_| counts) {
+            let is_included = with_final && self.committed[number];
+            for (&key, &value) in writes.iter().filter(|_| is_included) {
                 let Some(last) = self.last.get(&key).copied().flatten() else {
                     continue;
                 };
@@ -84,7 +84,7 @@ impl HistoryAnalysis<'_> {
         &mut self,
         cycle: Cycle,
         edges: &Edges,
-        is_ours: bool,
+        is_stricter: bool,
         reported: &mut BTreeSet<usize>,
     ) {
         let kind = AnomalyKind::Cycle(cycle, Order::Any);
@@ -100,7 +100,7 @@ impl HistoryAnalysis<'_> {
                 .map(|(&from, &to)| edges[&(from, to)].describe(from, to))
                 .collect();
             let problem = format!("{}: {}", kind.label(), steps.join("; "));
-            if is_ours {
+            if is_stricter {
                 self.problems.add_anomaly(Rule::Stricter, kind, problem);
             } else {
                 self.add_contradiction(kind, &cycle, problem);

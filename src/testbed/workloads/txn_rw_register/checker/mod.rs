@@ -86,7 +86,9 @@ use hubcast::json::Json;
 
 use crate::workloads::transactions::anomalies::contradict;
 use crate::workloads::transactions::load::Checker;
-use crate::workloads::transactions::{Consistency, NOTHING_READ, TOO_MANY, report_empty_graph};
+use crate::workloads::transactions::{
+    Consistency, NOTHING_READ, TOO_MANY_DEPENDENCIES, report_empty_graph,
+};
 use crate::workloads::{AnomalyKind, Mark, Operation, OperationId, Problems, Verdict};
 
 /// One step of a transaction.
@@ -130,9 +132,9 @@ enum Outcome {
 #[derive(Debug, PartialEq)]
 struct Reply {
     node: String,
-    /// When it started and ended.
+    /// When the transaction started and ended.
     when: [Mark; 2],
-    /// The number of transactions that had begun by then.
+    /// The number of transactions that had begun when it ended.
     ended: usize,
     /// Whether the transaction is a final read.
     is_final: bool,
@@ -198,7 +200,10 @@ impl Checker for Registers {
         let has_cycles = analysis.check_cycles();
         // One cycle is enough to fail the run, so don't look for more.
         if !has_cycles && !analysis.check_strong_models() {
-            analysis.verdict.undecided.push(TOO_MANY.into());
+            analysis
+                .verdict
+                .undecided
+                .push(TOO_MANY_DEPENDENCIES.into());
         }
         analysis.check_writers();
         if !analysis.has_order() && !self.has_other_keys {
@@ -234,7 +239,9 @@ impl Registers {
         let ended = self.txns.len();
         let txn = &mut self.txns[number];
         let is_same = |(requested, done): (&Step, &Step)| match (requested, done) {
-            (Step::Read(key, _), Step::Read(shown, _) | Step::Other(shown)) => key == shown,
+            (Step::Read(key, _), Step::Read(returned, _) | Step::Other(returned)) => {
+                key == returned
+            }
             (requested, done) => requested == done,
         };
         let steps_match =
@@ -368,7 +375,7 @@ impl<'a> HistoryAnalysis<'a> {
             },
         };
         if analysis.is_read_committed {
-            analysis.follow_nodes();
+            analysis.track_node_states();
         }
         analysis
     }
@@ -381,14 +388,14 @@ impl<'a> HistoryAnalysis<'a> {
     }
 
     /// Maps each version to the transactions that overwrote it, meaning that they read it and then
-    /// wrote the key. For an empty key, that is every writer. `counts` selects which transactions
-    /// to include.
+    /// wrote the key. For an empty key, that is every writer. `is_included` selects which
+    /// transactions count.
     fn overwriters(
         &self,
-        counts: impl Fn(usize) -> bool,
+        is_included: impl Fn(usize) -> bool,
     ) -> BTreeMap<(i64, Option<i64>), Vec<usize>> {
         let mut overwriters: BTreeMap<_, Vec<usize>> = BTreeMap::new();
-        for number in (0..self.txns.len()).filter(|&number| counts(number)) {
+        for number in (0..self.txns.len()).filter(|&number| is_included(number)) {
             for &key in self.writes[number].keys() {
                 overwriters.entry((key, None)).or_default().push(number);
                 if let Some(&read @ Some(_)) = self.reads[number].get(&key) {

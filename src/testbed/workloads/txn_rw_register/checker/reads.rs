@@ -38,26 +38,26 @@ impl HistoryAnalysis<'_> {
                     let text = format!("T{number} at {node} {text}");
                     self.add_contradiction(kind, &[number, writer], text);
                 }
-                let (txn, shown) = (format!("T{number} at {node}"), format_value(value));
+                let (txn, returned) = (format!("T{number} at {node}"), format_value(value));
                 let writer = value.map(|value| self.writer.get(&(key, value)));
                 match (before, writer) {
                     (Some((before, true)), _) => self.problems.add_stricter(format!(
-                        "{txn} wrote {} to key {key} and then read {shown} from it",
+                        "{txn} wrote {} to key {key} and then read {returned} from it",
                         format_value(before)
                     )),
                     (Some((before, false)), _) if self.is_read_committed => {
                         self.problems.add_stricter(format!(
                             "{txn} read key {key} twice with no write in between, but got {} and \
-                             then {shown}",
+                             then {returned}",
                             format_value(before)
                         ));
                     }
                     (None, Some(None)) => self.problems.add_stricter(format!(
-                        "{txn} read {shown} from key {key}, which no transaction wrote"
+                        "{txn} read {returned} from key {key}, which no transaction wrote"
                     )),
                     (None, Some(Some(&writer))) if writer == number => {
                         self.problems.add_stricter(format!(
-                            "{txn} read {shown} from key {key}, which it wrote only later"
+                            "{txn} read {returned} from key {key}, which it wrote only later"
                         ));
                     }
                     _ => {}
@@ -90,7 +90,7 @@ impl HistoryAnalysis<'_> {
     /// Reports final reads that disagree, and any lost writes they reveal.
     pub(super) fn check_final_reads(&mut self) {
         let mut first: BTreeMap<i64, (&str, Option<i64>)> = BTreeMap::new();
-        let mut disagree = BTreeSet::new();
+        let mut disputed = BTreeSet::new();
         for (txn, reads) in self.txns.iter().zip(&self.reads) {
             let Some(Reply {
                 node,
@@ -101,18 +101,18 @@ impl HistoryAnalysis<'_> {
                 continue;
             };
             for (&key, &value) in reads {
-                let (other, shows) = *first.entry(key).or_insert((node, value));
-                if shows != value {
-                    disagree.insert(key);
+                let (other, first_value) = *first.entry(key).or_insert((node, value));
+                if first_value != value {
+                    disputed.insert(key);
                     self.final_problems.add_stricter(format!(
                         "final reads of key {key} differ: {other} returned {}, {node} returned {}",
-                        format_value(shows),
+                        format_value(first_value),
                         format_value(value)
                     ));
                 }
             }
         }
-        first.retain(|key, _| !disagree.contains(key));
+        first.retain(|key, _| !disputed.contains(key));
         self.last = first
             .iter()
             .map(|(&key, &(_, value))| (key, value))
@@ -152,7 +152,7 @@ impl HistoryAnalysis<'_> {
                 writers.entry(write).or_default().push(number);
             }
         }
-        let shown: BTreeSet<_> = self
+        let returned: BTreeSet<_> = self
             .reads
             .iter()
             .flatten()
@@ -160,7 +160,7 @@ impl HistoryAnalysis<'_> {
             .collect();
         for ((key, value), writers) in writers {
             if let [one, other, ..] = writers[..]
-                && shown.contains(&(key, value))
+                && returned.contains(&(key, value))
             {
                 let text = format!(
                     "the replies to T{one} and T{other} both contain a write of {} to key {key}, \

@@ -43,8 +43,9 @@ impl HistoryAnalysis<'_> {
         if models.forbids_lost_updates() {
             self.check_updates(&mut anomalies);
         }
-        let has_cycles = models.forbids(Cycle::ReadSkew, Order::Any) || models.order() > Order::Any;
-        let is_complete = !has_cycles
+        let forbids_cycles =
+            models.forbids(Cycle::ReadSkew, Order::Any) || models.order() > Order::Any;
+        let is_complete = !forbids_cycles
             || self
                 .dependencies()
                 .report_cycles(models, &mut anomalies, self);

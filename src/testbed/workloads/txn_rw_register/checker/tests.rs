@@ -64,7 +64,7 @@ fn a_serial_history_is_valid() {
 }
 
 #[test]
-fn stale_reads_and_crossing_blind_writes_are_valid() {
+fn stale_reads_and_concurrent_blind_writes_are_valid() {
     // The two nodes start out knowing nothing of each other's writes.
     let txns: [&[Step]; 4] = [
         &[w(1, 1), nil(2)],
@@ -224,7 +224,7 @@ fn a_read_that_sees_one_of_two_writes_is_torn() {
 }
 
 #[test]
-fn writes_that_follow_reads_can_prove_that_a_read_is_torn() {
+fn writes_follow_reads_order_can_reveal_a_torn_read() {
     let txns: [&[Step]; 4] = [
         &[w(2, 1)],
         &[r(2, 1), w(2, 2)],

@@ -12,49 +12,52 @@ const MAX_CHAIN: usize = 1000;
 
 impl HistoryAnalysis<'_> {
     /// Determines the value that each node held at the start of each of its transactions.
-    pub(super) fn follow_nodes(&mut self) {
-        let mut moments: Vec<(Mark, bool, usize, &str)> = Vec::new();
+    pub(super) fn track_node_states(&mut self) {
+        let mut events: Vec<(Mark, bool, usize, &str)> = Vec::new();
         for (number, txn) in self.txns.iter().enumerate() {
             if let Some(Reply { node, when, .. }) = txn.done() {
-                moments.push((when[0], false, number, node));
-                moments.push((when[1], true, number, node));
+                events.push((when[0], false, number, node));
+                events.push((when[1], true, number, node));
             }
         }
         // On a tie, starts sort before ends, so the transactions count as concurrent.
-        moments.sort_unstable();
-        let mut has: BTreeMap<(&str, i64), Option<i64>> = BTreeMap::new();
-        for (_, is_end, number, node) in moments {
+        events.sort_unstable();
+        let mut node_values: BTreeMap<(&str, i64), Option<i64>> = BTreeMap::new();
+        for (_, is_end, number, node) in events {
             let (reads, writes) = (&self.reads[number], &self.writes[number]);
             if is_end {
-                has.extend(reads.iter().map(|(&key, &value)| ((node, key), value)));
+                node_values.extend(reads.iter().map(|(&key, &value)| ((node, key), value)));
                 for (&key, &value) in writes {
-                    has.insert((node, key), Some(value));
+                    node_values.insert((node, key), Some(value));
                 }
                 continue;
             }
             for &key in writes.keys() {
-                if let Some(&value) = has.get(&(node, key)) {
+                if let Some(&value) = node_values.get(&(node, key)) {
                     self.previous.insert((number, key), value);
                 }
             }
-            for (&key, &shown) in reads {
-                if let Some(&had) = has.get(&(node, key)).filter(|&&had| had != shown) {
-                    self.changes.push((number, key, had, shown));
+            for (&key, &returned) in reads {
+                if let Some(&held) = node_values
+                    .get(&(node, key))
+                    .filter(|&&held| held != returned)
+                {
+                    self.changes.push((number, key, held, returned));
                 }
             }
         }
     }
 
     pub(super) fn check_node_states(&mut self) {
-        for (number, key, had, shown) in std::mem::take(&mut self.changes) {
-            let Some(version) = had.filter(|&had| self.is_older(key, shown, had)) else {
+        for (number, key, held, returned) in std::mem::take(&mut self.changes) {
+            let Some(version) = held.filter(|&held| self.is_older(key, returned, held)) else {
                 continue;
             };
             let node = self.txns[number].done().map_or("", |done| &done.node);
             self.problems.add_stricter(format!(
                 "T{number} at {node} went back in time: it read {} from key {key}, but {node} \
                  already had the newer {version}",
-                format_value(shown)
+                format_value(returned)
             ));
         }
     }
@@ -99,16 +102,16 @@ impl HistoryAnalysis<'_> {
                     continue;
                 };
                 let torn = self.writes[writer].iter().find_map(|(&other, &missing)| {
-                    let shown = *reads.get(&other)?;
-                    (shown != Some(missing) && self.is_older(other, shown, missing))
-                        .then_some((other, missing, shown))
+                    let returned = *reads.get(&other)?;
+                    (returned != Some(missing) && self.is_older(other, returned, missing))
+                        .then_some((other, missing, returned))
                 });
-                if let Some((other, missing, shown)) = torn.filter(|_| reported.insert(writer)) {
+                if let Some((other, missing, returned)) = torn.filter(|_| reported.insert(writer)) {
                     let node = self.txns[number].done().map_or("", |done| &done.node);
                     self.problems.add_stricter(format!(
                         "T{number} at {node} is torn: it saw T{writer}'s write of {value} to key \
                          {key}, but in key {other} it saw {} instead of T{writer}'s {missing}",
-                        format_value(shown)
+                        format_value(returned)
                     ));
                 }
             }
@@ -117,14 +120,14 @@ impl HistoryAnalysis<'_> {
 
     /// Measures the stable latency of each transaction with at least one write that was read.
     pub(super) fn measure_latencies(&mut self) {
-        // For each version, when its first read ended and its last read began.
-        let mut shown: BTreeMap<(i64, Option<i64>), (Mark, Mark)> = BTreeMap::new();
+        // For each version, the end of its first read and the start of its last.
+        let mut returned: BTreeMap<(i64, Option<i64>), (Mark, Mark)> = BTreeMap::new();
         for (txn, reads) in self.txns.iter().zip(&self.reads) {
             let Some([begun, ended]) = txn.done().map(|done| done.when) else {
                 continue;
             };
             for (&key, &value) in reads {
-                let (first, last) = shown.entry((key, value)).or_insert((ended, begun));
+                let (first, last) = returned.entry((key, value)).or_insert((ended, begun));
                 (*first, *last) = (ended.min(*first), begun.max(*last));
             }
         }
@@ -134,7 +137,7 @@ impl HistoryAnalysis<'_> {
             }
             let read = writes
                 .iter()
-                .filter_map(|(&k, &v)| Some(shown.get(&(k, Some(v)))?.0));
+                .filter_map(|(&k, &v)| Some(returned.get(&(k, Some(v)))?.0));
             let replied = self.txns[number].done().map(|done| done.when[1]);
             let Some(first) = read.min() else {
                 self.verdict.never_read += 1;
@@ -143,8 +146,8 @@ impl HistoryAnalysis<'_> {
             let known = replied.map_or(first, |replied| replied.min(first));
             let last_absent = writes
                 .iter()
-                .filter(|&(&key, &value)| shown.contains_key(&(key, Some(value))))
-                .filter_map(|(&key, &value)| self.last_absent(&shown, key, value))
+                .filter(|&(&key, &value)| returned.contains_key(&(key, Some(value))))
+                .filter_map(|(&key, &value)| self.last_absent(&returned, key, value))
                 .max();
             self.verdict.add_stable(number as i64, known, last_absent);
         }
@@ -153,11 +156,11 @@ impl HistoryAnalysis<'_> {
     /// The start of the last read of `key` that returned a version older than `value`.
     fn last_absent(
         &self,
-        shown: &BTreeMap<(i64, Option<i64>), (Mark, Mark)>,
+        returned: &BTreeMap<(i64, Option<i64>), (Mark, Mark)>,
         key: i64,
         value: i64,
     ) -> Option<Mark> {
-        shown
+        returned
             .range((key, None)..=(key, Some(i64::MAX)))
             .filter(|((_, other), _)| self.is_older(key, *other, value))
             .map(|(_, (_, last))| *last)

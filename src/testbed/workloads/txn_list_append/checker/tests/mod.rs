@@ -255,8 +255,8 @@ fn each_anomaly_names_its_transactions() {
     ];
     for (history, expected) in cases {
         let problems = problems("strict-serializable", history);
-        let is_there = problems.iter().any(|problem| problem == expected);
-        assert!(is_there, "{history}: {problems:#?}");
+        let is_reported = problems.iter().any(|problem| problem == expected);
+        assert!(is_reported, "{history}: {problems:#?}");
     }
     let session = problems("strong-session-serializable", ":ax1; :rx");
     let expected = "stale read (G-single-item-process): one client sent T0 before T1, but ";

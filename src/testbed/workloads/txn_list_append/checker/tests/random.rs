@@ -10,7 +10,7 @@ use crate::support::rng::Rng;
 #[derive(Clone, Debug)]
 struct SimpleTxn {
     steps: Vec<Step>,
-    /// The number of transactions begun so far, at its start and at its end.
+    /// How many transactions had begun when this one started, and when it ended.
     span: [usize; 2],
     is_done: bool,
 }
@@ -103,31 +103,31 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<SimpleTxn>) {
 
 /// Whether some order of these transactions explains all reads. A transaction without a reply may
 /// be left out.
-fn has_order(left: &[SimpleTxn], lists: &BTreeMap<i64, Vec<i64>>, in_real_time: bool) -> bool {
-    if left.iter().all(|txn| !txn.is_done) {
+fn has_order(remaining: &[SimpleTxn], lists: &BTreeMap<i64, Vec<i64>>, in_real_time: bool) -> bool {
+    if remaining.iter().all(|txn| !txn.is_done) {
         return true;
     }
-    (0..left.len()).any(|position| {
-        let mut left = left.to_vec();
-        let next = left.remove(position);
+    (0..remaining.len()).any(|position| {
+        let mut remaining = remaining.to_vec();
+        let next = remaining.remove(position);
         let is_late = |txn: &SimpleTxn| txn.is_done && txn.span[1] <= next.span[0];
-        if in_real_time && left.iter().any(is_late) {
+        if in_real_time && remaining.iter().any(is_late) {
             return false;
         }
         let mut lists = lists.clone();
         for step in &next.steps {
             match step {
                 Step::Append(key, element) => lists.entry(*key).or_default().push(*element),
-                Step::Read(key, shown) => {
+                Step::Read(key, returned) => {
                     let list = lists.get(key).map_or(&[][..], Vec::as_slice);
-                    if next.is_done && list != shown {
+                    if next.is_done && list != returned {
                         return false;
                     }
                 }
                 Step::Other(_) => {}
             }
         }
-        has_order(&left, &lists, in_real_time)
+        has_order(&remaining, &lists, in_real_time)
     })
 }
 
