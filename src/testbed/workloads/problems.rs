@@ -66,7 +66,8 @@ impl CheckId {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProblemId {
     Check(CheckId),
-    Anomaly(AnomalyKind),
+    /// The first contradiction of this kind.
+    Contradiction(AnomalyKind),
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -271,7 +272,10 @@ impl Problems {
     pub fn summary_of(&self, id: ProblemId) -> Option<String> {
         let group = self.groups.iter().find(|group| match id {
             ProblemId::Check(check) => group.check == check,
-            ProblemId::Anomaly(kind) => group.check.anomaly == Some(kind),
+            ProblemId::Contradiction(kind) => {
+                group.check.anomaly == Some(kind)
+                    && self.contradictions.iter().any(|found| found.kind == kind)
+            }
         })?;
         Some(group.summary())
     }

@@ -154,7 +154,7 @@ impl Explainer for Witnesses<'_> {
                 cause.count += 1;
             } else if causes.len() < MAX_CAUSES {
                 let mut cause = Cause::new(self.describe(item, witness), command);
-                cause.kind = CauseKind::Rule(ProblemId::Anomaly(anomaly));
+                cause.kind = CauseKind::Rule(ProblemId::Contradiction(anomaly));
                 cause.timeline.take_if(|_| !causes.is_empty());
                 causes.push(cause);
             }
