@@ -54,7 +54,7 @@ impl Session {
         let request = format!("{first} HTTP/1.1\r\n{fields}Content-Length: {length}\r\n\r\n{body}");
         stream.write_all(request.as_bytes()).expect("a request");
         let mut response = String::new();
-        stream.read_to_string(&mut response).expect("an answer");
+        stream.read_to_string(&mut response).expect("a reply");
         response
     }
 

@@ -72,7 +72,7 @@ fn run_sh_starts_the_testbed_through_cargo() {
 #[test]
 fn run_sh_finds_its_sources_through_two_symbolic_links() {
     let links = empty_dir("links");
-    std::fs::create_dir(links.join("a folder")).expect("a folder");
+    std::fs::create_dir(links.join("a folder")).expect("a directory");
     symlink(root().join("run.sh"), links.join("a folder/absolute")).expect("a link");
     symlink("a folder/absolute", links.join("relative")).expect("a link");
     let output = run(command("linked", &links.join("relative"), &["trace"]));
@@ -89,7 +89,7 @@ fn run_sh_ignores_cdpath() {
     let elsewhere = empty_dir("cdpath");
     let root = root();
     let name = root.file_name().expect("a name");
-    std::fs::create_dir(elsewhere.join(name)).expect("a folder");
+    std::fs::create_dir(elsewhere.join(name)).expect("a directory");
     let script = Path::new(name).join("run.sh");
     let mut command = command("cdpath", &script, &["trace"]);
     command

@@ -57,8 +57,10 @@ pub fn check_figure(figure: &Figure<'_>, printed: &str) -> Option<Mismatch> {
             correct_number: None,
         }),
         Ok(result) => {
-            let decimals = figure.number.split_once('.');
-            let decimals = decimals.map_or(0, |(_, decimals)| decimals.len());
+            let decimals = figure
+                .number
+                .split_once('.')
+                .map_or(0, |(_, decimals)| decimals.len());
             let result = format!("{result:.decimals$}");
             (result != figure.number).then(|| Mismatch {
                 reason: format!("is {result}"),

@@ -72,7 +72,7 @@ pub fn resolve(page: &str, target: &str) -> String {
 /// Lists the files in a directory, recursively.
 pub fn find_files(dir: &str) -> Vec<String> {
     std::fs::read_dir(root().join(dir))
-        .expect("a folder")
+        .expect("a directory")
         .map(|entry| entry.expect("an entry").file_name())
         .map(|name| format!("{dir}/{}", name.to_string_lossy()))
         .flat_map(|path| {

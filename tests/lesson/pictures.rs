@@ -23,7 +23,7 @@ fn the_animation_matches_its_runs() {
     let drawn = std::fs::read(root().join("target/picture.svg")).expect("a picture");
     let path = root().join(PICTURE);
     if may_refresh() {
-        std::fs::write(&path, &drawn).expect("a folder");
+        std::fs::write(&path, &drawn).expect("a directory");
     }
     let is_same = std::fs::read(&path).expect("a picture") == drawn;
     assert!(is_same, "REFRESH=1 ./run.sh lesson draws {PICTURE} again");

@@ -56,8 +56,10 @@ fn blocks() -> Vec<Block> {
     let mut blocks = Vec::new();
     for page in [chapters(), reference()].concat() {
         for block in code_blocks(&read(&page)) {
-            let marker = block.line_above.strip_prefix("<!-- ");
-            let marker = marker.and_then(|marker| marker.strip_suffix(" -->"));
+            let marker = block
+                .line_above
+                .strip_prefix("<!-- ")
+                .and_then(|marker| marker.strip_suffix(" -->"));
             let needs_marker = page.starts_with("src/lesson")
                 && ["python", "js", "go", "text"].contains(&block.language);
             let location = format!("{page}:{}", block.start);
@@ -238,7 +240,7 @@ impl Run<'_> {
     /// the page.
     fn check(&self, dir: &Path) -> Result<(), String> {
         let _ = std::fs::remove_dir_all(dir);
-        std::fs::create_dir_all(dir).expect("a folder");
+        std::fs::create_dir_all(dir).expect("a directory");
         let marker = &self.block.marker;
         if marker[0] == "break" {
             let program = root().join(PROGRAMS).join(&marker[2]);

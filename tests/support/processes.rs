@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 pub fn dir(name: &str) -> PathBuf {
     let dirs = Path::new(env!("CARGO_TARGET_TMPDIR"))
         .canonicalize()
-        .expect("cargo has made this folder");
+        .expect("cargo has made this directory");
     dirs.join(env!("CARGO_CRATE_NAME")).join(name)
 }
 
@@ -20,7 +20,7 @@ pub fn dir(name: &str) -> PathBuf {
 pub fn empty_dir(name: &str) -> PathBuf {
     let dir = dir(name);
     let _ = std::fs::remove_dir_all(&dir);
-    std::fs::create_dir_all(&dir).expect("a folder");
+    std::fs::create_dir_all(&dir).expect("a directory");
     dir
 }
 

@@ -108,7 +108,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let mut newest = votes
             .chain([own])
             .max_by_key(|vote| (vote.log_term, vote.log.end()))
-            .expect("there is the own vote");
+            .expect("this replica votes for itself");
         if self.is_contradicted_by(&newest.log) {
             // A majority lost entries that are committed here and moved on. Splicing the two logs
             // would create a third that no later check could tell apart from the majority's.

@@ -228,7 +228,7 @@ mod tests {
             incoming.extend_to(1, ms(0));
             (0..4)
                 .map(|_| {
-                    let now = incoming.next_report().expect("the hole is open");
+                    let now = incoming.next_report().expect("an open gap");
                     assert_eq!(incoming.report(now, round_trip), [(0, 0)]);
                     (incoming.next_report().expect("another report") - now).as_millis()
                 })

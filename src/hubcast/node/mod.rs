@@ -121,8 +121,8 @@ impl<W: Workload> AnyNode for Node<W> {
         let json = match Json::parse(line) {
             Ok(json) => json,
             Err(error) => {
-                let cause = message::likely_cause(line, &error);
-                let cause = cause.map_or(String::new(), |cause| format!("; {cause}"));
+                let cause = message::likely_cause(line, &error)
+                    .map_or(String::new(), |cause| format!("; {cause}"));
                 return self
                     .core_mut()
                     .report_rejected(line, format!("{error}{cause}"));

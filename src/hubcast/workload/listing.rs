@@ -99,7 +99,7 @@ mod tests {
         let mut effects = Effects::new(Instant::ZERO, "n1", &mut out);
         state
             .request("read", &request, &mut effects)
-            .expect("an answer");
+            .expect("a reply");
         while state.poll_reply(&mut out) {}
         let reply = Json::parse(&out).expect("one reply");
         let body = reply.get("body").expect("a body");

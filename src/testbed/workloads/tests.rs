@@ -78,11 +78,11 @@ pub fn problems(
             reply(client, &Json::parse(&request).expect("a request"))
         };
         let reply = send(operation.kind.name(), &operation);
-        let reply = Json::parse(&reply).expect("an answer");
+        let reply = Json::parse(&reply).expect("a reply");
         if let Some(follow_up) = load.next_request(&operation, &reply) {
             send(follow_up.kind.name(), &follow_up);
         }
-        load.handle_ok(&operation, &reply).expect("an answer");
+        load.handle_ok(&operation, &reply).expect("a reply");
     };
     for index in 0..OPERATIONS {
         let client = index % CLIENTS;

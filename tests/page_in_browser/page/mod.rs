@@ -162,7 +162,7 @@ impl Page {
     /// deterministic, so only those are repeated.
     fn check_command(&mut self, name: &str, command: &str, status: i32) {
         let shown = self.eval("$('command').textContent");
-        let shown = shown.as_str().expect("a text").to_owned();
+        let shown = shown.as_str().expect("a string").to_owned();
         let what = "the page's command has the options of the run";
         let has_all = command.split_whitespace().all(|word| shown.contains(word));
         self.record(what, has_all, &shown);
@@ -171,7 +171,7 @@ impl Page {
         }
         let dir = Path::new(DIR).join(name);
         let rerun_dir = dir.join("again");
-        fs::create_dir_all(&rerun_dir).expect("a folder for the run");
+        fs::create_dir_all(&rerun_dir).expect("a directory for the run");
         let script = shown.replace("./run.sh", r#""$0""#);
         let output = Command::new("sh")
             .args(["-c", &script, env!("CARGO_BIN_EXE_testbed")])
@@ -302,7 +302,7 @@ impl Page {
 /// own directory, so the user's last run is left alone.
 fn generate_report(name: &str, command: &str, status: i32) -> PathBuf {
     let dir = Path::new(DIR).join(name);
-    fs::create_dir_all(&dir).expect("a folder for the run");
+    fs::create_dir_all(&dir).expect("a directory for the run");
     let output = Command::new(env!("CARGO_BIN_EXE_testbed"))
         .env("RUN_SH", "./run.sh")
         .args(command.split_whitespace())

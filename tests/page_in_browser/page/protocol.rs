@@ -132,7 +132,7 @@ impl Page {
                 .unwrap_or_else(|error| {
                     let log = fs::read_to_string(format!("{DIR}/chromium.log"));
                     let console = self.problems.join("; ");
-                    panic!("no answer to {method}: {error}\nconsole: {console}\nbrowser: {log:?}")
+                    panic!("no reply to {method}: {error}\nconsole: {console}\nbrowser: {log:?}")
                 });
             let json = Json::parse(&message).expect("the browser sends JSON");
             if json.get("id").and_then(Json::as_int) == Some(id) {

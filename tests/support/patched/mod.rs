@@ -131,16 +131,19 @@ impl Copy {
         // "FAIL: run 7 of 2000, seed 7: at 1.2 s: why"
         let report = String::from_utf8_lossy(&output.stdout);
         let first = report.lines().next().unwrap_or_default();
-        let run = first.split_whitespace().nth(2);
-        let run = run.and_then(|run| run.parse().ok()).unwrap_or(0);
+        let run = first
+            .split_whitespace()
+            .nth(2)
+            .and_then(|run| run.parse().ok())
+            .unwrap_or(0);
         let reason = first.splitn(4, ": ").last().unwrap_or_default();
         (!output.status.success()).then(|| (run, reason.to_owned()))
     }
 }
 
 fn copy_dir(from: &Path, to: &Path) {
-    std::fs::create_dir_all(to).expect("a folder for the copy");
-    for entry in std::fs::read_dir(from).expect("a folder to copy") {
+    std::fs::create_dir_all(to).expect("a directory for the copy");
+    for entry in std::fs::read_dir(from).expect("a directory to copy") {
         let path = entry.expect("an entry").path();
         let target = to.join(path.file_name().expect("a name"));
         if path.is_dir() {

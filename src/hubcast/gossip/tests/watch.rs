@@ -77,7 +77,7 @@ fn guard_pings_a_silent_hub_at_doubling_intervals_up_to_77_s() {
         ping_times(1, 0, &packets),
         [4, 14, 34, 73, 150, 228, 305, 383]
     );
-    assert_eq!(ping_times(4, 0, &packets), [], "n4 is no guard");
+    assert_eq!(ping_times(4, 0, &packets), [], "n4 is not a guard");
 }
 
 /// Each of the 24 other nodes gets the item and acknowledges it. Three or four acks end the watch.

@@ -285,7 +285,7 @@ impl Player {
             "duplicates" => link.stats.duplicates.to_string(),
             "holes" => link.stats.holes.to_string(),
             "retransmitted" => link.stats.retransmitted.to_string(),
-            _ => panic!("'{fact}' is no effect, and can not be checked"),
+            _ => panic!("'{fact}' is not an effect"),
         };
         assert!(value == expected, "expected: {fact}\nbut it is {value}");
     }
@@ -315,7 +315,7 @@ fn read(text: &str, defaults: &Segment<u32>) -> Segment<u32> {
         }
         Some("ack") => segment.ack = number(words.next().unwrap_or_default()),
         Some("sync") => segment.digest = true,
-        _ => panic!("'{text}' is no segment"),
+        _ => panic!("'{text}' is not a segment"),
     }
     while let Some(name) = words.next() {
         let mut value = || words.next().unwrap_or_default();
@@ -358,7 +358,7 @@ fn range(text: &str) -> Range {
 
 fn number(text: &str) -> u64 {
     text.parse()
-        .unwrap_or_else(|_| panic!("'{text}' is no number"))
+        .unwrap_or_else(|_| panic!("'{text}' is not a number"))
 }
 
 #[test]
@@ -377,18 +377,18 @@ fn script_fails_on_a_mismatch_or_an_invalid_line() {
         ),
         ("0 = suspect", "expected: suspect"),
         ("0 = timer 7", "expected: timer 7"),
-        ("0 = happy", "'happy' is no effect"),
-        ("0 =", "'' is no effect"),
+        ("0 = happy", "'happy' is not an effect"),
+        ("0 =", "'' is not an effect"),
         ("0 refuse 0", "the link accepts 0"),
         ("5\n4", "the time goes back"),
         ("0 sned 0", "there is no call 'sned 0'"),
-        ("0 < dleta 0", "'dleta 0' is no segment"),
+        ("0 < dleta 0", "'dleta 0' is not a segment"),
         ("0 < ack 0 prboe", "there is no field 'prboe'"),
-        ("0 < ack", "'' is no number"),
+        ("0 < ack", "'' is not a number"),
     ] {
         let result = std::panic::catch_unwind(|| drop(Player::new().play(script)));
         let panic = result.expect_err(script).downcast::<String>();
-        let text = panic.expect("a text");
+        let text = panic.expect("a string");
         assert!(text.contains(why), "{script}: {text}");
     }
 }

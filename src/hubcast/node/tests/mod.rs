@@ -680,7 +680,7 @@ fn values_after_a_gap_are_merged_and_the_gap_is_reported() {
         "the hole is not reported yet, as the missing segment may only be late"
     );
     end_turn(&mut node, ms(150));
-    let due = node.poll_timeout().expect("the report of the hole");
+    let due = node.poll_timeout().expect("a gap report");
     let ack = ack(0, 0).replace(r#""held":0"#, r#""held":250"#);
     let report = format!(r#"{ack},"missing":[[0,1]]"#);
     assert_eq!(end_turn(&mut node, due), [message("n1", &report)], "{due}");
@@ -911,7 +911,7 @@ fn new_backup_hub_prompts_later_leaves_to_probe_their_parent() {
     let sent = end_turn(&mut n2, ms(1));
     assert!(
         !sent.iter().any(is_probe_to_hub),
-        "a probe from a later node is no alert: {sent:?}"
+        "a probe from a later node is not an alert: {sent:?}"
     );
     receive(&mut n2, ms(2), "n3", DIGEST_WITH_NEED);
     let sent = end_turn(&mut n2, ms(2));

@@ -28,7 +28,7 @@ fn send(request_line: &str, host: &str) -> String {
             host: "my-box".into(),
         };
         let (mut accepted, _) = listener.accept().expect("a connection");
-        site.handle_stream(&mut accepted).expect("an answer");
+        site.handle_stream(&mut accepted).expect("a reply");
         drop(accepted);
         let mut response = String::new();
         stream.read_to_string(&mut response).expect("UTF-8");

@@ -96,8 +96,9 @@ fn run_echo_with(
     let options = Options {
         workload: Name::Echo,
         ..Options::new(Job::Workload)
-    };
-    let options = options.with(&words).expect("options");
+    }
+    .with(&words)
+    .expect("options");
     let mut nodes = ServiceClients {
         service,
         swaps_replies,

@@ -119,7 +119,7 @@ impl Node for MisbehavingNode {
             Effect::Write(line) => write_line(&line, out),
             Effect::Drop => {}
             Effect::Exit => self.has_exited = true,
-            Effect::Delay(..) => panic!("no mistake delays a received message"),
+            Effect::Delay(..) => panic!("no bug delays a received message"),
         }
     }
 
@@ -134,7 +134,7 @@ impl Node for MisbehavingNode {
                 Effect::Delay(time, line) => self.delayed.push((now + time, line)),
                 Effect::Drop => {}
                 Effect::Duplicate(_) | Effect::Write(_) | Effect::Exit => {
-                    panic!("no mistake does this with a message of the node")
+                    panic!("no bug does this to an outgoing message")
                 }
             }
         }

@@ -208,7 +208,7 @@ impl Store {
                 )
             }
             "back" => {
-                let reply = body.get("answer").expect("an answer");
+                let reply = body.get("answer").expect("a reply");
                 (text(body.get("client")), reply.to_string())
             }
             "read" | "write" | "cas" if self.name == self.primary => (src, self.apply(body)),

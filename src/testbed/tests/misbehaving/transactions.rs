@@ -97,8 +97,10 @@ impl StatefulBug for ShowsOneWrite {
         if message.kind == "txn" {
             let writes = writes(message);
             for write in &writes {
-                let other = writes.iter().find(|other| other.key != write.key);
-                let other = other.map(|other| ((write.key, write.value), other.key));
+                let other = writes
+                    .iter()
+                    .find(|other| other.key != write.key)
+                    .map(|other| ((write.key, write.value), other.key));
                 self.other_keys.extend(other);
             }
         }

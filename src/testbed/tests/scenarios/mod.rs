@@ -359,7 +359,7 @@ const HUB: usize = 0;
 /// Runs in virtual time, and deletes the run's files afterwards.
 fn run_options(options: &Options) -> RunResult {
     let (result, _) = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).expect("a folder for the run");
+        let recording = Recording::create(dir).expect("a directory for the run");
         run_virtual(options, recording, None, false).expect("a run")
     });
     assert!(result.verdict.lost.is_empty(), "seed {}", options.seed);

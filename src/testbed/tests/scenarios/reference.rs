@@ -61,7 +61,7 @@ fn types_in_run(workload: Name) -> Types {
     options.virtual_time = true;
     let options = options.with(&[]).expect("options");
     let recording = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).expect("a folder for the run");
+        let recording = Recording::create(dir).expect("a directory for the run");
         let (_, mut recording) = run_virtual(&options, recording, None, false).expect("a run");
         recording.flush().expect("a disk");
         std::fs::read_to_string(dir.join("messages.jsonl")).expect("a recording")

@@ -101,7 +101,7 @@ mod tests {
     fn the_reply_must_echo_the_request() {
         let mut load = Echo::default();
         for body in [r#"{"echo":"hello"}"#, r#"{"echo":["hello"]}"#] {
-            reply(&mut load, body).expect("an answer");
+            reply(&mut load, body).expect("a reply");
         }
         let problems = load.verdict().problems.select(&[Rule::Maelstrom]);
         assert_eq!(

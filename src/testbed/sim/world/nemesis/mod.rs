@@ -345,8 +345,8 @@ mod tests {
 
     #[test]
     fn jepsen_partitions_are_symmetric() {
-        let nemesis = Nemesis::new(&[FaultType::Partition], None, Duration::from_secs(2), 1);
-        let mut nemesis = nemesis.with_jepsen_partitions();
+        let mut nemesis = Nemesis::new(&[FaultType::Partition], None, Duration::from_secs(2), 1)
+            .with_jepsen_partitions();
         let mut kinds = BTreeSet::new();
         for _ in 0..40 {
             if let FaultStep::Begin(FaultStart::Partition(kind, cut)) = nemesis.next_step(5) {

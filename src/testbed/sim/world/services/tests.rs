@@ -37,7 +37,7 @@ fn read_ok(value: i64) -> String {
 
 /// The value in a read's reply, or 0 if the key does not exist.
 fn value(reply: &str) -> i64 {
-    let json = Json::parse(reply.as_bytes()).expect("an answer");
+    let json = Json::parse(reply.as_bytes()).expect("a reply");
     json.get("value").and_then(Json::as_int).unwrap_or(0)
 }
 

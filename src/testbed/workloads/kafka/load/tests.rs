@@ -154,7 +154,7 @@ fn reply(load: &mut Kafka, operation: &Operation, text: &str) -> Option<Operatio
     let body = Json::parse(text.as_bytes()).expect("JSON");
     let operation = executed(operation.clone());
     let follow_up = load.next_request(&operation, &body);
-    load.handle_ok(&operation, &body).expect("an answer");
+    load.handle_ok(&operation, &body).expect("a reply");
     follow_up
 }
 
