@@ -17,7 +17,7 @@ pub use crate::message::clip;
 /// How much a node logs. Each level includes the levels above it in this list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
-    /// Only errors that terminate the node, stop it from serving, or cost it its journal.
+    /// Only errors that terminate the node, stop it from serving, or make it lose its journal.
     Error,
     /// Invalid input, and unresponsive neighbours.
     Warn,

@@ -32,7 +32,7 @@ pub fn check_presentation_mode(page: &mut Page, name: &str, lanes: usize, from: 
             let screen = format!("{name}, {width} x {height}, {scheme}:");
             page.seek(from);
             page.check_none(
-                &format!("{screen} the sentence is 28 pixels high, and other texts are 16"),
+                &format!("{screen} the sentence is 28 pixels high, and other text is 16"),
                 "sizes().filter(([least, size, text]) => size < least - .01 || !text)",
             );
             page.check(
@@ -45,7 +45,7 @@ pub fn check_presentation_mode(page: &mut Page, name: &str, lanes: usize, from: 
                 ),
             );
             page.check_none(
-                &format!("{screen} at each of {steps} steps all parts are on the screen, and all texts in their pictures"),
+                &format!("{screen} at each of {steps} steps all parts are on the screen, and all labels fit their pictures"),
                 &format!(
                     "(async () => {{
                        window.wrong = [];
@@ -66,18 +66,12 @@ pub fn check_presentation_mode(page: &mut Page, name: &str, lanes: usize, from: 
         }
     }
     page.press("t");
-    page.check(
-        "T leaves the view for a talk",
-        "$('scrub').checkVisibility()",
-    );
+    page.check("T leaves presentation mode", "$('scrub').checkVisibility()");
     page.press("t");
-    page.check(
-        "T opens the view for a talk",
-        "!$('scrub').checkVisibility()",
-    );
+    page.check("T opens presentation mode", "!$('scrub').checkVisibility()");
     page.press("Escape");
     page.check(
-        "Escape leaves the view for a talk",
+        "Escape leaves presentation mode",
         "$('scrub').checkVisibility()",
     );
     page.check_console();
@@ -95,8 +89,8 @@ CanvasRenderingContext2D.prototype.fillText = function (text, x, y) {
   }
   fill.call(this, text, x, y);
 };
-// Returns elements that exceed the screen, texts that exceed their picture, and names that overlap.
-// The diagram clips texts that scroll out of it.
+// Returns elements that overflow the screen, labels that overflow their picture, and overlapping names.
+// The diagram clips labels that scroll out of it.
 window.outside = () => [...all('main *').filter(each => each.checkVisibility() && each.getClientRects().length).filter(each => {
     const box = each.getBoundingClientRect();
     return box.left < 0 || box.top < 0 || box.right > innerWidth + .5 || box.bottom > innerHeight + .5;
@@ -105,7 +99,7 @@ window.outside = () => [...all('main *').filter(each => each.checkVisibility() &
   ...written.flatMap((one, k) => written.slice(k + 1).filter(other => one.id === 'tree' && other.id === 'tree' && [one, other].every(each => /^n\d+$/.test(each.text)) && one.text !== other.text
     && one.left < other.right && other.left < one.right && one.top < other.bottom && other.top < one.bottom).map(other => [one.text, other.text])),
   ...($('captiontext').scrollHeight > $('captiontext').clientHeight + 1 ? [['sentence']] : [])];
-// Returns the required size and the size of each text.
+// Returns each label's minimum and actual font size.
 window.sizes = () => { const zoom = Math.min(innerWidth / 1280, innerHeight / 800), size = node => parseFloat(getComputedStyle(node).fontSize);
   return [[28 * zoom, size($('captiontext')), $('captiontext').textContent], [16 * zoom, size($('captionat')), 'x'],
     ...all('#legend li').map(each => [16 * zoom, size(each), each.textContent]),

@@ -37,7 +37,7 @@ pub(super) struct Peer<C, S> {
     pub is_stalled: bool,
     /// Whether to send it a message at the end of the turn.
     pub is_due: bool,
-    /// Whether its last message is still being delivered, which holds back further ones.
+    /// Whether our last message to it is still being delivered, which holds back further ones.
     pub is_receiving: bool,
 }
 
@@ -67,7 +67,7 @@ impl<C, S> Peer<C, S> {
     }
 
     /// A voter in a new cluster, whose log is known to be empty.
-    pub fn at_first_start() -> Peer<C, S> {
+    pub fn in_new_cluster() -> Peer<C, S> {
         Peer {
             commit: Some(0),
             contact: Contact::Responsive,

@@ -26,7 +26,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     ///
     /// If `voters` exceeds [`MAX_VOTERS`], or `own` is not below `voters`.
     pub fn new(voters: usize, own: usize, incarnation: u64) -> Replica<C, S> {
-        let mut replica = Replica::with_peers(voters, own, Peer::at_first_start);
+        let mut replica = Replica::with_peers(voters, own, Peer::in_new_cluster);
         if incarnation > 0 {
             replica.lose_memory(incarnation);
         } else {

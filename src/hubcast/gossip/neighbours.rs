@@ -25,7 +25,7 @@ pub(super) struct Neighbour<I> {
     pub(super) id: String,
     /// Its position in the node list.
     pub(super) position: usize,
-    /// Whether it is the parent in the tree or, on a backup link, the earlier of the two nodes.
+    /// Whether it is the parent in the tree or, on a backup link, the node with the lower position.
     pub(super) is_parent: bool,
     pub(super) kind: LinkKind,
     pub(super) link: Link<I>,
@@ -252,7 +252,7 @@ impl<I: Item> Neighbours<I> {
         })
     }
 
-    /// The named node's position in the node list; `None` for this node.
+    /// The named node's position in the node list; `None` for this node or an unknown one.
     pub(super) fn position(&self, name: &str) -> Option<usize> {
         self.ids
             .iter()

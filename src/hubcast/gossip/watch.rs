@@ -88,7 +88,7 @@ impl Watch {
         neighbours: &mut Neighbours<impl Item>,
         suspects: &Suspects,
     ) {
-        end_watch_below_recovered_hubs(neighbours, suspects);
+        unwatch_children_of_recovered_hubs(neighbours, suspects);
         let mut has_lost_guard = false;
         for &index in neighbours.touched() {
             let neighbour = &neighbours[index];
@@ -97,8 +97,8 @@ impl Watch {
             // until a hub replaces its parent, its children may hold the only other copies, so they
             // keep watching.
             let is_parent_of_hub = neighbours.is_in_tree(index) && neighbours.children() > 0;
-            let is_lost_parent = neighbour.is_parent && is_suspect && !is_parent_of_hub;
-            let is_ignored = !neighbour.kind.is_wanted() || is_lost_parent;
+            let is_unreachable_parent = neighbour.is_parent && is_suspect && !is_parent_of_hub;
+            let is_ignored = !neighbour.kind.is_wanted() || is_unreachable_parent;
             // This node may be the neighbour's only watcher, so it needs guards itself. Backup
             // links are excluded, or two nodes would watch each other forever.
             let is_watching = neighbours.is_in_tree(index) && neighbour.link.is_watching();
@@ -183,7 +183,7 @@ pub(super) fn should_watch<I: Item>(
 
 /// Stops watching the children of each suspect hub that has just replied. The next ping would end
 /// the watch too, but after a long outage it is minutes away.
-fn end_watch_below_recovered_hubs(neighbours: &mut Neighbours<impl Item>, suspects: &Suspects) {
+fn unwatch_children_of_recovered_hubs(neighbours: &mut Neighbours<impl Item>, suspects: &Suspects) {
     let recovered: Vec<usize> = neighbours
         .touched()
         .range(neighbours.tree_indices())

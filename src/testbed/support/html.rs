@@ -3,7 +3,7 @@
 use super::terminal::strip_controls;
 
 /// Escapes text for use in HTML and SVG, including attributes.
-pub fn in_html(text: &str) -> String {
+pub fn escape_html(text: &str) -> String {
     strip_controls(text)
         .replace('&', "&amp;")
         .replace('<', "&lt;")

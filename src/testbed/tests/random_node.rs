@@ -184,7 +184,7 @@ fn draw_options(seed: u64) -> Options {
         "--nemesis kill,pause --loss 0.1 --duplicate 0.1",
     ][rng.below(3) as usize];
     let line = format!(
-        "{command} {workload} --bin ./senseless --node-count 3 --concurrency 2n --rate 40 \
+        "{command} {workload} --bin ./random-node --node-count 3 --concurrency 2n --rate 40 \
          --time-limit 2 --latency 5 --nemesis-interval 0.3 {faults} --seed {seed}"
     );
     match cli::parse_line(&line) {

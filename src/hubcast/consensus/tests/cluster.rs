@@ -20,7 +20,7 @@ pub struct Envelope<M = Message<Command, State>> {
     pub message: M,
 }
 
-/// A voter and its caller.
+/// A replica, with its disk and state machine.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Node {
     pub replica: Replica<Command, State>,
@@ -43,13 +43,13 @@ pub enum Input {
     Rewind,
     /// The process restarts from stale records, and no voter that could detect this replies.
     Restore(Vec<Record<Command, State>>),
-    /// The process restarts with a disk from a high term it led in an earlier cluster with no ID.
+    /// The process restarts with a disk from an earlier, ID-less cluster, where it led a high term.
     Stale,
     /// The caller supplies a snapshot.
     Compact,
     /// The caller compacts the records on its disk.
     RewriteDisk,
-    /// A slow delivery to this voter starts or finishes.
+    /// A slow delivery to the given voter starts or finishes.
     Delivering(usize, bool),
     EndOfTurn,
 }
@@ -270,7 +270,7 @@ impl Cluster {
     }
 
     /// Restarts all nodes from their disks with a new node list. Brand-new nodes start empty.
-    pub fn change_list(&mut self, voters: usize) {
+    pub fn reconfigure(&mut self, voters: usize) {
         let mut nodes = std::mem::take(&mut self.nodes);
         nodes.append(&mut self.removed);
         for own in nodes.len()..voters {
@@ -392,7 +392,7 @@ impl Cluster {
                 && durable.commit == durable.log.end()
         };
         if !self.nodes.iter().all(is_complete) {
-            return Err("all voters are silent, but not all have everything".to_owned());
+            return Err("all voters are silent, but the voters did not converge".to_owned());
         }
         if !first.replica.is_leading() {
             return Err("all voters are silent, but the first one does not lead".to_owned());
@@ -405,7 +405,7 @@ impl Cluster {
         let node = &self.nodes[voter];
         let restored = Replica::restore(self.nodes.len(), voter, node.disk.iter().cloned());
         if restored.durable().records() != node.replica.durable().records() {
-            return Err(format!("voter {voter} is restored to another state"));
+            return Err(format!("voter {voter} restores to a different state"));
         }
         Ok(())
     }

@@ -67,7 +67,7 @@ fn run(
             let name = world.in_flight[index].clone();
             let (from, to) = World::endpoints(&name);
             let is_lost = is_cut[from * voters + to];
-            // Otherwise the message arrives later, or twice.
+            // A message left in flight is delayed or duplicated.
             if random.chance(if is_lost { loss_rate } else { 90 }) {
                 world.in_flight.swap_remove(index);
             }
@@ -103,7 +103,7 @@ fn run_all(seeds: std::ops::Range<u64>) {
             steps += world.steps.len();
         }
     }
-    println!("seeds {seeds:?}: {steps} steps, at most {max_rounds} timeouts before the silence");
+    println!("seeds {seeds:?}: {steps} steps, at most {max_rounds} timeouts before going idle");
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn invariants_hold_under_random_faults() {
 
 /// Repeatedly changes the node list while voters are cut off and restarted. No voter loses its
 /// memory, and new ones are never a majority.
-fn change_lists(world: &mut World, random: &mut Random) -> Result<usize, Violation> {
+fn reconfigure_repeatedly(world: &mut World, random: &mut Random) -> Result<usize, Violation> {
     let mut old = world.cluster.nodes.len();
     let mut undecided = Vec::new();
     let mut commands = 0;
@@ -169,7 +169,7 @@ fn change_lists(world: &mut World, random: &mut Random) -> Result<usize, Violati
 fn invariants_hold_across_node_list_changes() {
     for seed in 0..2000 {
         let mut world = World::new(1 + seed as usize % 5);
-        if let Err(violation) = change_lists(&mut world, &mut Random::new(seed)) {
+        if let Err(violation) = reconfigure_repeatedly(&mut world, &mut Random::new(seed)) {
             panic!("seed {seed}: {violation}\n{}", world.steps.join(", "));
         }
     }

@@ -136,7 +136,7 @@ impl World {
             "end" => Input::EndOfTurn,
             "list" => {
                 self.in_flight.clear();
-                self.cluster.change_list(voter);
+                self.cluster.reconfigure(voter);
                 return Ok(());
             }
             "lose" => {

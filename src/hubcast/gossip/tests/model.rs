@@ -11,7 +11,7 @@
 //! shows the history with the fewest faults, as a script for `./run.sh trace`.
 //!
 //! The nodes are guaranteed to survive up to **three faults**: if one is the hub's death, at least
-//! one of its three [guards](crate::gossip) remains.
+//! one of its three guards (see `watch.rs`) remains.
 
 use super::cluster::{Cluster, Event, Packet};
 use super::*;
@@ -181,7 +181,7 @@ fn check_all(bounds: Bounds) {
     };
     search.explore(cluster, bounds.requests, start);
     if let Some((_, story)) = search.violation {
-        panic!("the living nodes hold different items for good:\n{story}");
+        panic!("the live nodes never converged:\n{story}");
     }
     let Search {
         histories, longest, ..
@@ -211,7 +211,7 @@ fn live_nodes_converge_despite_two_drops_and_a_dead_hub() {
 /// `cargo test gossip::tests::model -- --ignored --nocapture`
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn live_nodes_converge_despite_any_three_faults() {
+fn live_nodes_converge_despite_drops_and_deaths() {
     let later: [&[Request]; 3] = [
         &[(0, 0), (150, 1)],
         &[(0, 1), (500, 1)],

@@ -12,7 +12,7 @@ use crate::ordered::{AppliedCommands, Origin, StateMachine};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Offsets {
     next: KeyMap<u64>,
-    /// The JSON size of `next`.
+    /// An upper bound on the JSON size of `next`.
     bytes: usize,
     assigned: AppliedCommands,
 }

@@ -162,7 +162,7 @@ struct Tracer<'a> {
 /// use them run directly in the [engine](crate::run::engine).
 pub fn can_describe(story: &Story) -> bool {
     let is_read =
-        |(_, action): &(Instant, Action)| action.asked_node().is_some() && !action.is_write();
+        |(_, action): &(Instant, Action)| action.target_node().is_some() && !action.is_write();
     matches!(story.workload, Name::Broadcast | Name::Kafka) && !story.actions.iter().any(is_read)
 }
 
@@ -243,7 +243,7 @@ fn run(
         }
     }
     let mut engine = Engine::new(options, load, nodes, recording, false);
-    engine.is_described = true;
+    engine.has_transcript = true;
     engine.run().map(|(result, _)| result)
 }
 
@@ -273,7 +273,7 @@ pub fn warm_up(story: &Story) -> Vec<(Duration, Action)> {
 /// Builds the options for a run that executes these steps and then stops.
 pub fn options(story: &Story, steps: Vec<(Duration, Action)>) -> Options {
     let requests = |node: usize| {
-        let is_own = |(_, action): &&(Duration, Action)| action.asked_node() == Some(node);
+        let is_own = |(_, action): &&(Duration, Action)| action.target_node() == Some(node);
         steps.iter().filter(is_own).count()
     };
     // A client waits for its reply, so each request may need a separate client.

@@ -11,7 +11,7 @@ use std::ops::Range;
 use crate::explain::causes::diagram::{Sentence, wrap};
 use crate::explain::transcript::{Transcript, Transfer, spaced};
 use crate::sim::story::{Action, Story};
-use crate::support::html::in_html;
+use crate::support::html::escape_html;
 use hubcast::time::Instant;
 
 /// The widest image that a README displays without scaling. All sizes here are in pixels.
@@ -135,7 +135,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
         picture.text(x, y + 5, &style, &text);
     }
     let height = picture.draw_legend(messages, bottom + 16);
-    let label = in_html(&title.join(" "));
+    let label = escape_html(&title.join(" "));
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{WIDTH}\" height=\"{height}\" \
          viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" aria-label=\"{label}\" \
@@ -148,7 +148,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
 
 impl Picture {
     fn text(&mut self, x: usize, y: u64, style: &str, words: &str) {
-        let (words, space) = (in_html(words), if style.is_empty() { "" } else { " " });
+        let (words, space) = (escape_html(words), if style.is_empty() { "" } else { " " });
         let _ = writeln!(
             self.out,
             "<text x=\"{x}\" y=\"{y}\"{space}{style}>{words}</text>"

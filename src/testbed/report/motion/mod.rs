@@ -10,7 +10,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use crate::explain::causes::flights::{End, Flight, Flights};
-use crate::support::html::in_html;
+use crate::support::html::escape_html;
 use crate::support::words::plural;
 use hubcast::time::Instant;
 use layout::{Point, layout};
@@ -114,7 +114,7 @@ pub fn picture(scenes: &[Scene], slower: Option<f64>) -> String {
     }
     let width = scenes.len() as f64 * (SIDE + 2.0 * MARGIN);
     let height = TOP + SIDE + BOTTOM;
-    let label = in_html(&describe(scenes));
+    let label = escape_html(&describe(scenes));
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
          width=\"{width}\" role=\"img\" aria-label=\"{label}\" \
@@ -250,7 +250,7 @@ impl<'a> Panel<'a> {
     }
 
     fn draw(&mut self) {
-        let title = in_html(&self.scene.title);
+        let title = escape_html(&self.scene.title);
         let centre = self.centre;
         let _ = writeln!(
             self.out,
@@ -305,7 +305,7 @@ impl<'a> Panel<'a> {
             );
         }
         if radius >= 12.0 {
-            let (name, y) = (in_html(&self.scene.nodes[node]), y + 4.0);
+            let (name, y) = (escape_html(&self.scene.nodes[node]), y + 4.0);
             let _ = write!(
                 self.out,
                 "<text class=\"s\" x=\"{x:.0}\" y=\"{y:.0}\">{name}</text>"

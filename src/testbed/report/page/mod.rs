@@ -36,7 +36,7 @@ use crate::recording::stream::Stream;
 use crate::report::style;
 use crate::run::options::Options;
 use crate::run::result::{Counts, KindCounts, RunResult};
-use crate::support::html::in_html;
+use crate::support::html::escape_html;
 use crate::support::words::plural;
 use crate::workloads::{Kind, Verdict};
 use data::{Member, data};
@@ -138,8 +138,8 @@ fn render(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<
 /// Fills in the template's placeholders. `data` is JSON.
 fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
     let header = style::header(program, "", r#"<span class="badge" id="badge"></span>"#);
-    let (program, title) = (in_html(program), in_html(title));
-    let (text, data) = (in_html(text), escape_for_script(data));
+    let (program, title) = (escape_html(program), escape_html(title));
+    let (text, data) = (escape_html(text), escape_for_script(data));
     // In template order, so that inserted text is never searched for the next placeholder.
     let slots = [
         ("<!--PROGRAM-->", program.as_str()),

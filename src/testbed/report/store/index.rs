@@ -12,7 +12,7 @@ use hubcast::json::Json;
 
 use super::listing::{self, Listed};
 use crate::report::style::{STYLESHEET, header};
-use crate::support::html::in_html;
+use crate::support::html::escape_html;
 use crate::support::words::plural;
 
 /// The maximum number of runs in the list.
@@ -64,7 +64,7 @@ pub fn page(subtitle: &str, navigation: &str, content: &str) -> String {
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <link rel=\"icon\" href=\"data:,\">\n<title>hubcast: {}</title>\n\
          <style>\n{STYLESHEET}{}</style>\n{}<main><section>\n{content}</section></main>\n",
-        in_html(subtitle),
+        escape_html(subtitle),
         include_str!("index.css"),
         header("hubcast", subtitle, navigation),
     )
@@ -80,7 +80,7 @@ pub fn link(path: &str, text: &str) -> String {
         }
     };
     let url: String = path.bytes().map(encode).collect();
-    format!("<a href=\"{url}\">{}</a>", in_html(text))
+    format!("<a href=\"{url}\">{}</a>", escape_html(text))
 }
 
 /// The names in a directory, sorted. Names that are not UTF-8 are left out.
@@ -114,7 +114,7 @@ pub fn render(store: &Path, base: &str) -> String {
     let content = if rows.is_empty() {
         format!(
             "<p>There are no runs in {}/ yet. Try <code>hubcast test -w echo --bin PATH</code>.",
-            in_html(&store.display().to_string())
+            escape_html(&store.display().to_string())
         )
     } else {
         let figures = FIGURES.map(|(heading, ..)| format!("<th class=\"n\">{heading}"));
@@ -179,10 +179,10 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
             report.unwrap_or_default(),
             command(&results, name, part).trim_end()
         ),
-        in_html(&describe_setup(&results, listed)),
+        escape_html(&describe_setup(&results, listed)),
         verdict(&dir, name, listed),
         figures.concat(),
-        in_html(&readable_time(time)),
+        escape_html(&readable_time(time)),
         files.collect::<Vec<_>>().join(" ")
     )
 }

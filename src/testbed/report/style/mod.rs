@@ -2,7 +2,7 @@
 //!
 //! Pages embed both, so that a saved page is a single file and fetches nothing.
 
-use crate::support::html::in_html;
+use crate::support::html::escape_html;
 
 /// The colour variables for both themes, and the rules for cards (`section`), buttons, tables and
 /// the header. Put it in a `<style>` element, before the page's own rules.
@@ -17,7 +17,7 @@ const THEME_SCRIPT: &str = include_str!("theme.js");
 /// before the switch. The window gets a `themechange` event whenever the colours change, so that a
 /// page can redraw its canvases.
 pub fn header(title: &str, subtitle: &str, extra: &str) -> String {
-    let (title, subtitle) = (in_html(title), in_html(subtitle));
+    let (title, subtitle) = (escape_html(title), escape_html(subtitle));
     format!(
         "<header class=\"top\">\n\
          <h1>{title} <small id=\"subtitle\">{subtitle}</small></h1>\n\

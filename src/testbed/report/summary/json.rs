@@ -30,7 +30,7 @@ impl ExplainedRun {
         let lost = self.verdict.lost.iter().map(|&value| Json::Int(value));
         let limits = compared(options)
             .iter()
-            .map(|each| (each.name, is_met(self.outcome_by(each))));
+            .map(|each| (each.name, is_met(self.outcome_under(each))));
         let stricter = [self.unusable_replies(), self.stricter_notes()].concat();
         object([
             ("valid", Json::Bool(self.validity == Validity::Valid)),

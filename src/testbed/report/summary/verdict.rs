@@ -114,7 +114,11 @@ impl ExplainedRun {
             let text = violation.text();
             paragraphs.push(text.lines().map(|line| format!("  {line}\n")).collect());
         }
-        if let Some(breakdown) = self.breakdown.as_ref().filter(|_| self.sends_too_much()) {
+        if let Some(breakdown) = self
+            .breakdown
+            .as_ref()
+            .filter(|_| self.exceeds_message_limit())
+        {
             paragraphs.push(indented(&breakdown.to_string()));
         }
         if self.verdict.may_pass_maelstrom && !self.options.is_strict() {
@@ -274,7 +278,7 @@ impl ExplainedRun {
         let limits_that = |are_met| {
             let names: Vec<&str> = limits(&self.options)
                 .iter()
-                .filter(|limits| (self.outcome_by(limits) == Outcome::Pass) == are_met)
+                .filter(|limits| (self.outcome_under(limits) == Outcome::Pass) == are_met)
                 .map(|limits| limits.name)
                 .collect();
             (!names.is_empty()).then(|| list(&names))

@@ -122,7 +122,7 @@ impl Engine<'_> {
             Event::InitTimeout { node, incarnation } => {
                 self.handle_init_timeout(node, incarnation)?;
             }
-            Event::EndOfLoad if self.is_described => self.end_story()?,
+            Event::EndOfLoad if self.has_transcript => self.end_story()?,
             Event::EndOfLoad => self.end_load(now)?,
             Event::FinalRequests => self.begin_final_phase(now)?,
             Event::NextFinalRequest(client) => {

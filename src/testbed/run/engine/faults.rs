@@ -270,7 +270,7 @@ impl Engine<'_> {
         // Maelstrom starts a new reader thread for each new process.
         self.outputs.ignored.remove(&node);
         let incarnation = self.faults.slots[node].restart(now);
-        if self.is_described {
+        if self.has_transcript {
             return self.send_init_after_restart(now, node, incarnation);
         }
         let delay = self.faults.draw_init_delay();
@@ -307,7 +307,7 @@ impl Engine<'_> {
         if self.faults.slots[node].awaits_init_ok(incarnation) {
             // The node may have replied after the testbed stopped reading its output.
             let reason = self.outputs.ignored.get(&node);
-            return Err(no_reply(node, "its second init", INIT_TIMEOUT, reason));
+            return Err(no_reply(node, "init after a restart", INIT_TIMEOUT, reason));
         }
         Ok(())
     }
@@ -386,7 +386,7 @@ impl Engine<'_> {
         self.drop_message(now, packet.id, DropReason::Partition)
     }
 
-    /// Hands a packet to a service, or to a node's inbox.
+    /// Hands a packet to a service, or queues it at a node.
     pub(super) fn handle_arrival(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
         if self.transport.is_service(packet.dest) {
             self.transport.release(&packet);

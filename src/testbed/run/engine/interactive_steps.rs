@@ -49,7 +49,7 @@ impl Engine<'_> {
             let mut result = Ok(at);
             match step {
                 InteractiveStep::Step(action) => {
-                    match action.asked_node().map(|node| self.find_free_client(node)) {
+                    match action.target_node().map(|node| self.find_free_client(node)) {
                         Some(Err(reason)) => result = Err(reason),
                         _ => self.perform(now, at, action)?,
                     }

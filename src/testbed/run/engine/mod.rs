@@ -106,7 +106,7 @@ pub struct Engine<'a> {
     waits_for_input: bool,
     /// Whether the nodes [describe](crate::explain::transcript) each event. If so, events are
     /// handled one at a time, and the run ends when the load does.
-    pub is_described: bool,
+    pub has_transcript: bool,
     progress: Progress,
 }
 
@@ -147,7 +147,7 @@ impl<'a> Engine<'a> {
             load,
             interactive_steps: None,
             waits_for_input: false,
-            is_described: false,
+            has_transcript: false,
             progress: Progress::new(show_progress),
         }
     }
@@ -212,12 +212,12 @@ impl<'a> Engine<'a> {
         self.send_to_nodes(self.options.nodes.count, &Request::Init)?;
         while self.phase != Phase::Over {
             self.draw_progress();
-            if !self.is_described {
+            if !self.has_transcript {
                 self.handle_due_events()
                     .or_else(|failure| self.check_failure(failure))?;
             }
             self.run_interactive_steps()?;
-            if self.is_described && self.is_over() {
+            if self.has_transcript && self.is_over() {
                 self.end_story()?;
             }
             if self.clients.is_idle() {
@@ -240,7 +240,7 @@ impl<'a> Engine<'a> {
             let handled = received.and_then(|received| match received {
                 Some((node, line)) => self.handle_line(node, &line),
                 // A node may have received values before the wait without sending anything.
-                None if self.is_described => self
+                None if self.has_transcript => self
                     .record_known_values(before)
                     .and_then(|()| self.handle_next_event()),
                 None => Ok(()),

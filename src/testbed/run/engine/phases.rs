@@ -29,7 +29,7 @@ impl Engine<'_> {
                 self.begin_load();
                 self.begin_snapshots()
             }
-            Phase::Final if !self.is_described && !self.is_story() => self.begin_extra_requests(),
+            Phase::Final if !self.has_transcript && !self.is_story() => self.begin_extra_requests(),
             // Only hubcast supports `stats`.
             Phase::Extra if self.options.nodes.bin.is_none() => {
                 self.phase = Phase::Stats;

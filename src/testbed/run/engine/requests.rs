@@ -127,7 +127,7 @@ impl Engine<'_> {
             operation.node.clone_from(&self.node_ids[node]);
             // A described story ends with these reads, so no further requests follow.
             let is_final = matches!(self.phase, Phase::Final | Phase::Extra);
-            operation.is_final = is_final && !self.is_described;
+            operation.is_final = is_final && !self.has_transcript;
             operation.begun = self.clients.create_mark(now);
         }
         let name = format!("c{client}");

@@ -51,7 +51,7 @@ impl Engine<'_> {
     /// Reads a node's values if it is a built-in node in a story.
     pub(super) fn snapshot_built_in(&mut self, node: usize) -> Result<(), Failure> {
         let has_begun = matches!(self.phase, Phase::Load | Phase::Quiet | Phase::Final);
-        if self.is_watching() && has_begun && !self.is_described {
+        if self.is_watching() && has_begun && !self.has_transcript {
             self.request_snapshot(node)?;
         }
         Ok(())
@@ -113,7 +113,7 @@ impl Engine<'_> {
 
     /// Records each node's values at time `at`, if the host can inspect them.
     pub(super) fn record_known_values(&mut self, at: Instant) -> Result<(), Failure> {
-        if self.is_described && self.phase == Phase::Load && self.is_watching() {
+        if self.has_transcript && self.phase == Phase::Load && self.is_watching() {
             for node in 0..self.node_ids.len() {
                 let values = self.host.held_values(node).unwrap_or_default();
                 self.record_values(at, node, values)?;

@@ -20,7 +20,7 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         let nodes = self.node_ids.len();
         self.transport.effects.add(at, &action, nodes);
-        if let Some(node) = action.asked_node() {
+        if let Some(node) = action.target_node() {
             let client = self.find_free_client(node).map_err(Failure::new)?;
             return self.send_step(client, &action);
         }

@@ -94,11 +94,11 @@ impl RunResult {
     /// Whether a single run exits with 0. A run with inconclusive latency exits with 0, so that a
     /// busy machine cannot break CI. A run over the message limit never does.
     pub fn exits_successfully(&self) -> bool {
-        !self.fails() && !self.sends_too_much()
+        !self.fails() && !self.exceeds_message_limit()
     }
 
     /// Whether the nodes exceed an enforced message limit.
-    pub fn sends_too_much(&self) -> bool {
+    pub fn exceeds_message_limit(&self) -> bool {
         self.checks()
             .iter()
             .any(|check| check.metric == Metric::Messages && check.outcome != Outcome::Pass)
@@ -122,7 +122,7 @@ impl RunResult {
     }
 
     /// The verdict under one challenge's limits.
-    pub fn outcome_by(&self, limits: &Limits) -> Outcome {
+    pub fn outcome_under(&self, limits: &Limits) -> Outcome {
         match self.stable_latency {
             Some(_) => worst(&self.check_limits(&[*limits])),
             None => Outcome::Fail,

@@ -98,7 +98,7 @@ pub enum Action {
 
 impl Action {
     /// The node that a request is sent to; `None` for other steps.
-    pub fn asked_node(&self) -> Option<usize> {
+    pub fn target_node(&self) -> Option<usize> {
         match self {
             Action::Broadcast(node, _)
             | Action::Send(node, _)

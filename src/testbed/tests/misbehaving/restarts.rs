@@ -43,7 +43,7 @@ const CASES: &[Case] = &[
                 ALL,
                 TEST_KILLS,
                 &[
-                    "n0 did not reply to its second init within 10 s: Maelstrom would stop \
+                    "n0 did not reply to init after a restart within 10 s: Maelstrom would stop \
                      reading n0's output at *, because n0 wrote a malformed line: ",
                     ADVICE,
                 ],

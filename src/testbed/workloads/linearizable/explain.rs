@@ -97,7 +97,7 @@ impl Part {
     }
 
     /// Returns `true` if a valid order exists or the search gives up.
-    fn may_have_order(&self, steps: &mut u64) -> bool {
+    fn may_be_linearizable(&self, steps: &mut u64) -> bool {
         !matches!(self.search(steps), SearchResult::NoOrder { .. })
     }
 
@@ -186,14 +186,14 @@ fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
         part
     };
     let mut count = 1;
-    while count < whole.len() && newest(count).may_have_order(steps) {
+    while count < whole.len() && newest(count).may_be_linearizable(steps) {
         count *= 2;
     }
     // With half as many operations, the part is either empty or can be ordered.
     let (mut low, mut high) = (count / 2, count.min(whole.len()));
     while low + 1 < high {
         let middle = (low + high) / 2;
-        if newest(middle).may_have_order(steps) {
+        if newest(middle).may_be_linearizable(steps) {
             low = middle;
         } else {
             high = middle;
@@ -205,7 +205,7 @@ fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
         if index != last && span.ended.is_some() {
             let mut rest = part.clone();
             rest.make_optional(position);
-            if !rest.may_have_order(steps) {
+            if !rest.may_be_linearizable(steps) {
                 part = rest;
             }
         }
