@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::panic::Location;
 
-use super::{AnomalyKind, Contradiction, Verdict};
+use super::{AnomalyKind, Contradiction, OperationId, Verdict};
 
 /// The maximum number of problems stored per check. The rest are only counted.
 const MAX_PROBLEMS: usize = 20;
@@ -66,15 +66,15 @@ impl CheckId {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProblemId {
     Check(CheckId),
-    /// The first contradiction of this kind.
-    Contradiction(AnomalyKind),
+    /// A contradiction, by its impossible operation.
+    Contradiction(AnomalyKind, OperationId),
 }
 
 #[derive(Clone, Debug, PartialEq)]
 struct Problem {
     text: String,
-    /// The client that got the wrong reply, if it is known.
-    client: Option<usize>,
+    /// The operation that got the wrong reply, if it is known.
+    operation: Option<OperationId>,
 }
 
 /// The problems that one check found.
@@ -130,11 +130,11 @@ impl Problems {
     #[track_caller]
     pub fn add_with_details(&mut self, found: Contradiction, details: &str) {
         let check = CheckId::here(Rule::Maelstrom, Some(found.kind));
-        let client = found.operations.last().map(|last| last.client);
+        let operation = found.operations.last().copied();
         self.insert(
             check,
             format!("{}{details}", found.text),
-            client,
+            operation,
             found.item.is_some(),
         );
         self.contradictions.push(found);
@@ -149,7 +149,7 @@ impl Problems {
         &mut self,
         check: CheckId,
         mut text: String,
-        client: Option<usize>,
+        operation: Option<OperationId>,
         is_about_items: bool,
     ) -> &mut Group {
         if let Some((end, _)) = text.char_indices().nth(MAX_LENGTH) {
@@ -169,7 +169,7 @@ impl Problems {
         // A transaction may have the same anomaly twice.
         if group.stored.iter().all(|each| each.text != text) {
             if group.stored.len() < MAX_PROBLEMS {
-                group.stored.push(Problem { text, client });
+                group.stored.push(Problem { text, operation });
             } else {
                 group.more += 1;
             }
@@ -181,8 +181,8 @@ impl Problems {
     pub fn append(&mut self, other: &Problems) {
         for group in &other.groups {
             let mut more = group.more;
-            for Problem { text, client } in &group.stored {
-                let own = self.insert(group.check, text.clone(), *client, group.is_about_items);
+            for Problem { text, operation } in &group.stored {
+                let own = self.insert(group.check, text.clone(), *operation, group.is_about_items);
                 own.more += std::mem::take(&mut more);
             }
         }
@@ -194,7 +194,7 @@ impl Problems {
         self.groups
             .iter()
             .flat_map(|group| &group.stored)
-            .any(|problem| problem.client.is_some_and(&is_client))
+            .any(|problem| problem.operation.is_some_and(|id| is_client(id.client)))
     }
 
     /// Promotes these anomalies to Maelstrom rules, so that they always fail the run.
@@ -268,13 +268,15 @@ impl Problems {
         Some((group.check, &group.stored[0].text))
     }
 
-    /// The [summary](Self::select) that covers this problem, if there is one.
+    /// The [summary](Self::select) that quotes this problem, if there is one.
     pub fn summary_of(&self, id: ProblemId) -> Option<String> {
         let group = self.groups.iter().find(|group| match id {
             ProblemId::Check(check) => group.check == check,
-            ProblemId::Contradiction(kind) => {
+            ProblemId::Contradiction(kind, id) => {
+                // A replay of the recording numbers its marks differently.
+                let key = |id: OperationId| (id.client, id.begun.time);
                 group.check.anomaly == Some(kind)
-                    && self.contradictions.iter().any(|found| found.kind == kind)
+                    && group.stored[0].operation.map(key) == Some(key(id))
             }
         })?;
         Some(group.summary())
@@ -328,7 +330,6 @@ impl Group {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workloads::OperationId;
     use crate::workloads::transactions::models::{Cycle, Order};
 
     impl Problems {
@@ -340,6 +341,26 @@ mod tests {
                 .map(|problem| problem.text.clone())
                 .collect()
         }
+    }
+
+    #[test]
+    fn a_summary_is_found_only_by_the_contradiction_it_quotes() {
+        let kind = AnomalyKind::WrongEcho;
+        let by = |client| OperationId {
+            client,
+            ..OperationId::default()
+        };
+        let mut problems = Problems::default();
+        for client in [2, 1] {
+            let text = format!("c{client} got a wrong echo");
+            problems.add_about(Contradiction::new(client, kind, [], by(client), text));
+        }
+        let summary = |client| problems.summary_of(ProblemId::Contradiction(kind, by(client)));
+        assert_eq!(
+            summary(2).as_deref(),
+            Some("c2 got a wrong echo (and 1 more like this)")
+        );
+        assert_eq!(summary(1), None);
     }
 
     #[test]

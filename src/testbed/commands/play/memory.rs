@@ -1,7 +1,5 @@
 //! A session with in-memory nodes, which reruns the whole story after each change.
 
-use std::io;
-
 use crate::commands::stories::story_options;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::transcript;
@@ -11,6 +9,7 @@ use crate::recording::writer::Recording;
 use crate::run::run_virtual;
 use crate::sim::nodes::program::Program;
 use crate::sim::story::Story;
+use crate::support::failure::Failure;
 
 /// Runs a story against hubcast or one of the lesson's nodes. Returns the recording and, for
 /// hubcast only, the transcript's sentences.
@@ -20,8 +19,7 @@ use crate::sim::story::Story;
 /// If the story needs a feature that the node lacks, if the node fails, or if the files cannot be
 /// written.
 pub fn run(story: &Story, program: Option<&Program>) -> Result<(Files, Vec<Sentence>), String> {
-    let describe_error = |error: io::Error| format!("cannot record the run: {error}");
-    let dir = Scratch::new().map_err(describe_error)?;
+    let dir = Scratch::new().map_err(|error| Failure::cannot_write(error).text)?;
     let sentences = if program.is_none() && transcript::can_describe(story) {
         transcript::run_story(story, dir.path()).map(|transcript| transcript.sentences)
     } else {

@@ -105,7 +105,7 @@ pub struct Cause {
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum CauseKind {
     /// The violated rule in the checker's words, which the verdict then quotes.
-    Rule(ProblemId),
+    Rule(Option<ProblemId>),
     /// A failure visible in the recording.
     Observed,
     /// The cause is uncertain, so it only reports what the nodes saw.
@@ -258,7 +258,7 @@ pub fn broken_rule(
     let explanation = operation::explain(run, &operation::find(run, check)?)?;
     Some(Cause {
         why: format!("{problem}."),
-        kind: CauseKind::Rule(ProblemId::Check(check)),
+        kind: CauseKind::Rule(Some(ProblemId::Check(check))),
         ..Cause::new(explanation, command)
     })
 }
@@ -322,7 +322,7 @@ impl Cause {
     }
 
     /// If this cause came from a checker, returns the problem and the violated rule (no full stop).
-    pub fn rule(&self) -> Option<(ProblemId, &str)> {
+    pub fn rule(&self) -> Option<(Option<ProblemId>, &str)> {
         let CauseKind::Rule(id) = self.kind else {
             return None;
         };

@@ -221,7 +221,7 @@ impl ExplainedRun {
         let broken = [&self.verdict.problems, &self.counts.problems]
             .map(|problems| problems.select(Rule::STRICT))
             .concat();
-        let summary = self.verdict.problems.summary_of(id);
+        let summary = id.and_then(|id| self.verdict.problems.summary_of(id));
         let text = match problems
             .iter()
             .position(|each| Some(each) == summary.as_ref())

@@ -13,7 +13,7 @@
 //! remains readable until the next crash, but never reaches the disk.
 //!
 //! [`fail_after`](Disk::fail_after) fails a single operation, which the node may survive. The disk
-//! can also have [too little space](Disk::limit_room) for a second file.
+//! can also have [too little space](Disk::limit_space) for a second file.
 
 use std::cell::{RefCell, RefMut};
 use std::io;

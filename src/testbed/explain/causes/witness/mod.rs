@@ -30,6 +30,8 @@ struct Witness<'a> {
     title: String,
     /// The kind of anomaly; `None` if nothing is wrong.
     anomaly: Option<AnomalyKind>,
+    /// The checker's problem, if the witness was built from one.
+    problem: Option<ProblemId>,
     /// The violated rule (or the outcome, if none), with no trailing full stop.
     summary: String,
     focus: Focus<'a>,
@@ -48,6 +50,10 @@ impl<'a> Witness<'a> {
             .filter_map(|id| find_operation(run, *id));
         Witness {
             anomaly: Some(found.kind),
+            problem: found
+                .operations
+                .last()
+                .map(|last| ProblemId::Contradiction(found.kind, *last)),
             ..Witness::new(title, found.text.clone(), operations.collect())
         }
     }
@@ -145,16 +151,16 @@ impl Explainer for Witnesses<'_> {
             let Ok(witness) = self.items.witness(item, &self.exchanges) else {
                 continue;
             };
-            let Some(anomaly) = witness.anomaly else {
+            let Some(failure) = witness.anomaly.map(AnomalyKind::term) else {
                 continue;
             };
-            let failure = anomaly.term();
             if let Some(cause) = causes.iter_mut().find(|cause| cause.failure == failure) {
                 cause.others = format!(" (and {at_least}{} more like this)", cause.count);
                 cause.count += 1;
             } else if causes.len() < MAX_CAUSES {
+                let kind = CauseKind::Rule(witness.problem);
                 let mut cause = Cause::new(self.describe(item, witness), command);
-                cause.kind = CauseKind::Rule(ProblemId::Contradiction(anomaly));
+                cause.kind = kind;
                 cause.timeline.take_if(|_| !causes.is_empty());
                 causes.push(cause);
             }
