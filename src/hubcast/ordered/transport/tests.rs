@@ -107,6 +107,28 @@ fn transfer_gets_through_a_queue_that_drops_whole_rounds() {
 }
 
 #[test]
+fn route_stays_pinned_only_while_parts_arrive() {
+    let takes_detour = |parts_arrive: bool| {
+        let (mut sender, mut receiver) = (transport(1), transport(0));
+        sender.send(NOW, 0, long_letter(8), false);
+        let mut packets = sender.take_outbox();
+        packets.retain(|packet| parts_arrive || !matches!(packet.letter, Letter::<M>::Part { .. }));
+        deliver(&mut receiver, &packets);
+        let receipts = receiver.take_outbox();
+        assert!(!receipts.is_empty());
+        for receipt in &receipts {
+            sender.receive(Instant::from_millis(2000), receipt);
+        }
+        // The pin from the start of the transfer has expired by now.
+        sender
+            .routes
+            .set_relays(Instant::from_millis(4000), 0, vec![2]);
+        sender.routes.relays(0) == Some(&[2])
+    };
+    assert!(takes_detour(false) && !takes_detour(true));
+}
+
+#[test]
 fn timer_retransmits_only_the_end_marker() {
     let mut sender = transport(1);
     sender.send(NOW, 0, long_letter(6), false);
