@@ -202,18 +202,8 @@ impl FromIterator<i64> for IntervalSet {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_random::Random;
     use std::collections::BTreeSet;
-
-    /// Pseudo-random numbers from a linear congruential generator (Knuth's MMIX).
-    struct Random(u64);
-
-    impl Random {
-        fn below(&mut self, bound: u64) -> u64 {
-            let (factor, term) = (6_364_136_223_846_793_005, 1_442_695_040_888_963_407);
-            self.0 = self.0.wrapping_mul(factor).wrapping_add(term);
-            ((u128::from(self.0) * u128::from(bound)) >> 64) as u64
-        }
-    }
 
     fn set(values: &[i64]) -> IntervalSet {
         values.iter().copied().collect()
@@ -228,7 +218,7 @@ mod tests {
 
     #[test]
     fn set_can_be_rebuilt_from_its_ranges() {
-        let mut random = Random(7);
+        let mut random = Random::new(7);
         let values: Vec<i64> = (0..3000).map(|_| random.below(9000) as i64 - 99).collect();
         let set = set(&values);
         let mut restored = IntervalSet::new();
@@ -297,7 +287,7 @@ mod tests {
     #[test]
     fn without_is_equivalent_to_filtering() {
         for seed in 0..200 {
-            let mut random = Random(seed);
+            let mut random = Random::new(seed);
             let held: IntervalSet = (0..60).map(|_| random.below(100) as i64).collect();
             let other: IntervalSet = (0..60).map(|_| random.below(100) as i64).collect();
             let ranges: Vec<_> = other.ranges().collect();
@@ -334,9 +324,9 @@ mod tests {
     #[test]
     fn behaves_like_a_btree_set() {
         for seed in 0..50 {
-            let mut random = Random(seed);
+            let mut random = Random::new(seed);
             // A low bound makes ranges merge often; a high one keeps them apart.
-            let bound = [8, 64, 10_000, u64::MAX][(seed % 4) as usize];
+            let bound = [8, 64, 10_000, usize::MAX][(seed % 4) as usize];
             let mut set = IntervalSet::new();
             let mut expected = BTreeSet::new();
             for _ in 0..[400, 400, 2000, 5000][(seed % 4) as usize] {

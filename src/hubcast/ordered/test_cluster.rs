@@ -12,7 +12,7 @@ use crate::workload::lin_kv::Registers;
 use crate::workload::service::State;
 
 /// A cluster that delivers items instantly and in order.
-pub struct Cluster<W: Workload> {
+pub struct LogCluster<W: Workload> {
     pub nodes: Vec<W>,
     /// What each node's journal would store.
     pub journals: Vec<Vec<W::Item>>,
@@ -28,11 +28,11 @@ pub struct Cluster<W: Workload> {
     replies: Vec<u8>,
 }
 
-impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
+impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
     /// Starts a cluster. Nodes with no entry in `journals` start empty.
-    pub fn start(nodes: usize, mut journals: Vec<Vec<I>>) -> Cluster<W> {
+    pub fn start(nodes: usize, mut journals: Vec<Vec<I>>) -> LogCluster<W> {
         journals.resize(nodes, Vec::new());
-        let mut cluster = Cluster {
+        let mut cluster = LogCluster {
             nodes: vec![W::default(); nodes],
             journals,
             away: Vec::new(),

@@ -17,7 +17,7 @@ use crate::recording::writer::Recording;
 use crate::report::{maelstrom, page};
 use crate::run::options::Options;
 use crate::run::run;
-use crate::sim::nodes::sans_io::{Cluster, Node};
+use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::support::rng::Rng;
 use crate::tests::in_scratch_dir;
 
@@ -197,7 +197,7 @@ fn draw_options(seed: u64) -> Options {
 fn run_and_report(seed: u64, dir: &Path) -> bool {
     let options = draw_options(seed);
     let starts = Cell::new(0);
-    let mut nodes = Cluster::new(options.nodes.count, move || {
+    let mut nodes = SansIoHost::new(options.nodes.count, move || {
         starts.set(starts.get() + 1);
         Box::new(RandomNode {
             rng: Rng::new(seed, &format!("node {}", starts.get())),

@@ -59,7 +59,7 @@ pub type Violation = String;
 
 /// All voters, and the results that their clients have seen.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Cluster {
+pub struct ReplicaGroup {
     pub nodes: Vec<Node>,
     /// The nodes that have been removed from the list. They keep their disks.
     removed: Vec<Node>,
@@ -151,10 +151,10 @@ pub fn is_majority(voters: usize, members: impl Iterator<Item = usize>) -> bool 
     tally.received >= tally.needed()
 }
 
-impl Cluster {
-    pub fn new(voters: usize) -> Cluster {
+impl ReplicaGroup {
+    pub fn new(voters: usize) -> ReplicaGroup {
         let replicas = (0..voters).map(|own| Replica::new(voters, own, 0));
-        Cluster {
+        ReplicaGroup {
             nodes: replicas.map(Node::new).collect(),
             removed: Vec::new(),
             observed: BTreeMap::new(),

@@ -4,14 +4,14 @@
 //! [`Situation`]. Messages may be reordered, duplicated or dropped, and timeouts and memory loss
 //! can happen at any time.
 //!
-//! The [`Cluster`] invariants must hold after each step. From each state, a fault-free network
+//! The [`ReplicaGroup`] invariants must hold after each step. From each state, a fault-free network
 //! must also converge, with everything committed everywhere and no voter waiting. That check drops
 //! the messages in flight, since delivering one is a separate step.
 
 use std::fmt;
 use std::sync::Arc;
 
-use super::cluster::{Cluster, Envelope, Input, Violation};
+use super::cluster::{Envelope, Input, ReplicaGroup, Violation};
 use super::world::World;
 use crate::hubcast::model_checker::{Model, check_all_states, fingerprint};
 use crate::test_size::full_or_reduced;
@@ -57,7 +57,7 @@ const MAX_STEPS: usize = 1000;
 
 #[derive(Clone, Debug)]
 struct State {
-    cluster: Cluster,
+    cluster: ReplicaGroup,
     /// The messages in flight, each with its fingerprint.
     in_flight: Vec<(u128, Arc<Envelope>)>,
     left: Bounds,

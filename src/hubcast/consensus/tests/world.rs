@@ -21,33 +21,11 @@
 use std::collections::BTreeMap;
 
 use super::super::{Body, Record};
-use super::cluster::{Cluster, Command, Envelope, Input, State, Violation};
-
-/// A small random number generator (xorshift64*, Vigna 2016).
-#[derive(Clone, Debug)]
-pub struct Random(u64);
-
-impl Random {
-    pub fn new(seed: u64) -> Random {
-        Random((seed + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15))
-    }
-
-    /// A number below `limit`.
-    pub fn below(&mut self, limit: usize) -> usize {
-        self.0 ^= self.0 >> 12;
-        self.0 ^= self.0 << 25;
-        self.0 ^= self.0 >> 27;
-        let number = self.0.wrapping_mul(0x2545_F491_4F6C_DD1D);
-        (((number >> 32) * limit as u64) >> 32) as usize
-    }
-
-    pub fn chance(&mut self, percent: usize) -> bool {
-        self.below(100) < percent
-    }
-}
+use super::cluster::{Command, Envelope, Input, ReplicaGroup, State, Violation};
+pub use crate::test_random::Random;
 
 pub struct World {
-    pub cluster: Cluster,
+    pub cluster: ReplicaGroup,
     /// Every message ever sent, by name.
     sent: BTreeMap<String, Envelope>,
     /// The number of messages sent, by sender, receiver and kind.
@@ -62,7 +40,7 @@ pub struct World {
 impl World {
     pub fn new(voters: usize) -> World {
         World {
-            cluster: Cluster::new(voters),
+            cluster: ReplicaGroup::new(voters),
             sent: BTreeMap::new(),
             counts: BTreeMap::new(),
             copies: BTreeMap::new(),

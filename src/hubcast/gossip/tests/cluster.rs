@@ -15,7 +15,7 @@ use crate::event::Level;
 const LATENCY: i64 = 100;
 
 #[derive(Clone, Debug)]
-pub struct Cluster {
+pub struct GossipCluster {
     pub now: Instant,
     /// The nodes, or `None` if dead. Clones of the cluster share them copy-on-write.
     nodes: Vec<Option<Rc<Member>>>,
@@ -57,9 +57,9 @@ pub enum Event {
     Arrival(usize),
 }
 
-impl Cluster {
+impl GossipCluster {
     /// A cluster whose nodes have sent nothing yet.
-    pub fn new(nodes: usize, hubs: usize, slope: i64) -> Cluster {
+    pub fn new(nodes: usize, hubs: usize, slope: i64) -> GossipCluster {
         let config = Config {
             hubs: Some(hubs),
             ..Config::default()
@@ -70,7 +70,7 @@ impl Cluster {
             held: BTreeSet::new(),
             last_turn: Instant::ZERO,
         };
-        Cluster {
+        GossipCluster {
             now: Instant::ZERO,
             nodes: ids.iter().map(|id| Some(Rc::new(member(id)))).collect(),
             packets: VecDeque::new(),
@@ -80,8 +80,8 @@ impl Cluster {
     }
 
     /// An idle cluster in which every node has sent an item, so all links are measured.
-    pub fn warm(nodes: usize, hubs: usize, slope: i64) -> Cluster {
-        let mut cluster = Cluster::new(nodes, hubs, slope);
+    pub fn warm(nodes: usize, hubs: usize, slope: i64) -> GossipCluster {
+        let mut cluster = GossipCluster::new(nodes, hubs, slope);
         (0..nodes).for_each(|node| cluster.broadcast(node, 1000 + node as u32));
         cluster.run(Duration::from_secs(60));
         assert!(cluster.is_settled() && cluster.next_event().is_none());

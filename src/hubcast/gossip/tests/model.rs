@@ -13,7 +13,7 @@
 //! The nodes are guaranteed to survive up to **three faults**: if one is the hub's death, at least
 //! one of its three guards (see `watch.rs`) remains.
 
-use super::cluster::{Cluster, Event, Packet};
+use super::cluster::{Event, GossipCluster, Packet};
 use super::*;
 use crate::test_size::full_or_reduced;
 
@@ -73,7 +73,12 @@ struct Search {
 impl Search {
     /// Explores all continuations of the current history. The last fault was at `since`, and
     /// `requests` are still to come.
-    fn explore(&mut self, mut cluster: Cluster, mut requests: &[Request], mut since: Instant) {
+    fn explore(
+        &mut self,
+        mut cluster: GossipCluster,
+        mut requests: &[Request],
+        mut since: Instant,
+    ) {
         let faults = self.faults.len();
         let deaths = self
             .faults
@@ -126,14 +131,20 @@ impl Search {
     }
 
     /// Explores all continuations that start with this fault.
-    fn explore_with(&mut self, fault: Fault, after: Cluster, requests: &[Request], at: Instant) {
+    fn explore_with(
+        &mut self,
+        fault: Fault,
+        after: GossipCluster,
+        requests: &[Request],
+        at: Instant,
+    ) {
         self.faults.push(fault);
         self.explore(after, requests, at);
         self.faults.pop();
     }
 
     /// The current history as a script, with comments for what scripts cannot express.
-    fn describe(&self, cluster: &Cluster) -> String {
+    fn describe(&self, cluster: &GossipCluster) -> String {
         let millis = |at: Instant| (at - self.start).as_millis() as u64;
         let requests = self
             .bounds
@@ -165,9 +176,9 @@ impl Search {
 
 fn check_all(bounds: Bounds) {
     let create = if bounds.is_warm {
-        Cluster::warm
+        GossipCluster::warm
     } else {
-        Cluster::new
+        GossipCluster::new
     };
     let cluster = create(bounds.nodes, bounds.hubs, bounds.slope);
     let start = cluster.now;

@@ -1,6 +1,6 @@
 //! Which neighbours watch a node, and for how long.
 
-use super::cluster::{Cluster, Packet};
+use super::cluster::{GossipCluster, Packet};
 use super::*;
 
 const fn secs(secs: u64) -> Duration {
@@ -32,7 +32,7 @@ fn hub_asks_its_first_three_children_and_the_sender_to_watch() {
         (2, vec![1, 2, 3]),
         (5, vec![1, 2, 3, 5]),
     ] {
-        let mut cluster = Cluster::warm(7, 1, 0);
+        let mut cluster = GossipCluster::warm(7, 1, 0);
         cluster.broadcast(source, 1);
         assert_eq!(
             guards(&cluster.run(secs(60))),
@@ -44,7 +44,7 @@ fn hub_asks_its_first_three_children_and_the_sender_to_watch() {
 
 #[test]
 fn unresponsive_guard_is_replaced_by_the_next_child() {
-    let mut cluster = Cluster::warm(7, 1, 0);
+    let mut cluster = GossipCluster::warm(7, 1, 0);
     cluster.kill(2);
     cluster.broadcast(0, 1);
     cluster.run(secs(60));
@@ -54,7 +54,7 @@ fn unresponsive_guard_is_replaced_by_the_next_child() {
 
 #[test]
 fn one_ack_per_guard_ends_the_watch_after_delivery() {
-    let mut cluster = Cluster::warm(7, 1, 0);
+    let mut cluster = GossipCluster::warm(7, 1, 0);
     cluster.broadcast(0, 1);
     let packets = cluster.run(secs(60));
     let acks: Vec<(usize, bool)> = packets
@@ -68,7 +68,7 @@ fn one_ack_per_guard_ends_the_watch_after_delivery() {
 
 #[test]
 fn guard_pings_a_silent_hub_at_doubling_intervals_up_to_77_s() {
-    let mut cluster = Cluster::warm(7, 1, 0);
+    let mut cluster = GossipCluster::warm(7, 1, 0);
     // The hub cannot end the watch, because one node never gets the item.
     cluster.kill(6);
     cluster.broadcast(0, 1);
@@ -84,7 +84,7 @@ fn guard_pings_a_silent_hub_at_doubling_intervals_up_to_77_s() {
 #[test]
 fn cluster_of_25_goes_quiet_after_at_most_52_messages() {
     for (source, messages) in [(0, 51), (1, 51), (9, 52)] {
-        let mut cluster = Cluster::warm(25, 1, 0);
+        let mut cluster = GossipCluster::warm(25, 1, 0);
         cluster.broadcast(source, 1);
         assert_eq!(
             cluster.run(secs(4)).len(),
@@ -97,7 +97,7 @@ fn cluster_of_25_goes_quiet_after_at_most_52_messages() {
 
 #[test]
 fn idle_node_notices_that_its_backup_hub_died() {
-    let mut cluster = Cluster::warm(5, 1, 0);
+    let mut cluster = GossipCluster::warm(5, 1, 0);
     cluster.kill(0);
     cluster.broadcast(4, 1);
     cluster.run(secs(60));
@@ -112,7 +112,7 @@ fn idle_node_notices_that_its_backup_hub_died() {
 
 #[test]
 fn leaves_notice_when_a_hub_cut_off_from_the_root_dies() {
-    let mut cluster = Cluster::warm(6, 2, 0);
+    let mut cluster = GossipCluster::warm(6, 2, 0);
     // The root cannot reach hub n1, so it alerts n1's leaves, n3 and n5, which still can.
     (0..1000).for_each(|_| cluster.drop_next(0, 1));
     cluster.broadcast(0, 1);
@@ -124,7 +124,7 @@ fn leaves_notice_when_a_hub_cut_off_from_the_root_dies() {
 
 #[test]
 fn root_stops_watching_leaves_when_their_hub_recovers() {
-    let mut cluster = Cluster::warm(6, 2, 0);
+    let mut cluster = GossipCluster::warm(6, 2, 0);
     (0..10_000).for_each(|_| cluster.drop_next(0, 1));
     cluster.broadcast(0, 1);
     let pings = ping_times(0, 3, &cluster.run(secs(170)));
@@ -137,7 +137,7 @@ fn root_stops_watching_leaves_when_their_hub_recovers() {
 
 #[test]
 fn root_keeps_its_guards_while_pinging_a_dead_hub() {
-    let mut cluster = Cluster::warm(6, 2, 0);
+    let mut cluster = GossipCluster::warm(6, 2, 0);
     // The item reaches the root but not n1's leaves.
     cluster.broadcast(1, 1);
     cluster.kill(1);
@@ -150,7 +150,7 @@ fn root_keeps_its_guards_while_pinging_a_dead_hub() {
 
 #[test]
 fn hub_keeps_its_guards_while_its_parent_is_unresponsive() {
-    let mut cluster = Cluster::new(7, 3, 0);
+    let mut cluster = GossipCluster::new(7, 3, 0);
     // The item reaches only n5, which is n2's leaf.
     cluster.broadcast(2, 1);
     cluster.kill(0);

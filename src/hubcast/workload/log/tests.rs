@@ -2,11 +2,11 @@
 
 use super::*;
 use crate::item::Item;
-use crate::ordered::test_cluster::Cluster;
+use crate::ordered::test_cluster::LogCluster;
 
 const MAX_WAITING: usize = Limit::WaitingRequests.default_value();
 
-impl Cluster<Log> {
+impl LogCluster<Log> {
     fn send(&mut self, node: usize, msg: u64) {
         let body = format!(r#""type":"send","msg_id":{msg},"key":"k","msg":{msg}"#);
         assert_eq!(self.request(node, &body), Ok(String::new()));
@@ -27,7 +27,7 @@ fn read_item(text: &str) -> LogItem {
 
 #[test]
 fn sends_on_any_node_get_consecutive_offsets() {
-    let mut cluster = Cluster::<Log>::start(3, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(3, Vec::new());
     for (node, offset) in [(1, 0), (0, 1), (2, 2)] {
         cluster.send(node, 7 + offset);
         let replies = cluster.run_until(100 * (1 + offset));
@@ -45,7 +45,7 @@ fn sends_on_any_node_get_consecutive_offsets() {
 /// Node 5 is a non-voter. Its command arrives, but the reply is dropped, so it retries.
 #[test]
 fn command_that_arrives_twice_gets_one_offset() {
-    let mut cluster = Cluster::<Log>::start(6, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(6, Vec::new());
     cluster.send(5, 7);
     cluster.deliver_all();
     cluster.away = vec![5];
@@ -62,7 +62,7 @@ fn command_that_arrives_twice_gets_one_offset() {
 
 #[test]
 fn non_voter_tries_the_next_voter_if_the_first_is_down() {
-    let mut cluster = Cluster::<Log>::start(6, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(6, Vec::new());
     cluster.away = vec![0];
     cluster.send(5, 7);
     assert_eq!(cluster.run_until(1000), "");
@@ -72,7 +72,7 @@ fn non_voter_tries_the_next_voter_if_the_first_is_down() {
 
 #[test]
 fn node_cut_off_from_the_tree_reuses_its_detour() {
-    let mut cluster = Cluster::<Log>::start(6, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(6, Vec::new());
     cluster.off_tree = vec![5];
     cluster.send(5, 7);
     assert!(cluster.run_until(4000).contains(r#""offset":0}"#));
@@ -82,7 +82,7 @@ fn node_cut_off_from_the_tree_reuses_its_detour() {
 
 #[test]
 fn non_voter_retries_only_while_its_client_waits() {
-    let mut cluster = Cluster::<Log>::start(6, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(6, Vec::new());
     cluster.away = vec![5];
     cluster.send(5, 7);
     cluster.run_until(7000);
@@ -91,7 +91,7 @@ fn non_voter_retries_only_while_its_client_waits() {
 
 #[test]
 fn entries_survive_leader_changes() {
-    let mut cluster = Cluster::<Log>::start(3, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(3, Vec::new());
     cluster.send(1, 7);
     cluster.run_until(1000);
     cluster.away = vec![0];
@@ -136,7 +136,7 @@ fn newer_process_wins_an_offset_conflict() {
 
 #[test]
 fn send_without_a_majority_times_out_and_stays_invisible() {
-    let mut cluster = Cluster::<Log>::start(3, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(3, Vec::new());
     cluster.away = vec![1, 2];
     cluster.send(0, 7);
     let replies = cluster.run_until(4500);
@@ -155,7 +155,7 @@ fn send_without_a_majority_times_out_and_stays_invisible() {
 #[ignore = "slow: ./run.sh test-long"]
 fn sends_over_the_limits_are_rejected_immediately() {
     let fill_queue = |node: usize, length: usize| {
-        let mut cluster = Cluster::<Log>::start(6, Vec::new());
+        let mut cluster = LogCluster::<Log>::start(6, Vec::new());
         cluster.away = (0..6).collect();
         let msg = "x".repeat(length);
         let body = format!(r#""type":"send","msg_id":1,"key":"k","msg":"{msg}""#);
@@ -177,7 +177,7 @@ fn sends_over_the_limits_are_rejected_immediately() {
 
 #[test]
 fn restarted_node_keeps_its_entries_and_appends_after_them() {
-    let mut cluster = Cluster::<Log>::start(1, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(1, Vec::new());
     cluster.send(0, 7);
     cluster.run_until(100);
     cluster.restart(0, 200);
@@ -199,7 +199,7 @@ fn entries_from_old_journals_keep_their_offsets() {
         r#"{"key":"k","committed":1}"#,
     ];
     let journal: Vec<LogItem> = items.into_iter().map(read_item).collect();
-    let mut cluster = Cluster::<Log>::start(3, vec![journal]);
+    let mut cluster = LogCluster::<Log>::start(3, vec![journal]);
     // Node 1 has no journal, and has not received node 0's entries yet.
     cluster.send(1, 7);
     let replies = cluster.run_until(1000);
@@ -219,7 +219,7 @@ fn entries_from_old_journals_keep_their_offsets() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn large_sends_from_many_nodes_are_split_into_small_items() {
-    let mut cluster = Cluster::<Log>::start(25, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(25, Vec::new());
     let msg = "x".repeat(1 << 19);
     let body = format!(r#""type":"send","msg_id":1,"key":"k","msg":"{msg}""#);
     for node in 0..25 {
@@ -235,7 +235,7 @@ fn large_sends_from_many_nodes_are_split_into_small_items() {
 /// turn ends.
 #[test]
 fn mid_turn_compaction_does_not_duplicate_entries() {
-    let mut cluster = Cluster::<Log>::start(3, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(3, Vec::new());
     cluster.send(1, 7);
     cluster.run_until(1000);
     cluster.send(1, 8);
@@ -256,7 +256,7 @@ fn mid_turn_compaction_does_not_duplicate_entries() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn wiped_voter_recovers_a_state_longer_than_a_line() {
-    let mut cluster = Cluster::<Log>::start(3, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(3, Vec::new());
     for key in 0..4500 {
         let key = format!("{key:04}").repeat(1024);
         let body = format!(r#""type":"send","msg_id":1,"key":"{key}","msg":8"#);
@@ -342,7 +342,7 @@ fn duplicate_entry_in_an_old_journal_is_restored_once() {
 #[test]
 fn digest_still_parses_after_committing_the_largest_offset() {
     let commit = read_item(r#"{"key":"k","committed":9223372036854775807}"#);
-    let cluster = Cluster::<Log>::start(1, vec![vec![commit.clone()]]);
+    let cluster = LogCluster::<Log>::start(1, vec![vec![commit.clone()]]);
     let log = &cluster.nodes[0];
     let mut text = Vec::new();
     workload::Digest::write(&log.digest(), &mut text);
@@ -355,7 +355,7 @@ fn digest_still_parses_after_committing_the_largest_offset() {
 #[test]
 fn duplicate_key_is_listed_once() {
     let commit = read_item(r#"{"key":"a","committed":5}"#);
-    let mut cluster = Cluster::<Log>::start(1, vec![vec![commit]]);
+    let mut cluster = LogCluster::<Log>::start(1, vec![vec![commit]]);
     let body = r#""type":"list_committed_offsets","msg_id":1,"keys":["a","b","a"]"#;
     let reply = cluster.request(0, body).expect("a valid request");
     assert!(reply.contains(r#""offsets":{"a":5}"#), "{reply}");
@@ -363,7 +363,7 @@ fn duplicate_key_is_listed_once() {
 
 #[test]
 fn failed_send_does_not_create_its_key() {
-    let mut cluster = Cluster::<Log>::start(6, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(6, Vec::new());
     cluster.away = vec![5];
     cluster.send(5, 7);
     assert!(cluster.run_until(5000).contains(r#""code":0"#));
@@ -372,7 +372,7 @@ fn failed_send_does_not_create_its_key() {
 
 #[test]
 fn snapshots_cost_at_most_twice_the_commands() {
-    let mut cluster = Cluster::<Log>::start(1, Vec::new());
+    let mut cluster = LogCluster::<Log>::start(1, Vec::new());
     cluster.nodes[0].set_limits(&Limits::new(|limit| match limit {
         Limit::CompactionBytes => 1,
         _ => usize::MAX,

@@ -7,14 +7,14 @@ use crate::item::verbatim::Verbatim;
 use crate::json::Json;
 use crate::limits::Limit;
 use crate::ordered::StateMachine;
-use crate::ordered::test_cluster::Cluster;
+use crate::ordered::test_cluster::LogCluster;
 use crate::stdio::MAX_LINE;
 use crate::workload::lin_kv::{self, LinKv};
 
-impl Cluster<LinKv> {
+impl LogCluster<LinKv> {
     /// Starts a cluster whose nodes have measured a round trip of this many milliseconds.
-    fn with_round_trip(nodes: usize, millis: u64) -> Cluster<LinKv> {
-        let mut cluster = Cluster::<LinKv>::start(nodes, Vec::new());
+    fn with_round_trip(nodes: usize, millis: u64) -> LogCluster<LinKv> {
+        let mut cluster = LogCluster::<LinKv>::start(nodes, Vec::new());
         for node in &mut cluster.nodes {
             node.set_round_trip(Duration::from_millis(millis));
         }
@@ -59,7 +59,7 @@ fn value(value: u64) -> String {
 #[test]
 fn every_node_reads_the_latest_write() {
     for nodes in [1, 2, 5, 7] {
-        let mut cluster = Cluster::<LinKv>::start(nodes, Vec::new());
+        let mut cluster = LogCluster::<LinKv>::start(nodes, Vec::new());
         for writer in 0..nodes as u64 {
             let write = format!(r#""type":"write","key":1,"value":{writer}"#);
             assert_eq!(cluster.ask(writer as usize, &write), WRITTEN);
@@ -73,7 +73,7 @@ fn every_node_reads_the_latest_write() {
 /// Voter 2 still holds the value 1, which the others have since overwritten.
 #[test]
 fn isolated_voter_does_not_serve_stale_reads() {
-    let mut cluster = Cluster::with_round_trip(3, 1000);
+    let mut cluster = LogCluster::with_round_trip(3, 1000);
     cluster.ask(0, WRITE);
     cluster.wait(1000);
     cluster.away = vec![2];
@@ -86,7 +86,7 @@ fn isolated_voter_does_not_serve_stale_reads() {
 /// Node 5 is a non-voter. Its command is executed, but the reply is dropped.
 #[test]
 fn retried_command_runs_once_and_gets_the_cached_reply() {
-    let mut cluster = Cluster::with_round_trip(6, 1000);
+    let mut cluster = LogCluster::with_round_trip(6, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(5, CAS);
     cluster.deliver_all();
@@ -99,7 +99,7 @@ fn retried_command_runs_once_and_gets_the_cached_reply() {
 
 #[test]
 fn another_voter_replies_if_the_first_one_dies() {
-    let mut cluster = Cluster::with_round_trip(6, 1000);
+    let mut cluster = LogCluster::with_round_trip(6, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(5, CAS);
     cluster.deliver_all();
@@ -114,7 +114,7 @@ fn another_voter_replies_if_the_first_one_dies() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn voter_recovers_its_reply_from_a_snapshot() {
-    let mut cluster = Cluster::with_round_trip(3, 1000);
+    let mut cluster = LogCluster::with_round_trip(3, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(2, CAS);
     // The leader has received the command but not forwarded it yet.
@@ -172,7 +172,7 @@ fn replies_are_cached_only_while_a_client_may_be_waiting() {
 
 #[test]
 fn request_without_a_majority_times_out_with_the_reason() {
-    let mut cluster = Cluster::<LinKv>::start(3, Vec::new());
+    let mut cluster = LogCluster::<LinKv>::start(3, Vec::new());
     cluster.away = vec![1, 2];
     cluster.submit(0, WRITE);
     assert_eq!(cluster.wait(989), "");
@@ -196,7 +196,7 @@ fn no_reply_follows_a_timeout_error() {
     for (round_trip, deadline) in [(0, 990), (10, 990), (1000, 4250), (2000, 4500)] {
         // Node 2 is a voter, and node 5 is not.
         for node in [2, 5] {
-            let mut cluster = Cluster::with_round_trip(6, round_trip);
+            let mut cluster = LogCluster::with_round_trip(6, round_trip);
             cluster.ask(0, WRITE);
             cluster.away = vec![node];
             cluster.submit(node, CAS);
@@ -217,7 +217,7 @@ fn replies_on_a_slow_network_are_timely_or_not_sent() {
         (900, 1990, SWAPPED),
         (900, 4490, ""),
     ] {
-        let mut cluster = Cluster::with_round_trip(3, round_trip);
+        let mut cluster = LogCluster::with_round_trip(3, round_trip);
         cluster.ask(0, WRITE);
         cluster.away = vec![2];
         cluster.submit(2, CAS);
@@ -231,7 +231,7 @@ fn replies_on_a_slow_network_are_timely_or_not_sent() {
 /// The deadline comes before the first retry, which is what moves node 5 on to the next voter.
 #[test]
 fn non_voter_fails_over_even_after_the_request_times_out() {
-    let mut cluster = Cluster::<LinKv>::start(6, Vec::new());
+    let mut cluster = LogCluster::<LinKv>::start(6, Vec::new());
     cluster.ask(0, WRITE);
     cluster.away = vec![0];
     cluster.submit(5, READ);
@@ -241,7 +241,7 @@ fn non_voter_fails_over_even_after_the_request_times_out() {
 
 #[test]
 fn restart_with_journals_loses_nothing() {
-    let mut cluster = Cluster::<LinKv>::start(3, Vec::new());
+    let mut cluster = LogCluster::<LinKv>::start(3, Vec::new());
     cluster.ask(0, WRITE);
     cluster.ask(1, CAS);
     (0..3).for_each(|node| cluster.restart(node, 200));
@@ -251,7 +251,7 @@ fn restart_with_journals_loses_nothing() {
 
 #[test]
 fn rejection_names_the_exceeded_limit() {
-    let mut cluster = Cluster::<LinKv>::start(1, Vec::new());
+    let mut cluster = LogCluster::<LinKv>::start(1, Vec::new());
     let write = |key: usize, length: usize| {
         let value = "x".repeat(length);
         format!(r#""type":"write","key":{key},"value":"{value}""#)
@@ -287,7 +287,7 @@ fn sized_write(key: usize, length: usize) -> String {
 }
 
 /// How many snapshots node 0 has stored. A long one spans several records with the same index.
-fn count_snapshots(cluster: &Cluster<LinKv>) -> usize {
+fn count_snapshots(cluster: &LogCluster<LinKv>) -> usize {
     cluster.journals[0]
         .iter()
         .filter_map(|item| match item {
@@ -302,8 +302,8 @@ fn count_snapshots(cluster: &Cluster<LinKv>) -> usize {
 }
 
 /// Starts a single node with one limit overridden.
-fn single_node_with(limit: Limit, value: usize) -> Cluster<LinKv> {
-    let mut cluster = Cluster::<LinKv>::start(1, Vec::new());
+fn single_node_with(limit: Limit, value: usize) -> LogCluster<LinKv> {
+    let mut cluster = LogCluster::<LinKv>::start(1, Vec::new());
     let limits = Limits::new(|other| if other == limit { value } else { usize::MAX });
     cluster.nodes[0].set_limits(&limits);
     cluster
@@ -324,7 +324,7 @@ fn log_is_compacted_when_it_exceeds_the_state_by_half() {
 #[test]
 fn small_state_is_compacted_after_enough_bytes_or_commands() {
     for (length, writes) in [(120_000, 10), (1, 1024)] {
-        let mut cluster = Cluster::<LinKv>::start(1, Vec::new());
+        let mut cluster = LogCluster::<LinKv>::start(1, Vec::new());
         (1..writes).for_each(|_| drop(cluster.ask(0, &sized_write(1, length))));
         assert_eq!(count_snapshots(&cluster), 0, "{length}");
         cluster.ask(0, &sized_write(1, length));
@@ -345,7 +345,7 @@ fn large_reads_trigger_earlier_compaction() {
 
 #[test]
 fn only_pending_requests_count_against_the_limit() {
-    let mut cluster = Cluster::with_round_trip(6, 1000);
+    let mut cluster = LogCluster::with_round_trip(6, 1000);
     let limits = Limits::new(|limit| match limit {
         Limit::WaitingRequestBytes => 10_000,
         _ => usize::MAX,
@@ -370,7 +370,7 @@ fn only_pending_requests_count_against_the_limit() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn large_state_and_commands_are_split_into_small_items() {
-    let mut cluster = Cluster::<LinKv>::start(25, Vec::new());
+    let mut cluster = LogCluster::<LinKv>::start(25, Vec::new());
     let value = "x".repeat(MAX_COMMAND - 10);
     let write = |key: usize| format!(r#""type":"write","key":{key},"value":"{value}""#);
     cluster.ask(0, WRITE);

@@ -5,7 +5,7 @@
 use hubcast::time::Instant;
 
 use super::program::Kind;
-use super::sans_io::{Cluster, Node};
+use super::sans_io::{Node, SansIoHost};
 
 #[path = "../../../flood.rs"]
 #[allow(dead_code)] // The testbed does not call `main`.
@@ -17,13 +17,13 @@ use flood::Flood;
 use star::Star;
 
 /// Returns a cluster of this program's nodes; `None` if it is neither `flood` nor `star`.
-pub fn create_cluster(program: Kind, nodes: usize) -> Option<Cluster> {
+pub fn create_cluster(program: Kind, nodes: usize) -> Option<SansIoHost> {
     let start: fn() -> Box<dyn Node> = match program {
         Kind::Flood => || Box::new(Flood::default()),
         Kind::Star => || Box::new(Star::default()),
         Kind::Hubcast | Kind::External => return None,
     };
-    Some(Cluster::new(nodes, start))
+    Some(SansIoHost::new(nodes, start))
 }
 
 // The real programs log why they ignore a line. Here the reason is discarded.

@@ -26,7 +26,7 @@ pub trait Node {
 }
 
 /// Nodes that run the same program and share a clock.
-pub struct Cluster {
+pub struct SansIoHost {
     now: Instant,
     /// Creates a node.
     start: Box<dyn Fn() -> Box<dyn Node>>,
@@ -38,9 +38,9 @@ pub struct Cluster {
     paused: BTreeMap<usize, Vec<Vec<u8>>>,
 }
 
-impl Cluster {
-    pub fn new(nodes: usize, start: impl Fn() -> Box<dyn Node> + 'static) -> Cluster {
-        Cluster {
+impl SansIoHost {
+    pub fn new(nodes: usize, start: impl Fn() -> Box<dyn Node> + 'static) -> SansIoHost {
+        SansIoHost {
             now: Instant::ZERO,
             nodes: (0..nodes).map(|_| Some(start())).collect(),
             start: Box::new(start),
@@ -84,7 +84,7 @@ impl Cluster {
     }
 }
 
-impl Host for Cluster {
+impl Host for SansIoHost {
     fn now(&self) -> Instant {
         self.now
     }

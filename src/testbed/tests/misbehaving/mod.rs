@@ -40,7 +40,7 @@ use crate::explain::ExplainedRun;
 use crate::recording::writer::Recording;
 use crate::run::options::{self, Options};
 use crate::run::run;
-use crate::sim::nodes::sans_io::{Cluster, Node};
+use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::support::failure::Failure;
 use crate::tests::in_scratch_dir;
 use bug::{Bug, MIDDLE, MisbehavingNode, StatefulBug};
@@ -137,7 +137,7 @@ fn run_nodes(
     options: &Options,
     start: impl Fn() -> Box<dyn Node> + 'static,
 ) -> Result<ExplainedRun, Failure> {
-    let mut nodes = Cluster::new(options.nodes.count, start);
+    let mut nodes = SansIoHost::new(options.nodes.count, start);
     in_scratch_dir(|dir| {
         let recording = Recording::create(dir)?;
         let (result, _) = run(options, &mut nodes, recording, false)?;

@@ -14,7 +14,7 @@ use crate::run::options::{Job, Options};
 use crate::run::result::{RunResult, Validity};
 use crate::run::run_virtual;
 use crate::sim::nodes::cluster::line;
-use crate::sim::nodes::sans_io::{Cluster, Node};
+use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::test_size::full_or_reduced;
 use crate::tests::in_scratch_dir;
 
@@ -87,7 +87,7 @@ fn run_built_in(options: &Options) -> ExplainedRun {
 /// Runs [`SendOnce`] in place of the program in `options`.
 fn run_send_once(options: &Options) -> ExplainedRun {
     run_with(|recording| {
-        let mut nodes = Cluster::new(options.nodes.count, || Box::new(SendOnce::default()));
+        let mut nodes = SansIoHost::new(options.nodes.count, || Box::new(SendOnce::default()));
         let engine = Engine::new(options, options.create_load(), &mut nodes, recording, false);
         engine.run().expect("a run")
     })
