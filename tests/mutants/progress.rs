@@ -178,6 +178,12 @@ pub const PROGRESS: &[Patch] = &[
         right: "as usize % BUCKETS",
         wrong: "as usize % 1",
     },
+    Patch {
+        name: "a receipt without any part pins the route",
+        file: TRANSPORT,
+        right: "if transfer.handle_receipt(have) {",
+        wrong: "if transfer.handle_receipt(have) || true {",
+    },
 ];
 
 /// Bugs that only rare torture runs expose. The recorded seeds must catch them.
@@ -199,11 +205,5 @@ pub const LIVELOCKS: &[Patch] = &[
         file: "src/hubcast/link/retransmission.rs",
         right: "self.congested_until.max(now + self.grace_period())",
         wrong: "now + self.grace_period()",
-    },
-    Patch {
-        name: "a receipt without any part pins the route",
-        file: TRANSPORT,
-        right: "if transfer.handle_receipt(have) {",
-        wrong: "if transfer.handle_receipt(have) || true {",
     },
 ];
