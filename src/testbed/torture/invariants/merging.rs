@@ -155,7 +155,8 @@ impl<W: Merging> MergeChecker<W> {
     fn lose_state(&mut self, node: usize, has_copy: bool) {
         self.serialised[node].clear();
         let lost = std::mem::take(&mut self.states[node]);
-        if !has_copy {
+        // Merging every state is slow, and a node with a stale journal gets here on each turn.
+        if !has_copy && lost.shared_pieces().next().is_some() {
             let rest = merge(&self.states);
             self.has_lost_state |= shared_text(&merge([&rest, &lost])) != shared_text(&rest);
         }
