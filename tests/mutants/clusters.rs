@@ -79,4 +79,10 @@ pub const CLUSTERS: &[Patch] = &[
         right: "if !has_history {",
         wrong: "if !has_history && false {",
     },
+    Patch {
+        name: "a late reply starts another census",
+        file: CENSUS,
+        right: "if claim.id != own && !is_late {",
+        wrong: "if claim.id != own && (!is_late || true) {",
+    },
 ];

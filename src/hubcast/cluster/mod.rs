@@ -172,7 +172,11 @@ impl Census {
         if inquiry.asks.is_some() {
             self.outbox.entry(from).or_default().answers = inquiry.asks;
         }
-        if claim.id != own {
+        // A reply that arrives after the majority's must not start another census, whose own late
+        // reply would start the next.
+        let is_late =
+            self.conflict.is_none() && inquiry.answers.is_some() && inquiry.asks.is_none();
+        if claim.id != own && !is_late {
             self.handle_stranger(from, claim.id);
         }
         let Some(conflict) = &mut self.conflict else {

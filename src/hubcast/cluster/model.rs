@@ -245,3 +245,29 @@ fn reply_from_an_earlier_round_does_not_count() {
     census.end_turn(second_round, &own);
     assert_eq!(census.verdict(), Verdict::Join(IDS[1]));
 }
+
+#[test]
+fn late_reply_does_not_start_another_census() {
+    let (now, ours, theirs) = (Instant::ZERO, ClusterId(1), ClusterId(2));
+    let claim = |id| Claim {
+        id,
+        lists: [3].into(),
+        has_vote: true,
+    };
+    let reply = Inquiry {
+        asks: None,
+        answers: Some(now),
+    };
+    let mut census = Census::new(0, 3);
+    census.handle_stranger(2, theirs);
+    census.end_turn(now, &claim(ours));
+    assert_eq!(std::iter::from_fn(|| census.poll_transmit()).count(), 2);
+    for (voter, id) in [(1, ours), (2, theirs)] {
+        census.handle_inquiry(ours, voter, reply, claim(id));
+        census.end_turn(now, &claim(ours));
+        assert_eq!(
+            (census.has_conflict(), census.poll_transmit()),
+            (false, None)
+        );
+    }
+}
