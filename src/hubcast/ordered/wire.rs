@@ -54,7 +54,8 @@ pub enum Letter<C, S> {
     Hello {
         /// Whether the sender wants a reply, to learn whether the receiver remembers it.
         asks: bool,
-        /// A summary of the sender's log, if it has restarted and needs it verified.
+        /// A summary of the sender's log, if it has restarted and needs it verified. A reply
+        /// that finds something missing echoes it.
         memory: Option<Memory>,
         /// In reply to such a summary: true unless something is known to be missing.
         is_complete: Option<bool>,

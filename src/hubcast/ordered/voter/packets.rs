@@ -57,9 +57,13 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             Letter::Hello { asks, memory, .. } if asks && !was_new => {
                 self.reply_to_hello(from, memory.as_ref());
             }
-            Letter::Hello { is_complete, .. } => match (is_complete, &mut self.stage) {
+            Letter::Hello {
+                is_complete,
+                memory,
+                ..
+            } => match (is_complete, &mut self.stage) {
                 (Some(true), _) => self.handle_verified(from),
-                (Some(false), _) => self.handle_stale_journal(from),
+                (Some(false), _) => self.handle_stale_journal(from, memory),
                 (None, Stage::Active(replica)) if is_first_contact => replica.repeat_messages(),
                 (None, _) => {}
             },

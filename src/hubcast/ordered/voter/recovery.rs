@@ -60,7 +60,7 @@ impl<C, S> RecoveryCheck<C, S> {
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Replies to a hello. If its sender has restarted, the reply says whether its journal is
-    /// complete.
+    /// complete, and echoes a `memory` that is not.
     pub(super) fn reply_to_hello(&mut self, from: usize, memory: Option<&Memory>) {
         let is_complete = memory.filter(|_| from < self.voters).map(|memory| {
             // A voter with no log cannot report anything missing.
@@ -71,7 +71,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             from,
             Letter::Hello {
                 asks: false,
-                memory: None,
+                memory: memory.filter(|_| is_complete == Some(false)).cloned(),
                 is_complete,
             },
         );
@@ -179,10 +179,15 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Handles a report that the journal was incomplete. This voter continues as if it had no
     /// journal, unless it has since received a newer log.
-    pub(super) fn handle_stale_journal(&mut self, voter: usize) {
+    ///
+    /// `checked` is the memory that the report is about. If the log has changed since, a later ack
+    /// may have overtaken the hello, so the report proves nothing and the voter asks again.
+    pub(super) fn handle_stale_journal(&mut self, voter: usize, checked: Option<Memory>) {
+        let is_outdated = matches!(&self.stage, Stage::Active(replica)
+            if checked.is_some() && checked != replica.memory(wire::checksum));
         if self.has_later_log() {
             self.handle_verified(voter);
-        } else if self.recovery.take().is_some() {
+        } else if !is_outdated && self.recovery.take().is_some() {
             self.start(self.node.epoch);
         }
     }

@@ -128,6 +128,32 @@ fn late_reply_does_not_delay_replacing_an_absent_first_voter() {
 }
 
 #[test]
+fn report_about_an_outdated_log_does_not_discard_the_journal() {
+    let mut voters = voters();
+    voters[0].propose(ms(0), 7);
+    let old = run(&mut voters, 0..2000).swap_remove(2);
+    voters[0].propose(ms(2000), 8);
+    let current = [old.clone(), run(&mut voters, 2000..4000).swap_remove(2)].concat();
+    let (_, hellos) = voter(2, 20, old.clone()).end_turn(ms(4000));
+    let hello = hellos
+        .iter()
+        .find(|packet| packet.to == 0)
+        .expect("a hello");
+    voters[0].handle_packet(ms(4000), hello);
+    let (_, replies) = voters[0].end_turn(ms(4000));
+    let keeps_its_vote = |records| {
+        let mut restarted = voter(2, 20, records);
+        restarted.end_turn(ms(4000));
+        for reply in replies.iter().filter(|packet| packet.to == 2) {
+            restarted.handle_packet(ms(4000), reply);
+        }
+        restarted.end_turn(ms(4000));
+        restarted.has_vote()
+    };
+    assert!(keeps_its_vote(current) && !keeps_its_vote(old));
+}
+
+#[test]
 fn restored_voter_replays_its_commands_and_resumes_at_once() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
