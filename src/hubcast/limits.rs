@@ -28,6 +28,7 @@ macro_rules! limits {
             pub const ALL: &[Limit] = &[$(Limit::$name),*];
 
             /// The value used by real nodes.
+#[inline]
             pub const fn default_value(self) -> usize {
                 match self {
                     $(Limit::$name => $default,)*
@@ -141,6 +142,7 @@ impl Limits {
     }
 
     /// The value of `limit`.
+    #[inline]
     pub fn get(&self, limit: Limit) -> usize {
         match &self.0 {
             Some(limits) => limits[limit as usize].0,
@@ -156,6 +158,7 @@ impl Limits {
     }
 
     /// Whether `amount` is at or above a limit.
+    #[inline]
     pub(crate) fn is_reached(&self, limit: Limit, amount: usize) -> bool {
         let is_reached = amount >= self.get(limit);
         if is_reached && let Some(limits) = &self.0 {

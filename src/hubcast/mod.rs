@@ -18,10 +18,13 @@
 //! | `link` | a reliable stream between two neighbours |
 //! | `item` | what those streams carry |
 //! | `limits` | size thresholds |
+//! | `collections` | a map, a set and a sort that are quick to compile |
 //! | `os` | large writes, signals and `exec` |
 //! | `model_checker` | the search behind the model tests |
 
 pub mod cluster;
+#[allow(missing_docs, reason = "the methods are those of std")]
+pub mod collections;
 pub mod config;
 pub mod consensus;
 mod deprecated;

@@ -4,6 +4,7 @@ use std::fmt::Debug;
 
 use super::quorum::{Tally, votes_of};
 use super::{MAX_VOTERS, Replica};
+use crate::collections::Sort;
 
 /// The voters that must agree on a term's log.
 ///
@@ -151,7 +152,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             .flat_map(|configuration| configuration.needed(commit.unwrap_or(0)))
             .filter(|voters| *voters != current.voters)
             .collect();
-        needed.sort_unstable();
+        needed.order();
         needed.dedup();
         needed.push(current.voters);
         needed

@@ -9,6 +9,7 @@ use super::log::{Entry, LogPart};
 use super::message::{Body, Message};
 use super::peer::{Contact, Peer, Vote};
 use super::{Election, Replica, Role};
+use crate::collections::Sort;
 use crate::limits::Limit;
 
 /// Returns a command's size in bytes. It is not part of a replica's state, so comparisons ignore
@@ -256,7 +257,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                 .collect();
         }
         let mut voters: Vec<usize> = (0..self.peers.len()).filter(|v| *v != self.own).collect();
-        voters.sort_by_key(|&voter| {
+        voters.order_by_key(|&voter| {
             let peer = &self.peers[voter];
             let is_catching_up = peer.is_receiving && peer.start() < Some(self.durable.commit);
             (

@@ -297,6 +297,11 @@ impl<I: Item> Gossip<I> {
         self.neighbours.is_in_tree(index) && self.neighbours[index].is_parent
     }
 
+    /// This node's position in the node list.
+    pub(crate) fn own_position(&self) -> usize {
+        self.neighbours.own_position()
+    }
+
     /// The name of the node at `position`, if there is one.
     pub(crate) fn name_of(&self, position: usize) -> Option<&str> {
         self.neighbours.ids().get(position).map(String::as_str)

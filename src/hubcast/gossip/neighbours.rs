@@ -97,6 +97,20 @@ impl<I> IndexMut<usize> for Neighbours<I> {
     }
 }
 
+/// Returns the position of `id`. Fails if `ids` has duplicates or does not contain it.
+fn find_position(id: &str, ids: &[String]) -> Result<usize, String> {
+    let mut positions = BTreeMap::new();
+    for (position, name) in ids.iter().enumerate() {
+        if positions.insert(name.as_str(), position).is_some() {
+            return Err(format!(
+                "node_ids lists {name} twice; node IDs must be unique"
+            ));
+        }
+    }
+    let position = positions.get(id).copied();
+    position.ok_or_else(|| format!("node_ids must include this node, {id}"))
+}
+
 impl<I: Item> Neighbours<I> {
     /// Creates node `id`'s tree links. Fails if `ids` has duplicates or does not contain `id`.
     pub(super) fn new(
@@ -105,32 +119,25 @@ impl<I: Item> Neighbours<I> {
         id: &str,
         ids: &[String],
     ) -> Result<Self, String> {
-        let mut positions = BTreeMap::new();
-        for (position, name) in ids.iter().enumerate() {
-            if positions.insert(name.as_str(), position).is_some() {
-                return Err(format!(
-                    "node_ids lists {name} twice; node IDs must be unique"
-                ));
-            }
-        }
-        let Some(&own_position) = positions.get(id) else {
-            return Err(format!("node_ids must include this node, {id}"));
-        };
+        let own_position = find_position(id, ids)?;
         let hubs = config.hubs.unwrap_or_else(|| tree::default_hubs(ids.len()));
         let place = tree::place(ids.len(), hubs, own_position);
         let ack_delay = link::ack_delay(config.within);
-        let parent = place.parent.map(|position| (position, true));
-        let children = place.children.into_iter().map(|position| (position, false));
-        let list: Vec<_> = parent
-            .into_iter()
-            .chain(children)
-            .map(|(position, is_parent)| {
-                let link = Link::new(config.epoch, ack_delay).with_limits(limits.clone());
-                Neighbour::new(&ids[position], position, is_parent, LinkKind::Tree, link)
-            })
-            .collect();
+        let (mut list, mut index) = (Vec::new(), BTreeMap::new());
+        for position in place.parent.into_iter().chain(place.children) {
+            let (id, is_parent) = (&ids[position], Some(position) == place.parent);
+            let link = Link::new(config.epoch, ack_delay).with_limits(limits.clone());
+            index.insert(id.clone(), list.len());
+            list.push(Neighbour::new(
+                id,
+                position,
+                is_parent,
+                LinkKind::Tree,
+                link,
+            ));
+        }
         Ok(Neighbours {
-            index: list.iter().map(|n| n.id.clone()).zip(0..).collect(),
+            index,
             in_tree: list.len(),
             list,
             ack_delay,

@@ -143,6 +143,7 @@ impl Digest for Ranges {
 impl Item for i64 {
     const WHAT: &'static str = "an integer";
 
+    #[inline]
     fn write(&self, out: &mut Vec<u8>) {
         json::encode_int(*self, out);
     }

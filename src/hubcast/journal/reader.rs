@@ -99,6 +99,91 @@ impl From<String> for LineError {
     }
 }
 
+impl Header<'_> {
+    /// Whether `line` is a fragment of this node's header, as left by a crash during the first
+    /// write. The workload does not matter, because such a journal has no items.
+    ///
+    /// Any other line may belong to a file that is not a journal, and must not be discarded.
+    fn is_torn(&self, line: &[u8]) -> bool {
+        Name::ALL
+            .iter()
+            .map(|(_, workload)| Some(*workload))
+            .flat_map(|name| [(VERSION, name), (VERSION_WITHOUT_CLUSTER, name)])
+            .chain([(VERSION_WITHOUT_WORKLOAD, None)])
+            .any(|(version, workload)| {
+                let mut header = Vec::new();
+                let is_own = workload == self.workload;
+                let own = Header {
+                    workload,
+                    voters: if is_own { self.voters } else { &[] },
+                    ..*self
+                };
+                own.write_version(version, &mut header);
+                line.iter()
+                    .zip(&header)
+                    .all(|(&byte, &expected)| byte == 0 || byte == expected)
+            })
+    }
+
+    /// Checks that a journal with the header `json` belongs to this node. Returns its first section.
+    fn check(self, json: &Json<'_>) -> Result<Section, String> {
+        const NO_HEADER: &str = "a journal must begin with its version, node and workload";
+        let (Json::Object(fields), Some(Json::Int(version))) = (json, json.get("journal")) else {
+            return Err(NO_HEADER.into());
+        };
+        let section = match *version {
+            EARLIER_VERSION | VERSION_WITHOUT_WORKLOAD..=VERSION => Section::Turns,
+            VERSION_WITHOUT_MARKERS => Section::WithoutMarkers,
+            _ => {
+                return Err(format!(
+                    "its format is version {version}, but this node reads only \
+                     {VERSION_WITHOUT_MARKERS}, {EARLIER_VERSION} and {VERSION_WITHOUT_WORKLOAD} to \
+                     {VERSION}"
+                ));
+            }
+        };
+        if let Some(name) = fields
+            .iter()
+            .map(|(name, _)| &**name)
+            .find(|name| !Header::FIELDS.contains(name))
+        {
+            let name = crate::message::clip(name);
+            return Err(format!(
+                "its header has the field \"{name}\", which this version of hubcast does not \
+                 support"
+            ));
+        }
+        let Header {
+            node,
+            workload,
+            voters,
+        } = self;
+        match json.get("node") {
+            Some(Json::String(name)) if name == node => {}
+            Some(Json::String(name)) => {
+                return Err(format!(
+                    "this journal belongs to {name}, but this node is {node}"
+                ));
+            }
+            _ => return Err(NO_HEADER.into()),
+        }
+        match (json.get("workload"), workload.map(Name::name)) {
+            (None, _) if *version <= VERSION_WITHOUT_WORKLOAD => Ok(section),
+            (Some(Json::String(_)), None) => Ok(section),
+            (Some(Json::String(name)), Some(own)) if name == own => match json.get("voters") {
+                None => Ok(section),
+                Some(Json::Array(former)) => check_voters(former, voters).map(|()| section),
+                Some(_) => Err(NO_HEADER.into()),
+            },
+            (Some(Json::String(name)), Some(own)) => Err(format!(
+                "this journal is for the {name} workload, but the node is running {own}. Use a \
+                 separate directory for each workload"
+            )),
+            _ => Err(NO_HEADER.into()),
+        }
+    }
+}
+
 impl<'a, W: Workload> Reader<'a, W> {
     pub(super) fn new(header: Header<'a>) -> Reader<'a, W> {
         Reader {
@@ -193,7 +278,8 @@ impl<'a, W: Workload> Reader<'a, W> {
         // The checksum shows that a node wrote the line.
         let json = Json::parse_own(text).map_err(|error| LineError::Corrupt(error.to_string()))?;
         if self.line == 1 {
-            self.read_header(&json).map_err(LineError::Foreign)
+            self.section = self.header.check(&json).map_err(LineError::Foreign)?;
+            Ok(())
         } else {
             self.apply_record(&json)
         }
@@ -211,7 +297,7 @@ impl<'a, W: Workload> Reader<'a, W> {
         } else {
             "its checksum does not match"
         };
-        if self.line == 1 && !self.is_torn_header(line) {
+        if self.line == 1 && !self.header.is_torn(line) {
             return LineError::Corrupt(format!(
                 "this is not the journal of {}, or it is damaged",
                 self.header.node
@@ -225,89 +311,6 @@ impl<'a, W: Workload> Reader<'a, W> {
                 LineError::Corrupt(reason.into())
             }
             Section::WithoutMarkers | Section::Turns => LineError::Torn(reason),
-        }
-    }
-
-    /// Whether `line` is a fragment of this node's header, as left by a crash during the first
-    /// write. The workload does not matter, because such a journal has no items.
-    ///
-    /// Any other line may belong to a file that is not a journal, and must not be discarded.
-    fn is_torn_header(&self, line: &[u8]) -> bool {
-        Name::ALL
-            .iter()
-            .map(|(_, workload)| Some(*workload))
-            .flat_map(|name| [(VERSION, name), (VERSION_WITHOUT_CLUSTER, name)])
-            .chain([(VERSION_WITHOUT_WORKLOAD, None)])
-            .any(|(version, workload)| {
-                let mut header = Vec::new();
-                let is_own = workload == self.header.workload;
-                let own = Header {
-                    workload,
-                    voters: if is_own { self.header.voters } else { &[] },
-                    ..self.header
-                };
-                own.write_version(version, &mut header);
-                line.iter()
-                    .zip(&header)
-                    .all(|(&byte, &expected)| byte == 0 || byte == expected)
-            })
-    }
-
-    /// Reads the header and checks that the journal belongs to this node.
-    fn read_header(&mut self, json: &Json<'_>) -> Result<(), String> {
-        const NO_HEADER: &str = "a journal must begin with its version, node and workload";
-        let (Json::Object(fields), Some(Json::Int(version))) = (json, json.get("journal")) else {
-            return Err(NO_HEADER.into());
-        };
-        self.section = match *version {
-            EARLIER_VERSION | VERSION_WITHOUT_WORKLOAD..=VERSION => Section::Turns,
-            VERSION_WITHOUT_MARKERS => Section::WithoutMarkers,
-            _ => {
-                return Err(format!(
-                    "its format is version {version}, but this node reads only \
-                     {VERSION_WITHOUT_MARKERS}, {EARLIER_VERSION} and {VERSION_WITHOUT_WORKLOAD} to \
-                     {VERSION}"
-                ));
-            }
-        };
-        if let Some(name) = fields
-            .iter()
-            .map(|(name, _)| &**name)
-            .find(|name| !Header::FIELDS.contains(name))
-        {
-            let name = crate::message::clip(name);
-            return Err(format!(
-                "its header has the field \"{name}\", which this version of hubcast does not \
-                 support"
-            ));
-        }
-        let Header {
-            node,
-            workload,
-            voters,
-        } = self.header;
-        match json.get("node") {
-            Some(Json::String(name)) if name == node => {}
-            Some(Json::String(name)) => {
-                return Err(format!(
-                    "this journal belongs to {name}, but this node is {node}"
-                ));
-            }
-            _ => return Err(NO_HEADER.into()),
-        }
-        match (json.get("workload"), workload.map(Name::name)) {
-            (None, _) if *version <= VERSION_WITHOUT_WORKLOAD => Ok(()),
-            (Some(Json::String(_)), None) => Ok(()),
-            (Some(Json::String(name)), Some(own)) if name == own => match json.get("voters") {
-                None => Ok(()),
-                Some(Json::Array(former)) => check_voters(former, voters),
-                Some(_) => Err(NO_HEADER.into()),
-            },
-            (Some(Json::String(name)), Some(own)) => Err(format!(
-                "this journal is for the {name} workload, but the node is running {own}. Use a \
-                 separate directory for each workload"
-            )),
-            _ => Err(NO_HEADER.into()),
         }
     }
 

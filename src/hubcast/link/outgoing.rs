@@ -226,18 +226,17 @@ impl<I: Item> Outgoing<I> {
     /// How many items from `start` fit in both one segment and `room` bytes, up to `max`.
     pub fn count_fitting(&self, start: u64, max: u64, room: usize, limits: &Limits) -> u64 {
         let max = limits.cap(Limit::SegmentItems, max as usize);
-        let mut bytes = 0;
-        let fitting = self
-            .queue
-            .range((start - self.una) as usize..)
-            .take(max)
-            .take_while(|item| {
-                // The last item may exceed the limit, so a single item always fits.
-                let has_room = !limits.is_reached(Limit::SegmentBytes, bytes) && bytes < room;
-                bytes += size(*item);
-                has_room
-            });
-        fitting.count() as u64
+        let (mut count, mut bytes) = (0, 0);
+        for item in self.queue.range((start - self.una) as usize..).take(max) {
+            // The last item may exceed the limit, so a single item always fits.
+            let has_room = !limits.is_reached(Limit::SegmentBytes, bytes) && bytes < room;
+            if !has_room {
+                break;
+            }
+            bytes += size(item);
+            count += 1;
+        }
+        count
     }
 
     /// How many items a probe carries, starting at `una`. It retransmits either all in-flight items

@@ -23,6 +23,37 @@ pub(super) fn write_cluster(workload: &impl Workload, body: &mut Object<'_>) {
     }
 }
 
+fn read_inquiry(body: Fields<'_>) -> Result<(Inquiry, Claim), String> {
+    let id = body.read("cluster", "a cluster ID", ClusterId::read)?;
+    let lists = body.list("lists", "a number of voters", |json| {
+        let voters = json.as_count()? as usize;
+        (1..=MAX_VOTERS).contains(&voters).then_some(voters)
+    })?;
+    let claim = Claim {
+        id,
+        lists: lists.into_iter().collect(),
+        has_vote: body.flag("vote")?,
+    };
+    let time = |name| body.optional(name, Fields::count);
+    let inquiry = Inquiry {
+        asks: time("asks")?.map(Instant::from_micros),
+        answers: time("answers")?.map(Instant::from_micros),
+    };
+    Ok((inquiry, claim))
+}
+
+fn write_inquiry(out: &mut Vec<u8>, [src, dest]: [&str; 2], inquiry: Inquiry, claim: Claim) {
+    message::write(out, src, dest, |body| {
+        body.word("type", "census");
+        body.text("cluster", &claim.id.to_string());
+        body.list("lists", claim.lists, json::encode_count);
+        body.value("vote", &Json::Bool(claim.has_vote));
+        for (name, time) in [("asks", inquiry.asks), ("answers", inquiry.answers)] {
+            time.inspect(|time| body.count(name, time.as_micros()));
+        }
+    });
+}
+
 impl<W: Workload> Running<W> {
     pub(super) fn cluster(&self) -> Option<ClusterId> {
         self.core.workload.member()?.cluster()
@@ -72,22 +103,7 @@ impl<W: Workload> Running<W> {
     ///
     /// [`Refusal`] if a field is missing or invalid.
     pub(super) fn handle_inquiry(&mut self, message: &Message<'_>) -> Result<(), Refusal> {
-        let body = message.body;
-        let id = body.read("cluster", "a cluster ID", ClusterId::read)?;
-        let lists = body.list("lists", "a number of voters", |json| {
-            let voters = json.as_count()? as usize;
-            (1..=MAX_VOTERS).contains(&voters).then_some(voters)
-        })?;
-        let claim = Claim {
-            id,
-            lists: lists.into_iter().collect(),
-            has_vote: body.flag("vote")?,
-        };
-        let time = |name| body.optional(name, Fields::count);
-        let inquiry = Inquiry {
-            asks: time("asks")?.map(Instant::from_micros),
-            answers: time("answers")?.map(Instant::from_micros),
-        };
+        let (inquiry, claim) = read_inquiry(message.body)?;
         match (self.read_cluster(message)?, self.cluster()) {
             (Some((from, _)), Some(own)) => self.census.handle_inquiry(own, from, inquiry, claim),
             _ => self
@@ -104,15 +120,7 @@ impl<W: Workload> Running<W> {
         };
         let claim = self.claim().expect("only a node with an ID takes part");
         let peer = self.gossip.name_of(to).expect("a node of the cluster");
-        message::write(out, &self.id, peer, |body| {
-            body.word("type", "census");
-            write_cluster(&self.core.workload, body);
-            body.list("lists", claim.lists, json::encode_count);
-            body.value("vote", &Json::Bool(claim.has_vote));
-            for (name, time) in [("asks", inquiry.asks), ("answers", inquiry.answers)] {
-                time.inspect(|time| body.count(name, time.as_micros()));
-            }
-        });
+        write_inquiry(out, [&self.id, peer], inquiry, claim);
         true
     }
 
@@ -127,9 +135,10 @@ impl<W: Workload> Running<W> {
         if self.core.config.data_dir.is_some() {
             journal::write_cluster(&mut self.core.records, &self.core.workload);
         }
-        let neighbours = self.gossip.links().map(|(peer, _)| peer);
-        for node in neighbours.filter_map(|peer| self.gossip.position_of(peer)) {
-            if Some(node) != source {
+        for (peer, _) in self.gossip.links() {
+            if let Some(node) = self.gossip.position_of(peer)
+                && Some(node) != source
+            {
                 self.census.tell(node);
             }
         }

@@ -9,10 +9,10 @@ use crate::message::{ErrorCode, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{self, Workload};
 
-pub(super) fn refusal_before_init<W: Workload>(kind: &str) -> Refusal {
+pub(super) fn refusal_before_init(kind: &str, requests: &[&str]) -> Refusal {
     let common_types = ["delta", "ack", "sync", "direct", "census", "stats", "echo"];
-    if !common_types.contains(&kind) && !W::REQUESTS.contains(&kind) {
-        return workload::unknown_request(kind, W::REQUESTS);
+    if !common_types.contains(&kind) && !requests.contains(&kind) {
+        return workload::unknown_request(kind, requests);
     }
     Refusal {
         code: ErrorCode::TemporarilyUnavailable,
@@ -25,6 +25,20 @@ fn read_init<'a>(message: &Message<'a>) -> Result<(&'a str, Vec<String>), String
     let read_id = |id: &Json<'_>| id.as_str().map(str::to_owned);
     let id = message.body.text("node_id")?;
     Ok((id, message.body.list("node_ids", "a string", read_id)?))
+}
+
+/// Checks that a second `init` agrees with the first.
+fn check_duplicate(message: &Message<'_>, own_id: &str, own_ids: &[String]) -> Result<(), String> {
+    let (id, node_ids) = read_init(message)?;
+    let text = "in the first init and cannot change";
+    if id != own_id {
+        return Err(format!("node_id was {} {text}", event::clip(own_id)));
+    }
+    if node_ids != own_ids {
+        let [first, duplicate] = [own_ids, &node_ids].map(|ids| event::clip(&format!("{ids:?}")));
+        return Err(format!("node_ids was {first} {text} to {duplicate}"));
+    }
+    Ok(())
 }
 
 impl<W: Workload> Running<W> {
@@ -46,7 +60,7 @@ impl<W: Workload> Running<W> {
         ));
         let mut node = Running {
             place: NodeInfo {
-                index: node_ids.iter().position(|other| other == id).unwrap_or(0),
+                index: gossip.own_position(),
                 nodes: node_ids.len(),
                 is_root: gossip.parent().is_none(),
                 epoch: core.config.epoch,
@@ -76,16 +90,7 @@ impl<W: Workload> Running<W> {
         now: Instant,
         message: &Message<'_>,
     ) -> Result<(), String> {
-        let (id, node_ids) = read_init(message)?;
-        let text = "in the first init and cannot change";
-        if id != self.id {
-            return Err(format!("node_id was {} {text}", event::clip(&self.id)));
-        }
-        if node_ids != self.node_ids {
-            let [first, duplicate] =
-                [&self.node_ids, &node_ids].map(|ids| event::clip(&format!("{ids:?}")));
-            return Err(format!("node_ids was {first} {text} to {duplicate}"));
-        }
+        check_duplicate(message, &self.id, &self.node_ids)?;
         self.reply_init_ok(now, message);
         Ok(())
     }

@@ -12,12 +12,14 @@ mod any;
 mod cluster;
 mod direct;
 mod init;
+mod stats;
 #[cfg(test)]
 mod tests;
 mod wrong_workload;
 
 use std::any::Any;
 use std::collections::VecDeque;
+use std::fmt;
 use std::time::Duration;
 
 use crate::cluster::{Census, ClusterError, ClusterId, Verdict};
@@ -27,9 +29,9 @@ use crate::event::{self, Event, Events};
 use crate::gossip::Gossip;
 use crate::item::{Digest, Effects, Item, NodeInfo, Route};
 use crate::journal::{self, Disk, Header, Journal, RecoveredState};
-use crate::json::{self, Json};
+use crate::json::Json;
 use crate::limits::Limits;
-use crate::link::{self, Link, LinkState, LinkStats, Segment};
+use crate::link::{self, Link, LinkState, RoundTrip, Segment};
 use crate::message::{self, BYTE_ORDER_MARK, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{Workload, echo};
@@ -38,6 +40,8 @@ use crate::workload::{Workload, echo};
 pub use crate::hubcast::deprecated::node;
 pub use any::{AnyNode, create_node, create_node_with_limits};
 use cluster::write_cluster;
+use stats::Stats;
+use wrong_workload::Offer;
 
 /// How many bytes of a rejected line to keep in its event. The log shows even fewer.
 const MAX_REJECTED_LINE: usize = 1000;
@@ -57,10 +61,22 @@ const QUERIES: [&str; 7] = [
 ];
 
 /// A node with workload `W`. Drivers use it as an [`AnyNode`], which documents the contract.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Node<W: Workload>(State<W>);
 
-#[derive(Clone, Debug)]
+/// Shows a summary. The whole state would fill many pages.
+impl<W: Workload> fmt::Debug for Node<W> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Node")
+            .field("id", &self.journal_header().node)
+            .field("config", &self.core().config)
+            .field("items", &self.items())
+            .field("links", &AnyNode::links(self))
+            .finish_non_exhaustive()
+    }
+}
+
+#[derive(Clone)]
 enum State<W: Workload> {
     /// The node has neither a name nor neighbours, and rejects everything but `init`.
     BeforeInit(Core<W>),
@@ -68,7 +84,7 @@ enum State<W: Workload> {
 }
 
 /// State that exists both before and after `init`.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct Core<W: Workload> {
     config: Config,
     limits: Limits,
@@ -85,7 +101,7 @@ struct Core<W: Workload> {
 }
 
 /// A node that knows its name and its peers.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct Running<W: Workload> {
     core: Core<W>,
     id: String,
@@ -138,12 +154,13 @@ impl<W: Workload> AnyNode for Node<W> {
                 State::BeforeInit(core) => (message.dest, core),
                 State::Running(node) => (&*node.id, &mut node.core),
             };
-            core.add_workload_hint(&message, &mut refusal);
+            core.offer().add_workload_hint(&message, &mut refusal);
             core.report_ignored(&message, &refusal.text);
-            Effects::<()>::new(now, name, &mut core.replies).reply(&message, "error", |body| {
-                body.count("code", refusal.code as u8);
-                body.text("text", &refusal.text);
-            });
+            reply_error(
+                &message,
+                &refusal,
+                Effects::new(now, name, &mut core.replies),
+            );
         }
     }
 
@@ -337,7 +354,7 @@ impl<W: Workload> Node<W> {
                 self.0 = State::Running(Running::from_init(core, now, message)?.into());
                 Ok(())
             }
-            State::BeforeInit(_) => Err(init::refusal_before_init::<W>(kind)),
+            State::BeforeInit(_) => Err(init::refusal_before_init(kind, W::REQUESTS)),
         }
     }
 
@@ -384,7 +401,7 @@ impl<W: Workload> Running<W> {
                 echo::echo(message, &mut effects)?;
             }
             _ => {
-                self.core.reject_keyed_read(message)?;
+                self.core.offer().reject_keyed_read(message)?;
                 self.reject_in_conflict()?;
                 let mut effects = Effects::new(now, &self.id, &mut self.core.replies);
                 self.core.workload.request(kind, message, &mut effects)?;
@@ -454,34 +471,14 @@ impl<W: Workload> Running<W> {
         timers.into_iter().flatten().min()
     }
 
-    /// The mean round trip over links that have received anything, or `None` if there are none.
-    /// Unmeasured links contribute their initial guess only until some link has a real sample.
-    ///
-    /// Jittery links contribute their longest expected round trip. Their estimate runs low because
-    /// fast messages overtake slow ones and long samples are capped. A premature deadline would
-    /// fail requests that could have succeeded.
     fn mean_round_trip(&self) -> Option<Duration> {
-        let active_links = || {
-            self.gossip
-                .links()
-                .filter(|(_, link)| link.stats().received > 0)
-        };
-        let has_sample = active_links().any(|(_, link)| link.round_trip().is_measured());
-        let (sum, count) = active_links()
-            .map(|(_, link)| link.round_trip())
-            .filter(|rtt| rtt.is_measured() || !has_sample)
-            .map(|rtt| {
-                let has_jitter = rtt.variation() > rtt.smoothed() / 2;
-                if has_jitter {
-                    rtt.smoothed() + rtt.variation()
-                } else {
-                    rtt.smoothed()
-                }
-            })
-            .fold((Duration::ZERO, 0), |(sum, count), rtt| {
-                (sum + rtt, count + 1)
-            });
-        sum.checked_div(count)
+        let mut active = Vec::new();
+        for (_, link) in self.gossip.links() {
+            if link.stats().received > 0 {
+                active.push(link.round_trip());
+            }
+        }
+        mean_round_trip(&active)
     }
 
     /// Appends any pending output. Returns whether there was any.
@@ -619,39 +616,23 @@ impl<W: Workload> Running<W> {
         Ok(())
     }
 
-    /// Replies with the number of items, each link's counters, and their totals.
     fn reply_stats(&mut self, now: Instant, message: &Message<'_>) {
-        let links: Vec<_> = self
-            .gossip
-            .links()
-            .map(|(peer, link)| (peer, link.stats().counts(link.unacked() as u64)))
-            .collect();
-        let mut totals = LinkStats::default().counts(0);
-        for (_, counts) in &links {
-            for ((_, total), (_, count)) in totals.iter_mut().zip(counts) {
-                *total += count;
-            }
+        let mut stats = Stats::new(self.core.workload.len());
+        for (peer, link) in self.gossip.links() {
+            stats.add_link(peer, link.stats(), link.unacked());
         }
-        let write_counts = |object: &mut json::Object<'_>, counts: &[(&'static str, u64)]| {
-            for (name, count) in counts {
-                object.count(name, *count);
-            }
-        };
-        let mut effects = Effects::<()>::new(now, &self.id, &mut self.core.replies);
-        effects.reply(message, "stats_ok", |body| {
-            body.count("values", self.core.workload.len());
-            body.list("links", &links, |(peer, counts), out| {
-                json::object(out, |link| {
-                    link.text("peer", peer);
-                    write_counts(link, counts);
-                });
-            });
-            body.object("totals", |object| write_counts(object, &totals));
-        });
+        stats.reply(message, Effects::new(now, &self.id, &mut self.core.replies));
     }
 }
 
 impl<W: Workload> Core<W> {
+    fn offer(&self) -> Offer {
+        Offer {
+            workload: self.config.workload,
+            requests: W::REQUESTS,
+        }
+    }
+
     /// Appends the replies that are ready. Returns whether there were any.
     fn take_replies(&mut self, out: &mut Vec<u8>) -> bool {
         if self.replies.is_empty() {
@@ -682,7 +663,39 @@ impl<W: Workload> Core<W> {
     }
 }
 
+fn reply_error(request: &Message<'_>, refusal: &Refusal, mut effects: Effects<'_, ()>) {
+    effects.reply(request, "error", |body| {
+        body.count("code", refusal.code as u8);
+        body.text("text", &refusal.text);
+    });
+}
+
 /// Whether an item is journalled. Items addressed to one node are messages, not state.
 fn is_stored(config: &Config, item: &impl Item) -> bool {
     config.data_dir.is_some() && !matches!(item.route(), Route::To(_))
+}
+
+/// The mean of these round trips, or `None` if there are none. Unmeasured links contribute their
+/// initial guess only until some link has a real sample.
+///
+/// Jittery links contribute their longest expected round trip. Their estimate runs low because
+/// fast messages overtake slow ones and long samples are capped. A premature deadline would
+/// fail requests that could have succeeded.
+fn mean_round_trip(trips: &[&RoundTrip]) -> Option<Duration> {
+    let has_sample = trips.iter().any(|rtt| rtt.is_measured());
+    let (sum, count) = trips
+        .iter()
+        .filter(|rtt| rtt.is_measured() || !has_sample)
+        .map(|rtt| {
+            let has_jitter = rtt.variation() > rtt.smoothed() / 2;
+            if has_jitter {
+                rtt.smoothed() + rtt.variation()
+            } else {
+                rtt.smoothed()
+            }
+        })
+        .fold((Duration::ZERO, 0), |(sum, count), rtt| {
+            (sum + rtt, count + 1)
+        });
+    sum.checked_div(count)
 }

@@ -4,7 +4,6 @@
 //! is a common mistake. Several workloads share `read`, `add` and `txn`; their fields tell them
 //! apart.
 
-use super::Core;
 use crate::item::Name;
 use crate::json::Json;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
@@ -18,7 +17,13 @@ use crate::workload::log::Log;
 use crate::workload::txn::Txn;
 use crate::workload::unique_ids::UniqueIds;
 
-impl<W: Workload> Core<W> {
+/// What a node serves.
+pub(super) struct Offer {
+    pub(super) workload: Name,
+    pub(super) requests: &'static [&'static str],
+}
+
+impl Offer {
     /// Rejects a keyed `read` in a keyless workload, where it would otherwise succeed.
     pub(super) fn reject_keyed_read(&self, message: &Message<'_>) -> Result<(), Refusal> {
         let is_keyed_read = message.kind() == Ok("read") && message.body.get("key").is_some();
@@ -38,17 +43,17 @@ impl<W: Workload> Core<W> {
             [only] => (*only).to_owned(),
             [others @ .., last] => format!("{} or {last}", others.join(", ")),
         };
-        let (own, reason) = (self.config.workload.name(), &refusal.text);
+        let (own, reason) = (self.workload.name(), &refusal.text);
         refusal.text =
             format!("this request needs --workload {names}, but the node runs {own}: {reason}");
     }
 
     /// The workloads a request might be meant for. Empty if they include this node's.
     fn intended_workloads(&self, message: &Message<'_>) -> Vec<&'static str> {
-        let (own, kind) = (self.config.workload, message.kind().unwrap_or_default());
+        let (own, kind) = (self.workload, message.kind().unwrap_or_default());
         let accepts = |name| request_types(name).contains(&kind) && fits(name, kind, message.body);
         // A library user can supply a workload that the configuration does not describe.
-        if accepts(own) || request_types(own) != W::REQUESTS {
+        if accepts(own) || request_types(own) != self.requests {
             return Vec::new();
         }
         Name::ALL

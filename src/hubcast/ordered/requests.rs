@@ -14,10 +14,10 @@
 //! A non-voter also keeps the commands, and retries each with the next voter until it has the
 //! result. The result identifies the leader, which gets all further commands.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::VOTERS;
+use crate::collections::OrdMap;
 use crate::item::Effects;
 use crate::json::Json;
 use crate::message::{ErrorCode, Message};
@@ -58,7 +58,7 @@ const TIME_PER_BYTE: Duration = Duration::from_micros(10);
 /// Requests by command number, oldest first.
 #[derive(Clone, Debug)]
 pub struct Requests<C> {
-    requests: BTreeMap<u64, Request<C>>,
+    requests: OrdMap<u64, Request<C>>,
     /// The total weight of their commands.
     bytes: usize,
     /// The voter that commands are sent to.
@@ -106,7 +106,7 @@ pub struct Client {
 impl<C> Default for Requests<C> {
     fn default() -> Requests<C> {
         Requests {
-            requests: BTreeMap::new(),
+            requests: OrdMap::new(),
             bytes: 0,
             target: 0,
             timeout: INITIAL_TIMEOUT,
@@ -277,7 +277,8 @@ impl<C: Clone> Requests<C> {
     /// Drops all requests and returns the clients that have not been sent an error yet.
     pub fn take_clients(&mut self) -> impl Iterator<Item = Client> + use<C> {
         self.bytes = 0;
-        let waiting = std::mem::take(&mut self.requests).split_off(&self.expired_below);
+        let mut waiting = std::mem::take(&mut self.requests);
+        waiting.retain(|number, _| *number >= self.expired_below);
         waiting.into_values().filter_map(|request| request.client)
     }
 
@@ -298,10 +299,11 @@ impl<C: Clone> Requests<C> {
                 });
             }
         }
-        while let Some(first) = self.requests.first_entry()
-            && first.get().created + MAX_WAIT <= effects.now
+        while let Some((_, first)) = self.requests.first_key_value()
+            && first.created + MAX_WAIT <= effects.now
         {
-            self.bytes -= first.remove().bytes;
+            self.bytes -= first.bytes;
+            self.requests.pop_first();
         }
     }
 }

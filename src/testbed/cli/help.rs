@@ -50,6 +50,8 @@ fn page(command: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use hubcast::collections::Sort;
+
     use super::*;
     use crate::cli::{Command, accepted_options, parse_line};
     use crate::run::options::OPTIONS;
@@ -135,7 +137,7 @@ mod tests {
         assert_eq!(names, option_names(&page("options")));
         assert!(page("help").lines().count() < 24 && page("test").lines().count() < 48);
         let count = names.len();
-        names.sort_unstable();
+        names.order();
         names.dedup();
         assert_eq!(names.len(), count);
     }

@@ -8,13 +8,14 @@
 //! The directory is also the nodes' working directory. When it is reused, new nodes must not find
 //! old state, so any files created while nodes are running are listed in [`NODE_FILES`].
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use hubcast::collections::{OrdMap, OrdSet};
 
 /// The files that the testbed writes to the top level of a run's directory.
 const OWN_FILES: [&str; 12] = [
@@ -45,7 +46,7 @@ pub const COMPARISON: &str = ".comparison";
 const JOURNAL_FILES: [&str; 3] = ["journal", "journal.new", "lock"];
 
 /// Maps each directory with running nodes to what it contained before they started.
-static WATCHED: Mutex<BTreeMap<PathBuf, BTreeSet<PathBuf>>> = Mutex::new(BTreeMap::new());
+static WATCHED: Mutex<OrdMap<PathBuf, OrdSet<PathBuf>>> = Mutex::new(OrdMap::new());
 
 /// Records what a finished run has left in its directory. [`delete`] leaves everything else alone.
 pub fn seal(directory: &Path) {
@@ -171,7 +172,7 @@ fn delete_path(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn read_list(file: &Path) -> Option<BTreeSet<PathBuf>> {
+fn read_list(file: &Path) -> Option<OrdSet<PathBuf>> {
     let bytes = fs::read(file).ok()?;
     let names = bytes.split(|byte| *byte == 0);
     Some(names.map(|name| OsStr::from_bytes(name).into()).collect())
@@ -198,8 +199,8 @@ pub fn subdirectories(parent: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 }
 
 /// Everything below `directory`, as relative paths. Symlinks are not followed.
-fn list_paths(directory: &Path) -> BTreeSet<PathBuf> {
-    let (mut paths, mut pending) = (BTreeSet::new(), vec![PathBuf::new()]);
+fn list_paths(directory: &Path) -> OrdSet<PathBuf> {
+    let (mut paths, mut pending) = (OrdSet::new(), vec![PathBuf::new()]);
     while let Some(parent) = pending.pop() {
         for entry in entries(&directory.join(&parent)) {
             let path = parent.join(entry.file_name());
@@ -240,14 +241,15 @@ impl Drop for NodeFiles {
     }
 }
 
-fn watched() -> MutexGuard<'static, BTreeMap<PathBuf, BTreeSet<PathBuf>>> {
+fn watched() -> MutexGuard<'static, OrdMap<PathBuf, OrdSet<PathBuf>>> {
     WATCHED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn write_node_files(directory: &Path, before: &BTreeSet<PathBuf>) {
+fn write_node_files(directory: &Path, before: &OrdSet<PathBuf>) {
     let after = list_paths(directory);
     let created = after
-        .difference(before)
+        .iter()
+        .filter(|path| !before.contains(*path))
         .filter(|path| !path.starts_with("node-logs"))
         .filter(|path| !OWN_FILES.iter().any(|own| path.as_os_str() == *own))
         // Users save these while `play` is running.

@@ -1,6 +1,5 @@
 //! Writes a run's [events](super::event) to its directory.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -11,6 +10,7 @@ use super::event::{Event, NodeChange, Step};
 use super::shown::ReadEncoder;
 use super::{HISTORY, MESSAGES};
 use crate::support::failure::{Failure, with_path};
+use hubcast::collections::OrdMap;
 use hubcast::json::{self, Object};
 use hubcast::time::Instant;
 
@@ -62,7 +62,7 @@ pub struct Recording {
     /// Set when the story begins, so that another thread can tell that the nodes are set up.
     pub has_begun: Arc<AtomicBool>,
     /// Each node's last recorded values.
-    values: BTreeMap<usize, Vec<i64>>,
+    values: OrdMap<usize, Vec<i64>>,
 }
 
 impl Recording {
@@ -84,7 +84,7 @@ impl Recording {
             reads: ReadEncoder::default(),
             has_values: false,
             has_begun: Arc::default(),
-            values: BTreeMap::new(),
+            values: OrdMap::new(),
         })
     }
 

@@ -5,4 +5,5 @@ pub mod failure;
 pub mod html;
 pub mod rng;
 pub mod terminal;
+pub mod threads;
 pub mod words;

@@ -2,6 +2,7 @@
 //! recording can be searched for its cause.
 
 use super::{AnomalyKind, Mark, Operation};
+use hubcast::collections::Sort;
 
 /// Identifies an operation within a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,7 +44,7 @@ impl Contradiction {
         text: String,
     ) -> Contradiction {
         let mut operations: Vec<OperationId> = earlier.into_iter().collect();
-        operations.sort_unstable();
+        operations.order();
         operations.dedup();
         operations.retain(|operation| *operation != last);
         operations.push(last);

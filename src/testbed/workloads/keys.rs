@@ -123,6 +123,8 @@ impl Pool {
 
 #[cfg(test)]
 mod tests {
+    use hubcast::collections::{OrdMap, OrdSet};
+
     use super::*;
 
     const KEYS: usize = 10;
@@ -137,7 +139,7 @@ mod tests {
         assert!((4700..5300).contains(&counts[KEYS - 1]), "{counts:?}");
         assert!((2300..2700).contains(&counts[KEYS - 2]), "{counts:?}");
         assert!(counts[0] > 0, "{counts:?}");
-        let mut writes = std::collections::BTreeSet::new();
+        let mut writes = OrdSet::new();
         for _ in 0..1000 {
             let (key, value) = pool.draw_write(&mut rng);
             assert!((1..=16).contains(&value));
@@ -150,7 +152,7 @@ mod tests {
     #[test]
     fn half_of_the_draws_are_writes_numbered_per_key() {
         let (mut pool, mut rng) = (Pool::default(), Rng::new(1, "pool"));
-        let mut writes = std::collections::BTreeMap::new();
+        let mut writes = OrdMap::new();
         let mut reads = 0;
         for _ in 0..10_000 {
             let (key, write) = pool.draw(&mut rng);

@@ -13,11 +13,12 @@ mod routes;
 mod tests;
 mod transfers;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::wire::Detour;
 use super::{Letter, Packet, StateMachine, VOTERS, parts};
+use crate::collections::{OrdMap, OrdSet};
 use crate::item::{NodeInfo, Ranges};
 use crate::limits::Limits;
 use crate::time::Instant;
@@ -66,12 +67,12 @@ pub struct Transport<M: StateMachine> {
     /// The number of this process's last packet or transfer.
     sent: u64,
     /// The most recent packets, both as a set and in arrival order.
-    seen: (BTreeSet<PacketId>, VecDeque<PacketId>),
+    seen: (OrdSet<PacketId>, VecDeque<PacketId>),
     routes: Routes,
     /// The outgoing transfers, by receiver.
-    outgoing: BTreeMap<usize, Outgoing<M>>,
+    outgoing: OrdMap<usize, Outgoing<M>>,
     /// The latest transfer from each sender.
-    incoming: BTreeMap<usize, Incoming<M>>,
+    incoming: OrdMap<usize, Incoming<M>>,
     /// When this node stops reporting itself busy.
     busy_until: Instant,
     outbox: Vec<Packet<M>>,

@@ -32,7 +32,7 @@ mod recovery;
 mod tests;
 mod timer;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Duration;
 
@@ -40,6 +40,7 @@ use super::VOTERS;
 use super::transport::Pong;
 use super::wire::{Letter, Packet};
 use crate::cluster::ClusterId;
+use crate::collections::OrdMap;
 use crate::consensus::{Committed, Founding, Record, Replica};
 use crate::item::{Item, NodeInfo};
 use crate::limits::{Limit, Limits};
@@ -73,7 +74,7 @@ pub struct Voter<C, S> {
     needs_reset: bool,
     /// The first epoch seen from each other node. This is how a restarted node learns that it has
     /// lost its memory.
-    epochs: BTreeMap<usize, u64>,
+    epochs: OrdMap<usize, u64>,
     /// The number of the last packet.
     sent: u64,
     /// The inputs since the last turn.
@@ -138,7 +139,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 )),
             },
             limits,
-            epochs: BTreeMap::new(),
+            epochs: OrdMap::new(),
             sent: 0,
             inbox: Vec::new(),
             // A restored voter replays its committed commands.

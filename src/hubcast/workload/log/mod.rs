@@ -38,11 +38,12 @@ mod offsets;
 mod tests;
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::cluster::Member;
+use crate::collections::{OrdMap, OrdSet};
 use crate::consensus::Record;
 use crate::item::verbatim::{self, Verbatim};
 use crate::item::{Effects, NodeInfo};
@@ -297,7 +298,7 @@ fn read_key(key: &str) -> Result<Arc<str>, Refusal> {
 }
 
 /// Reads the `offsets` field, removing duplicate keys.
-fn read_offsets(request: &Message<'_>) -> Result<BTreeMap<Arc<str>, u64>, Refusal> {
+fn read_offsets(request: &Message<'_>) -> Result<OrdMap<Arc<str>, u64>, Refusal> {
     let what = "an object that maps keys to non-negative integer offsets";
     let offsets = request.body.read("offsets", what, |offsets| {
         offsets
@@ -359,7 +360,7 @@ impl Workload for Log {
             }
             "list_committed_offsets" => {
                 let keys = request.body.list("keys", "a string", Json::as_str)?;
-                let mut listed = BTreeSet::new();
+                let mut listed = OrdSet::new();
                 effects.reply(request, "list_committed_offsets_ok", |body| {
                     body.object("offsets", |offsets| {
                         for key in keys.into_iter().filter(|key| listed.insert(*key)) {

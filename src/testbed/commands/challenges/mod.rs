@@ -1,6 +1,5 @@
 //! Runs the Gossip Glomers challenges in parallel and prints a scoreboard.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::{job, maelstrom, open_run_dir, print};
@@ -11,6 +10,7 @@ use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::{Failure, describe_path};
 use crate::support::words::list;
 use children::Children;
+use hubcast::collections::{OrdSet, Sort};
 use hubcast::config::UsageError;
 use list::{CHALLENGES, Challenge, numbers};
 use schedule::Capacity;
@@ -40,7 +40,7 @@ pub struct Challenges {
     /// The maximum number of concurrent runs, at least 1. `None` means as many as the cores allow.
     jobs: Option<usize>,
     /// The selected run IDs. If empty, all challenges run.
-    only: BTreeSet<&'static str>,
+    only: OrdSet<&'static str>,
 }
 
 impl Default for Challenges {
@@ -51,7 +51,7 @@ impl Default for Challenges {
             seed: DEFAULT_SEED,
             bin: None,
             jobs: None,
-            only: BTreeSet::new(),
+            only: OrdSet::new(),
         }
     }
 }
@@ -103,7 +103,7 @@ impl Challenges {
             .filter_map(|entry| Some(entry.ok()?.path()))
             .filter(|path| path.file_stem().is_some_and(|stem| stem == id))
             .collect();
-        paths.sort();
+        paths.order();
         let is_program = |path: &PathBuf| job::find_program(Some(path)).is_ok();
         if paths.iter().any(is_program) {
             paths.retain(is_program);

@@ -8,8 +8,7 @@
 //! java.lang.AssertionError: Assert failed: Invalid dest for message {:src "n1", :dest "c7", …}
 //! ```
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::message::clip;
 
 /// The maximum number of nodes named in a warning. The rest are only counted.
@@ -80,7 +79,7 @@ fn failed_reader(line: &str) -> Option<&str> {
 
 /// Describes the nodes that Maelstrom stopped reading during the run, one sentence per reason.
 pub fn describe_unread_nodes(log: &str) -> Vec<String> {
-    let mut unread: BTreeMap<Reason<'_>, Vec<&str>> = BTreeMap::new();
+    let mut unread: OrdMap<Reason<'_>, Vec<&str>> = OrdMap::new();
     let mut is_shutting_down = false;
     let mut previous = "";
     for line in log.lines() {

@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use hubcast::collections::Sort;
 use hubcast::workload::Name;
 
 use super::plays::{Finding, MAX_NODES, Player, Symptom};
@@ -136,7 +137,7 @@ fn torture<'a>(
             ""
         };
         print(&format!("  {name:<9}{class:<18}{result}{note}\n"));
-        found.sort_by_key(|(_, finding)| finding.symptom as u8);
+        found.order_by_key(|(_, finding)| finding.symptom as u8);
         failed.extend(found.into_iter().next());
     }
     for (story, finding) in warnings {

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
+use hubcast::collections::Sort;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
@@ -112,7 +113,7 @@ impl Player<'_> {
         stories: &[BuiltIn],
     ) -> Result<Vec<Option<Finding>>, Failure> {
         let mut waiting: Vec<usize> = (0..stories.len()).collect();
-        waiting.sort_by_key(|&index| std::cmp::Reverse(stories[index].duration()));
+        waiting.order_by_key(|&index| std::cmp::Reverse(stories[index].duration()));
         let mut waiting = VecDeque::from(waiting);
         let mut findings: Vec<Option<Finding>> = stories.iter().map(|_| None).collect();
         let longest = stories

@@ -1,7 +1,6 @@
 //! Operations that did not succeed: which errors, on which nodes, and during which partitions.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::json::Json;
 
 use super::Explanation;
@@ -35,7 +34,7 @@ pub(super) enum Reason {
 /// Counts the unsuccessful operations by reason, and shows an example of the most common. Returns
 /// `None` if all succeeded.
 pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
-    let mut groups: BTreeMap<Reason, Vec<&Operation<'_>>> = BTreeMap::new();
+    let mut groups: OrdMap<Reason, Vec<&Operation<'_>>> = OrdMap::new();
     for (index, operation) in run.operations.iter().enumerate() {
         if operation.outcome == Outcome::Ok || operation.ended.is_none() {
             continue;
@@ -51,7 +50,7 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
         groups.entry(reason).or_default().push(operation);
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
-    groups.sort_by_key(|(_, operations)| std::cmp::Reverse(operations.len()));
+    groups.order_by_key(|(_, operations)| std::cmp::Reverse(operations.len()));
     // Replacements are routine, so they only matter if they are the main reason.
     let main = groups.first()?.0;
     groups.retain(|(reason, _)| *reason != Reason::Replaced || main == Reason::Replaced);
@@ -106,8 +105,8 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
             &format!("got error {code}{text}")
         }
     };
-    let kinds: BTreeSet<&str> = operations.iter().map(|each| each.kind.as_str()).collect();
-    let nodes: BTreeSet<usize> = operations.iter().filter_map(|each| each.node).collect();
+    let kinds: OrdSet<&str> = operations.iter().map(|each| each.kind.as_str()).collect();
+    let nodes: OrdSet<usize> = operations.iter().filter_map(|each| each.node).collect();
     let is_similar = |each: &&Operation<'_>| {
         kinds.contains(each.kind.as_str()) && each.node.is_some_and(|node| nodes.contains(&node))
     };
@@ -143,7 +142,7 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
     } else {
         during.len().to_string()
     };
-    let which = match during.iter().collect::<BTreeSet<_>>().len() {
+    let which = match during.iter().collect::<OrdSet<_>>().len() {
         1 => "the partition".into(),
         count => format!("{count} partitions, the first"),
     };

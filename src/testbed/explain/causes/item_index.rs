@@ -6,6 +6,8 @@
 
 use std::ops::Range;
 
+use hubcast::collections::Sort;
+
 /// The messages that carry each item. Both are identified by their indices.
 #[derive(Clone, Debug, Default)]
 pub struct ItemIndex {
@@ -52,7 +54,7 @@ impl ItemIndex {
             .map(|&message| message as usize)
             .collect();
         // The stable sort merges lists that are already sorted.
-        messages.sort();
+        messages.order();
         messages.dedup();
         messages
     }

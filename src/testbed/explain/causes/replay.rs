@@ -7,8 +7,7 @@
 //! The history does not say which `kafka` polls are final, so the testbed's extra rules cannot be
 //! fully checked. Maelstrom's can.
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::{OrdMap, Sort};
 use hubcast::json::Json;
 
 use crate::recording::reader::{Operation, Outcome, Recorded};
@@ -41,8 +40,8 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
         events.extend(ended.map(|ended| (ended, true, index)));
     }
     events.retain(|(at, ..)| limit.is_none_or(|limit| *at <= limit));
-    events.sort_unstable();
-    let mut open: BTreeMap<usize, workloads::Operation> = BTreeMap::new();
+    events.order();
+    let mut open: OrdMap<usize, workloads::Operation> = OrdMap::new();
     for (at, is_end, index) in events {
         let recorded = &run.operations[index];
         if is_end {
@@ -108,11 +107,11 @@ fn rebuild_reply(load: &dyn Load, kind: Kind, recorded: &Operation<'_>) -> Json<
 }
 
 /// Finds each client's final read, if any: a last read that starts after all load has ended.
-fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> BTreeMap<usize, usize> {
+fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> OrdMap<usize, usize> {
     if !load.profile().has_final_phase {
-        return BTreeMap::new();
+        return OrdMap::new();
     }
-    let mut last: BTreeMap<usize, usize> = run
+    let mut last: OrdMap<usize, usize> = run
         .operations
         .iter()
         .enumerate()

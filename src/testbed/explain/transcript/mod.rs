@@ -24,10 +24,11 @@ mod packet;
 pub mod picture;
 mod steps;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::path::Path;
 use std::time::Duration;
 
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::config::Config;
 use hubcast::event::Level;
 use hubcast::interval_set::IntervalSet;
@@ -88,7 +89,7 @@ pub struct Transcript {
     /// The messages between nodes, in send order.
     pub messages: Vec<Transfer>,
     /// When each node released its held values, by sending them or flushing a batch no one needed.
-    pub flushes: BTreeSet<(usize, Instant)>,
+    pub flushes: OrdSet<(usize, Instant)>,
     /// What the workload's checker found.
     pub findings: Findings,
 }
@@ -136,24 +137,24 @@ struct Tracer<'a> {
     /// The lines awaiting delivery, each with its destination node.
     arrivals: VecDeque<(usize, Vec<u8>)>,
     /// The directed links that are currently cut.
-    cut: BTreeSet<(usize, usize)>,
+    cut: OrdSet<(usize, usize)>,
     cause: Cause,
     /// The (node, neighbour) pairs where the node has asked the neighbour to watch it.
-    watching: BTreeSet<(usize, usize)>,
+    watching: OrdSet<(usize, usize)>,
     /// When each node will next probe each of its suspects.
-    next_probes: BTreeMap<(usize, usize), Option<Instant>>,
+    next_probes: OrdMap<(usize, usize), Option<Instant>>,
     /// One past the last offset that a node has sent to a neighbour.
-    stream_ends: BTreeMap<(usize, usize), u64>,
+    stream_ends: OrdMap<(usize, usize), u64>,
     /// Undelivered messages, by their `id` in the recording.
-    packets: BTreeMap<u64, Packet>,
+    packets: OrdMap<u64, Packet>,
     /// The nodes that are down and have a full queue.
-    full_queues: BTreeSet<usize>,
+    full_queues: OrdSet<usize>,
     /// The values that clients sent to a node while it was down.
-    queued_values: BTreeSet<i64>,
+    queued_values: OrdSet<i64>,
     /// The values of pending requests, by client and `msg_id`.
-    requests: BTreeMap<(String, i64), i64>,
+    requests: OrdMap<(String, i64), i64>,
     /// The values that nodes have accepted.
-    accepted: BTreeSet<i64>,
+    accepted: OrdSet<i64>,
     last_event: Instant,
     transcript: Transcript,
 }
@@ -203,16 +204,16 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
         simulation,
         story,
         arrivals: VecDeque::new(),
-        cut: BTreeSet::new(),
+        cut: OrdSet::new(),
         cause: Cause::Story,
-        watching: BTreeSet::new(),
-        next_probes: BTreeMap::new(),
-        stream_ends: BTreeMap::new(),
-        packets: BTreeMap::new(),
-        full_queues: BTreeSet::new(),
-        queued_values: BTreeSet::new(),
-        requests: BTreeMap::new(),
-        accepted: BTreeSet::new(),
+        watching: OrdSet::new(),
+        next_probes: OrdMap::new(),
+        stream_ends: OrdMap::new(),
+        packets: OrdMap::new(),
+        full_queues: OrdSet::new(),
+        queued_values: OrdSet::new(),
+        requests: OrdMap::new(),
+        accepted: OrdSet::new(),
         last_event: Instant::ZERO,
         transcript: Transcript::default(),
     };

@@ -4,7 +4,6 @@
 //! right. Each event gets a row tall enough for its sentences; idle time is skipped. The picture
 //! has its own background, and supports dark mode.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::ops::Range;
 
@@ -12,6 +11,7 @@ use crate::explain::causes::diagram::{Sentence, wrap};
 use crate::explain::transcript::{Transcript, Transfer, spaced};
 use crate::sim::story::{Action, Story};
 use crate::support::html::escape_html;
+use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::time::Instant;
 
 /// The widest image that a README displays without scaling. All sizes here are in pixels.
@@ -54,7 +54,7 @@ const DARK_FILTER: &str = "invert(.93) hue-rotate(180deg)";
 struct Picture {
     out: String,
     /// Maps each timestamp, in microseconds, to its y position.
-    rows: BTreeMap<u64, u64>,
+    rows: OrdMap<u64, u64>,
     pitch: usize,
 }
 
@@ -63,7 +63,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let messages = &transcript.messages;
     let pitch = PITCH.min(LANES_WIDTH / (story.nodes - 1));
     let text_x = FIRST_LANE + pitch * (story.nodes - 1) + 72;
-    let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
+    let mut rows: OrdMap<u64, Vec<String>> = OrdMap::new();
     for message in messages {
         let end = message.end.map(|(at, _)| at);
         for at in [Some(message.sent), end].into_iter().flatten() {
@@ -81,7 +81,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let title = wrap(&title.join(" "), (WIDTH - 40) / 9);
     let mut picture = Picture {
         out: String::new(),
-        rows: BTreeMap::new(),
+        rows: OrdMap::new(),
         pitch,
     };
     let mut y = 40 + LINE_HEIGHT * title.len() as u64;
@@ -189,7 +189,7 @@ impl Picture {
 
     /// Draws the lanes, with bars behind them for partitions and downtime.
     fn draw_lanes(&mut self, story: &Story, top: u64, bottom: u64) {
-        let mut cut = BTreeSet::new();
+        let mut cut = OrdSet::new();
         for (index, (at, action)) in story.actions.iter().enumerate() {
             action.change_cuts(story.nodes, &mut cut);
             let start = self.row(at.as_micros());
@@ -241,13 +241,13 @@ impl Picture {
         &mut self,
         messages: &[Transfer],
         latency: u64,
-    ) -> BTreeMap<(usize, u64), Vec<i64>> {
-        let mut labels: BTreeMap<(usize, u64), Vec<i64>> = BTreeMap::new();
+    ) -> OrdMap<(usize, u64), Vec<i64>> {
+        let mut labels: OrdMap<(usize, u64), Vec<i64>> = OrdMap::new();
         let mut ended: Vec<(&Transfer, (Instant, bool))> = messages
             .iter()
             .filter_map(|each| Some((each, each.end?)))
             .collect();
-        ended.sort_by_key(|(_, (at, _))| *at);
+        ended.order_by_key(|(_, (at, _))| *at);
         for (message, (at, has_arrived)) in ended {
             let (sent, at) = (message.sent.as_micros(), at.as_micros());
             let (x1, y1) = (self.lane(message.src), self.row(sent));

@@ -11,7 +11,6 @@
 //! take effect, so a new process takes over.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
@@ -22,6 +21,7 @@ use crate::recording::event::{Event, Step};
 use crate::recording::shown::{ReadDecoder, Shown};
 use crate::recording::stream::{Entry, Stream};
 use crate::workloads::errors::find_error;
+use hubcast::collections::OrdMap;
 use hubcast::json::{self, Json};
 use hubcast::time::Instant;
 
@@ -139,7 +139,7 @@ pub struct Processes {
     clients: usize,
     reads: ReadDecoder,
     /// Each client's process, and the name, value and start of its current operation.
-    current: BTreeMap<usize, (usize, String, Edn, Instant)>,
+    current: OrdMap<usize, (usize, String, Edn, Instant)>,
 }
 
 impl Processes {
@@ -147,7 +147,7 @@ impl Processes {
         Processes {
             clients,
             reads: ReadDecoder::default(),
-            current: BTreeMap::new(),
+            current: OrdMap::new(),
         }
     }
 

@@ -5,13 +5,13 @@
 
 mod layout;
 
-use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::time::Duration;
 
 use crate::explain::causes::flights::{End, Flight, Flights};
 use crate::support::html::escape_html;
 use crate::support::words::plural;
+use hubcast::collections::OrdSet;
 use hubcast::time::Instant;
 use layout::{Point, layout};
 
@@ -103,7 +103,7 @@ impl Clock {
 /// takes a few seconds.
 pub fn picture(scenes: &[Scene], slower: Option<f64>) -> String {
     let clock = Clock::new(scenes, slower);
-    let (mut body, mut frames, mut lengths) = (String::new(), BTreeSet::new(), BTreeSet::new());
+    let (mut body, mut frames, mut lengths) = (String::new(), OrdSet::new(), OrdSet::new());
     for (index, scene) in scenes.iter().enumerate() {
         let left = index as f64 * (SIDE + 2.0 * MARGIN) + MARGIN;
         let mut panel = Panel::new(scene, &clock, left);
@@ -128,7 +128,7 @@ pub fn picture(scenes: &[Scene], slower: Option<f64>) -> String {
 }
 
 /// The CSS animations: one per frame in which something appears, and one per flight duration.
-fn motion(clock: &Clock, frames: &BTreeSet<usize>, lengths: &BTreeSet<usize>) -> String {
+fn motion(clock: &Clock, frames: &OrdSet<usize>, lengths: &OrdSet<usize>) -> String {
     let period = clock.period;
     let mut css = String::from("use{opacity:0}\n");
     for frame in frames {
@@ -204,16 +204,16 @@ struct Panel<'a> {
     /// The nodes' positions, in pixels.
     points: Vec<Point>,
     /// The pairs of neighbours.
-    edges: BTreeSet<(usize, usize)>,
+    edges: OrdSet<(usize, usize)>,
     /// The radius of a node.
     radius: f64,
     /// The panel's horizontal centre.
     centre: f64,
     out: String,
     /// The frames in which something appears.
-    frames: BTreeSet<usize>,
+    frames: OrdSet<usize>,
     /// Flight durations, in thousandths of a loop.
-    lengths: BTreeSet<usize>,
+    lengths: OrdSet<usize>,
 }
 
 impl<'a> Panel<'a> {
@@ -244,8 +244,8 @@ impl<'a> Panel<'a> {
             radius: (nearest * 0.4).clamp(3.0, 18.0),
             centre: left + SIDE / 2.0,
             out: String::new(),
-            frames: BTreeSet::new(),
-            lengths: BTreeSet::new(),
+            frames: OrdSet::new(),
+            lengths: OrdSet::new(),
         }
     }
 

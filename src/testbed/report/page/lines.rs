@@ -14,6 +14,7 @@ use crate::recording::MESSAGES;
 use crate::recording::stream::Stream;
 use crate::sim::nodes::read_log;
 use crate::support::terminal::strip_controls;
+use hubcast::collections::Sort;
 
 /// The size limit for the lines in a report, in bytes.
 ///
@@ -75,7 +76,7 @@ fn read_logs(dir: &Path, nodes: &[String]) -> Vec<(u64, String)> {
             lines.push((at.as_micros(), line));
         }
     }
-    lines.sort_by_key(|(time, _)| *time);
+    lines.order_by_key(|(time, _)| *time);
     lines
 }
 

@@ -115,8 +115,10 @@ fn push_number(packed: &mut String, number: usize) {
 
 /// The top 16 bits of a 32-bit FNV-1a hash that starts from 0. `script/unpack.js` must agree.
 fn hash(text: &[u8]) -> usize {
-    let add = |sum: u32, &byte: &u8| (sum ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-    let sum = text.iter().fold(0, add);
+    let (mut sum, mut rest) = (0_u32, text);
+    while let [byte, later @ ..] = rest {
+        (sum, rest) = ((sum ^ *byte as u32).wrapping_mul(0x0100_0193), later);
+    }
     (sum >> 16) as usize
 }
 

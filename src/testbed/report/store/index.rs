@@ -8,6 +8,7 @@ use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
+use hubcast::collections::Sort;
 use hubcast::json::Json;
 
 use super::listing::{self, Listed};
@@ -91,7 +92,7 @@ pub fn names(directory: &Path) -> Vec<String> {
         .flatten()
         .filter_map(|entry| entry.file_name().into_string().ok())
         .collect();
-    names.sort_unstable();
+    names.order();
     names
 }
 
@@ -104,7 +105,7 @@ pub fn render(store: &Path, base: &str) -> String {
     }
     // A run's directory is named after its start time.
     let time = |run: &String| run.split('/').nth(1).unwrap_or_default().to_owned();
-    runs.sort_by_cached_key(|run| (Reverse(time(run)), run.clone()));
+    runs.order_by_cached_key(|run| (Reverse(time(run)), run.clone()));
     runs.truncate(MAX_RUNS);
     let listed = listing::read(store);
     let rows: String = runs

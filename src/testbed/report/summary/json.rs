@@ -8,6 +8,7 @@ use crate::explain::causes::MessageBreakdown;
 use crate::run::result::{KindCounts, Metric, Outcome, QUANTILES, Validity, compared};
 use crate::sim::world::nemesis::FaultType;
 use crate::workloads::quantile;
+use hubcast::collections::Sort;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -132,7 +133,7 @@ impl ExplainedRun {
     /// The longest stalls, in descending order.
     fn stalls_json(&self) -> Json<'static> {
         let mut stalls = self.counts.stalls.clone();
-        stalls.sort_by_key(|stall| std::cmp::Reverse(stall.time));
+        stalls.order_by_key(|stall| std::cmp::Reverse(stall.time));
         let stalls = stalls.iter().take(MAX_STALLS).map(|stall| {
             object([
                 ("node", or_null(stall.node.map(|node| int(node as u64)))),

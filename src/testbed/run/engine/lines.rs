@@ -6,13 +6,13 @@
 //! commands abort, because the reason is more useful than the verdict.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 
 use super::replies::is_integer;
 use super::{Engine, Phase};
 use crate::recording::event::{Event, Trigger};
 use crate::run::options::Job;
 use crate::support::failure::{Failure, FailureKind};
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::{Json, JsonError, JsonErrorKind};
 use hubcast::message::{clip, likely_cause};
 use hubcast::time::Instant;
@@ -24,11 +24,11 @@ const MAX_DEPTH: usize = 1000;
 #[derive(Debug, Default)]
 pub struct Outputs {
     /// The nodes whose last line was blank.
-    blank: BTreeSet<usize>,
+    blank: OrdSet<usize>,
     /// The nodes that have written two messages on one line.
-    with_joined_lines: BTreeSet<usize>,
+    with_joined_lines: OrdSet<usize>,
     /// The nodes whose output Maelstrom would no longer read, and why.
-    pub ignored: BTreeMap<usize, String>,
+    pub ignored: OrdMap<usize, String>,
 }
 
 /// The first 200 bytes of a line, as text.

@@ -1,7 +1,5 @@
 //! Sends the observer's reads during and after faults, and handles the replies.
 
-use std::collections::BTreeMap;
-
 use super::Engine;
 use super::events::Event;
 
@@ -11,6 +9,7 @@ use crate::run::result::Fault;
 use crate::run::spread::{self, Spread};
 use crate::sim::nodes::cluster;
 use crate::support::failure::Failure;
+use hubcast::collections::OrdMap;
 use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 
@@ -22,7 +21,7 @@ pub struct Observations {
     /// Tracks how values spread during the latest fault, until any fault begins or ends.
     pub spread: Option<Spread>,
     /// The send time of each node's outstanding poll.
-    pub open_polls: BTreeMap<usize, Instant>,
+    pub open_polls: OrdMap<usize, Instant>,
     /// Whether a story's values are recorded only when the story itself reads them.
     pub is_unpolled: bool,
     /// The fault that the nodes are recovering from, if any.
@@ -34,7 +33,7 @@ impl Observations {
         Observations {
             observer: Observer::new(nodes),
             spread: None,
-            open_polls: BTreeMap::new(),
+            open_polls: OrdMap::new(),
             is_unpolled: false,
             recovering: None,
         }

@@ -1,7 +1,6 @@
 //! Network state for traffic between servers. A *server* is a node or a service; services are
 //! numbered after the nodes.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::effects::Effects;
@@ -11,6 +10,7 @@ use crate::run::options::Options;
 use crate::run::result::Counts;
 use crate::sim::world::network::Network;
 use crate::sim::world::services::{self, Services};
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 /// The maximum number of bytes in flight between servers.
@@ -30,7 +30,7 @@ pub struct Transport {
     pub inboxes: Vec<Inbox>,
     nodes: usize,
     names: Vec<String>,
-    indices: BTreeMap<String, usize>,
+    indices: OrdMap<String, usize>,
     /// The (source, destination) pairs cut by the current partition.
     partition: Vec<(usize, usize)>,
     last_id: u64,
@@ -38,7 +38,7 @@ pub struct Transport {
     delivered_lines: i64,
     bytes_in_flight: usize,
     /// For each (source, destination), one past the highest offset sent.
-    stream_ends: BTreeMap<(usize, usize), u64>,
+    stream_ends: OrdMap<(usize, usize), u64>,
     /// How many messages each server has exchanged with the others.
     message_counts: Vec<u64>,
 }
@@ -65,7 +65,7 @@ impl Transport {
             last_id: 0,
             delivered_lines: 0,
             bytes_in_flight: 0,
-            stream_ends: BTreeMap::new(),
+            stream_ends: OrdMap::new(),
             message_counts: vec![0; names.len()],
             names,
         }

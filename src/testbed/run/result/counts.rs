@@ -1,11 +1,11 @@
 //! Counters and measurements for a run.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::FaultType;
 use crate::workloads::{Kind, Problems, Role};
+use hubcast::collections::{OrdMap, Sort};
 use hubcast::time::Instant;
 
 /// Counts of messages between servers.
@@ -80,7 +80,7 @@ impl KindCounts {
     /// Latencies of successful operations, in ascending order.
     pub fn sorted_latency(&self) -> Vec<Duration> {
         let mut sorted = self.latency.clone();
-        sorted.sort_unstable();
+        sorted.order();
         sorted
     }
 
@@ -133,7 +133,7 @@ pub struct Counts {
     /// How many server messages the busiest node sent and received.
     pub busiest_node: u64,
     /// Link counters from `stats`, summed by name; empty if the nodes do not support it.
-    pub links: BTreeMap<String, i64>,
+    pub links: OrdMap<String, i64>,
     /// In chronological order.
     pub faults: Vec<Fault>,
     /// How many partitions [separated nodes](crate::sim::world::nemesis::separates_nodes).

@@ -320,6 +320,8 @@ impl journal::Disk for Disk {
 
 #[cfg(test)]
 mod tests {
+    use hubcast::collections::Sort;
+
     use super::*;
     use crate::sim::nodes::cluster::downcast;
     use hubcast::config::Config;
@@ -348,7 +350,7 @@ mod tests {
                 content(&disk)
             })
             .collect();
-        all.sort();
+        all.order();
         all.dedup();
         all
     }

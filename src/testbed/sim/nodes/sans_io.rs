@@ -1,8 +1,9 @@
 //! Nodes without I/O, in memory on a virtual clock. The clock jumps to the next delivery or
 //! deadline.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use hubcast::collections::OrdMap;
 use hubcast::time::Instant;
 
 use super::Host;
@@ -35,7 +36,7 @@ pub struct SansIoHost {
     /// Pending output, as (node, line) pairs.
     output: VecDeque<(usize, Vec<u8>)>,
     /// Input queued for each paused node, as in a pipe.
-    paused: BTreeMap<usize, Vec<Vec<u8>>>,
+    paused: OrdMap<usize, Vec<Vec<u8>>>,
 }
 
 impl SansIoHost {
@@ -45,7 +46,7 @@ impl SansIoHost {
             nodes: (0..nodes).map(|_| Some(start())).collect(),
             start: Box::new(start),
             output: VecDeque::new(),
-            paused: BTreeMap::new(),
+            paused: OrdMap::new(),
         }
     }
 

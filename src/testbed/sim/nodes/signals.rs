@@ -4,7 +4,6 @@
 //! into a pipe.
 #![allow(unsafe_code)]
 
-use std::collections::BTreeSet;
 use std::ffi::{c_int, c_ulong, c_void};
 use std::fs::File;
 use std::io;
@@ -15,6 +14,8 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
+
+use hubcast::collections::OrdSet;
 
 unsafe extern "C" {
     fn signal(number: c_int, handler: usize) -> usize;
@@ -145,9 +146,9 @@ const GRACE: Duration = Duration::from_millis(350);
 const WATCHDOG_INTERVAL: Duration = Duration::from_millis(25);
 
 /// The groups whose leaders have not been reaped.
-static GROUPS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
+static GROUPS: Mutex<OrdSet<u32>> = Mutex::new(OrdSet::new());
 
-fn live_groups() -> MutexGuard<'static, BTreeSet<u32>> {
+fn live_groups() -> MutexGuard<'static, OrdSet<u32>> {
     GROUPS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

@@ -188,6 +188,8 @@ impl Network {
 
 #[cfg(test)]
 mod tests {
+    use hubcast::collections::Sort;
+
     use super::*;
 
     /// A network with 100 ms of latency, adjusted by `change`.
@@ -232,7 +234,7 @@ mod tests {
             lowest_max >= 115.0,
             "the maximum of a short run: {lowest_max}"
         );
-        delays.sort_by(f64::total_cmp);
+        delays.order_by(&f64::total_cmp);
         let [min, p95, p99, max] = [0, 95_000, 99_000, 99_999].map(|rank| delays[rank]);
         assert!(min >= 100.0 && p95 <= 102.0, "{min} {p95}");
         assert!((105.0..125.0).contains(&p99), "{p99}");

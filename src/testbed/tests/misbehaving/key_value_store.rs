@@ -1,8 +1,7 @@
 //! A `lin-kv` store in which the first node holds the data and the others forward to it. It is
 //! linearizable, except for the bug in each [`Variant`].
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -167,7 +166,7 @@ struct Store {
     /// The node that holds the data.
     primary: String,
     /// The first node stores all the data here. The others only cache the writes they forward.
-    values: BTreeMap<String, Json<'static>>,
+    values: OrdMap<String, Json<'static>>,
     writes: u64,
 }
 
@@ -181,7 +180,7 @@ impl Store {
             variant,
             name: String::new(),
             primary: String::new(),
-            values: BTreeMap::new(),
+            values: OrdMap::new(),
             writes: 0,
         })
     }

@@ -1,13 +1,12 @@
 //! Nodes that reject requests. Error 11 is definite, so the request must not take effect. Error 13
 //! is indefinite, so it may.
 
-use std::collections::BTreeSet;
-
 use super::Bug::{Receives, Stateful};
 use super::broadcast::deliver_values;
 use super::{
     ALL, Case, Effect, Fail, LATER, Message, Pass, StatefulBug, VALID, check, maelstrom, strict,
 };
+use hubcast::collections::OrdSet;
 
 const CASES: &[Case] = &[
     Case {
@@ -114,7 +113,7 @@ struct RejectsSome {
     is_executed: bool,
     requests: u64,
     /// The `msg_id`s of executed requests whose reply becomes an error.
-    rejected: BTreeSet<i64>,
+    rejected: OrdSet<i64>,
 }
 
 impl RejectsSome {
@@ -123,7 +122,7 @@ impl RejectsSome {
             code,
             is_executed,
             requests: 0,
-            rejected: BTreeSet::new(),
+            rejected: OrdSet::new(),
         }
     }
 }
@@ -158,7 +157,7 @@ impl StatefulBug for RejectsSome {
 #[derive(Default)]
 struct DropsRejectedValues {
     /// The `msg_id`s of rejected requests.
-    rejected: BTreeSet<i64>,
+    rejected: OrdSet<i64>,
 }
 
 impl DropsRejectedValues {

@@ -1,7 +1,6 @@
 //! `txn-rw-register` nodes that expose partial transactions, or store nothing.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 
 use super::Bug::{Sends, Stateful};
@@ -89,7 +88,7 @@ fn clear_read(step: &mut Json<'static>, is_chosen: impl Fn(i64) -> bool) {
 #[derive(Default)]
 struct ShowsOneWrite {
     /// For each key and value, another key that the same transaction wrote.
-    other_keys: BTreeMap<(i64, i64), i64>,
+    other_keys: OrdMap<(i64, i64), i64>,
 }
 
 impl StatefulBug for ShowsOneWrite {
@@ -112,7 +111,7 @@ impl StatefulBug for ShowsOneWrite {
             return message.deliver();
         }
         let mut steps = copy_steps(message);
-        let mut hidden: BTreeSet<i64> = steps
+        let mut hidden: OrdSet<i64> = steps
             .iter()
             .filter_map(|step| match step.as_array() {
                 Some([_, Json::Int(key), Json::Int(value)]) => self.other_keys.get(&(*key, *value)),
@@ -135,7 +134,7 @@ impl StatefulBug for ShowsOneWrite {
 #[derive(Default)]
 struct DropsLastWrite {
     /// The skipped steps and their indices, by the request's `msg_id`.
-    dropped: BTreeMap<i64, (usize, Json<'static>)>,
+    dropped: OrdMap<i64, (usize, Json<'static>)>,
 }
 
 impl StatefulBug for DropsLastWrite {

@@ -241,7 +241,7 @@ fn an_idle_leaf_probes_its_backup_hub_five_times_a_minute() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn median_recovery_from_a_partition_takes_at_most_750_ms() {
-    let mut kinds: BTreeMap<&str, Vec<Duration>> = BTreeMap::new();
+    let mut kinds: OrdMap<&str, Vec<Duration>> = OrdMap::new();
     for seed in 1..=full_or_reduced(600, 30) {
         let mut options = Options::new(Job::Partition);
         (options.load.time_limit, options.seed) = (secs(60), seed);
@@ -251,7 +251,7 @@ fn median_recovery_from_a_partition_takes_at_most_750_ms() {
         }
     }
     println!("kind               count   median      p99  maximum");
-    for (kind, times) in &mut kinds {
+    for (kind, times) in kinds.iter_mut() {
         times.sort_unstable();
         let [median, p99, maximum] =
             [0.5, 0.99, 1.0].map(|p| quantile(times, p).expect("one").as_millis());

@@ -1,8 +1,8 @@
 //! The partitions in the challenges and in `test` must expose a node that never retries.
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use hubcast::collections::OrdSet;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -22,7 +22,7 @@ use crate::tests::in_scratch_dir;
 #[derive(Default)]
 struct SendOnce {
     node_ids: Vec<String>,
-    values: BTreeSet<i64>,
+    values: OrdSet<i64>,
 }
 
 impl Node for SendOnce {

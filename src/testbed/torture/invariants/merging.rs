@@ -8,9 +8,8 @@
 //! By the end, all nodes must have the same state. If the workload has a replicated log, its
 //! [voters](super::voters) must agree.
 
-use std::collections::BTreeSet;
-
 use hubcast::cluster::{Claim, ClusterId, Member};
+use hubcast::collections::OrdSet;
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
@@ -83,7 +82,7 @@ pub struct MergeChecker<W> {
     serialised: Vec<Vec<u8>>,
     voters: Voters,
     /// The nodes that will restart with an older copy of their journal.
-    old_copies: BTreeSet<usize>,
+    old_copies: OrdSet<usize>,
     /// Each node's cluster after its last turn.
     clusters: Vec<Option<ClusterId>>,
     /// The first cluster ID seen in this run.
@@ -142,7 +141,7 @@ impl<W: Merging> MergeChecker<W> {
             states: (0..plan.nodes).map(|_| W::default()).collect(),
             serialised: vec![Vec::new(); plan.nodes],
             voters: Voters::new(plan.nodes),
-            old_copies: BTreeSet::new(),
+            old_copies: OrdSet::new(),
             clusters: vec![None; plan.nodes],
             first_id: None,
             may_form_new_cluster: false,
@@ -301,7 +300,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             return Some(incomplete);
         }
         let parts = |text| <[u8]>::split(text, |&byte| byte == b'\n');
-        let all: BTreeSet<&[u8]> = self
+        let all: OrdSet<&[u8]> = self
             .serialised
             .iter()
             .flat_map(|text| parts(text))

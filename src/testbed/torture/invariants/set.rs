@@ -1,7 +1,6 @@
 //! The invariant for integer sets: each node has exactly the values that were delivered to it.
 
-use std::collections::BTreeSet;
-
+use hubcast::collections::OrdSet;
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
@@ -24,7 +23,7 @@ pub struct SetChecker {
     unsynced: Vec<Vec<i64>>,
     /// Values lost when the only node holding them died. An in-flight message or a journal may
     /// still bring them back.
-    lost: BTreeSet<i64>,
+    lost: OrdSet<i64>,
 }
 
 impl SetChecker {
@@ -34,7 +33,7 @@ impl SetChecker {
             sent: IntervalSet::new(),
             expected: vec![IntervalSet::new(); plan.nodes],
             unsynced: vec![Vec::new(); plan.nodes],
-            lost: BTreeSet::new(),
+            lost: OrdSet::new(),
         }
     }
 

@@ -1,8 +1,7 @@
 //! The replicated log's invariants: voters agree on the committed entries and on the resulting
 //! state.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::consensus::{Entry, MAX_VOTERS, Record};
 use hubcast::journal::crc32;
 use hubcast::workload::Item;
@@ -107,16 +106,16 @@ fn entry_text<C: Item>(entry: &Entry<C>) -> String {
 pub struct Voters {
     /// The number of voters, which are the lowest-numbered nodes.
     count: usize,
-    logs: BTreeMap<usize, VoterLog>,
+    logs: OrdMap<usize, VoterLog>,
     /// The committed entries, as first seen on any voter.
-    committed: BTreeMap<u64, String>,
+    committed: OrdMap<u64, String>,
     /// The state at each commit index, as first seen on any voter.
-    states: BTreeMap<u64, String>,
+    states: OrdMap<u64, String>,
     /// Voters that restarted without their memory and do not know it yet.
-    unaware: BTreeSet<usize>,
+    unaware: OrdSet<usize>,
     /// The term each voter last restored from an old copy. That copy may be the only trace of the
     /// term, so the others may have reused it.
-    restored_terms: BTreeMap<usize, u64>,
+    restored_terms: OrdMap<usize, u64>,
     /// Whether a committed entry may have been lost because a majority of voters no longer have it.
     /// If so, the voters no longer have to agree.
     pub is_loss_possible: bool,

@@ -1,9 +1,8 @@
 //! Restores journals from another cluster, and simulates the operator who steps in when no cluster
 //! has a majority.
 
-use std::collections::BTreeSet;
-
 use hubcast::cluster::{Claim, ClusterId};
+use hubcast::collections::OrdSet;
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
@@ -21,7 +20,7 @@ impl Run<'_> {
         self.claim(node).map(|claim| claim.id)
     }
 
-    fn cluster_ids(&self) -> BTreeSet<ClusterId> {
+    fn cluster_ids(&self) -> OrdSet<ClusterId> {
         (0..self.plan.nodes)
             .filter_map(|node| self.cluster_of(node))
             .collect()

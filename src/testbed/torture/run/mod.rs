@@ -1,9 +1,9 @@
 //! Executes one plan on a cluster in virtual time.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use hubcast::cluster::ClusterId;
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 use hubcast::limits::Limits;
 use hubcast::link;
@@ -92,13 +92,13 @@ struct Run<'a> {
     /// For each node, the number of active faults that keep it down.
     kills: Vec<u32>,
     /// Journal copies, by node and time.
-    copies: BTreeMap<(usize, Instant), Vec<u8>>,
+    copies: OrdMap<(usize, Instant), Vec<u8>>,
     /// The ID of the earlier cluster, once nodes have restarted with its journals.
     stale_id: Option<ClusterId>,
     epochs: Vec<u64>,
     /// For each (node, neighbour), the latest neighbour epoch seen by the node's current
     /// incarnation.
-    seen_epochs: BTreeMap<(usize, usize), u64>,
+    seen_epochs: OrdMap<(usize, usize), u64>,
     is_healed: bool,
     /// When recovery began: the network healed, the dead nodes restarted, or the latest final
     /// requests were sent.
@@ -113,7 +113,7 @@ struct Run<'a> {
     traffic: Traffic,
     catch_up: CatchUp,
     /// When each term of the replicated log first appeared in a message.
-    terms: BTreeMap<u64, Instant>,
+    terms: OrdMap<u64, Instant>,
     invariants: Box<dyn Invariants>,
     statistics: Statistics,
 }
@@ -179,10 +179,10 @@ impl<'a> Run<'a> {
             restarts: 0,
             pauses: vec![0; plan.nodes],
             kills: vec![0; plan.nodes],
-            copies: BTreeMap::new(),
+            copies: OrdMap::new(),
             stale_id: None,
             epochs: vec![plan.config.epoch; plan.nodes],
-            seen_epochs: BTreeMap::new(),
+            seen_epochs: OrdMap::new(),
             is_healed: false,
             recovery_start: plan.recovery_start(),
             last_change: Instant::ZERO,
@@ -191,7 +191,7 @@ impl<'a> Run<'a> {
             clients: Clients::new(plan),
             traffic: Traffic::default(),
             catch_up: CatchUp::default(),
-            terms: BTreeMap::new(),
+            terms: OrdMap::new(),
             invariants: create_checker(plan),
             statistics: Statistics::default(),
         }

@@ -1,9 +1,9 @@
 //! Progress checks for steady runs: which nodes must serve, and how fast.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use hubcast::collections::{OrdMap, Sort};
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
@@ -25,7 +25,7 @@ pub struct Progress<'a> {
     pub plan: &'a Plan,
     pub exchanges: &'a [Exchange],
     /// When each term of the replicated log first appeared in a message.
-    pub terms: &'a BTreeMap<u64, Instant>,
+    pub terms: &'a OrdMap<u64, Instant>,
 }
 
 impl Progress<'_> {
@@ -166,7 +166,7 @@ impl Progress<'_> {
                 .into_iter()
                 .filter_map(Exchange::latency)
                 .collect();
-            latencies.sort_unstable();
+            latencies.order();
             latencies.get(latencies.len() / 2).copied()
         };
         let (Some(before), Some(after)) = (median(before), median(after)) else {

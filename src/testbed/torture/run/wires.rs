@@ -1,8 +1,7 @@
 //! Bandwidth-limited links. Messages queue behind each other and are never dropped for lack of
 //! space.
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::time::Instant;
 
 use crate::torture::plan::Bandwidth;
@@ -12,12 +11,12 @@ use crate::torture::plan::Bandwidth;
 pub struct Wires {
     bandwidth: Option<Bandwidth>,
     /// When each queue drains, keyed by receiver and, unless bandwidth is shared, by sender.
-    free_at: BTreeMap<(usize, Option<usize>), Instant>,
+    free_at: OrdMap<(usize, Option<usize>), Instant>,
 }
 
 impl Wires {
     pub fn new(bandwidth: Option<Bandwidth>) -> Wires {
-        let free_at = BTreeMap::new();
+        let free_at = OrdMap::new();
         Wires { bandwidth, free_at }
     }
 

@@ -42,8 +42,7 @@
 //! A read is timed from its start, because that is when the node was asked. Overlapping operations
 //! cannot contradict each other.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 use hubcast::message::clip;
@@ -58,11 +57,11 @@ use crate::workloads::{
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Set {
-    elements: BTreeMap<i64, Element>,
+    elements: OrdMap<i64, Element>,
     /// The final reads, as (operation, node, values).
     final_reads: Vec<(OperationId, String, IntervalSet)>,
     /// The format errors already reported, as (node, description).
-    wrong_formats: BTreeSet<(String, &'static str)>,
+    wrong_formats: OrdSet<(String, &'static str)>,
     problems: Problems,
 }
 
@@ -142,7 +141,7 @@ impl Set {
         values.dedup();
         // Both sides are sorted, so one pass finds every value.
         let mut values = values.into_iter().peekable();
-        for (&value, element) in &mut self.elements {
+        for (&value, element) in self.elements.iter_mut() {
             while let Some(other) = values.next_if(|&returned| returned < value) {
                 add_unknown(&mut self.problems, node, other);
             }
@@ -167,7 +166,7 @@ impl Set {
             ..Verdict::default()
         };
         let mut problems = Problems::default();
-        let mut lost = BTreeSet::new();
+        let mut lost = OrdSet::new();
         for read in &self.final_reads {
             lost.extend(self.check_final_read(read, &mut problems));
         }

@@ -20,15 +20,14 @@
 //! Checking a read takes constant time. The verdict builds the possible sums as ranges, one unknown
 //! addition at a time. Deltas are small, so there are few ranges.
 
-use std::collections::BTreeMap;
-
 use crate::support::words::join_with_or;
 use crate::workloads::{
     AnomalyKind, Contradiction, Mark, OperationId, Peak, PossibleSums, Problems, Verdict,
 };
+use hubcast::collections::{OrdMap, Sort};
 
 /// Addition counts, keyed by delta.
-type Additions = BTreeMap<i64, u64>;
+type Additions = OrdMap<i64, u64>;
 
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
@@ -42,7 +41,7 @@ pub struct Counter {
     /// Additions that failed with a definite error.
     rejected: Additions,
     /// The highest sum that each node has returned.
-    highest: BTreeMap<String, Option<Peak>>,
+    highest: OrdMap<String, Option<Peak>>,
     /// The final reads, as (operation, node, sum).
     final_reads: Vec<(OperationId, String, i64)>,
     problems: Problems,
@@ -116,7 +115,7 @@ impl Counter {
         let strict = self.possible_sums(&[&self.open]);
         // Sort by node, because reply order can vary between runs with the same seed.
         let mut reads: Vec<_> = self.final_reads.iter().collect();
-        reads.sort_by_key(|(_, node, _)| (node.len(), node));
+        reads.order_by_key(|(_, node, _)| (node.len(), node));
         for (read, node, value) in &reads {
             let has_value = |&(first, last): &(i64, i64)| (first..=last).contains(value);
             let returned = format!("{node}'s final read returned {value}, but");
@@ -167,7 +166,7 @@ impl Counter {
 fn add_optional(ranges: &[(i64, i64)], delta: i64) -> Vec<(i64, i64)> {
     let shifted = ranges.iter().map(|(a, b)| (a + delta, b + delta));
     let mut all: Vec<_> = ranges.iter().copied().chain(shifted).collect();
-    all.sort_unstable();
+    all.order();
     let mut merged: Vec<(i64, i64)> = Vec::new();
     for (first, last) in all {
         match merged.last_mut() {

@@ -11,11 +11,10 @@
 //! If a search reaches a limit, the verdict is *undecided*. A run's searches always finish within a
 //! minute.
 
-use std::collections::BTreeMap;
-
 use crate::support::words::{MAX_NAMED, name_some};
 use crate::workloads::linearizable::{Action, Record, SearchResult, Span, explain, search};
 use crate::workloads::{AnomalyKind, Contradiction, Mark, Problems, Verdict};
+use hubcast::collections::{OrdMap, Sort};
 
 /// The total step budget for a run's searches, chosen to keep them under a minute.
 const MAX_STEPS: u64 = 3_000_000_000;
@@ -31,9 +30,9 @@ const REPLAY_STEPS: u64 = 10_000_000;
 pub struct Registers {
     records: Vec<Record>,
     /// When each key's first successful write ended.
-    written: BTreeMap<i64, Mark>,
+    written: OrdMap<i64, Mark>,
     /// When each key's last successful change ended, and the value it set.
-    newest: BTreeMap<i64, (Mark, i64)>,
+    newest: OrdMap<i64, (Mark, i64)>,
     /// How many reads returned an integer, and how many returned null.
     returned: [usize; 2],
     /// Whether searches stop after [`REPLAY_STEPS`].
@@ -112,13 +111,13 @@ impl Registers {
     }
 
     pub fn verdict(&self) -> Verdict {
-        let mut keys: BTreeMap<i64, Vec<&Record>> = BTreeMap::new();
+        let mut keys: OrdMap<i64, Vec<&Record>> = OrdMap::new();
         for record in self.records.iter().filter(|record| record.span().is_some()) {
             keys.entry(record.key).or_default().push(record);
         }
         // Check short histories first, because a long one may use up the budget.
         let mut keys: Vec<(i64, Vec<&Record>)> = keys.into_iter().collect();
-        keys.sort_by_key(|(_, records)| records.len());
+        keys.order_by_key(|(_, records)| records.len());
         let mut verdict = self.problems.verdict();
         if let [0, nulls] = self.returned
             && nulls > 0
@@ -133,7 +132,7 @@ impl Registers {
         } else {
             (MAX_STEPS, MAX_EXPLANATION_STEPS)
         };
-        let mut undecided: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
+        let mut undecided: OrdMap<&str, Vec<i64>> = OrdMap::new();
         for (key, records) in &keys {
             if verdict.linearizability_violations.len() == MAX_NAMED && !self.is_limited {
                 let note =
@@ -156,7 +155,7 @@ impl Registers {
         }
         verdict
             .linearizability_violations
-            .sort_by_key(|violation| violation.key);
+            .order_by_key(|violation| violation.key);
         for violation in &verdict.linearizability_violations {
             verdict.problems.add_about(Contradiction {
                 item: Some(violation.key.to_string()),

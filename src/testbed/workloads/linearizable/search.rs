@@ -24,6 +24,7 @@
 //! An operation with an unknown outcome may happen at any later time, or never. It stays open until
 //! the end, and is never pending.
 
+use hubcast::collections::Sort;
 use std::collections::VecDeque;
 
 /// An operation's effect on the register, according to its reply.
@@ -223,7 +224,7 @@ pub fn search(operations: &[Span], start: &[Value], steps: &mut u64) -> SearchRe
         events.push((operation.begun, index));
         events.extend(operation.ended.map(|ended| (ended, index)));
     }
-    events.sort_unstable();
+    events.order();
     let mut search = Search {
         configurations: Frontier::default(),
         open: Vec::new(),

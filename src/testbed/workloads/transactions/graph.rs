@@ -5,6 +5,8 @@
 
 use std::collections::VecDeque;
 
+use hubcast::collections::Sort;
+
 /// The strongly connected components with at least two nodes. Each is sorted, and they are ordered
 /// by their first node.
 ///
@@ -51,7 +53,7 @@ pub fn components(edges: &[Vec<usize>]) -> Vec<Vec<usize>> {
             }
         }
     }
-    found.sort_unstable();
+    found.order();
     found
 }
 
@@ -149,7 +151,7 @@ mod tests {
                 .map(|node| (0..nodes).filter(|&other| both(node, other)).collect())
                 .filter(|component: &Vec<usize>| component.len() > 1)
                 .collect();
-            expected.sort();
+            expected.order();
             expected.dedup();
             assert_eq!(components(&graph(nodes, &pairs)), expected, "{pairs:?}");
         }

@@ -1,7 +1,6 @@
 //! Tests the load and checker together, against simulated nodes.
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use super::checker::{Lists, Step};
@@ -10,7 +9,7 @@ use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
 use crate::workloads::{KeyDistribution, Load, Rule};
 
-type State = BTreeMap<i64, Vec<i64>>;
+type State = OrdMap<i64, Vec<i64>>;
 
 /// Runs against nodes that share one state. `view` chooses what node 1 reads, given the states
 /// after and before the last transaction.

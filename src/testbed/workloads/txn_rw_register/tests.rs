@@ -1,7 +1,6 @@
 //! Tests the load and checker together, against simulated nodes.
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use super::checker::{Registers, Step};
@@ -23,9 +22,9 @@ fn encode_steps(steps: &[Step]) -> Json<'static> {
 /// Runs against nodes that share one state. `view` chooses what node 1 reads, given the
 /// transaction's number, the current state, and the state before the last write.
 fn run(
-    view: impl Fn(usize, &BTreeMap<i64, i64>, &BTreeMap<i64, i64>) -> BTreeMap<i64, i64>,
+    view: impl Fn(usize, &OrdMap<i64, i64>, &OrdMap<i64, i64>) -> OrdMap<i64, i64>,
 ) -> Vec<String> {
-    let (mut state, mut partial) = (BTreeMap::new(), BTreeMap::new());
+    let (mut state, mut partial) = (OrdMap::new(), OrdMap::new());
     let mut count = 0;
     problems(
         &mut Transactions::<Registers>::new(

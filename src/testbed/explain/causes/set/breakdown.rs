@@ -1,8 +1,8 @@
 //! Breaks down a run's messages by purpose.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::json::Json;
 
 use super::Values;
@@ -25,7 +25,7 @@ pub struct MessageBreakdown {
     /// Replies without values.
     replies: usize,
     /// All others, by type.
-    others: BTreeMap<String, usize>,
+    others: OrdMap<String, usize>,
     /// The redundant messages per value that flooding would send due to cycles in the topology.
     flooding_waste: usize,
 }
@@ -35,11 +35,11 @@ impl MessageBreakdown {
     /// messages.
     pub fn new(run: &Recorded<'_>) -> Option<MessageBreakdown> {
         let values = Values::new(run);
-        let carriers: BTreeSet<usize> = values.carriers.by_item.messages().collect();
+        let carriers: OrdSet<usize> = values.carriers.by_item.messages().collect();
         if carriers.is_empty() || values.carriers.unexplained > 0 {
             return None;
         }
-        let first_deliveries: BTreeSet<usize> = values
+        let first_deliveries: OrdSet<usize> = values
             .spreads()
             .flat_map(|spread| spread.arrivals.into_values())
             .filter_map(|(_, message)| message)
@@ -85,7 +85,7 @@ impl MessageBreakdown {
 /// outside a spanning tree, which has `nodes - 1` edges.
 fn count_flooding_waste(values: &Values<'_>) -> usize {
     let run = values.run;
-    let links: BTreeSet<(usize, usize)> = values
+    let links: OrdSet<(usize, usize)> = values
         .links
         .iter()
         .map(|&(a, b)| (a.min(b), a.max(b)))
@@ -117,7 +117,7 @@ impl fmt::Display for MessageBreakdown {
             ""
         };
         let mut others: Vec<(&String, &usize)> = self.others.iter().collect();
-        others.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
+        others.order_by_key(|(_, count)| std::cmp::Reverse(**count));
         let kinds: Vec<&str> = others
             .iter()
             .take(MAX_KINDS)

@@ -16,6 +16,7 @@ pub mod sample;
 use super::*;
 use crate::recording::reader::Files;
 use crate::recording::stream::Stream;
+use hubcast::collections::Sort;
 
 /// The network latency, in milliseconds.
 const LATENCY: u64 = 20;
@@ -82,7 +83,7 @@ pub fn files(text: &str) -> Files {
             [] => unreachable!("a line has words"),
         }
     }
-    messages.sort_by_key(|(at, _)| *at);
+    messages.order_by_key(|(at, _)| *at);
     let messages: Vec<String> = messages.into_iter().map(|(_, line)| line).collect();
     Files::from_text(messages.join("\n"), history)
 }

@@ -2,6 +2,7 @@
 
 use crate::explain::causes::{Explanation, explain};
 use crate::recording::reader::{Files, Recorded};
+use hubcast::collections::Sort;
 
 /// A recording under construction. All times are in milliseconds.
 pub struct Sample {
@@ -105,8 +106,8 @@ impl Sample {
     }
 
     pub fn read<T>(mut self, read: impl FnOnce(&Recorded<'_>) -> T) -> T {
-        self.messages.sort_by_key(|(at, _)| *at);
-        self.history.sort_by_key(|(at, _)| *at);
+        self.messages.order_by_key(|(at, _)| *at);
+        self.history.order_by_key(|(at, _)| *at);
         let text = |lines: Vec<(u64, String)>| {
             let lines: Vec<String> = lines.into_iter().map(|(_, line)| line).collect();
             lines.join("\n").into_bytes()

@@ -1,7 +1,6 @@
 //! Searches and shortens the bodies of messages in an unknown protocol.
 
-use std::collections::BTreeSet;
-
+use hubcast::collections::OrdSet;
 use hubcast::json::Json;
 
 use super::Focus;
@@ -80,7 +79,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
     match value {
         Json::Array(elements) => {
             let count = elements.len();
-            let kept: BTreeSet<usize> = (0..count)
+            let kept: OrdSet<usize> = (0..count)
                 .filter(|&at| mentions(&elements[at], &focus.values))
                 .take(3)
                 .chain([0, 1, count.saturating_sub(2), count - 1])
@@ -96,7 +95,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
         }
         Json::Object(members) => {
             let count = members.len();
-            let mut kept: BTreeSet<usize> = (0..count)
+            let mut kept: OrdSet<usize> = (0..count)
                 .filter(|&at| focus.keys.iter().any(|key| *key == members[at].0))
                 .collect();
             if kept.is_empty() {
@@ -113,7 +112,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
 }
 
 /// Joins the `kept` parts with commas, and replaces the rest with dots.
-fn join(count: usize, kept: BTreeSet<usize>, describe: impl Fn(usize) -> String) -> String {
+fn join(count: usize, kept: OrdSet<usize>, describe: impl Fn(usize) -> String) -> String {
     let (mut parts, mut next) = (Vec::new(), 0);
     for &at in kept.range(..count) {
         parts.extend((at > next).then(|| "...".to_owned()));

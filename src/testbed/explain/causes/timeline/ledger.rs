@@ -3,8 +3,7 @@
 //! The testbed runs the services, so it records which replies were stale. Current values are
 //! derived from the successful writes.
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -32,11 +31,11 @@ pub struct Note {
 #[derive(Debug, Default)]
 pub struct Ledger {
     /// Replies served from an old state.
-    pub stale: BTreeMap<usize, Note>,
+    pub stale: OrdMap<usize, Note>,
     /// Writes that overwrote a value their sender had not seen.
-    pub overwrites: BTreeMap<usize, Note>,
+    pub overwrites: OrdMap<usize, Note>,
     /// The requests for each key, in the order they were served.
-    pub calls: BTreeMap<Key, Vec<usize>>,
+    pub calls: OrdMap<Key, Vec<usize>>,
 }
 
 /// The parts of a key's history needed for annotations. Values are JSON.
@@ -45,9 +44,9 @@ struct Register {
     /// The current value, the write that stored it, and when the key first took that value.
     latest: Option<(String, usize, Instant)>,
     /// The values that each node has read, and when they reached it.
-    read: BTreeMap<Party, Vec<(String, Option<Mark>)>>,
+    read: OrdMap<Party, Vec<(String, Option<Mark>)>>,
     /// The value that each node wrote last.
-    written: BTreeMap<Party, String>,
+    written: OrdMap<Party, String>,
 }
 
 /// The key named in a service request.
@@ -62,7 +61,7 @@ pub fn key_of(run: &Recorded<'_>, index: usize) -> Option<Key> {
 impl Ledger {
     pub fn new(exchanges: &Exchanges<'_>) -> Ledger {
         let (run, mut ledger) = (exchanges.run, Ledger::default());
-        let mut registers: BTreeMap<Key, Register> = BTreeMap::new();
+        let mut registers: OrdMap<Key, Register> = OrdMap::new();
         for (index, reply) in run.messages.iter().enumerate() {
             let (Party::Service(service), Some(call)) = (reply.src, exchanges.request(index))
             else {

@@ -1,7 +1,6 @@
 //! Witnesses for `kafka`. An item is a message, written `KEY/MESSAGE`.
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::{OrdMap, Sort};
 use hubcast::json::Json;
 
 use super::{Items, Witness, outcome, unquoted};
@@ -21,13 +20,13 @@ const COMMITTED: &str = "committed";
 pub struct Logs<'a> {
     run: &'a Recorded<'a>,
     /// The sends to each key, by start time.
-    sends: BTreeMap<String, Vec<&'a Operation<'a>>>,
+    sends: OrdMap<String, Vec<&'a Operation<'a>>>,
     /// Each message's first contradiction, ordered by [`rank`].
-    anomalies: BTreeMap<String, Contradiction>,
+    anomalies: OrdMap<String, Contradiction>,
 }
 
 /// The offsets and messages that a poll returned, by key.
-pub fn read_entries<'a>(poll: &'a Operation<'_>) -> BTreeMap<&'a str, Vec<(i64, i64)>> {
+pub fn read_entries<'a>(poll: &'a Operation<'_>) -> OrdMap<&'a str, Vec<(i64, i64)>> {
     poll.answer
         .get("msgs")
         .and_then(Json::as_object)
@@ -104,14 +103,14 @@ fn describe_offsets(key: &str, sends: &[&Operation<'_>]) -> String {
 
 impl<'a> Logs<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Logs<'a> {
-        let mut sends: BTreeMap<String, Vec<_>> = BTreeMap::new();
+        let mut sends: OrdMap<String, Vec<_>> = OrdMap::new();
         for send in run.operations.iter().filter(|each| each.kind == "send") {
             if let Some(key) = send.request.get("key") {
                 sends.entry(unquoted(key)).or_default().push(send);
             }
         }
         let mut found: Vec<&Contradiction> = problems.contradictions().iter().collect();
-        found.sort_by_key(|found| rank(found));
+        found.order_by_key(|found| rank(found));
         let found = found.into_iter().rev();
         let anomalies = found.filter_map(|found| Some((found.item.clone()?, found.clone())));
         Logs {
@@ -142,7 +141,7 @@ impl<'a> Logs<'a> {
             }
             None => ", and no poll returned it".into(),
         };
-        let last_polls: BTreeMap<usize, _> =
+        let last_polls: OrdMap<usize, _> =
             polls.filter_map(|poll| Some((poll.node?, poll))).collect();
         let lacking = last_polls.into_iter().find(|(_, poll)| {
             let offsets = poll.request.get("offsets");
@@ -162,7 +161,7 @@ impl<'a> Logs<'a> {
 impl<'a> Items<'a> for Logs<'a> {
     fn wrong(&self) -> Vec<String> {
         let mut found: Vec<_> = self.anomalies.iter().collect();
-        found.sort_by_key(|(_, found)| {
+        found.order_by_key(|(_, found)| {
             let ids = &found.operations;
             (rank(found), ids.iter().min(), ids.last())
         });

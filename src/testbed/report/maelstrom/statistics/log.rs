@@ -1,9 +1,8 @@
 //! The statistics that Jepsen's `kafka` checker (`jepsen.tests.kafka`) reports alongside errors.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use crate::report::maelstrom::Edn;
 use crate::report::maelstrom::history::Op;
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 
 /// How many unseen messages are listed per key.
@@ -15,9 +14,9 @@ type Key = String;
 #[derive(Debug, Default)]
 struct Topic {
     /// The acknowledged messages that no poll has returned.
-    unseen: BTreeSet<i64>,
+    unseen: OrdSet<i64>,
     /// The messages that a poll has returned.
-    polled: BTreeSet<i64>,
+    polled: OrdSet<i64>,
     /// Each new highest offset seen in a reply, with its time in nanoseconds. Both increase.
     ends: Vec<(i64, i64)>,
 }
@@ -27,7 +26,7 @@ struct Process {
     /// When its operation started, in nanoseconds.
     begun: i64,
     /// The highest offset polled for each assigned key, or -1.
-    offsets: BTreeMap<Key, i64>,
+    offsets: OrdMap<Key, i64>,
 }
 
 /// A lower bound on how far a poll lagged behind its log, in nanoseconds.
@@ -42,8 +41,8 @@ struct Lag {
 
 #[derive(Debug, Default)]
 pub struct Log {
-    topics: BTreeMap<Key, Topic>,
-    processes: BTreeMap<usize, Process>,
+    topics: OrdMap<Key, Topic>,
+    processes: OrdMap<usize, Process>,
     worst_lag: Option<Lag>,
     /// The distinct errors from sends and polls whose outcome is unknown.
     info_causes: Vec<Edn>,
@@ -166,14 +165,13 @@ impl Log {
             .iter()
             .filter(|(_, topic)| !topic.unseen.is_empty())
             .collect();
-        let map = |describe: fn(&BTreeSet<i64>) -> Edn| {
+        let map = |describe: fn(&OrdSet<i64>) -> Edn| {
             let pairs = topics
                 .iter()
                 .map(|(key, topic)| (Edn::text(key), describe(&topic.unseen)));
             Edn::Map(pairs.collect())
         };
-        let first =
-            |unseen: &BTreeSet<i64>| Edn::list(unseen.iter().take(MAX_UNSEEN).map(Edn::word));
+        let first = |unseen: &OrdSet<i64>| Edn::list(unseen.iter().take(MAX_UNSEEN).map(Edn::word));
         (!topics.is_empty()).then(|| {
             Edn::map([
                 (":time", Edn::word(self.last_reply)),

@@ -13,11 +13,12 @@
 //! the same steps. Ties go to sent lines first, then timers in node order, then events in queue
 //! order.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
 use hubcast::cluster::ClusterError;
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::config::Config;
 use hubcast::event;
 use hubcast::journal::{Journal, MIN_COMPACTION_LENGTH};
@@ -58,17 +59,17 @@ pub struct Cluster<E> {
     now: Instant,
     nodes: Vec<Box<dyn AnyNode>>,
     queue: Queue<E>,
-    timers: BTreeSet<(Instant, usize)>,
+    timers: OrdSet<(Instant, usize)>,
     /// Each node's entry in `timers`.
     timer_of: Vec<Option<Instant>>,
     /// Sent lines that the owner has not received yet.
     sent: VecDeque<(usize, Vec<u8>)>,
-    paused: BTreeSet<usize>,
+    paused: OrdSet<usize>,
     /// Each node's stalls; empty if stalls are disabled.
     processors: Vec<Processor>,
     /// Input queued for each paused or stalled node, as in a pipe.
-    waiting: BTreeMap<usize, Vec<Vec<u8>>>,
-    down: BTreeSet<usize>,
+    waiting: OrdMap<usize, Vec<Vec<u8>>>,
+    down: OrdSet<usize>,
     /// Each node's peak output size, in bytes.
     largest_outputs: Vec<usize>,
     config: Config,
@@ -131,13 +132,13 @@ impl<E> Cluster<E> {
                 .map(|_| create_node_with_limits(config.clone(), limits.clone()))
                 .collect(),
             queue: Queue::default(),
-            timers: BTreeSet::new(),
+            timers: OrdSet::new(),
             timer_of: vec![None; nodes],
             sent: VecDeque::new(),
-            paused: BTreeSet::new(),
+            paused: OrdSet::new(),
             processors: Vec::new(),
-            waiting: BTreeMap::new(),
-            down: BTreeSet::new(),
+            waiting: OrdMap::new(),
+            down: OrdSet::new(),
             largest_outputs: vec![0; nodes],
             config: config.clone(),
             limits,

@@ -17,6 +17,7 @@ use super::{EXIT_DELAY, EXIT_TIMEOUT, wait_for};
 use crate::sim::nodes::signals::{self, Group};
 use crate::sim::nodes::{is_echo, locked};
 use crate::support::terminal::strip_controls;
+use crate::support::threads;
 use hubcast::message::clip;
 use hubcast::stdio::{self, Line, Lines};
 
@@ -134,11 +135,10 @@ impl Process {
             was_running: None,
         };
         // The threads exit when their pipes close.
-        let thread = thread::Builder::new;
         let pipes = Arc::clone(&node.pipes);
-        thread().spawn(move || write_lines(&*stdin, &lines, &pipes.unread, &pipes.written))?;
+        threads::spawn(move || write_lines(&*stdin, &lines, &pipes.unread, &pipes.written))?;
         let pipes = Arc::clone(&node.pipes);
-        thread().spawn(move || {
+        threads::spawn(move || {
             let send = |kind| {
                 let event = Event {
                     node: index,
@@ -153,7 +153,7 @@ impl Process {
             send(EventKind::Closed);
         })?;
         let pipes = Arc::clone(&node.pipes);
-        thread().spawn(move || {
+        threads::spawn(move || {
             log.copy_from(stderr, &pipes.stderr_tail);
             pipes.is_stderr_closed.store(true, Ordering::Relaxed);
         })?;

@@ -280,11 +280,11 @@ impl Nemesis {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::collections::BTreeSet;
+    use hubcast::collections::OrdSet;
 
     /// How many nodes each node hears from, including itself.
     fn count_senders(kind: Kind, nodes: usize) -> Vec<usize> {
-        let cut: BTreeSet<_> = kind
+        let cut: OrdSet<_> = kind
             .directions(nodes, &mut Rng::new(7, "test"))
             .into_iter()
             .collect();
@@ -347,7 +347,7 @@ mod tests {
     fn jepsen_partitions_are_symmetric() {
         let mut nemesis = Nemesis::new(&[FaultType::Partition], None, Duration::from_secs(2), 1)
             .with_jepsen_partitions();
-        let mut kinds = BTreeSet::new();
+        let mut kinds = OrdSet::new();
         for _ in 0..40 {
             if let FaultStep::Begin(FaultStart::Partition(kind, cut)) = nemesis.next_step(5) {
                 kinds.insert(kind.name());
@@ -385,7 +385,7 @@ mod tests {
             );
         }
         let cut = Kind::MajoritiesRing.directions(25, &mut Rng::new(7, "test"));
-        let views: BTreeSet<Vec<usize>> = (0..25)
+        let views: OrdSet<Vec<usize>> = (0..25)
             .map(|dest| (0..25).filter(|&src| !cut.contains(&(src, dest))).collect())
             .collect();
         assert_eq!(views.len(), 25);
@@ -412,7 +412,7 @@ mod tests {
                 .collect();
             assert_eq!(kinds.len(), 60, "starts and ends alternate");
             for round in kinds.chunks(Kind::RANDOM_KINDS) {
-                let names: BTreeSet<_> = round.iter().collect();
+                let names: OrdSet<_> = round.iter().collect();
                 assert_eq!(names.len(), Kind::RANDOM_KINDS, "seed {seed}: {round:?}");
             }
             assert!(kinds.windows(2).all(|pair| pair[0] != pair[1]));

@@ -23,9 +23,8 @@
 //! One rule differs. Maelstrom's services ignore unknown requests, while ours reply with error 10
 //! so that the node can report the problem.
 
-use std::collections::BTreeMap;
-
 use crate::support::rng::Rng;
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 use hubcast::message::ErrorCode::{self, KeyDoesNotExist, NotSupported, PreconditionFailed};
 
@@ -60,12 +59,12 @@ pub struct Services {
     seq: Versions,
     /// The last state each `seq-kv` client has seen. Each client has its own RNG, so stories are
     /// reproducible even when requests race.
-    seen: BTreeMap<String, (u64, Rng)>,
+    seen: OrdMap<String, (u64, Rng)>,
     seed: u64,
     /// Whether `seq-kv` reads never go backwards.
     has_monotonic_reads: bool,
     /// The last `seq-kv` reply per client and key, if it was stale.
-    stale_reads: BTreeMap<(String, String), StaleRead>,
+    stale_reads: OrdMap<(String, String), StaleRead>,
     replicas: [Replica; REPLICAS],
     /// Whether the replicas of `lww-kv` merge.
     is_merging: bool,
@@ -88,10 +87,10 @@ impl Services {
         Services {
             lin: Versions::default(),
             seq: Versions::default(),
-            seen: BTreeMap::new(),
+            seen: OrdMap::new(),
             seed,
             has_monotonic_reads: true,
-            stale_reads: BTreeMap::new(),
+            stale_reads: OrdMap::new(),
             replicas: Default::default(),
             is_merging: true,
             next_time: 0,
@@ -207,7 +206,7 @@ struct Versions {
     /// The newest state's number.
     newest: u64,
     /// Each key's values, tagged with the state that wrote them.
-    keys: BTreeMap<String, Vec<(u64, Json<'static>)>>,
+    keys: OrdMap<String, Vec<(u64, Json<'static>)>>,
 }
 
 impl Versions {
@@ -240,7 +239,7 @@ impl Versions {
 #[derive(Clone, Debug, Default)]
 struct Replica {
     clock: u64,
-    keys: BTreeMap<String, (u64, Json<'static>)>,
+    keys: OrdMap<String, (u64, Json<'static>)>,
 }
 
 impl Replica {
@@ -325,7 +324,7 @@ fn normalize(json: &Json<'_>) -> Json<'static> {
     match json {
         Json::Array(elements) => Json::Array(elements.iter().map(normalize).collect()),
         Json::Object(members) => {
-            let by_name: BTreeMap<String, Json<'static>> = members
+            let by_name: OrdMap<String, Json<'static>> = members
                 .iter()
                 .map(|(name, value)| (name.to_string(), normalize(value)))
                 .collect();

@@ -1,7 +1,6 @@
 //! Solutions to challenge 4: counters in `seq-kv`.
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start};
@@ -113,14 +112,14 @@ enum Variant {
 struct Counter {
     variant: Variant,
     /// The sum last read or written under each key.
-    sums: BTreeMap<String, i64>,
+    sums: OrdMap<String, i64>,
 }
 
 impl Counter {
     fn new(variant: Variant) -> Counter {
         Counter {
             variant,
-            sums: BTreeMap::new(),
+            sums: OrdMap::new(),
         }
     }
 

@@ -1,7 +1,6 @@
 //! Solutions to challenge 5b: logs in `lin-kv`.
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start, text};
@@ -79,7 +78,7 @@ enum Variant {
 struct Log {
     variant: Variant,
     /// The offset to return for each previously seen message.
-    seen: BTreeMap<String, i64>,
+    seen: OrdMap<String, i64>,
 }
 
 fn pair(offset: i64, message: Json<'static>) -> Json<'static> {
@@ -90,7 +89,7 @@ impl Log {
     fn new(variant: Variant) -> Log {
         Log {
             variant,
-            seen: BTreeMap::new(),
+            seen: OrdMap::new(),
         }
     }
 

@@ -1,7 +1,6 @@
 //! `txn-list-append` nodes that keep their lists in `lin-kv`, as in chapter 5 of Maelstrom's guide.
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start, text};
@@ -155,7 +154,7 @@ fn execute(
     steps: &[Json<'static>],
     loses_appends: bool,
 ) -> (Json<'static>, Vec<Json<'static>>) {
-    let mut lists: BTreeMap<String, Json<'static>> = lists
+    let mut lists: OrdMap<String, Json<'static>> = lists
         .as_object()
         .unwrap_or(&[])
         .iter()

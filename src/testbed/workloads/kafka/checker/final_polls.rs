@@ -3,8 +3,7 @@
 //! Maelstrom pools the final polls of all nodes. Our rule is stricter: each node's final polls must
 //! return every known message, except those whose send failed with a definite error.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::interval_set::IntervalSet;
 
 use super::Entries;
@@ -15,9 +14,9 @@ use crate::workloads::Problems;
 #[derive(Debug, Default)]
 pub struct FinalPolls {
     /// The messages returned, by node and key.
-    returned: BTreeMap<String, BTreeMap<i64, IntervalSet>>,
+    returned: OrdMap<String, OrdMap<i64, IntervalSet>>,
     /// The nodes whose final polls were cut short by a failed poll.
-    interrupted: BTreeSet<String>,
+    interrupted: OrdSet<String>,
 }
 
 impl FinalPolls {
@@ -41,7 +40,7 @@ impl FinalPolls {
     }
 
     /// Reports messages that are missing from a node's final polls.
-    pub fn check(&self, keys: &BTreeMap<i64, KeyLog>, problems: &mut Problems) {
+    pub fn check(&self, keys: &OrdMap<i64, KeyLog>, problems: &mut Problems) {
         for (node, returned) in &self.returned {
             let mut missing = Vec::new();
             for (key, log) in keys {

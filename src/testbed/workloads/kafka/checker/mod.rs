@@ -46,27 +46,26 @@ mod final_polls;
 mod key;
 mod order;
 
-use std::collections::BTreeMap;
-
 use crate::support::words::{name_some, plural};
 use crate::workloads::{Mark, OperationId, Problems, Verdict};
 use committed::Committed;
 use final_polls::FinalPolls;
+use hubcast::collections::{OrdMap, Sort};
 use key::KeyLog;
 use order::{LastMessages, Order};
 
 /// An offset for each key: the first offset to poll, or the offset to commit.
-pub type Offsets = BTreeMap<i64, i64>;
+pub type Offsets = OrdMap<i64, i64>;
 
 /// The (offset, message) pairs that a poll returned for each key.
-pub type Entries = BTreeMap<i64, Vec<(i64, i64)>>;
+pub type Entries = OrdMap<i64, Vec<(i64, i64)>>;
 
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Log {
-    keys: BTreeMap<i64, KeyLog>,
-    orders: BTreeMap<i64, Order>,
-    clients: BTreeMap<usize, LastMessages>,
+    keys: OrdMap<i64, KeyLog>,
+    orders: OrdMap<i64, Order>,
+    clients: OrdMap<usize, LastMessages>,
     committed: Committed,
     final_polls: FinalPolls,
     /// The largest number of entries returned for one key in a single reply.
@@ -241,8 +240,8 @@ impl Log {
                 name_some(&empty)
             ));
         }
-        verdict.lost.sort_unstable();
-        verdict.stable.sort_unstable();
+        verdict.lost.order();
+        verdict.stable.order();
         if gaps > 0 {
             let text = format!(
                 "{} skipped, leaving gaps in the log",

@@ -1,7 +1,6 @@
 //! Request and reply bodies. Keys are strings in JSON, and integers in the checker.
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use crate::workloads::kafka::checker::{Entries, Offsets};
@@ -48,8 +47,8 @@ pub fn encode_offsets(offsets: &Offsets) -> Json<'static> {
 fn read_members<T>(
     json: &Json<'_>,
     read: impl Fn(&Json<'_>) -> Option<T>,
-) -> Option<BTreeMap<i64, T>> {
-    let mut members = BTreeMap::new();
+) -> Option<OrdMap<i64, T>> {
+    let mut members = OrdMap::new();
     for (key, value) in json.as_object()? {
         let value = read(value)?;
         if let Ok(key) = key.parse() {

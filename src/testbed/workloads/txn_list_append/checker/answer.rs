@@ -2,7 +2,7 @@
 //! transaction's own appends.
 
 use crate::workloads::AnomalyKind;
-use std::collections::{BTreeMap, BTreeSet};
+use hubcast::collections::{OrdMap, OrdSet};
 
 use super::{Lists, Step, format_list};
 
@@ -17,8 +17,8 @@ struct Expected {
 impl Lists {
     /// Reports anomalies in `node`'s reply to transaction `number`.
     pub(super) fn check_reply(&mut self, node: &str, number: usize, steps: &[Step]) {
-        let mut expected: BTreeMap<i64, Expected> = BTreeMap::new();
-        let mut returned: BTreeSet<(i64, i64)> = BTreeSet::new();
+        let mut expected: OrdMap<i64, Expected> = OrdMap::new();
+        let mut returned: OrdSet<(i64, i64)> = OrdSet::new();
         for step in steps {
             match step {
                 Step::Other(key) => {
@@ -53,7 +53,7 @@ impl Lists {
     }
 
     fn check_duplicates(&mut self, node: &str, number: usize, key: i64, elements: &[i64]) {
-        let mut seen = BTreeSet::new();
+        let mut seen = OrdSet::new();
         if let Some(duplicate) = elements.iter().find(|element| !seen.insert(**element)) {
             let text = format!(
                 "T{number} at {node} read {duplicate} twice in one list of key {key}, but it was \

@@ -33,8 +33,7 @@ mod analysis;
 mod answer;
 mod versions;
 
-use std::collections::BTreeMap;
-
+use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use crate::workloads::transactions::anomalies::Anomalies;
@@ -62,7 +61,7 @@ pub struct Lists {
     models: Consistency,
     txns: Vec<Txn>,
     /// The requested steps for each transaction that is still awaiting a reply.
-    requested: BTreeMap<usize, Vec<Step>>,
+    requested: OrdMap<usize, Vec<Step>>,
     versions: Versions,
     /// Each final read, as (node, key, elements).
     final_reads: Vec<(String, i64, Vec<i64>)>,

@@ -1,10 +1,9 @@
 //! The known part of a register's version order. It is used to detect torn reads and nodes that go
 //! back in time, and to measure stable latency.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::{HistoryAnalysis, Reply, format_value};
 use crate::workloads::Mark;
+use hubcast::collections::{OrdMap, OrdSet, Sort};
 
 /// The maximum number of predecessors to follow. A key has only a few dozen versions, so this limit
 /// only matters if a node's replies form a cycle.
@@ -21,8 +20,8 @@ impl HistoryAnalysis<'_> {
             }
         }
         // On a tie, starts sort before ends, so the transactions count as concurrent.
-        events.sort_unstable();
-        let mut node_values: BTreeMap<(&str, i64), Option<i64>> = BTreeMap::new();
+        events.order();
+        let mut node_values: OrdMap<(&str, i64), Option<i64>> = OrdMap::new();
         for (_, is_end, number, node) in events {
             let (reads, writes) = (&self.reads[number], &self.writes[number]);
             if is_end {
@@ -95,7 +94,7 @@ impl HistoryAnalysis<'_> {
     /// Reports torn reads, which see only part of another transaction.
     pub(super) fn check_torn_reads(&mut self) {
         for (number, reads) in self.reads.iter().enumerate() {
-            let mut reported = BTreeSet::new();
+            let mut reported = OrdSet::new();
             for (&key, value) in reads {
                 let Some(value) = *value else { continue };
                 let Some(writer) = self.version(key, value).filter(|&other| other != number) else {
@@ -121,7 +120,7 @@ impl HistoryAnalysis<'_> {
     /// Measures the stable latency of each transaction with at least one write that was read.
     pub(super) fn measure_latencies(&mut self) {
         // For each version, the end of its first read and the start of its last.
-        let mut returned: BTreeMap<(i64, Option<i64>), (Mark, Mark)> = BTreeMap::new();
+        let mut returned: OrdMap<(i64, Option<i64>), (Mark, Mark)> = OrdMap::new();
         for (txn, reads) in self.txns.iter().zip(&self.reads) {
             let Some([begun, ended]) = txn.done().map(|done| done.when) else {
                 continue;
@@ -156,7 +155,7 @@ impl HistoryAnalysis<'_> {
     /// The start of the last read of `key` that returned a version older than `value`.
     fn last_absent(
         &self,
-        returned: &BTreeMap<(i64, Option<i64>), (Mark, Mark)>,
+        returned: &OrdMap<(i64, Option<i64>), (Mark, Mark)>,
         key: i64,
         value: i64,
     ) -> Option<Mark> {

@@ -1,7 +1,7 @@
 //! The checker must agree with a brute-force search on random histories.
 
 use crate::workloads::Rule;
-use std::collections::BTreeMap;
+use hubcast::collections::OrdMap;
 
 use super::*;
 use crate::support::rng::Rng;
@@ -17,7 +17,7 @@ struct SimpleTxn {
 
 /// A node with random bugs: it reads old versions and loses appends.
 struct Node {
-    lists: BTreeMap<i64, Vec<i64>>,
+    lists: OrdMap<i64, Vec<i64>>,
     rng: Rng,
     /// The probability that a step triggers a bug.
     bug_rate: f64,
@@ -103,7 +103,7 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<SimpleTxn>) {
 
 /// Whether some order of these transactions explains all reads. A transaction without a reply may
 /// be left out.
-fn has_order(remaining: &[SimpleTxn], lists: &BTreeMap<i64, Vec<i64>>, in_real_time: bool) -> bool {
+fn has_order(remaining: &[SimpleTxn], lists: &OrdMap<i64, Vec<i64>>, in_real_time: bool) -> bool {
     if remaining.iter().all(|txn| !txn.is_done) {
         return true;
     }
@@ -137,12 +137,12 @@ fn serializability_verdicts_agree_with_brute_force() {
         let mut counts = [0; 2];
         for seed in 0..600 {
             let mut node = Node {
-                lists: BTreeMap::new(),
+                lists: OrdMap::new(),
                 rng: Rng::new(seed, models),
                 bug_rate: 0.1,
             };
             let (lists, all) = run(6, &mut node, models);
-            let expected = has_order(&all, &BTreeMap::new(), in_real_time);
+            let expected = has_order(&all, &OrdMap::new(), in_real_time);
             let problems: Vec<_> = lists
                 .verdict()
                 .problems
@@ -166,7 +166,7 @@ fn serializability_verdicts_agree_with_brute_force() {
 fn long_serial_histories_are_valid() {
     for seed in 0..8 {
         let mut node = Node {
-            lists: BTreeMap::new(),
+            lists: OrdMap::new(),
             rng: Rng::new(seed, "honest"),
             bug_rate: 0.0,
         };
