@@ -30,22 +30,31 @@
 //! - A restarted node comes back empty, and its neighbours do not notice (chapter 8).
 //!
 //! ```text
+//! rustc --edition 2024 -O src/star.rs --out-dir target
 //! ./run.sh efficient --bin star
 //! ./run.sh partition --bin star --virtual
 //! ```
 //!
 //! `src/flood.rs` is the naive node that this one improves on, and `src/star.py` is
-//! this node in Python. Afterwards, read the four small modules the star uses: [`message`],
-//! [`json`](hubcast::json), [`stdio`](hubcast::stdio) and [`time`](hubcast::time).
+//! this node in Python. Afterwards, read the four small modules below, which are all it needs.
+
+#[allow(
+    unused,
+    reason = "the full node shares these modules, and uses more of this one"
+)]
+pub mod json;
+pub mod message;
+pub mod stdio;
+pub mod time;
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::time::Duration;
 
-use hubcast::json::{Json, encode_int};
-use hubcast::message::{self, Message};
-use hubcast::stdio::{Arrival, Input, Line, LogOutput};
-use hubcast::time::Instant;
+use json::{Json, encode_int};
+use message::Message;
+use stdio::{Arrival, Input, Line, LogOutput};
+use time::Instant;
 
 /// How long the hub batches values. With two hops of 100 ms, a value takes at most 390 ms unless a
 /// message is dropped. Challenge 3d allows a median of 400 ms and a maximum of 600 ms.
@@ -247,7 +256,7 @@ impl Star {
 fn main() -> io::Result<()> {
     let (mut star, mut out) = (Star::default(), Vec::new());
     let (mut input, mut log) = (Input::stdin()?, LogOutput::stderr()?);
-    // The library's `Instant` counts from node startup, so tests can simulate time.
+    // Our `Instant` counts from node startup, so tests can simulate time.
     let start = std::time::Instant::now();
     let clock = || Instant::ZERO + start.elapsed();
     loop {

@@ -15,8 +15,8 @@ pub const MAX_VALUES: usize = 2 << 20;
 /// has two objects and an array or two, but with a million arrays the spare capacity would add up.
 const MAX_PREALLOCATED_VALUES: usize = 64;
 
-/// A delta has at most eleven members. Growing a `Vec` to that size would cost as much as parsing
-/// two of them.
+/// Enough for the members of any usual message. Growing a `Vec` to that size would cost as much
+/// as parsing two of them.
 const INITIAL_CAPACITY: usize = 12;
 
 /// The limits for one document, and its value count so far.
@@ -53,6 +53,7 @@ impl Limits {
     }
 
     /// Counts a value. The error states the limit.
+    #[inline]
     pub fn count_value(&mut self) -> Result<(), &'static str> {
         self.values += 1;
         if self.values > self.max_values {

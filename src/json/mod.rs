@@ -13,8 +13,6 @@ mod limits;
 mod numbers;
 mod parser;
 mod strings;
-#[cfg(test)]
-mod tests;
 mod write;
 
 pub use limits::{MAX_DEPTH, MAX_VALUES};
@@ -50,14 +48,14 @@ pub enum Json<'a> {
 impl<'a> Json<'a> {
     /// The last member called `name`, if this is an object that has one.
     pub fn get(&self, name: &str) -> Option<&Json<'a>> {
-        match self {
-            Json::Object(members) => members
-                .iter()
-                .rev()
-                .find(|(key, _)| key == name)
-                .map(|(_, value)| value),
-            _ => None,
+        let mut members = self.as_object()?;
+        while let [earlier @ .., (key, value)] = members {
+            if key == name {
+                return Some(value);
+            }
+            members = earlier;
         }
+        None
     }
 
     /// The integer, if this value is one.

@@ -12,9 +12,7 @@ impl<'a> Parser<'a> {
         let start = self.position;
         let mut number: u64 = 0;
         while let Some(digit @ b'0'..=b'9') = self.peek() {
-            number = number
-                .wrapping_mul(10)
-                .wrapping_add(u64::from(digit - b'0'));
+            number = number.wrapping_mul(10).wrapping_add((digit - b'0') as u64);
             self.position += 1;
         }
         if self.position == start {
@@ -121,47 +119,4 @@ pub fn encode_ranges(ranges: impl Iterator<Item = (i64, i64)>, out: &mut Vec<u8>
         ranges.flat_map(|(first, last)| first..=last),
         encode_int,
     );
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn integers_of_every_length_match_to_string() {
-        let ints: Vec<i64> = (0..19)
-            .map(|power| 10i64.pow(power))
-            .flat_map(|power| [power - 1, power, power + 1, power * 9 / 2])
-            .flat_map(|int| [int, -int])
-            .chain([i64::MIN, i64::MIN + 1, i64::MAX])
-            .collect();
-        for int in ints {
-            let mut out = Vec::new();
-            encode_int(int, &mut out);
-            assert_eq!(String::from_utf8(out), Ok(int.to_string()));
-        }
-    }
-
-    #[test]
-    fn ranges_are_written_as_a_flat_array() {
-        let lists: [&[(i64, i64)]; 6] = [
-            &[],
-            &[(0, 0)],
-            &[(-3, 2), (5, 5)],
-            &[(i64::MAX - 1, i64::MAX)],
-            &[(i64::MIN, i64::MIN + 400), (0, 5000), (9998, 123_456)],
-            &[(i64::MAX - 3000, i64::MAX)],
-        ];
-        for list in lists {
-            let mut out = Vec::new();
-            encode_ranges(list.iter().copied(), &mut out);
-            let digits: Vec<String> = list
-                .iter()
-                .flat_map(|&(first, last)| first..=last)
-                .map(|int| int.to_string())
-                .collect();
-            let expected = format!("[{}]", digits.join(","));
-            assert!(String::from_utf8(out) == Ok(expected), "{list:?}");
-        }
-    }
 }

@@ -117,13 +117,22 @@ pub struct Parser<'a> {
 }
 
 impl<'a> Parser<'a> {
+    /// The next byte. Every byte passes through here, so it avoids calls that only an optimised
+    /// build would inline.
+    #[inline(always)]
     pub fn peek(&self) -> Option<u8> {
-        self.text.as_bytes().get(self.position).copied()
+        let bytes = self.text.as_bytes();
+        if self.position < bytes.len() {
+            Some(bytes[self.position])
+        } else {
+            None
+        }
     }
 
     /// Consumes the next byte if it is `byte`, and returns whether it did.
+    #[inline]
     pub fn skip(&mut self, byte: u8) -> bool {
-        let is_next = self.peek() == Some(byte);
+        let is_next = matches!(self.peek(), Some(next) if next == byte);
         if is_next {
             self.position += 1;
         }
@@ -137,6 +146,7 @@ impl<'a> Parser<'a> {
         }
     }
 
+    #[inline]
     fn skip_whitespace(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
             self.position += 1;

@@ -25,12 +25,16 @@ impl<'a> Parser<'a> {
 
     /// Parses the text up to the next quote or backslash. Both are ASCII, so this is a character
     /// boundary.
+    #[inline]
     fn parse_plain_text(&mut self) -> Result<&'a str, JsonError> {
         let start = self.position;
-        let stop = self.text.as_bytes()[start..]
-            .iter()
-            .position(|&byte| byte == b'"' || byte == b'\\' || byte < 0x20);
-        self.position = stop.map_or(self.text.len(), |stop| start + stop);
+        while let Some(byte) = self.peek()
+            && byte != b'"'
+            && byte != b'\\'
+            && byte >= 0x20
+        {
+            self.position += 1;
+        }
         match self.peek() {
             Some(b'"' | b'\\') => Ok(&self.text[start..self.position]),
             Some(_) => Err(self.error("an escape instead of a control character")),

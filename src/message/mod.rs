@@ -8,13 +8,14 @@
 //! {"src":"c1","dest":"n3","body":{"type":"broadcast","msg_id":7,"message":42}}
 //! {"src":"n3","dest":"c1","body":{"type":"broadcast_ok","in_reply_to":7}}
 //! {"src":"n3","dest":"n0","body":{"type":"delta","offset":9,"values":[42],"ack":120}}
-//! {"src":"n0","dest":"n3","body":{"type":"ack","offset":120,"ack":10}}
 //! ```
+//!
+//! The last line is the star's only message between nodes. It has no `msg_id`, so it gets no reply.
 //!
 //! [`Message::read`] parses the envelope and [`write()`] writes it. Other modules read the rest of
 //! the body with [`Fields`] and write it with [`json::Object`].
 //!
-//! `refusals.rs` defines how a node reports the requests and lines it rejects.
+//! `refusals.rs` defines how the full node reports what it rejects. The star does not use it.
 
 mod refusals;
 
@@ -22,7 +23,7 @@ pub use refusals::{BYTE_ORDER_MARK, ErrorCode, Refusal, clip, likely_cause};
 
 use std::fmt;
 
-use crate::json::{self, Json};
+use super::json::{self, Json};
 
 /// A received message. It borrows from the parsed line.
 #[derive(Clone, Copy, Debug)]
@@ -31,11 +32,10 @@ pub struct Message<'a> {
     pub src: &'a str,
     /// The receiver's name.
     pub dest: &'a str,
-    /// The request's ID, exactly as received; `None` if the sender wants no reply. A node rejects
-    /// non-integers, but echoes them in the error so that the client can match it.
+    /// The request's ID, exactly as received; `None` if the sender wants no reply.
     pub msg_id: Option<&'a Json<'a>>,
-    /// Whether the body has `in_reply_to`, which makes it a reply whatever its type. Nodes ignore
-    /// replies, because replying to them could loop forever.
+    /// Whether the body has `in_reply_to`, which makes it a reply whatever its type. The star sends no
+    /// requests, so it never reads this.
     pub is_reply: bool,
     /// The body's fields.
     pub body: Fields<'a>,
@@ -143,11 +143,15 @@ impl<'a> Fields<'a> {
         read_element: impl Fn(&'a Json<'a>) -> Option<T>,
     ) -> Result<Vec<T>, String> {
         let array = format_args!("an array in which each element is {expected}");
-        self.read(name, array, Json::as_array)?
-            .iter()
-            .map(read_element)
-            .collect::<Option<_>>()
-            .ok_or_else(|| format!("an element of {name} must be {expected}"))
+        let elements = self.read(name, array, Json::as_array)?;
+        let mut list = Vec::with_capacity(elements.len());
+        for element in elements {
+            let Some(element) = read_element(element) else {
+                return Err(format!("an element of {name} must be {expected}"));
+            };
+            list.push(element);
+        }
+        Ok(list)
     }
 
     /// An optional field; `None` if it is absent or null, which client libraries write for "none".
@@ -176,3 +180,9 @@ impl<'a> Fields<'a> {
         }
     }
 }
+
+/// Linked into every program that uses this module, so that the testbed can tell our `star` and
+/// `flood` from a user's programs with the same names.
+#[doc(hidden)]
+#[used]
+pub static SIGNATURE: [u8; 23] = *b"hubcast-library-4f1c9a7";

@@ -1,6 +1,6 @@
 //! How a node reports rejected requests and lines.
 
-use crate::json::JsonError;
+use super::json::JsonError;
 
 /// The Maelstrom error codes that the node uses. All of them except [`Timeout`] are *definite*: the
 /// operation has not happened, and never will.

@@ -1,11 +1,11 @@
 //! Splitting a byte stream into lines.
 
-use std::io::{self, Read};
+use std::io::{self, BufRead, Read};
 
 /// The maximum line length in bytes. Longer lines are dropped.
 ///
-/// A `delta` is at most 22 kB, and a client's request a few hundred bytes. 16 MiB leaves room for a
-/// huge cluster's `topology`.
+/// Most messages take a few hundred bytes. 16 MiB leaves room for a huge cluster's `topology`, or
+/// a `delta` with a million values after a long partition.
 pub const MAX_LINE: usize = 16 << 20;
 
 /// The maximum number of bytes per read. A Linux pipe holds 64 KiB.
@@ -57,18 +57,18 @@ impl Lines {
 
     /// Takes the next complete line, if there is one.
     pub fn next_line(&mut self) -> Option<Line<'_>> {
-        let rest = &self.buffer[self.searched..];
-        let Some(length) = rest.iter().position(|&byte| byte == b'\n') else {
-            self.searched = self.buffer.len();
+        // This searches many bytes at a time, and cannot fail on a slice.
+        let skipped = (&self.buffer[self.searched..]).skip_until(b'\n').ok()?;
+        self.searched += skipped;
+        if skipped == 0 || self.buffer[self.searched - 1] != b'\n' {
             if self.is_dropping || self.buffer.len() - self.taken > MAX_LINE {
                 self.is_dropping = true;
                 self.taken = self.buffer.len();
             }
             return None;
-        };
-        let (start, end) = (self.taken, self.searched + length);
-        self.taken = end + 1;
-        self.searched = end + 1;
+        }
+        let (start, end) = (self.taken, self.searched - 1);
+        self.taken = self.searched;
         if std::mem::take(&mut self.is_dropping) || end - start > MAX_LINE {
             return Some(Line::TooLong);
         }

@@ -1,31 +1,30 @@
-//! Standard I/O: waiting for input, reading lines, and writing replies and logs.
+//! Standard I/O: waiting for input, reading lines, and writing a log.
 //!
 //! A single poll(2) call waits for input or the node's next deadline, whichever comes first. There
 //! are no threads and no busy-waiting, so an idle node uses no CPU.
 //!
 //! ```text
-//! loop:   timeout = node.poll_timeout() - now       no deadline: no timeout
+//! loop:   timeout = star.poll_timeout() - now       no deadline: no timeout
 //!         poll(stdin, timeout)                      the only place to wait
-//!         read once; every complete line -> node.handle_line(now, line)
-//!         node.end_turn(now)                        timers that are due fire
-//!         node.poll_transmit() ... -> one write
+//!         read once; every complete line -> star.handle_line(now, line, out)
+//!         star.end_turn(now, out)                   timers that are due fire
+//!         write out to stdout
 //! ```
 //!
-//! With no deadline pending, the node blocks until input arrives. The lesson
-//! [builds such a loop](crate::lesson::silence).
+//! With no deadline pending, the node blocks until input arrives. Chapter 3 of the lesson builds
+//! such a loop.
 //!
 //! Polling does not mix with buffered reads. `std::io::Stdin` reads ahead, so poll would report no
 //! input while a message sits in its buffer. This module therefore reads the file descriptor
 //! directly into [`Lines`].
 //!
-//! It needs `unsafe` code, because std has no equivalent of `poll` or `fcntl`. Read `poll.rs` and
-//! `lines.rs` next; `log.rs` is a non-blocking log.
+//! It needs `unsafe` code, because std has no equivalent of `poll`. Read `poll.rs` and `lines.rs`
+//! next; `log.rs` is a non-blocking log.
 
 mod lines;
 mod log;
 pub(crate) mod poll;
 
-pub use crate::hubcast::os::{Output, end_on_signals_as_process_1, exec_neighbour};
 pub use lines::{Line, Lines, MAX_LINE};
 pub use log::LogOutput;
 

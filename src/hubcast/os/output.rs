@@ -7,8 +7,8 @@ use std::io::{self, ErrorKind, Write};
 use std::os::fd::AsFd;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::stdio::poll::{POLLOUT, wait_until_ready};
-use crate::stdio::{is_temporary, unbuffered};
+use crate::poll_loop::poll::{POLLOUT, wait_until_ready};
+use crate::poll_loop::{is_temporary, unbuffered};
 
 unsafe extern "C" {
     fn fcntl(fd: c_int, command: c_int, ...) -> c_int;

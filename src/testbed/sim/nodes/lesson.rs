@@ -11,7 +11,7 @@ use super::sans_io::{Node, SansIoHost};
 #[allow(dead_code)] // The testbed does not call `main`.
 mod flood;
 #[path = "../../../star.rs"]
-#[allow(dead_code)] // The testbed does not call `main`.
+#[allow(unused)] // The testbed does not call `main`.
 mod star;
 use flood::Flood;
 use star::Star;
@@ -33,16 +33,22 @@ impl Node for Flood {
     }
 }
 
+/// The star has its own copy of the `time` module.
+fn to_star_time(now: Instant) -> star::time::Instant {
+    star::time::Instant::from_micros(now.as_micros())
+}
+
 impl Node for Star {
     fn handle_line(&mut self, now: Instant, line: &[u8], out: &mut Vec<u8>) {
-        let _ = self.handle_line(now, line, out);
+        let _ = self.handle_line(to_star_time(now), line, out);
     }
 
     fn end_turn(&mut self, now: Instant, out: &mut Vec<u8>) {
-        self.end_turn(now, out);
+        self.end_turn(to_star_time(now), out);
     }
 
     fn poll_timeout(&self) -> Option<Instant> {
-        self.poll_timeout()
+        let deadline = self.poll_timeout()?;
+        Some(Instant::from_micros(deadline.as_micros()))
     }
 }
