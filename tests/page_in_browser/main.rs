@@ -118,7 +118,19 @@ fn the_report_works_in_a_browser() {
     check_above_the_fold(&mut page, "efficient");
     page.check(
         "each headline figure names the limits of 3d and 3e",
-        "all('#figures .limit').filter(each => /3d: <.*3e: </.test(each.textContent)).length === 3",
+        "all('#figures .limit').filter(each => /3d: </.test(each.textContent) && /3e: </.test(each.textContent)).length === 3",
+    );
+    page.check(
+        "the median's gauge ends at 1000 ms, and has a tick and a label at 400 ms",
+        "const [bar, labels] = ['.bar', '.limit'].map(name => all('#figures ' + name)[1]);
+         const {left, width} = bar.getBoundingClientRect();
+         const place = each => Math.round((each.getBoundingClientRect().right - left) / width * 10);
+         const places = [...bar.children, ...labels.children].map(place).join();
+         places === '3,4,10,4,10' || places",
+    );
+    page.check(
+        "the keys for faults are listed only if there are faults",
+        "!/partition|end of a fault/.test($('keys').innerText)",
     );
     check_playback(&mut page);
     check_stepping(&mut page);

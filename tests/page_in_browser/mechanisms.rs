@@ -81,7 +81,7 @@ pub fn check_suspects(page: &mut Page) {
     );
     page.check_none(
         "the legends explain each mark, and the difference between a cut and a suspect",
-        "['partition; the nodes are not notified', 'suspect, for the node beside the mark',
+        "['partition; the nodes are not notified', 'suspected by the node at this end',
           'gap report'].filter(text => !$('legend').textContent.includes(text)).concat(
           ['suspect', 'healthy', 'backup hub', 'the node has suspects'].filter(text =>
           !$('laneslegend').textContent.includes(text)))",

@@ -75,7 +75,7 @@ impl Summary {
                 .map(|times| times.map(|time| format!("{:.1} ms*", time.as_secs_f64() * 1e3)))
         };
         let [median, max] = latency.unwrap_or([NO_FIGURE; 2].map(String::from));
-        let messages = result.messages_per_op.map(|count| format!("{count:.2}"));
+        let messages = result.format_messages_per_op();
         let [evidence, notes] = if result.passes() {
             let label = |warning: &String| layout.labeled(Style::Warning, "warning", warning);
             [String::new(), result.warnings().iter().map(label).collect()]

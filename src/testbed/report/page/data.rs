@@ -80,8 +80,18 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         .target_rows(false)
         .into_iter()
         .map(|row| strings(&[row.name.trim().into(), row.figure, row.remark]));
+    let optional = |figure: Option<String>| figure.map_or("null".into(), |text| string(&text));
+    let faults = result.counts.faults.iter();
     vec![
         ("results", result.to_json().to_string()),
+        // The terminal's figures. Rounding those in `results` again could give others.
+        ("messages_per_op", optional(result.format_messages_per_op())),
+        ("availability", optional(result.format_availability())),
+        ("quiet_after", optional(result.format_quiet_after())),
+        (
+            "fault_times",
+            list(faults.map(|fault| strings(&fault.format_times()))),
+        ),
         ("outcome", string(result.outcome().label())),
         ("verdict", string(&result.verdict_line())),
         (

@@ -192,6 +192,23 @@ mod tests {
     }
 
     #[test]
+    fn the_report_gets_the_figure_that_the_terminal_shows() {
+        let options = Options::new(Job::Efficient);
+        let result = ExplainedRun::from(RunResult {
+            // Rounded to three decimals and then to two, this would be 1.74.
+            messages_per_op: Some(3482.0 / 2007.0),
+            ..RunResult::new(&options, Counts::default(), Verdict::default())
+        });
+        let page = in_scratch_dir(|dir| {
+            fs::create_dir_all(dir).unwrap();
+            fs::write(dir.join("messages.jsonl"), "").unwrap();
+            render(&result, dir, Vec::new()).unwrap()
+        });
+        assert!(page.contains(r#""messages_per_op":"1.73""#));
+        assert!(!page.contains("formatNumber(results.msgs_per_op"));
+    }
+
+    #[test]
     fn a_message_cannot_close_the_script_element() {
         let text =
             "</script><script>alert(1)</script><!-- \u{2028} \u{FEFF} \u{1F600} \\ud800 \\u0000";

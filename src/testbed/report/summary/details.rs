@@ -87,10 +87,9 @@ impl ExplainedRun {
             let clients = plural(replaced as usize, "client");
             text += &layout.sentence(&format!("{clients} replaced by new ones, as in Maelstrom"));
         }
-        if let Some(time) = self.quiet_after() {
+        if let Some(time) = self.format_quiet_after() {
             text += &layout.sentence(&format!(
-                "the last message between nodes was sent {:.2} s after the last operation",
-                time.as_secs_f64()
+                "the last message between nodes was sent {time} after the last operation"
             ));
         }
         text.extend(self.stall_note().map(|note| layout.sentence(&note)));

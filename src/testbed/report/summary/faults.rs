@@ -38,16 +38,8 @@ impl ExplainedRun {
                 Some(_) => fault.kind.to_owned(),
                 None => format!("{} {}", fault.fault_type.name(), fault.kind),
             };
-            let [from, to] = [Some(fault.start), fault.end]
-                .map(|time| time.map_or("-".into(), |time| format!("{:.1} s", time.as_secs_f64())));
-            text += &row([
-                &name,
-                &from,
-                &to,
-                &recovery(fault),
-                &reached(fault),
-                &took(fault),
-            ]);
+            let [from, to, recovery] = fault.format_times();
+            text += &row([&name, &from, &to, &recovery, &reached(fault), &took(fault)]);
         }
         if let Some(median) = self.median_recovery().filter(|_| layout.is_verbose) {
             text += &row([
@@ -69,15 +61,6 @@ impl ExplainedRun {
             text += &layout.sentence("took: their median and maximum time");
         }
         text
-    }
-}
-
-fn recovery(fault: &Fault) -> String {
-    match fault.recovery {
-        Some(time) => format!("{} ms", time.as_millis()),
-        None if fault.was_interrupted => "interrupted".into(),
-        None if fault.is_unobservable => "not measured".into(),
-        None => "not seen".into(),
     }
 }
 

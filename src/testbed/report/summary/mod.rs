@@ -2,6 +2,7 @@
 
 mod details;
 mod faults;
+mod figures;
 mod json;
 mod layout;
 mod stalls;

@@ -1,6 +1,6 @@
 //! The printed report: faults, metrics, a one-line summary, and the verdict.
 
-use super::{Layout, percent};
+use super::Layout;
 use crate::explain::ExplainedRun;
 use crate::run::result::{Limits, limits};
 use crate::support::terminal::Style;
@@ -61,9 +61,9 @@ impl ExplainedRun {
                 .collect();
             text += &row("", "result", &headings);
         }
-        if let Some(count) = self.messages_per_op {
+        if let Some((count, shown)) = self.messages_per_op.zip(self.format_messages_per_op()) {
             let cells = compare(count, |limits| limits.messages_per_op, "");
-            text += &row("messages per operation", &format!("{count:.2}"), &cells);
+            text += &row("messages per operation", &shown, &cells);
         }
         if let Some([_, median, _, _, max]) = self.stable_latency {
             let cells = compare(median as f64, |limits| limits.median as f64, "ms");
@@ -77,10 +77,10 @@ impl ExplainedRun {
         // Clients that the testbed crashes on purpose lower the figure, through no fault of the
         // node.
         let is_meaningful = !self.options.faults.types.is_empty() && !self.counts.has_crashes();
-        if let Some(share) = self.availability
+        if let Some(share) = self.format_availability()
             && (is_meaningful || !self.is_available())
         {
-            text += &row("availability", &percent(share), "");
+            text += &row("availability", &share, "");
         }
         text
     }

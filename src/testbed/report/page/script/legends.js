@@ -17,15 +17,15 @@ const showTreeLegend = () => {
   if (results.server_messages.dropped) marks.push(['drop', 'dropped']);
   if (cuts.length) marks.push(['cut', 'partition; the nodes are not notified']);
   if (suspectCounts.some(list => list.length > 1))
-    marks.push(['suspect', 'suspect, for the node beside the mark']);
-  if (backupLinks.size) marks.push(['backup hub', 'backup hub, with its links']);
-  if (!isForeign) marks.push(['node', 'holds this share']);
-  else if (hasReads) marks.push(['node', 'showed this share']);
+    marks.push(['suspect', 'suspected by the node at this end']);
+  if (backupLinks.size) marks.push(['backup hub', 'backup hub and its links']);
+  if (!isForeign) marks.push(['node', `fill: share of all ${ITEMS} received`]);
+  else if (hasReads) marks.push(['node', `fill: share of all ${ITEMS} in its last read`]);
   const items = marks.map(([mark, text]) => legendItem(mark, text));
   if (!isForeign) {
     const forTalk = [
       legendItem('ring', 'time until the batch is flushed'),
-      legendItem('stack', `${ITEMS} that wait`),
+      legendItem('stack', `waiting ${ITEMS}`),
     ];
     for (const item of forTalk) item.className = 'only-in-talk';
     items.push(...forTalk);
@@ -34,7 +34,7 @@ const showTreeLegend = () => {
   if (nodeFaults.some(({isDown}) => isDown)) absences.push('\u2715 down');
   if (nodeFaults.some(({isDown}) => !isDown)) absences.push('\u2016 paused');
   if (absences.length)
-    absences.push('up to ten messages wait for a node that is down or paused');
+    absences.push('up to ten queued messages are drawn next to such a node');
   $('legend').append(...items, ...absences.map(text => element('li', {}, text)));
 };
 
@@ -42,12 +42,12 @@ const showDiagramLegend = () => {
   $('notesbox').hidden = !notes.length;
   if (laneOrder.length > MAX_LANES) {
     $('lanenote').hidden = false;
-    $('lanenote').textContent = `It shows the first ${MAX_LANES} of ${laneOrder.length} nodes.`;
+    $('lanenote').textContent = `Showing the first ${MAX_LANES} of ${laneOrder.length} nodes.`;
   }
   if (isForeign) return;
   const marks = [];
   if (departures.length)
-    marks.push(['batch', `batch that waits for more ${ITEMS}, until it is flushed`]);
+    marks.push(['batch', `batch collecting ${ITEMS} until it is flushed`]);
   if (directionsToHub.some(({batches}) => batches.length))
     marks.push(['leaf batch', `${ITEMS} that a leaf holds for the hub\u2019s next batch`]);
   if (slotTimes.some(times => times.length)) marks.push(['slot', 'slot that the hub announced']);
@@ -60,8 +60,8 @@ const showDiagramLegend = () => {
     restarted: 'restart, new incarnation',
     restored: 'restart, new incarnation',
     sync: 'digest (sync)',
-    'promise-broken': 'the latency target and the network: batching stops or begins again',
-    'promise-kept': 'the latency target and the network: batching stops or begins again',
+    'promise-broken': 'the network can no longer, or can again, meet the latency target',
+    'promise-kept': 'the network can no longer, or can again, meet the latency target',
     'stand-in': 'backup hub',
   };
   const used = Object.keys(signs).filter(what => notes.some(note => note.what === what));
@@ -80,17 +80,19 @@ const adaptTexts = () => {
   $('item').textContent = capitalize(ITEM);
   for (const each of document.querySelectorAll('.items')) each.textContent = ITEMS;
   $('item').parentNode.hidden = !hasItems;
+  $('partitionkey').hidden = !cuts.length;
+  $('healkey').hidden = !results.faults.length;
   if (isForeign) {
-    $('decides').textContent = 'the next message between nodes, or fault';
+    $('decides').textContent = 'previous or next message between nodes, or fault';
     $('next').title = 'To the next message between nodes, or fault (right arrow)';
     $('before').title = 'To the previous message between nodes, or fault (left arrow)';
     const fill = reads.some(list => list.length)
-      ? ` A node fills up with what its last read returned, as a share of all ${ITEMS} that clients had sent before.`
+      ? ` A node\u2019s fill shows how many of the ${ITEMS} sent so far its last read returned.`
       : '';
     $('replaynote').textContent =
       `Every message of the run, on the links that the nodes use.${fill}`;
   } else if (isNumbered) {
-    const addressed = addressees.size ? ' Those for only one node do not count.' : '';
+    const addressed = addressees.size ? ' Those addressed to a single node are not counted.' : '';
     $('share').textContent =
       ` Not every ${ITEM} goes to all nodes: a newer one may replace it.${addressed}`;
   }

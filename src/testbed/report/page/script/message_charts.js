@@ -28,10 +28,7 @@ const addRateChart = () => {
   const sums = rates.client.map((_, bin) => kinds.reduce((sum, kind) => sum + rates[kind][bin], 0));
   const maximum = Math.max(10, ...sums, ...rates.client) * 1.06;
   const total = formatNumber(results.server_messages.total);
-  const perOperation =
-    results.msgs_per_op === null
-      ? ''
-      : `, and ${formatNumber(results.msgs_per_op, 2)} per operation`;
+  const perOperation = data.messages_per_op ? `, or ${data.messages_per_op} per operation` : '';
 
   // The mean rate in a second. A bin may be shorter or longer than that.
   const rateInSecond = (kind, second) => {
@@ -43,8 +40,8 @@ const addRateChart = () => {
   addChart({
     title: 'Messages per second',
     about: [
-      `The areas are the messages between nodes, by kind: ${total} in total${perOperation}.`,
-      'The line is the clients\u2019 requests and their replies, which do not use the network.',
+      `The areas show messages between nodes, by kind: ${total} in total${perOperation}.`,
+      'The line shows client requests and replies, which bypass the network.',
     ].join(' '),
     legend: [...kinds.map(kind => ['area', names[kind], kind]), ['line', 'clients', 'client']],
     draw(area) {
@@ -95,10 +92,10 @@ const addBacklogChart = () => {
   addChart({
     title: 'Backlog',
     about: [
-      `The ${ITEMS} without an ack, on all links together.`,
-      `The maximum is ${formatNumber(maximum)}, at ${formatSeconds(time, 1)}.`,
-      'A healthy neighbour may delay its acks by more than a second, so the backlog is never low',
-      'under load. But it must return to zero.',
+      `Unacknowledged ${ITEMS}, summed over all links.`,
+      `The peak is ${formatNumber(maximum)}, at ${formatSeconds(time, 1)}.`,
+      'A healthy neighbour may delay its acks by more than a second, so some backlog is normal',
+      'under load. It should drain to zero afterwards.',
     ].join(' '),
     legend: [
       ['area', 'on healthy links', 'delta'],
@@ -132,10 +129,10 @@ const addBacklogChart = () => {
     },
     describe(t) {
       const [all, suspect] = at(t);
-      return `${formatSeconds(t, 1)}: ${plural(all, ITEM)} without an ack, ${formatNumber(suspect)} of these on suspect links`;
+      return `${formatSeconds(t, 1)}: ${plural(all, ITEM)} unacknowledged, ${formatNumber(suspect)} of them on suspect links`;
     },
     open: seek,
-    columns: ['second', 'without an ack', 'on suspect links'],
+    columns: ['second', 'unacknowledged', 'on suspect links'],
     rows: () => seconds.map(second => [second, ...at(second * 1e6).map(count => formatNumber(count))]), // prettier-ignore
     points: binPoints,
   });

@@ -29,7 +29,7 @@ const showResults = () => {
   if (!data.has_all_lines)
     $('leftout').append(element('p', {className: 'note'}, describeBeginning()));
   if (data.lacks_traces) {
-    const note = 'The run is too long for this page to trace every item. Use the trace command.';
+    const note = 'The run is too long for this report to trace every item. Use the trace command.';
     $('leftout').append(element('p', {className: 'note'}, note));
   }
   $('foot').textContent = describeSources();
@@ -83,9 +83,9 @@ const describeBeginning = () => {
     formatNumber(each),
   );
   return [
-    `This page has the first ${formatSeconds(END, 1)} of the run, with ${count} of ${total} messages`,
-    'between nodes. Replay, diagram and charts end there; the verdict is about the whole run, and',
-    'messages.jsonl beside this page has everything.',
+    `This report covers the first ${formatSeconds(END, 1)} of the run, with ${count} of ${total} messages`,
+    'between nodes. The replay, diagram and charts stop there. The verdict covers the whole run,',
+    'and messages.jsonl in this directory has every message.',
   ].join(' ');
 };
 
@@ -104,19 +104,19 @@ const mistakeNote = ([t, text, message, request, item]) => {
 };
 
 // Shows the headline figures: those that the challenges limit, where the run measured them, and then
-// others until the row is full. The last member is the index of the limit in `data.limits`.
+// others until the row is full. A limited figure ends with its value and its index in `data.limits`.
 const showMetrics = () => {
-  const {availability} = results;
+  const whole = value => (typeof value === 'number' ? formatNumber(value) : null);
   const metrics = [
-    ['messages per operation', results.msgs_per_op, 2, '', 1],
-    ['median stable latency', quantiles?.p50, 0, 'ms', 2],
-    ['maximum stable latency', quantiles?.p100, 0, 'ms', 3],
-    ['of operations succeeded', availability && Math.floor(availability * 1e3) / 10, 1, '%'],
-    ['operations', results.ops, 0, ''],
+    ['messages per operation', data.messages_per_op, '', results.msgs_per_op, 1],
+    ['median stable latency', whole(quantiles?.p50), 'ms', quantiles?.p50, 2],
+    ['maximum stable latency', whole(quantiles?.p100), 'ms', quantiles?.p100, 3],
+    ['of operations succeeded', data.availability?.replace('%', ''), '%'],
+    ['operations', whole(results.ops), ''],
   ];
-  const measured = metrics.filter(([, value]) => typeof value === 'number');
-  for (const [name, value, decimals, unit, limitIndex] of measured.slice(0, 3)) {
-    const number = element('b', {}, formatNumber(value, decimals));
+  const measured = metrics.filter(([, text]) => text);
+  for (const [name, text, unit, value, limitIndex] of measured.slice(0, 3)) {
+    const number = element('b', {}, text);
     if (unit) number.append(unit === '%' ? '' : '\u00A0', element('span', {}, unit));
     const label = element('span', {className: 'soft small'}, name);
     const bar = data.limits_apply && limitIndex ? limitBar(value, limitIndex, unit) : [];
@@ -130,19 +130,23 @@ const showMetrics = () => {
   }
 };
 
-// Returns a bar that compares a figure with its strictest limit, and a line that names every limit.
+// Returns a gauge that ends at the highest limit and has a tick at each limit, and a line of labels
+// that each end at their tick.
 const limitBar = (value, limitIndex, unit) => {
-  const part = value / Math.min(...data.limits.map(limits => limits[limitIndex]));
-  const bar = element('i', {className: part < 1 ? '' : 'over'});
-  bar.style.width = Math.min(100, part * 100) + '%';
-  const names = data.limits.map(limits => {
-    const limit = limits[limitIndex];
-    const text = `${limits[0]}: < ${formatNumber(limit)} ${unit}`.trim();
-    return element('span', {}, value < limit ? `${text} \u2713` : `${text}, not met`);
+  const limits = data.limits.map(each => ({name: each[0], limit: each[limitIndex]}));
+  limits.sort((a, b) => a.limit - b.limit);
+  const percent = amount => `${Math.min(100, (amount / limits.at(-1).limit) * 100)}%`;
+  const fill = element('i', {className: value < limits[0].limit ? '' : 'over'});
+  fill.style.width = percent(value);
+  const ticks = limits.map(({limit}) => element('u', {style: `left: ${percent(limit)}`}));
+  const labels = limits.map(({name, limit}, k) => {
+    const text = `${name}: < ${formatNumber(limit)} ${unit}`.trim();
+    const style = `flex-grow: ${limit - (limits[k - 1]?.limit ?? 0)}`;
+    return element('span', {style}, value < limit ? `${text} \u2713` : `${text}, not met`);
   });
   return [
-    element('div', {className: 'bar', ariaHidden: 'true'}, bar),
-    element('div', {className: 'limit'}, ...names),
+    element('div', {className: 'bar', ariaHidden: 'true'}, fill, ...ticks),
+    element('div', {className: 'limit'}, ...labels),
   ];
 };
 
@@ -154,7 +158,7 @@ const appendFacts = (id, facts) => {
 };
 
 const showCounts = () => {
-  const {server_messages: server, operations, broadcasts, availability} = results;
+  const {server_messages: server, operations, broadcasts} = results;
   const kinds = Object.entries(operations).map(
     ([kind, {ok, failed, indeterminate}]) => `${formatNumber(ok + failed + indeterminate)} ${kind}`,
   );
@@ -164,10 +168,7 @@ const showCounts = () => {
     ['Messages between nodes', formatNumber(server.total)],
     ['Dropped', formatNumber(server.dropped)],
     ['Timeouts', formatNumber(results.timeouts)],
-    [
-      'Availability',
-      availability === null ? '\u2013' : `${Math.floor(availability * 1e4) / 100}%`,
-    ],
+    ['Availability', data.availability ?? '\u2013'],
   ];
   if (!isForeign)
     facts.splice(
@@ -178,10 +179,8 @@ const showCounts = () => {
     );
   if (server.duplicated) facts.push(['Duplicated', formatNumber(server.duplicated)]);
   if (results.item) facts.push([`${capitalize(ITEMS)} lost`, formatNumber(results.lost.length)]);
-  if (typeof results.quiet_after_ms === 'number') {
-    const time = (results.quiet_after_ms / 1000).toFixed(2);
-    facts.push(['Last message between nodes', `${time} s after the last operation`]);
-  }
+  if (data.quiet_after)
+    facts.push(['Last message between nodes', `${data.quiet_after} after the last operation`]);
   appendFacts('counts', facts);
 };
 
@@ -200,8 +199,7 @@ const showFaults = () => {
     button.setAttribute('aria-label', `Watch ${name} ${number}`);
     return button;
   };
-  const seconds = time => (time === null ? '\u2013' : `${time.toFixed(1)} s`);
-  const millis = time => (time === null ? '\u2013' : `${formatNumber(time)} ms`);
+  const millis = time => (time === null ? '\u2013' : `${formatNumber(Math.floor(time))} ms`);
   const rows = faults.map((fault, k) => {
     const reached = fault.given ? `${formatNumber(fault.reached)} of ${formatNumber(fault.given)}` : '\u2013'; // prettier-ignore
     const spread = [reached, millis(fault.spread_median_ms), millis(fault.spread_max_ms)];
@@ -209,9 +207,7 @@ const showFaults = () => {
     const end = watchButton(endName, k + 1, fault.end_s ?? fault.start_s);
     return [
       hasOnlyPartitions ? fault.kind : `${fault.fault} ${fault.kind}`,
-      seconds(fault.start_s),
-      seconds(fault.end_s),
-      millis(fault.recovery_ms),
+      ...data.fault_times[k],
       ...(hasSpread ? spread : []),
       element('span', {}, start, ' ', end),
     ];
@@ -224,10 +220,9 @@ const showFaults = () => {
     ...(hasSpread ? ['reached', 'median', 'maximum'] : []),
     'watch',
   ];
-  const recovery = `Recovery: the time from the ${endName} until reads of all nodes show all ${ITEMS} that were accepted before the ${endName}.`;
-  const unknown = results.item ? '' : ' It is missing if no reply could show it.';
-  const reached = ` Reached: the ${ITEMS} that were on all connected nodes before the ${endName}, and the time that this took. The first and the last seconds of the fault do not count.`;
-  const explanation = element('p', {className: 'soft small'}, recovery + unknown + (hasSpread ? reached : '')); // prettier-ignore
+  const recovery = `Recovery is the time from the ${endName} until every node returns all ${ITEMS} accepted before it.`;
+  const reached = ` Reached counts the ${ITEMS} that got to every connected node during the fault, ignoring its first and last seconds. The median and maximum are how long that took.`;
+  const explanation = element('p', {className: 'soft small'}, recovery + (hasSpread ? reached : ''));
   explanation.style.margin = '6px 0 0';
   $('partitions').append(
     element('hr', {className: 'rule'}),
@@ -239,19 +234,19 @@ const showFaults = () => {
 // Describes the files from which the page was made.
 const describeSources = () => {
   const parts = [
-    'Made by hubcast\u2019s testbed from results.json and messages.jsonl beside this file.',
+    'Generated by hubcast\u2019s testbed from results.json and messages.jsonl in this directory.',
     `${formatNumber(eventTimes.length)} events.`,
   ];
   if (!isForeign) {
     parts.push('Links, batches and backlog are derived from the messages.');
     parts.push(
       hasNodeLogs
-        ? 'The suspects are from the nodes\u2019 logs (node-logs/).'
-        : 'So are the suspects, because a node probes them.',
+        ? 'Suspects come from the nodes\u2019 logs (node-logs/).'
+        : 'Suspects are inferred from probes.',
     );
     if (hasNodeLogs && !results.virtual)
-      parts.push('A log line of a real node has the time at which the testbed read it.');
+      parts.push('Log lines are timestamped when the testbed reads them.');
   }
   return [...parts, CLIENT_NOTE].join(' ');
 };
-const CLIENT_NOTE = `Clients\u2019 messages arrive at once. The page shows them for ${CLIENT_SHOWN / 1000} ms.`;
+const CLIENT_NOTE = `Clients\u2019 messages arrive instantly; the replay stretches each to ${CLIENT_SHOWN / 1000} ms to make it visible.`;

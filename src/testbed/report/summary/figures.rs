@@ -1,0 +1,34 @@
+//! Figures that both the terminal and the report show. Each is rounded here, and only here.
+
+use super::percent;
+use crate::run::result::{Fault, RunResult};
+
+impl RunResult {
+    pub fn format_messages_per_op(&self) -> Option<String> {
+        self.messages_per_op.map(|count| format!("{count:.2}"))
+    }
+
+    pub fn format_availability(&self) -> Option<String> {
+        self.availability.map(percent)
+    }
+
+    pub fn format_quiet_after(&self) -> Option<String> {
+        let time = self.quiet_after()?;
+        Some(format!("{:.2} s", time.as_secs_f64()))
+    }
+}
+
+impl Fault {
+    /// The fault's start, its end, and the time that the nodes took to recover.
+    pub fn format_times(&self) -> [String; 3] {
+        let [start, end] = [Some(self.start), self.end]
+            .map(|time| time.map_or("-".into(), |time| format!("{:.1} s", time.as_secs_f64())));
+        let recovery = match self.recovery {
+            Some(time) => format!("{} ms", time.as_millis()),
+            None if self.was_interrupted => "interrupted".into(),
+            None if self.is_unobservable => "not measured".into(),
+            None => "not seen".into(),
+        };
+        [start, end, recovery]
+    }
+}
