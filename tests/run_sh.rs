@@ -1,12 +1,16 @@
 //! Tests `run.sh` from various directories, with a stub in place of cargo.
 
+use std::fs::File;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+use std::time::{Duration, UNIX_EPOCH};
 
 #[path = "support/processes.rs"]
 mod processes;
 use processes::{empty_dir, text, write_program};
+
+const PROGRAMS: &str = "--bin hubcast --bin flood --bin testbed";
 
 fn root() -> PathBuf {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -16,7 +20,7 @@ fn root() -> PathBuf {
 /// Creates a `PATH` directory with every tool the script needs except cargo.
 fn make_tools_dir(name: &str) -> PathBuf {
     let tools = empty_dir(&format!("{name}-tools"));
-    for tool in ["sh", "dirname", "readlink", "find"] {
+    for tool in ["sh", "dirname", "readlink", "find", "touch"] {
         let found = ["/bin", "/usr/bin"]
             .map(|dir| Path::new(dir).join(tool))
             .into_iter()
@@ -36,10 +40,13 @@ fn command(name: &str, script: &Path, args: &[&str]) -> Command {
 fn command_with_cargo(name: &str, script: &Path, args: &[&str], stub: &str) -> Command {
     let tools = make_tools_dir(name);
     write_program(&tools.join("cargo"), &format!("#!/bin/sh\n{stub}\n"));
+    write_program(&tools.join("rustc"), "#!/bin/sh\necho \"rustc $*\"\n");
     let mut command = Command::new(script);
     command.args(args).env("PATH", tools).current_dir("/");
-    // The caller may have chosen another profile for virtual runs.
-    command.env_remove("VIRTUAL_PROFILE");
+    // Otherwise the choice would depend on what has been built in this tree.
+    command
+        .env("RUN_SH_PROFILE", "stub")
+        .env_remove("MAELSTROM");
     command
 }
 
@@ -58,8 +65,8 @@ fn has_called_cargo(stdout: &str) -> bool {
 fn calls_for_trace() -> String {
     let root = root().display().to_string();
     format!(
-        "{root}: cargo build --quiet --target-dir target --profile quick --bin testbed\n\
-         {root}: cargo run --quiet --target-dir target --profile quick --bin testbed -- trace\n"
+        "{root}: cargo build --quiet --target-dir target --profile stub {PROGRAMS}\n\
+         {root}: cargo run --quiet --target-dir target --profile stub --bin testbed -- trace\n"
     )
 }
 
@@ -142,49 +149,213 @@ fn listing_commands_and_usage_errors_need_no_build() {
     }
 }
 
-#[test]
-fn each_command_builds_only_what_it_needs() {
-    let script = root().join("run.sh");
-    let built = |args: &[&str]| {
-        let stdout = text(&run(command("builds", &script, args)).stdout);
-        let lines: Vec<String> = stdout
+/// A copy of the script, with stand-ins for the sources and nothing built.
+struct Tree {
+    name: &'static str,
+    dir: PathBuf,
+}
+
+impl Tree {
+    fn new(name: &'static str) -> Tree {
+        let dir = empty_dir(name);
+        let tree = Tree { name, dir };
+        for file in [
+            "star.rs",
+            "time.rs",
+            "json/mod.rs",
+            "message/mod.rs",
+            "stdio/mod.rs",
+        ] {
+            tree.touch(&format!("src/{file}"), 0);
+        }
+        for file in [
+            "Cargo.toml",
+            "tests/commands.sh",
+            "src/testbed/cli/usage.txt",
+            "src/testbed/cli/development.txt",
+        ] {
+            tree.touch(file, 0);
+            std::fs::copy(root().join(file), tree.dir.join(file)).unwrap();
+            tree.touch(file, 0);
+        }
+        write_program(&tree.dir.join("run.sh"), include_str!("../run.sh"));
+        tree
+    }
+
+    /// Creates a file if needed, and dates it `day` days after 1970.
+    fn touch(&self, file: &str, day: u64) {
+        let path = self.dir.join(file);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        let file = File::options()
+            .append(true)
+            .create(true)
+            .open(path)
+            .unwrap();
+        let time = UNIX_EPOCH + Duration::from_secs(day * 86_400);
+        file.set_modified(time).unwrap();
+    }
+
+    /// The calls of cargo and rustc for a command line.
+    fn calls(&self, line: &str) -> Vec<String> {
+        let args: Vec<&str> = line.split(' ').collect();
+        let mut command = command(self.name, &self.dir.join("run.sh"), &args);
+        command.env_remove("RUN_SH_PROFILE");
+        let stdout = text(&run(command).stdout);
+        let calls = stdout
             .lines()
-            .filter_map(|line| line.split(": cargo ").last())
-            .map(str::to_owned)
-            .collect();
-        lines
+            .filter_map(|line| line.split(": cargo ").last());
+        calls.map(str::to_owned).collect()
+    }
+
+    /// Checks that each command line builds `profile`, runs it, and does nothing else.
+    fn check(&self, profile: &str, lines: &[&str]) {
+        let options = format!("--quiet --target-dir target --profile {profile}");
+        for line in lines {
+            let build = format!("build {options} {PROGRAMS}");
+            let run = format!("run {options} --bin testbed -- {line}");
+            assert_eq!(self.calls(line), [build, run]);
+        }
+    }
+}
+
+#[test]
+fn one_unoptimised_build_serves_the_first_steps() {
+    Tree::new("first-steps").check(
+        "first",
+        &[
+            "efficient",
+            "partition",
+            "crash",
+            "crash --virtual",
+            "efficient --virtual --bin target/release/flood",
+            "efficient --virtual --bin star",
+            "efficient --rate=100 --node-count 25 --seed 1000",
+            "efficient -- --rate 1000",
+            "trace",
+            "play --bin flood",
+        ],
+    );
+}
+
+#[test]
+fn heavy_work_gets_an_optimised_build() {
+    let tree = Tree::new("heavy");
+    tree.check(
+        "release",
+        &[
+            "bench",
+            "scale",
+            "challenges --virtual",
+            "efficient --rate 1000.5",
+            "efficient --virtual --node-count=26",
+            "partition --test-count 2",
+            "partition --time-limit 600",
+            "efficient --maelstrom",
+            "efficient --bin=./target/release/hubcast",
+            "efficient --bin target/release/flood",
+        ],
+    );
+    tree.check("dev", &["torture"]);
+}
+
+#[test]
+fn running_another_node_builds_one_optimised_testbed() {
+    Tree::new("own-node").check(
+        "release",
+        &[
+            "test -w echo --bin node.py",
+            "test -wecho --bin node.py",
+            "test --bin node.py --node-count 3",
+            "efficient --bin=node.py -- --bin x",
+            "efficient --bin ./star",
+            "torture -w kafka --bin node.py",
+            "play --bin ./flood",
+        ],
+    );
+}
+
+#[test]
+fn an_optimised_build_is_preferred_while_it_is_up_to_date() {
+    let tree = Tree::new("fresh");
+    tree.touch("target/debug/testbed", 1);
+    tree.check("dev", &["efficient"]);
+    tree.touch("target/release/testbed", 1);
+    tree.check("release", &["efficient --virtual"]);
+    tree.touch("src/json/mod.rs", 100_000);
+    tree.check("first", &["efficient"]);
+}
+
+/// The README's command for the star.
+const STAR: &str = "rustc --edition 2024 -O src/star.rs";
+
+#[test]
+fn the_star_is_compiled_alone_and_only_when_it_has_changed() {
+    let tree = Tree::new("star");
+    let rustc = format!("{STAR} --out-dir target/release");
+    for bin in ["star", "target/release/star"] {
+        let calls = tree.calls(&format!("efficient --bin {bin}"));
+        assert!(
+            calls[0].contains("--profile first") && calls[1] == rustc,
+            "{calls:?}"
+        );
+    }
+    tree.touch("target/release/star", 1);
+    tree.check("first", &["efficient --bin star"]);
+    tree.touch("src/stdio/mod.rs", 2);
+    assert_eq!(tree.calls("efficient --bin star")[1], rustc);
+}
+
+#[test]
+fn the_star_needs_only_its_four_modules() {
+    assert!(include_str!("../README.md").contains(STAR));
+    let dir = empty_dir("star-alone");
+    let script = format!(
+        "mkdir src && for part in star.rs time.rs json message stdio; do \
+         cp -R \"$0/src/$part\" src; done && {STAR} -D warnings"
+    );
+    let mut build = Command::new("sh");
+    build.args(["-c", &script]).arg(root()).current_dir(&dir);
+    let output = run(build);
+    assert!(output.status.success(), "{}", text(&output.stderr));
+    let input = processes::init("n1");
+    let output = processes::run_with_input(&mut Command::new(dir.join("star")), input.as_bytes());
+    assert!(text(&output.stdout).contains("init_ok"), "{output:?}");
+}
+
+#[test]
+fn a_real_run_that_fails_unoptimised_is_repeated_optimised() {
+    let dir = empty_dir("repeat");
+    write_program(&dir.join("script"), "echo \"again: $RUN_SH_PROFILE $*\"\n");
+    let output = |profile: &str, args: &str| {
+        let mut testbed = processes::testbed(&dir, args);
+        testbed
+            .env("RUN_SH", "./script")
+            .env("RUN_SH_PROFILE", profile);
+        text(&run(testbed).stdout)
     };
-    let quick = "build --quiet --target-dir target --profile quick --bin testbed";
-    let testbed = "build --quiet --target-dir target --profile dev --bin testbed";
-    let node = "build --quiet --target-dir target --release --bin hubcast";
-    for args in [
-        &["efficient", "--virtual"][..],
-        &["efficient", "--bin", "target/release/flood", "--virtual"],
-        &["efficient", "--bin", "target/release/star", "--virtual"],
-    ] {
-        assert_eq!(built(args)[0], quick, "{args:?}");
+    let (aborts, loses) = (
+        "test -w echo --bin /usr/bin/false",
+        "partition --node-count 3 --time-limit 0.5 --quiet 0.1 --loss 1",
+    );
+    for args in [aborts, loses] {
+        let first = output("first", args);
+        assert!(
+            first.ends_with(&format!("again: release {args}\n")),
+            "{first}"
+        );
+        assert!(!first.contains("FAIL"), "{first}");
+        assert!(output("release", args).contains("FAIL"), "{args}");
     }
-    // These are long runs, so the testbed itself must be fast.
-    for args in [&["scale"][..], &["torture"], &["challenges", "--virtual"]] {
-        assert_eq!(built(args)[0], testbed, "{args:?}");
-    }
-    for args in [
-        &["efficient"][..],
-        &["crash", "--", "--virtual"],
-        &["efficient", "--bin=./target/release/hubcast"],
-    ] {
-        assert_eq!(built(args)[..2], [node, testbed], "{args:?}");
-    }
-    for program in ["flood", "star"] {
-        let args = &["efficient", "--bin", &format!("target/release/{program}")];
-        let node = format!("build --quiet --target-dir target --release --bin {program}");
-        assert_eq!(built(args)[..2], [&node, testbed]);
-    }
-    assert_eq!(built(&["test", "--lib"]), ["test --profile quick --lib"]);
-    assert_eq!(built(&["test", "--profile", "dev"]), ["test --profile dev"]);
-    let bench = built(&["bench"]);
-    assert!(bench[0].ends_with("--release --bins") && bench[1].contains("run --release"));
-    assert!(built(&["mutants"])[0].contains("test --quiet --target-dir target --test mutants"));
+    // Virtual time does not depend on the build's speed.
+    assert!(output("first", &format!("{loses} --virtual")).contains("FAIL"));
+}
+
+#[test]
+fn test_commands_go_straight_to_cargo() {
+    let tree = Tree::new("tests");
+    assert_eq!(tree.calls("test --lib"), ["test --profile quick --lib"]);
+    assert_eq!(tree.calls("test --profile dev"), ["test --profile dev"]);
+    assert!(tree.calls("mutants")[0].contains("test --quiet --target-dir target --test mutants"));
 }
 
 #[test]
@@ -224,25 +395,6 @@ fn test_long_rejects_a_filter_that_matches_nothing() {
     };
     assert_eq!(status(&["test-long", "link::", "--skip", "x"]), Some(0));
     assert_eq!(status(&["test-long", "link::", "moved::"]), Some(2));
-}
-
-#[test]
-fn running_another_node_builds_only_the_testbed() {
-    let script = root().join("run.sh");
-    for args in [
-        &["test", "-w", "echo", "--bin", "node.py"][..],
-        &["test", "-wecho", "--bin", "node.py"],
-        &["test", "--bin", "node.py", "--node-count", "3"],
-        &["efficient", "--bin=node.py", "--", "--bin", "x"],
-        &["challenges", "--only", "1,3a", "--bin", "a folder"],
-    ] {
-        let stdout = text(&run(command("own-node", &script, args)).stdout);
-        let builds = stdout.matches(": cargo build ").count();
-        assert!(
-            builds == 1 && stdout.contains(" --bin testbed\n"),
-            "{stdout}"
-        );
-    }
 }
 
 #[test]

@@ -17,6 +17,7 @@ use crate::report::{self, page, settings};
 use crate::run::options::{self, Job, Options};
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
+use crate::sim::nodes::program::Kind;
 use crate::sim::nodes::{log_warnings, signals};
 use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path, with_path};
@@ -68,7 +69,20 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     } else {
         open_run_dir(&options.directory(), options.workload.name())?
     };
-    let result = match execute(options, &dir) {
+    let result = execute(options, &dir);
+    let has_failed = match &result {
+        Ok(result) => !result.exits_successfully(),
+        Err(failure) => failure.node.is_some() && signals::signal_received().is_none(),
+    };
+    if has_failed && !options.virtual_time && caller::is_unoptimised() {
+        print(&layout.sentence(
+            "The run did not pass, but this unoptimised build may be too slow to tell. Repeating \
+             it with an optimised build.",
+        ));
+        drop(dir);
+        return Err(Failure::cannot("repeat the run")(caller::exec_optimised()));
+    }
+    let result = match result {
         Ok(result) => result,
         Err(failure) => return report_abort(options, failure, &dir.path, &old_journals),
     };
@@ -302,8 +316,9 @@ pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
     let bin = options.nodes.bin.as_ref();
     match bin.filter(|bin| bin.is_built_in() && !bin.exists()) {
         Some(bin) => {
-            let name = bin.file_name().unwrap_or_default();
-            find_program(Some(&own_program()?.with_file_name(name)))
+            let beside = own_program()?.with_file_name(bin.file_name().unwrap_or_default());
+            let star = caller::star_path().filter(|_| bin.kind == Kind::Star);
+            find_program(Some(&star.unwrap_or(beside)))
         }
         None => find_program(options.nodes.bin.as_deref()),
     }

@@ -30,18 +30,11 @@ use crate::support::terminal::{clear_progress, is_interactive};
 pub use stderr::print_error;
 
 /// The path of `hubcast`, which is next to the testbed.
-///
-/// If `NODE_PROFILE` names a cargo profile, it is in that profile's directory instead. `run.sh`
-/// needs this, because it builds the node for release but the testbed with a profile that compiles
-/// in a minute.
 pub fn own_program() -> Result<PathBuf, Failure> {
     let own = std::env::current_exe()
         .and_then(|path| path.canonicalize())
         .map_err(Failure::cannot("find the testbed's own binary"))?;
-    Ok(match std::env::var_os("NODE_PROFILE") {
-        Some(profile) => own.with_file_name("..").join(profile).join("hubcast"),
-        None => own.with_file_name("hubcast"),
-    })
+    Ok(own.with_file_name("hubcast"))
 }
 
 /// The option ` --bin PATH`, to append to a command line; empty if there is no program.

@@ -4,10 +4,11 @@
 mod node;
 mod plays;
 
-use std::collections::BTreeMap;
+use std::cell::Cell;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use hubcast::collections::OrdMap;
 use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
@@ -112,12 +113,19 @@ fn run_random_plans(test: &Torture) -> bool {
     let started = std::time::Instant::now();
     let next = AtomicU64::new(0);
     let passed = Mutex::new((Statistics::default(), 0u64));
-    let failures = Mutex::new(BTreeMap::new());
+    let failures = Mutex::new(OrdMap::new());
+    if cfg!(panic = "abort") {
+        report_panics(test.clone());
+    }
     let work = || {
         let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
         // Stop starting runs after a failure.
         for number in numbers.take_while(|&number| number < runs && locked(&failures).is_empty()) {
-            match run_and_catch_panics(&test.generate_plan(number)) {
+            let plan = test.generate_plan(number);
+            CURRENT_RUN.set(Some(number));
+            let result = run_and_catch_panics(&plan);
+            CURRENT_RUN.set(None);
+            match result {
                 Ok(statistics) => {
                     let (total, done) = &mut *locked(&passed);
                     total.add(&statistics);
@@ -153,6 +161,25 @@ fn run_random_plans(test: &Torture) -> bool {
     };
     terminal::print(&text);
     failures.is_empty()
+}
+
+thread_local! {
+    /// The number of the run that this thread is executing.
+    static CURRENT_RUN: Cell<Option<u64>> = const { Cell::new(None) };
+}
+
+/// Makes a panic print its run's seed and exit with 1, for builds that cannot catch it.
+fn report_panics(mut test: Torture) {
+    test.shrink = false;
+    let print_panic = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        terminal::clear_progress();
+        print_panic(panic);
+        if let Some(number) = CURRENT_RUN.take() {
+            terminal::print(&failure_text(&test, number, "a panic; see stderr"));
+            std::process::exit(1);
+        }
+    }));
 }
 
 /// Describes a failure: its reason, the plan, and the command that reproduces run `number`.

@@ -8,7 +8,8 @@
 //! | `./run.sh COMMAND` | as typed; passed in `RUN_SH` | the same, in the source tree |
 //!
 //! Paths are relative to the directory where the command was typed. `run.sh` starts the testbed in
-//! the source tree, and passes the user's directory as `RUN_SH_FROM`.
+//! the source tree, and passes the user's directory as `RUN_SH_FROM` and the cargo profile as
+//! `RUN_SH_PROFILE`. It compiles the star by itself, and names the binary in `RUN_SH_STAR`.
 
 use std::ffi::OsString;
 use std::io;
@@ -69,6 +70,26 @@ pub fn own_command() -> io::Result<Command> {
         command.current_dir(sources);
     }
     Ok(command)
+}
+
+/// Whether `run.sh` chose the unoptimised build.
+pub fn is_unoptimised() -> bool {
+    std::env::var_os("RUN_SH_PROFILE").is_some_and(|profile| profile == "first")
+}
+
+/// Replaces this process with the same `run.sh` command on the release build. Returns only if that
+/// fails.
+pub fn exec_optimised() -> io::Error {
+    Command::new("/bin/sh")
+        .arg(&caller().program)
+        .args(std::env::args_os().skip(1))
+        .env("RUN_SH_PROFILE", "release")
+        .exec()
+}
+
+/// Where `run.sh` puts the star.
+pub fn star_path() -> Option<PathBuf> {
+    std::env::var_os("RUN_SH_STAR").map(PathBuf::from)
 }
 
 /// The program's file name, which prefixes error messages.
