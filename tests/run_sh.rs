@@ -335,7 +335,7 @@ fn a_real_run_that_fails_unoptimised_is_repeated_optimised() {
     };
     let (aborts, loses) = (
         "test -w echo --bin /usr/bin/false",
-        "partition --node-count 3 --time-limit 0.5 --quiet 0.1 --loss 1",
+        "partition --node-count 3 --time-limit 1 --quiet 1 --loss 1",
     );
     for args in [aborts, loses] {
         let first = output("first", args);
