@@ -130,7 +130,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Consumes the next byte if it is `byte`, and returns whether it did.
-    #[inline]
+    #[inline(always)]
     pub fn skip(&mut self, byte: u8) -> bool {
         let is_next = matches!(self.peek(), Some(next) if next == byte);
         if is_next {

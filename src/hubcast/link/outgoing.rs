@@ -226,11 +226,13 @@ impl<I: Item> Outgoing<I> {
     /// How many items from `start` fit in both one segment and `room` bytes, up to `max`.
     pub fn count_fitting(&self, start: u64, max: u64, room: usize, limits: &Limits) -> u64 {
         let max = limits.cap(Limit::SegmentItems, max as usize);
+        let room = room.min(limits.get(Limit::SegmentBytes));
         let (mut count, mut bytes) = (0, 0);
         for item in self.queue.range((start - self.una) as usize..).take(max) {
             // The last item may exceed the limit, so a single item always fits.
-            let has_room = !limits.is_reached(Limit::SegmentBytes, bytes) && bytes < room;
-            if !has_room {
+            if bytes >= room {
+                // A simulator counts how often each limit is reached.
+                limits.is_reached(Limit::SegmentBytes, bytes);
                 break;
             }
             bytes += size(item);

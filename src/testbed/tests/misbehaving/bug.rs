@@ -80,6 +80,10 @@ impl MisbehavingNode {
 
     fn receive(&mut self, now: Instant, line: &[u8]) -> Effect {
         self.received += 1;
+        // The first line is `init`, which tells the node whether it has the bug.
+        if self.received > 1 && !self.is_misbehaving {
+            return Effect::Deliver(line.to_vec());
+        }
         let age = now - *self.started.get_or_insert(now);
         let json = Json::parse(line).expect("the testbed sends JSON");
         let message = Message::new(line, &json, age, self.received);
@@ -96,11 +100,13 @@ impl MisbehavingNode {
     }
 
     fn send(&mut self, now: Instant, line: &[u8]) -> Effect {
+        if !self.is_misbehaving {
+            return Effect::Deliver(line.to_vec());
+        }
         let age = now - self.started.unwrap_or(now);
         let json = Json::parse(line).expect("hubcast sends JSON");
         let message = Message::new(line, &json, age, self.received);
         match (self.bug, &mut self.state) {
-            _ if !self.is_misbehaving => message.deliver(),
             (Bug::Sends(kinds, change), _) if kinds.contains(&message.kind) => change(&message),
             (_, Some(state)) => state.send(&message),
             _ => message.deliver(),
