@@ -21,7 +21,8 @@ use std::cmp::Ordering;
 pub use map::OrdMap;
 pub use set::OrdSet;
 
-/// Stable sorting for slices. Use std's `sort_unstable` for `usize`, `u64` and `i64`.
+/// Stable sorting for slices. Use std's `sort_unstable` for `usize`, `u64` and `i64`, and its
+/// `sort` for the values of a read, which are nearly in order already.
 pub trait Sort<T> {
     /// Like `sort_by`.
     fn order_by(&mut self, compare: &dyn Fn(&T, &T) -> Ordering);

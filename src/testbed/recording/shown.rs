@@ -36,7 +36,7 @@ pub struct ReadEncoder {
 impl ReadEncoder {
     /// Adds the values a client read to its history line.
     pub fn encode(&mut self, client: usize, mut values: Vec<i64>, line: &mut Object<'_>) {
-        values.sort_unstable();
+        values.sort();
         let mut read: Vec<Occurrence> = values
             .chunk_by(|a, b| a == b)
             .flat_map(|same| same.iter().copied().enumerate())

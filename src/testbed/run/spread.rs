@@ -91,7 +91,7 @@ impl Spread {
 
     /// Handles a read that returned these values, in any order.
     pub fn handle_read(&mut self, now: Instant, node: usize, mut returned: Vec<i64>) {
-        returned.sort_unstable();
+        returned.sort();
         for (number, value) in self.values.iter_mut() {
             if returned.binary_search(number).is_ok()
                 && value.missing_at.remove(&node)

@@ -124,9 +124,7 @@ impl Set {
         mut values: Vec<i64>,
     ) {
         let read = OperationId { begun, client };
-        if !values.is_sorted() {
-            values.sort_unstable();
-        }
+        values.sort();
         for duplicates in values
             .chunk_by(i64::eq)
             .filter(|duplicates| duplicates.len() > 1)

@@ -210,7 +210,7 @@ impl Recovery for SetLoad {
 
     fn has_required(&self, body: &Json<'_>) -> Option<bool> {
         let mut values = self.shown_values(body)?;
-        values.sort_unstable();
+        values.sort();
         // Both sides are sorted, so one pass finds every required value.
         let mut returned = values.into_iter();
         Some(
