@@ -14,9 +14,8 @@ use hubcast::collections::Sort;
 /// The prefix of these items' names.
 const PREFIX: &str = "op";
 
-/// Finds the operation that first makes `check` fail, and returns its item. Problems that depend on
-/// the final requests cannot always be replayed, and fall back to the last operation. Returns
-/// `None` if even an empty history fails.
+/// Finds the operation that first makes `check` fail, and returns its item. Returns `None` if no
+/// operation does: a problem that depends on the final requests cannot always be replayed.
 pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
     let has_problem = |limit| {
         let verdict = replay_until(run, run.consistency.unwrap_or_default(), Some(limit));
@@ -30,7 +29,7 @@ pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
         .collect();
     ends.order();
     let first = ends.partition_point(|(end, _)| !has_problem(*end));
-    let (_, number) = ends.get(first).or(ends.last())?;
+    let (_, number) = ends.get(first)?;
     Some(format!("{PREFIX}{number}"))
 }
 

@@ -44,7 +44,7 @@ pub struct Values<'a> {
     /// Each node's last read.
     final_reads: OrdMap<usize, Read>,
     carriers: Carriers,
-    /// The (sender, receiver) pairs that exchanged messages.
+    /// The (sender, receiver) pairs that exchanged values. A probe or an ack makes nobody a peer.
     links: OrdSet<(usize, usize)>,
     /// The result of [`Values::count_never_retried`].
     never_retried: OnceCell<Option<usize>>,
@@ -109,17 +109,20 @@ impl<'a> Values<'a> {
             }
         }
         let (items, operations): (Vec<_>, Vec<_>) = items.into_values().unzip();
-        Values {
+        let mut values = Values {
             run,
             operations,
             final_reads: reads.iter().map(|read| (read.node, read.clone())).collect(),
             carriers: find_carriers(run, &items, &reads),
             items,
             reads,
-            links: run.messages.iter().filter_map(Message::link).collect(),
+            links: OrdSet::new(),
             never_retried: OnceCell::new(),
             returned: OnceCell::new(),
-        }
+        };
+        let with_values = run.messages.iter().filter(|each| values.has_values(each));
+        values.links = with_values.filter_map(Message::link).collect();
+        values
     }
 
     fn spread(&'a self, index: usize) -> Spread<'a> {
