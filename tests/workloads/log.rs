@@ -36,7 +36,7 @@ fn a_majority_assigns_offsets_and_all_nodes_agree() {
     cluster.run_ms(1000);
     check_polls(&mut cluster, &["[[0,1],[1,[2,null]]]"]);
     let polled = cluster.request(1, r#""type":"poll","offsets":{"k":1,"other":5}"#);
-    let rest = r#""msgs":{"k":[[1,[2,null]]],"other":[]}"#;
+    let rest = r#""msgs":{"k":[[1,[2,null]]]}"#;
     assert!(polled.contains(rest), "{polled}");
 }
 

@@ -126,7 +126,9 @@ func main() {
 		case "poll":
 			msgs := Body{}
 			for key, start := range body.Offsets {
-				msgs[key] = poll(key, start)
+				if log := poll(key, start); len(log) > 0 {
+					msgs[key] = log
+				}
 			}
 			reply["msgs"] = msgs
 		case "commit_offsets":

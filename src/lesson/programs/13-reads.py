@@ -53,7 +53,8 @@ while True:
     if body["type"] == "send":
         reply["offset"] = append(body["key"], body["msg"])
     if body["type"] == "poll":
-        reply["msgs"] = {key: poll(key, start) for key, start in body["offsets"].items()}
+        logs = {key: poll(key, start) for key, start in body["offsets"].items()}
+        reply["msgs"] = {key: log for key, log in logs.items() if log}
     if body["type"] == "commit_offsets":
         commit(body["offsets"])
     if body["type"] == "list_committed_offsets":

@@ -3,7 +3,7 @@
 //! | request | reply |
 //! |---|---|
 //! | `send`, `key`: a string, `msg`: any JSON | `send_ok`, `offset`: the position in the key's log, starting at 0 |
-//! | `poll`, `offsets`: key -> first offset | `poll_ok`, `msgs`: key -> `[[offset, msg], ...]`, without a gap |
+//! | `poll`, `offsets`: key -> first offset | `poll_ok`, `msgs`: key -> `[[offset, msg], ...]`, without a gap; keys with no messages are left out |
 //! | `commit_offsets`, `offsets`: key -> last offset | `commit_offsets_ok` |
 //! | `list_committed_offsets`, `keys` | `list_committed_offsets_ok`, `offsets`: key -> last offset |
 //!
@@ -271,6 +271,11 @@ impl Log {
                         fits
                     };
                     let entries = self.entries(&key, from).take_while(fits);
+                    let mut entries = entries.peekable();
+                    // An empty list for a key that is never written crashes Maelstrom's checker.
+                    if entries.peek().is_none() {
+                        continue;
+                    }
                     json::list(msgs.any_field(&key), entries, |(offset, msg), out| {
                         verbatim::list([&offset.to_string(), msg.text()], out);
                     });

@@ -16,7 +16,8 @@ impl LogCluster<Log> {
     fn poll(&mut self, node: usize) -> String {
         let body = r#""type":"poll","msg_id":1,"offsets":{"k":0}"#;
         let reply = self.request(node, body).expect("a poll succeeds");
-        let (_, msgs) = reply.split_once(r#""msgs":{"k":"#).expect(&reply);
+        let (_, msgs) = reply.split_once(r#""msgs":{"#).expect(&reply);
+        let msgs = msgs.trim_start_matches(r#""k":"#);
         msgs.trim_end().trim_end_matches('}').to_owned()
     }
 }
@@ -145,7 +146,7 @@ fn send_without_a_majority_times_out_and_stays_invisible() {
         replies.contains(r#""type":"error""#) && replies.contains(missing),
         "{replies}"
     );
-    assert_eq!(cluster.poll(0), "[]");
+    assert_eq!(cluster.poll(0), "", "a key with no messages is left out");
     cluster.away.clear();
     cluster.run_until(12_000);
     assert_eq!(cluster.poll(0), "[[0,7]]");

@@ -240,7 +240,7 @@ impl KeyLog {
 
     /// Checks for a key that polls only ever returned empty, which crashes Maelstrom's checker. If
     /// the key was not requested, the node is at fault and this reports a problem. Otherwise it
-    /// returns `true`: that is just bad luck, since a client may poll a key that nobody sent to.
+    /// returns `true`: the reply is allowed, and only unlucky, since nobody sent to the key.
     pub fn check_empty(&self, key: i64, problems: &mut Problems) -> bool {
         let is_empty = self.was_empty && self.highest_polled.is_none();
         if is_empty && self.was_unrequested {

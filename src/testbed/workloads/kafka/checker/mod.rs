@@ -236,7 +236,7 @@ impl Log {
             let keys = if empty.len() == 1 { "key" } else { "keys" };
             verdict.notes.push(format!(
                 "polls returned no messages for {keys} {}, which would crash Maelstrom's checker; \
-                 this is not a bug in the node",
+                 leave keys with no messages out of `msgs`",
                 name_some(&empty)
             ));
         }

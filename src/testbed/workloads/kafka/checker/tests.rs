@@ -347,7 +347,7 @@ fn an_empty_requested_key_only_adds_a_note() {
     let verdict = log.verdict();
     assert_eq!(verdict.problems.all(), NONE);
     assert!(
-        verdict.notes[0].contains("not a bug in the node"),
+        verdict.notes[0].contains("leave keys with no messages out"),
         "{verdict:?}"
     );
 }
