@@ -310,11 +310,13 @@ impl ChildrenSchedule {
         self.add_batched_item();
     }
 
-    /// The former name of [`handle_recovery`](ChildrenSchedule::handle_recovery).
-    #[deprecated(note = "use `handle_recovery`")]
-    pub fn heal(&mut self, now: Instant) {
-        self.handle_recovery(now);
-    }
+    /// Does nothing: late items are batched the same way after a recovery as at any other time.
+    #[deprecated(note = "the schedule does not need to know of recoveries")]
+    pub fn handle_recovery(&mut self, _now: Instant) {}
+
+    /// The former name of `handle_recovery`.
+    #[deprecated(note = "the schedule does not need to know of recoveries")]
+    pub fn heal(&mut self, _now: Instant) {}
 
     /// The former name of [`is_promise_kept`](ChildrenSchedule::is_promise_kept).
     #[deprecated(note = "use `is_promise_kept`")]

@@ -138,14 +138,13 @@ pub enum Event {
     Suspect(String, usize),
     /// `peer` has responded, usually by acknowledging new items, and is no longer suspect.
     Healthy(String),
-    /// `peer` responded while the hub is unresponsive, so one of the two nodes is now the other's
-    /// backup hub. Logged as `stand-in`.
+    /// This node now sends its items through `peer`: its backup hub, or the far end of a bridge.
+    /// Logged as `stand-in`.
     StandIn(String),
     /// `peer` restarted and may have lost its items.
     Restarted(String),
     /// The network is too slow for the latency target: the target and the longest expected round
-    /// trip, in milliseconds. Batches are flushed immediately, or after a short minimum period if
-    /// round trips vary widely.
+    /// trip, in milliseconds. The hub goes on batching.
     PromiseBroken(u64, u64),
     /// The network is fast enough for the latency target again. Same fields as
     /// [`PromiseBroken`](Event::PromiseBroken).

@@ -56,9 +56,9 @@ limits! {
     /// Max items queued for a suspect neighbour: one probe's worth. Past this, the queue is
     /// replaced by a digest.
     SuspectQueueItems = 1024;
-    /// Max items, new and old, in a delta that includes retransmissions. These fit in one 1500-byte
-    /// packet, so they cost next to nothing.
-    RedundantItems = 64;
+    /// Max items, new and old, in a delta that includes retransmissions. Small integers still fit
+    /// in one 1500-byte packet, so they cost next to nothing.
+    RedundantItems = 256;
     /// Up to this many in-flight bytes are cheap enough to retransmit speculatively.
     RedundantBytes = 4 << 10;
     /// Max bytes retransmitted in a probe: a full segment of integers. If more are in flight, the
@@ -72,9 +72,8 @@ limits! {
     DelayedItems = 64;
     /// The same limit in bytes.
     DelayedBytes = 8 << 20;
-    /// Max ranges in a set's digest (at most 180 kB). The neighbour retransmits any values that
-    /// were left out.
-    DigestRanges = 4096;
+    /// Max ranges in a set's digest (at most 22 kB). Hashes stand in for the rest.
+    DigestRanges = 512;
     /// Max bytes in a `kafka` digest, enough for 100,000 keys. The neighbour retransmits the
     /// entries for any keys left out.
     DigestBytes = 8 << 20;
@@ -122,6 +121,10 @@ limits! {
     TurnReplyBytes = 1 << 20;
     /// Max bytes of messages per `poll` reply. The client polls again for the rest.
     PollBytes = 1 << 20;
+
+    // Backup links.
+    /// Max ranges of unreached nodes per segment. The last range covers any others.
+    UnreachedRanges = 64;
 }
 
 /// A value for each [`Limit`]. All nodes in a cluster must use the same values.

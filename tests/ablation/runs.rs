@@ -50,6 +50,12 @@ pub const WITHOUT_FAULTS: &[Group] = &[
 /// Runs with jitter, packet loss and faults. The torture test fills this table's last column.
 pub const WITH_FAULTS: &[Group] = &[
     group("uneven", "efficient --latency-dist exponential", LATENCY),
+    group("slow", "efficient --latency 800", LATENCY),
+    group(
+        "slow uneven",
+        "efficient --latency 800 --latency-dist exponential",
+        LATENCY,
+    ),
     group(
         "5 % loss",
         "efficient --loss 0.05",

@@ -175,8 +175,8 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         name: "all registers share one hash",
         file: "src/hubcast/workload/txn.rs",
-        right: "as usize % BUCKETS",
-        wrong: "as usize % 1",
+        right: "words.fold(0, |hash, word| mix(hash ^ word))",
+        wrong: "words.fold(0, |hash, word| mix(hash ^ word)) << 16",
     },
     Patch {
         name: "a receipt without any part pins the route",

@@ -246,11 +246,11 @@ fn a_passing_efficient_run_prints_a_short_summary() {
 broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 1)
 
                            result      3d limit        3e limit
-messages per operation       1.65      30    ok        20    ok
+messages per operation       1.66      30    ok        20    ok
 stable latency, median     277 ms     400 ms ok      1000 ms ok
 stable latency, maximum    392 ms     600 ms ok      2000 ms ok
 
-976 broadcasts, 1031 reads, 3311 messages between nodes
+976 broadcasts, 1031 reads, 3340 messages between nodes
 
 PASS: meets 3d and 3e; no values lost
 report: target/runs/efficient/report.html
@@ -268,9 +268,9 @@ report: target/runs/efficient/report.html
 fn partition_keeps_the_rows_that_scripts_read() {
     let (stdout, _) = run(0, "nothing-lost", "partition --virtual");
     for line in [
-        "messages per operation       2.70",
-        "stable latency, median     572 ms",
-        "stable latency, maximum   3113 ms",
+        "messages per operation       2.56",
+        "stable latency, median     587 ms",
+        "stable latency, maximum   3063 ms",
         "PASS: no values lost; all 976 reached all 25 nodes despite 6 partitions",
     ] {
         assert!(stdout.lines().any(|each| each == line), "{line}: {stdout}");

@@ -1,345 +1,398 @@
-//! Backup hubs: how values spread while a hub is unresponsive.
+//! Backup hubs and bridges: how items spread while the tree is broken.
 //!
-//! A node whose parent is unresponsive uses another node as its *backup hub*. No election is
-//! needed, because every node searches the node list from `init` in the same order. *Earlier* and
-//! *later* refer to this order.
+//! **The rule.** If working links connect two nodes, directly or through others, each gets the
+//! other's items. No election is needed, because all nodes have the same node list from `init`.
+//! *Earlier* and *later* refer to its order.
 //!
-//! 1. The node probes the earlier nodes: one, then two more, then four more. The first to reply is
-//!    its backup hub until its parent recovers.
-//! 2. If no earlier node replies, it probes all later nodes and becomes the backup hub of those
-//!    that reply. This gives each side of a partition a hub.
-//! 3. A node that becomes a backup hub alerts all later nodes with a probe. Otherwise a node with
-//!    nothing to send would not notice that its parent is down.
-//! 4. Meanwhile the node and its parent probe each other as [suspects](super::recovery). When the
-//!    parent replies, the node leaves its backup hub. If the backup hub fails first, the node
-//!    searches again.
+//! **Groups.** A node whose parent is unreachable [searches](super::search) for an earlier node,
+//! and uses the first to reply as its *backup hub* until the parent recovers. So each node has at
+//! most one node *above* it, always an earlier one. Going up must therefore end, at the root or at
+//! a node that reaches no earlier one. All nodes that end at the same *first* node are a *group*.
+//! Each learns its group from the node above it ([`Reach`]).
 //!
-//! One timeout marks a hub as unresponsive. On an unmeasured link that timeout is a conservative
-//! guess, which a ping or the [handover](super::handover) cuts short.
+//! **Bridges.** A group without the root keeps searching. A member that finds an earlier group, or
+//! one that is joined to the root's, opens one link to it: a *bridge*. The nodes below that member
+//! then need none. Here only the drawn links work:
 //!
-//! For example, if n0, the hub of 25 nodes, is down, n5 probes n1, then n2 and n3, then n4, and
-//! finally n6 to n24.
+//! ```text
+//!   n0 ---- n3 ==== n2 ---- n1        n2's backup hub is n1, which reaches no earlier node.
+//!   group 0    bridge   group 1       n1 cannot reach n3, so it tells n2 to look for it.
+//! ```
 //!
-//! **Backup links** connect nodes that are not neighbours in the tree. A probe costs one ack, not a
-//! digest. When the other node replies, the link opens and both ends exchange digests, as after a
-//! restart. Every segment on the link states whether its sender needs the link (`need`). The link
-//! closes when neither end needs it, or when the neighbour becomes suspect.
+//! A bridge does not change the group's name. If it did, two nodes could each believe that they
+//! reach the root through the other, long after it has died (*counting to infinity*).
 //!
-//! Backup links carry items like any other link: each item goes to every neighbour except its
-//! sender. Some arrive twice by different routes, which is harmless because merging is idempotent.
+//! **Backup links** serve both purposes. When one opens, its ends exchange digests, as after a
+//! restart. Every segment on it states whether its sender needs the link (`need`). It closes when
+//! neither end does, or when the neighbour becomes unreachable. Some items then arrive twice by
+//! different routes, which is harmless because merging is idempotent.
+
+use std::time::Duration;
 
 use super::link_kind::{LinkKind, Need};
-use super::neighbours::Neighbours;
+use super::neighbours::{Neighbour, Neighbours};
+use super::reach::{self, Reach};
+use super::search::{self, Search};
 use crate::event::{Event, Events, SyncCause};
-use crate::item::Item;
-use crate::link::{self, Segment};
+use crate::item::{Item, Ranges};
+use crate::link::Segment;
 use crate::time::Instant;
 
-/// This node's search for a backup hub, and its role as one.
+/// How long a reply shows that a link works, so that it can be opened without another probe.
+const REPLY_LIFETIME: Duration = Duration::from_secs(1);
+
+/// How long news of a fault waits to piggyback on a delta.
+const NEWS_DELAY: Duration = Duration::from_millis(300);
+
+/// How long a search waits for its first round in a busy cluster, where the missing nodes notice
+/// the fault and search for themselves.
+const BUSY_DELAY: Duration = Duration::from_millis(2500);
+
+/// After an urgent ping for another node's sake, the next ones are routine for this long. On a lossy
+/// network, urgent pings cause false failovers, whose searches would cause more pings.
+const ALERT_PAUSE: Duration = Duration::from_secs(5);
+
+/// Where this node is attached, and what it tells its neighbours about that.
 #[derive(Clone, Debug, Default)]
 pub(super) struct BackupHubs {
-    /// Whether this node's parent is unreachable.
-    needs_backup: bool,
-    /// Whether this node is the backup hub of a later node.
-    is_backup_hub: bool,
-    /// When to probe the next group of candidates; `None` if not searching.
-    search_at: Option<Instant>,
-    /// The search has probed every node before this position.
-    searched: usize,
+    /// The neighbour above this node: its parent or backup hub.
+    above: Option<usize>,
+    /// Whether this node has lost its parent and has no backup hub.
+    is_first: bool,
+    reach: Reach,
+    /// This node's unreachable children, and theirs.
+    lost: Ranges,
+    search: Search,
+    /// When another node's search last made this one send an urgent ping.
+    alerted_at: Option<Instant>,
+    /// When to choose the links again, because something has changed.
+    update_at: Option<Instant>,
 }
 
 impl BackupHubs {
-    /// Whether this node's parent is unreachable.
-    pub(super) fn needs_backup(&self) -> bool {
-        self.needs_backup
-    }
-
-    /// Whether this node is a backup hub with no reachable hub above it.
+    /// Whether this node stands in for the root: it reaches no earlier node, and no bridge does.
     pub(super) fn is_acting_hub(&self) -> bool {
-        self.is_backup_hub && self.search_at.is_some()
+        self.is_first && !self.reach.includes_root() && !self.search.is_in_stages()
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        self.search_at
+        let timers = [self.update_at, self.search.poll_timeout()];
+        timers.into_iter().flatten().min()
     }
 
-    /// Searches for a backup hub if necessary, and releases unneeded links. Runs at the end of each
-    /// turn.
-    pub(super) fn update(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
-        let needs_backup = neighbours
-            .parent()
-            .is_some_and(|hub| hub.link.is_unreachable());
-        let is_search_due = self.search_at.is_some_and(|at| at <= now);
-        let is_backup_touched = neighbours
-            .touched()
-            .range(neighbours.backup_indices())
-            .next()
-            .is_some();
-        if needs_backup == self.needs_backup && !is_search_due && !is_backup_touched {
+    /// What to tell a neighbour. The parent hears only of this node's own children, so that no
+    /// `unreached` can travel in a circle.
+    pub(super) fn reach_for<I>(&self, neighbour: &Neighbour<I>) -> Reach {
+        let unreached = match neighbour.kind {
+            _ if neighbour.is_below() => self.reach.unreached.clone(),
+            LinkKind::Tree => self.lost.clone(),
+            LinkKind::Backup(_) => Ranges::default(),
+        };
+        Reach {
+            group: self.reach.group,
+            joined: self.reach.joined.clone(),
+            unreached,
+        }
+    }
+
+    /// Handles a segment, after its link has: records what it says about the sender, and opens or
+    /// closes a backup link as the sender asks.
+    pub(super) fn handle_segment<I: Item>(
+        &mut self,
+        now: Instant,
+        neighbours: &mut Neighbours<I>,
+        from: usize,
+        (segment, reach): (&Segment<I>, Reach),
+        has_restarted: bool,
+    ) {
+        let own_position = neighbours.own_position();
+        let neighbour = &mut neighbours[from];
+        let (kind, was_open) = (neighbour.kind, neighbour.kind.is_open());
+        let is_probe = segment.probe && segment.items.is_empty() && !segment.digest;
+        let is_reply = segment.echo.is_some() && neighbour.link.is_for_this_incarnation(segment);
+        let mut is_alert = is_probe && !was_open && !is_reply;
+        if let LinkKind::Backup(backup) = &mut neighbour.kind {
+            if has_restarted {
+                // A new incarnation starts again with version 0.
+                backup.peer_need = Need::default();
+            }
+            is_alert |= backup.peer_need.update(segment.need);
+            neighbour.apply_needs(was_open, own_position);
+            if !neighbour.kind.is_open() && !segment.missing.is_empty() {
+                // The neighbour's end is still open and waiting for items.
+                neighbour.link.ack_immediately();
+            }
+        }
+        let (is_below, position) = (neighbour.is_below(), neighbour.position);
+        let contact = &mut neighbour.contact;
+        contact.heard_at = now;
+        if is_reply {
+            contact.record_reply(now);
+        }
+        if contact.reach != reach || neighbour.kind != kind || is_reply && !was_open {
+            contact.reach = reach;
+            self.update_soon(now);
+        }
+        let was_probed = contact
+            .probed
+            .is_some_and(|(_, at)| now - at < REPLY_LIFETIME);
+        if is_alert && !was_probed && position < own_position && contact.reach.group != 0 {
+            // If the parent turns out to be down, this node will need the sender.
+            search::probe(now, position, neighbours);
+        }
+        let Some(above) = self.above.or(neighbours.parent().map(|_| 0)) else {
+            return;
+        };
+        if is_alert && self.alerted_at.is_none_or(|at| now - at >= ALERT_PAUSE) {
+            self.alerted_at = Some(now);
+            neighbours.touch(above).link.ping();
+        } else if is_alert || is_probe && is_below && neighbours[above].link.is_quiet() {
+            // The sender relies on this node's group, which an idle link may have left outdated.
+            neighbours.touch(above).link.ping_routinely(now);
+        }
+    }
+
+    /// Makes the next [`update`](BackupHubs::update) choose the links again.
+    pub(super) fn update_soon(&mut self, now: Instant) {
+        self.update_at = Some(now);
+    }
+
+    /// Chooses the backup links, and sends the probes that are due. Runs at the end of each turn.
+    pub(super) fn update(
+        &mut self,
+        now: Instant,
+        neighbours: &mut Neighbours<impl Item>,
+        is_busy: bool,
+        events: &mut Events,
+    ) {
+        if self.poll_timeout().is_none_or(|at| at > now) {
             return;
         }
-        self.needs_backup = needs_backup;
+        self.update_at = None;
+        self.close_dead_links(now, neighbours);
+        self.choose_above(now, neighbours);
+        let (mut reach, source) = self.choose_links(now, neighbours, events);
+        let mut scope = vec![source.is_none() && self.is_first; neighbours.ids().len()];
+        if let Some(source) = source {
+            reach::set_all(&mut scope, &neighbours[source].contact.reach.unreached);
+        }
+        let lost = self.find_lost(now, neighbours);
+        reach::set_all(&mut scope, &lost);
+        scope[neighbours.own_position()] = false;
+        let mut unreached = scope.clone();
+        for neighbour in neighbours.all() {
+            unreached[neighbour.position] &= !neighbour.is_in_contact();
+        }
+        reach.unreached = reach::to_ranges(&unreached, neighbours.limits());
 
-        let backup_hub = find_backup_hub(neighbours);
+        let has_new_group = (reach.group, &reach.joined) != (self.reach.group, &self.reach.joined);
+        let uses_backup = reach.group != 0 || self.above.is_some_and(|above| above != 0);
+        let delay = match neighbours.parent() {
+            Some(_) if is_busy => BUSY_DELAY,
+            // The replies to the first node's probes will shrink the scope. Wait for that news.
+            Some(parent) if reach.group != 0 => parent.link.loss_delay() + NEWS_DELAY,
+            _ => Duration::ZERO,
+        };
+        self.announce(now, neighbours, (reach, lost), has_new_group);
+        self.search
+            .set_scope(now, scope, (has_new_group, uses_backup), delay);
+        let (is_cut_off, is_first) = (!self.reach.includes_root(), self.is_acting_hub());
+        self.search
+            .handle_timeout(now, neighbours, is_cut_off, is_first);
+    }
+
+    /// Closes the backup links to unreachable neighbours, and forgets outdated replies.
+    fn close_dead_links(&self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
+        let own_position = neighbours.own_position();
         for index in neighbours.backup_indices() {
             let neighbour = &mut neighbours[index];
-            let LinkKind::Backup(backup) = &mut neighbour.kind else {
-                continue;
-            };
-            let link = &mut neighbour.link;
-            // Without a backup hub, this node needs every link that it can open.
-            let is_useful = needs_backup && backup_hub.is_none_or(|hub| hub == index);
-            if backup.is_open() && link.is_suspect() {
-                // The neighbour is unresponsive, so the link is useless to both ends.
-                backup.release();
+            if !self.search.is_in_scope(neighbour.position) {
+                let contact = &mut neighbour.contact;
+                contact.replied_at.take_if(|at| now - *at >= REPLY_LIFETIME);
+                contact
+                    .probed
+                    .take_if(|(_, at)| now - *at >= REPLY_LIFETIME);
+            }
+            if let LinkKind::Backup(backup) = &mut neighbour.kind
+                && neighbour.contact.unreachable_since.take().is_some()
+            {
+                backup.own_need.end();
                 backup.peer_need.suspend();
-                link.close();
-                if is_useful {
-                    // The neighbour may be missing an item, so this node keeps trying.
-                    backup.is_opening = true;
-                    link.probe_before_sync();
-                }
-            } else if backup.is_wanted() && !is_useful {
-                let was_needed = backup.own_need.is_active();
-                backup.release();
-                if !backup.is_open() {
-                    link.close();
-                }
-                if was_needed {
-                    // The ack tells the neighbour that the link is no longer needed.
-                    link.ack_immediately();
-                }
-            } else {
-                continue;
-            }
-            neighbours.touch(index);
-        }
-
-        if let Some(hub) = backup_hub.filter(|_| needs_backup) {
-            // The link may be open at this end only, if the message that closed it was dropped.
-            neighbours.touch(hub).link.begin_watch(now);
-        }
-
-        let was_backup_hub = self.is_backup_hub;
-        self.is_backup_hub = is_needed_by_later_node(neighbours);
-        if self.is_backup_hub && !was_backup_hub {
-            self.alert_later_nodes(neighbours);
-        }
-
-        if !needs_backup || backup_hub.is_some() {
-            self.search_at = None;
-        } else if self.search_at.is_none_or(|at| at <= now) {
-            self.continue_search(now, neighbours);
-        }
-    }
-
-    /// Probes all later nodes until they reply, prompting each to check on its parent. If this node
-    /// needs a backup hub itself, it also opens backup links to them.
-    pub(super) fn alert_later_nodes(&self, neighbours: &mut Neighbours<impl Item>) {
-        for position in neighbours.own_position() + 1..neighbours.ids().len() {
-            if neighbours.at(position).is_none_or(|n| !n.kind.is_open()) {
-                self.open_link(position, neighbours);
+                (neighbour.contact.replied_at, neighbour.contact.probed) = (None, None);
+                neighbours.touch(index).apply_needs(true, own_position);
             }
         }
     }
 
-    /// Probes the next group of nodes in the search for a backup hub, and schedules the group
-    /// after that.
-    ///
-    /// After the last group the search starts again, because a node that did not reply may be
-    /// reachable by then.
-    fn continue_search(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
-        let (own, nodes) = (neighbours.own_position(), neighbours.ids().len());
-        let hub = neighbours[0].position;
-        let is_new_search = self.search_at.is_none() || self.searched == nodes;
-        let start = if is_new_search {
-            // Skip the parent, which is usually the first node.
-            usize::from(hub == 0)
-        } else {
-            self.searched
+    /// Chooses the node above this one: the parent, or else an earlier node with a working link.
+    fn choose_above(&mut self, now: Instant, neighbours: &Neighbours<impl Item>) {
+        let Some(parent) = neighbours.parent() else {
+            return;
         };
-        // Groups double in size until they reach this node; all later nodes form the last group.
-        let end = if start < own {
-            own.min((start * 2).max(1))
-        } else {
-            nodes
+        let can_serve = |index: &usize| {
+            let neighbour = &neighbours[*index];
+            let is_earlier = neighbour.position < neighbours.own_position();
+            is_earlier && (neighbour.kind.is_open() || has_replied(now, neighbour))
         };
-        for position in (start..end).filter(|position| ![own, hub].contains(position)) {
-            self.open_link(position, neighbours);
+        let current = self.above.filter(|above| *above != 0);
+        let above = if parent.contact.unreachable_since.is_some() {
+            current
+                .into_iter()
+                .chain(neighbours.backup_indices())
+                .find(can_serve)
+        } else {
+            Some(0)
+        };
+        if above.is_none() && !self.is_first {
+            self.search.start_stages(now);
+        } else if above != self.above {
+            self.search.end_stages();
         }
-        let pause = if end < nodes {
-            neighbours[0].link.loss_delay()
-        } else {
-            link::BACKOFF_CAP
-        };
-        self.searched = end;
-        self.search_at = Some(now + pause);
+        (self.above, self.is_first) = (above, above.is_none());
     }
 
-    /// Opens a backup link to the node at `position`: immediately if that node already needs it,
-    /// otherwise once it replies to a probe.
-    fn open_link(&self, position: usize, neighbours: &mut Neighbours<impl Item>) {
-        let name = neighbours.ids()[position].clone();
-        let Ok(index) = neighbours.find_or_add(&name) else {
-            return;
+    /// Opens the link to the backup hub and the bridges, and releases all other backup links.
+    /// Returns this node's groups, and the neighbour whose `unreached` applies to it.
+    fn choose_links(
+        &self,
+        now: Instant,
+        neighbours: &mut Neighbours<impl Item>,
+        events: &mut Events,
+    ) -> (Reach, Option<usize>) {
+        let own_position = neighbours.own_position();
+        let mut reach = match self.above {
+            Some(above) => neighbours[above].contact.reach.clone(),
+            None => Reach {
+                group: own_position,
+                ..Reach::default()
+            },
         };
-        let neighbour = &mut neighbours[index];
-        let LinkKind::Backup(backup) = &mut neighbour.kind else {
-            return;
-        };
-        if backup.is_wanted() {
-            return;
+        let (mut source, mut needed) = (self.above, Vec::from_iter(self.above));
+        // Bridges to the root's group come first, as they make the others unnecessary. Among
+        // equals, an open link is cheaper than a new one.
+        for (is_to_root, is_open) in [(true, true), (true, false), (false, true), (false, false)] {
+            for index in neighbours.backup_indices() {
+                let neighbour = &neighbours[index];
+                let other = &neighbour.contact.reach;
+                let replied_at = neighbour.contact.replied_at;
+                let is_working = if is_open {
+                    neighbour.kind.is_needed()
+                } else {
+                    // A node below this one only repeats what it last heard from here.
+                    !neighbour.is_below()
+                        && has_replied(now, neighbour)
+                        && replied_at.is_some_and(|at| self.search.is_current(at))
+                };
+                let is_useful = other.group < reach.group || other.includes_root();
+                let is_new = !reach.includes_root() && !reach.includes(other.group);
+                if (other.group == 0) == is_to_root && is_working && is_useful && is_new {
+                    reach.joined.push(other.group);
+                    needed.push(index);
+                    source = if is_to_root { Some(index) } else { source };
+                }
+            }
         }
-        if backup.is_open() {
-            backup.own_need.start();
-        } else {
-            // This sends only a probe. The digest follows when the node replies.
-            backup.is_opening = self.needs_backup;
-            backup.is_alerting = !self.needs_backup;
-            neighbour.link.probe_before_sync();
+        for index in neighbours.backup_indices() {
+            if needed.contains(&index) != neighbours[index].kind.is_needed() {
+                toggle_need(neighbours.touch(index), own_position, events);
+            }
         }
-        neighbours.touch(index);
+        (reach, source)
+    }
+
+    /// The children that have been unreachable for a round trip, with their own children, and those
+    /// that the hubs below have lost.
+    fn find_lost(&mut self, now: Instant, neighbours: &Neighbours<impl Item>) -> Ranges {
+        let mut is_lost = vec![false; neighbours.ids().len()];
+        for child in neighbours.tree().iter().filter(|n| !n.is_parent) {
+            // After a dropped message, the next probe usually gets through.
+            let since = child.contact.unreachable_since;
+            match since.map(|since| since + child.link.loss_delay()) {
+                Some(at) if at > now => self.update_at = Some(self.update_at.unwrap_or(at).min(at)),
+                Some(_) => {
+                    is_lost[child.position] = true;
+                    for leaf in neighbours.children_of(child.position) {
+                        is_lost[leaf] = true;
+                    }
+                }
+                None if child.contact.reach.unreached.0.is_empty() => {}
+                None => reach::set_all(&mut is_lost, &child.contact.reach.unreached),
+            }
+        }
+        reach::to_ranges(&is_lost, neighbours.limits())
+    }
+
+    /// Adopts the new state, and makes sure that the neighbours it concerns will hear of it.
+    fn announce(
+        &mut self,
+        now: Instant,
+        neighbours: &mut Neighbours<impl Item>,
+        (reach, lost): (Reach, Ranges),
+        has_new_group: bool,
+    ) {
+        for index in neighbours.indices() {
+            let neighbour = &neighbours[index];
+            let (old, new, is_news) = match neighbour.kind {
+                _ if neighbour.is_below() => {
+                    (&self.reach.unreached, &reach.unreached, has_new_group)
+                }
+                LinkKind::Tree => (&self.lost, &lost, false),
+                LinkKind::Backup(_) => continue,
+            };
+            if (is_news || old != new) && !neighbour.link.is_suspect() {
+                let link = &mut neighbours.touch(index).link;
+                link.ack_soon(now);
+                if is_news || !old.covers(new) {
+                    link.ack_by(now + NEWS_DELAY);
+                }
+            }
+        }
+        (self.reach, self.lost) = (reach, lost);
     }
 }
 
-/// Opens or closes a backup link after a segment has arrived on it. Does nothing on a tree
-/// link.
-///
-/// If the neighbour starts needing the link, or an earlier node sends a probe, the shared hub may
-/// be down, so this node pings its parent.
-pub(super) fn update_link<I: Item>(
-    neighbours: &mut Neighbours<I>,
-    from: usize,
-    segment: &Segment<I>,
-    has_restarted: bool,
-    events: &mut Events,
-) {
-    let own_position = neighbours.own_position();
-    let neighbour = &mut neighbours[from];
+/// Whether the neighbour has just shown that its link works in both directions.
+fn has_replied<I>(now: Instant, neighbour: &Neighbour<I>) -> bool {
+    let replied_at = neighbour.contact.replied_at;
+    replied_at.is_some_and(|at| now - at < REPLY_LIFETIME)
+}
+
+/// Starts or ends this node's need for a backup link, and tells the neighbour.
+fn toggle_need(neighbour: &mut Neighbour<impl Item>, own_position: usize, events: &mut Events) {
     let LinkKind::Backup(backup) = &mut neighbour.kind else {
         return;
     };
-    let link = &mut neighbour.link;
     let was_open = backup.is_open();
-    if has_restarted {
-        // A new incarnation starts again with version 0.
-        backup.peer_need = Need::default();
-    }
-    let is_new_need = backup.peer_need.update(segment.need);
-    // Only a segment addressed to this incarnation can answer its probe.
-    let is_reply = link.is_for_this_incarnation(segment);
-    backup.is_alerting &= !is_reply;
-    if backup.is_opening && is_reply {
-        backup.is_opening = false;
+    if backup.own_need.is_active() {
+        backup.own_need.end();
+    } else {
         backup.own_need.start();
         events.push(Event::StandIn(neighbour.id.clone()));
     }
-    let is_open = backup.is_open();
-    if is_open && !was_open {
-        // Both ends exchange digests first.
-        link.request_digest();
-        neighbour.sync_cause.get_or_insert(SyncCause::NewLink);
-    } else if was_open && !is_open {
-        link.close();
-    } else if !is_open && !backup.is_opening && !backup.is_alerting {
-        // A closed link replies to probes but keeps no other state.
-        link.close();
-        if !segment.missing.is_empty() {
-            // The neighbour's end is still open and waiting for items.
-            link.ack_immediately();
+    neighbour.apply_needs(was_open, own_position);
+    if was_open {
+        neighbour.link.ack_immediately();
+    }
+}
+
+impl<I: Item> Neighbour<I> {
+    /// Opens or closes a backup link according to who needs it, and points it away from that end.
+    fn apply_needs(&mut self, was_open: bool, own_position: usize) {
+        if !self.kind.is_open() {
+            // A closed link replies to probes but keeps no other state.
+            self.link.close();
+        } else if !was_open {
+            self.link.request_digest();
+            self.sync_cause.get_or_insert(SyncCause::NewLink);
         }
-    } else if !is_open && !link.is_suspect() {
-        // A late segment for an earlier incarnation has replaced the probe with a digest, which a
-        // closed link does not send.
-        link.probe_before_sync();
-    }
-    let is_alert = !was_open && segment.probe && neighbour.position < own_position;
-    if (is_new_need || is_alert) && neighbours.parent().is_some() {
-        neighbours.touch(0).link.ping();
-    }
-}
-
-/// The neighbour that serves as this node's backup hub: a responsive earlier node with an open
-/// link.
-fn find_backup_hub(neighbours: &Neighbours<impl Item>) -> Option<usize> {
-    neighbours.backup_indices().find(|&index| {
-        let neighbour = &neighbours[index];
-        let is_earlier = neighbour.position < neighbours.own_position();
-        is_earlier && neighbour.kind.is_open() && !neighbour.link.is_suspect()
-    })
-}
-
-/// Whether a later node uses this one as its backup hub.
-fn is_needed_by_later_node(neighbours: &Neighbours<impl Item>) -> bool {
-    neighbours.all()[neighbours.backup_indices()]
-        .iter()
-        .any(|neighbour| {
-            let is_later = neighbour.position > neighbours.own_position();
-            is_later && neighbour.kind.is_needed_by_peer()
-        })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::config::Config;
-    use crate::event::Level;
-    use crate::gossip::Gossip;
-
-    #[test]
-    fn late_segment_for_an_old_incarnation_does_not_stop_probing() {
-        for digest in [false, true] {
-            assert_eq!(probes_around_a_late_segment(digest), [0, 100]);
-        }
-    }
-
-    /// Returns the times at which a root probes the leaf of an unresponsive hub. A late segment
-    /// from the leaf, optionally with a `digest`, arrives at 100 ms.
-    fn probes_around_a_late_segment(digest: bool) -> Vec<u64> {
-        let config = Config {
-            epoch: 10,
-            hubs: Some(2),
-            ..Config::default()
+        let is_parent = match (self.kind.is_needed(), self.kind.is_needed_by_peer()) {
+            (true, false) => true,
+            (false, true) => false,
+            _ => self.position < own_position,
         };
-        let ids = ["n0", "n1", "n2", "n3"].map(String::from);
-        let mut gossip = Gossip::<i64>::new(&config, Instant::ZERO, "n0", &ids).unwrap();
-        let events = &mut Events::new(Level::Error);
-        // The root is not a neighbour of the other hub's leaf, n3.
-        gossip.backup_hubs.alert_later_nodes(&mut gossip.neighbours);
-        let late = Segment {
-            epoch: 3,
-            peer: 9,
-            una: 0,
-            offset: 0,
-            items: Vec::new(),
-            ack: 0,
-            ts: None,
-            echo: None,
-            held: 0,
-            waited: 0,
-            next: None,
-            digest,
-            end: None,
-            need: 0,
-            watch: false,
-            missing: Vec::new(),
-            probe: false,
-        };
-        let mut probes = Vec::new();
-        for millis in [0, 100, 200] {
-            let now = Instant::from_millis(millis);
-            if millis == 100 {
-                let handled = gossip.handle_segment(now, "n3", &late, events);
-                let delivery = handled.unwrap().unwrap();
-                if digest && gossip.needs_digest(delivery.from) {
-                    gossip.queue_missing_items(now, delivery.from, Vec::new());
-                }
-            }
-            gossip.end_turn(now, events);
-            while let Some((peer, segment)) = gossip.poll_transmit(events) {
-                probes.extend((peer == "n3" && segment.probe).then_some(millis));
-            }
+        if std::mem::replace(&mut self.is_parent, is_parent) != is_parent {
+            // The queued items were waiting for the other batch.
+            self.link.release();
         }
-        probes
     }
 }

@@ -15,9 +15,9 @@ use crate::item::Item;
 use crate::link::{RoundTrip, Segment};
 use crate::time::Instant;
 
-/// The `waited` value for retransmitted items, in milliseconds. It exceeds any latency target, so
-/// they count as late.
-const WAITED_IF_RESENT: u64 = 1 << 32;
+/// The `waited` value for items that are retransmitted or held up by a failover, in milliseconds.
+/// It exceeds any latency target, so they count as late.
+const WAITED_IF_LATE: u64 = 1 << 32;
 
 /// The flush schedules for both batches.
 #[derive(Clone, Debug)]
@@ -87,11 +87,6 @@ impl Batches {
         self.is_root && self.children_schedule.is_new()
     }
 
-    /// Called when a suspect replies, so that items delayed by a partition are batched together.
-    pub(super) fn handle_recovery(&mut self, now: Instant) {
-        self.children_schedule.handle_recovery(now);
-    }
-
     /// Aligns this node's flushes with its parent's, after a delta from the parent. `trip` is the
     /// round trip to the parent.
     pub(super) fn handle_parent_flush<I>(
@@ -124,7 +119,10 @@ impl Batches {
         if self.parent_schedule.depart(now) {
             release(Direction::Hub, neighbours, events);
         }
-        let network = || Network::of(neighbours.all().iter().map(|n| n.link.round_trip()));
+        let network = || {
+            let open = neighbours.all().iter().filter(|n| n.kind.is_open());
+            Network::of(open.map(|n| n.link.round_trip()))
+        };
         self.children_schedule.init_network(network);
         let flush_at = self.children_schedule.departs_at();
         if flush_at.is_some_and(|at| at <= now) {
@@ -147,9 +145,9 @@ impl Batches {
     }
 
     /// The `waited` field for a delta sent to `neighbour`, in milliseconds.
-    pub(super) fn waited<I>(&self, now: Instant, neighbour: &Neighbour<I>, is_resent: bool) -> u64 {
-        if neighbour.is_parent && is_resent {
-            WAITED_IF_RESENT
+    pub(super) fn waited<I>(&self, now: Instant, neighbour: &Neighbour<I>, is_late: bool) -> u64 {
+        if neighbour.is_parent && is_late {
+            WAITED_IF_LATE
         } else if neighbour.is_parent {
             as_millis(self.parent_schedule.waited(now))
         } else if neighbour.kind == LinkKind::Tree {

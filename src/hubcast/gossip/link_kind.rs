@@ -4,7 +4,7 @@
 pub enum LinkKind {
     /// An edge of the tree, which is always open.
     Tree,
-    /// A link between a node and its backup hub.
+    /// A link to a backup hub or across a bridge, or a candidate for one.
     Backup(BackupLink),
 }
 
@@ -15,12 +15,6 @@ impl LinkKind {
             LinkKind::Tree => true,
             LinkKind::Backup(backup) => backup.is_open(),
         }
-    }
-
-    /// Whether the link is open or is waiting for a reply to its probe.
-    pub fn is_wanted(self) -> bool {
-        let is_probed = |backup: BackupLink| backup.is_opening || backup.is_alerting;
-        self.is_open() || matches!(self, LinkKind::Backup(backup) if is_probed(backup))
     }
 
     pub fn is_needed(self) -> bool {
@@ -43,10 +37,6 @@ impl LinkKind {
 /// The state of a backup link. It is closed by default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BackupLink {
-    /// Whether this node has probed the neighbour and will open the link on a reply.
-    pub is_opening: bool,
-    /// Whether this node is probing the neighbour only to alert it.
-    pub is_alerting: bool,
     pub own_need: Need,
     pub peer_need: Need,
 }
@@ -54,17 +44,6 @@ pub struct BackupLink {
 impl BackupLink {
     pub fn is_open(self) -> bool {
         self.own_need.is_active() || self.peer_need.is_active()
-    }
-
-    /// Whether this node needs the link or is opening it.
-    pub fn is_wanted(self) -> bool {
-        self.is_opening || self.own_need.is_active()
-    }
-
-    /// Releases this end of the link. It stays open while the neighbour needs it.
-    pub fn release(&mut self) {
-        self.is_opening = false;
-        self.own_need.end();
     }
 }
 

@@ -26,9 +26,12 @@
 //! immediately probes all the others, since the whole network may have healed (`recovery.rs`).
 //!
 //! **Backup hubs** stand in for an unresponsive hub. `init` gives every node the same node list. A
-//! node whose parent stops responding probes the nodes ahead of it in that list, and the first to
-//! respond becomes its backup hub (`backup_hub.rs`). If a hub dies before forwarding some items,
-//! their sender notices within about two seconds (`handover.rs`).
+//! node whose parent stops responding probes the nodes ahead of it in that list (`search.rs`), and
+//! the first to respond becomes its backup hub. *Bridges* join the resulting groups, so items reach
+//! every node that working links lead to (`backup_hub.rs`). Under load, a node notices a dead hub
+//! as soon as a delta is overdue (`pulse.rs`), and otherwise within about two seconds of sending
+//! it an item (`handover.rs`). Before its first round-trip sample, it compares the hub with other
+//! nodes (`yardstick.rs`).
 //!
 //! **Watch.** While any of a hub's neighbours may be missing an item, a few others monitor the hub.
 //! If it dies, they notice, and the item still reaches every node (`watch.rs`).
@@ -53,13 +56,17 @@ mod catch_up;
 mod handover;
 mod link_kind;
 mod neighbours;
+mod pulse;
+mod reach;
 mod recovery;
 mod routes;
+mod search;
 #[cfg(test)]
 mod tests;
 pub mod timetable;
 pub mod tree;
 mod watch;
+mod yardstick;
 
 use std::time::Duration;
 
@@ -76,10 +83,13 @@ use batches::Batches;
 use catch_up::CatchUp;
 use handover::Handover;
 use link_kind::{BackupLink, LinkKind};
-use neighbours::{Neighbour, Neighbours};
+use neighbours::{Contact, Neighbour, Neighbours};
+use pulse::Pulse;
+pub(crate) use reach::Reach;
 pub use recovery::PROBE_INTERVAL;
 use recovery::Suspects;
 use watch::Watch;
+use yardstick::Yardstick;
 
 /// Rounds down to whole milliseconds, as on the wire.
 fn as_millis(time: Duration) -> u64 {
@@ -95,6 +105,8 @@ pub struct Gossip<I> {
     suspects: Suspects,
     watch: Watch,
     handover: Handover,
+    pulse: Pulse,
+    yardstick: Yardstick,
     backup_hubs: BackupHubs,
     /// The latency target: how long a value may take to reach all nodes.
     target: Duration,
@@ -153,6 +165,8 @@ impl<I: Item> Gossip<I> {
             suspects: Suspects::new(now),
             watch: Watch::new(&neighbours),
             handover: Handover::new(config.within),
+            pulse: Pulse::default(),
+            yardstick: Yardstick::default(),
             backup_hubs: BackupHubs::default(),
             neighbours,
             target: config.within,
@@ -171,6 +185,7 @@ impl<I: Item> Gossip<I> {
             let neighbour = self.neighbours.touch(index);
             neighbour.link.restart(epoch);
             neighbour.delayed.clear();
+            neighbour.contact = Contact::default();
             neighbour.sync_cause = has_caught_up.then_some(SyncCause::NewIncarnation);
             if neighbour.kind != LinkKind::Tree {
                 neighbour.kind = LinkKind::Backup(BackupLink::default());
@@ -179,6 +194,7 @@ impl<I: Item> Gossip<I> {
             }
         }
         self.watch = Watch::new(&self.neighbours);
+        (self.pulse, self.backup_hubs) = Default::default();
         self.catch_up = CatchUp::new(now, self.target, has_caught_up);
     }
 
@@ -334,6 +350,18 @@ impl<I: Item> Gossip<I> {
         segment: &Segment<I>,
         events: &mut Events,
     ) -> Result<Option<Delivery>, String> {
+        self.handle_segment_with_reach(now, src, segment, Reach::default(), events)
+    }
+
+    /// Like [`handle_segment`](Gossip::handle_segment), with what the sender says it reaches.
+    pub(crate) fn handle_segment_with_reach(
+        &mut self,
+        now: Instant,
+        src: &str,
+        segment: &Segment<I>,
+        reach: Reach,
+        events: &mut Events,
+    ) -> Result<Option<Delivery>, String> {
         let from = self.neighbours.find_or_add(src)?;
         let is_in_tree = self.neighbours.is_in_tree(from);
         let neighbour = self.neighbours.touch(from);
@@ -370,38 +398,42 @@ impl<I: Item> Gossip<I> {
         }
         if effects.healthy && is_in_tree {
             events.push(Event::Healthy(peer));
-            self.batches.handle_recovery(now);
             self.suspects.probe_all(now, &mut self.neighbours);
         }
         if had_earlier_incarnation {
             self.catch_up
                 .handle_earlier_incarnation(&mut self.neighbours);
         }
+        let trip = self.neighbours[from].link.round_trip();
+        if effects.trip.is_some() && trip.is_measured() {
+            self.yardstick.measure(trip.longest(), &mut self.neighbours);
+        }
         if self.is_parent(from) {
-            let link = &self.neighbours[from].link;
+            let link = &mut self.neighbours[from].link;
+            if !link.round_trip().is_measured() && link.has_lost_items() {
+                // The parent can send, but may be receiving nothing. Without a ping, only the
+                // timeout would reveal that, and it is still a guess.
+                link.ping();
+            }
             self.handover.handle_segment(now, segment, link);
             if !segment.items.is_empty() {
                 self.batches
                     .handle_parent_flush(now, segment, link.round_trip());
+                self.pulse
+                    .handle_delta(now, segment, link.round_trip(), self.target);
             }
         }
         if is_in_tree && segment.digest {
             self.catch_up.handle_digest(from, &mut self.neighbours);
         }
-        backup_hub::update_link(
+        self.backup_hubs.handle_segment(
+            now,
             &mut self.neighbours,
             from,
-            segment,
+            (segment, reach),
             effects.restarted,
-            events,
         );
-        let should_watch = watch::should_watch(
-            from,
-            segment,
-            &self.neighbours,
-            &self.suspects,
-            &self.backup_hubs,
-        );
+        let should_watch = segment.watch && self.neighbours[from].kind.is_open();
         self.neighbours[from].link.watch(now, segment, should_watch);
         Ok(Some(Delivery {
             from,
@@ -431,6 +463,7 @@ impl<I: Item> Gossip<I> {
             Route::Down(_) => neighbour.is_on_route(Route::All),
             route => neighbour.is_on_route(route),
         });
+        neighbour.has_missing_items = neighbour.kind != LinkKind::Tree && !items.is_empty();
         neighbour.link.queue_missing_items(now, items);
         for item in neighbour.delayed.drain(..) {
             neighbour.link.push(item);
@@ -465,20 +498,37 @@ impl<I: Item> Gossip<I> {
         self.batches.flush(now, neighbours, events);
         self.suspects.handle_timeout(now, neighbours);
         self.handover.handle_timeout(now, neighbours);
-        neighbours.handle_timeouts(now);
-        let has_lost_hub_below = self.suspects.add_new(now, neighbours, events);
-        self.catch_up.update(neighbours);
-        self.backup_hubs.update(now, neighbours);
-        if has_lost_hub_below {
-            // That hub's leaves may not have noticed that it is unresponsive.
-            self.backup_hubs.alert_later_nodes(neighbours);
+        if self.pulse.take_overdue(now) {
+            neighbours.touch(0).link.ping();
         }
+        if neighbours.parent().is_some() {
+            neighbours[0].link.allow_for_jitter(self.pulse.allowance());
+        }
+        neighbours.handle_timeouts(now);
+        self.yardstick
+            .handle_timeout(now, neighbours, self.pulse.allowance());
+        self.suspects.add_new(now, neighbours, events);
+        self.catch_up.update(neighbours);
+        if neighbours.note_unreachable(now, self.yardstick.is_measured()) {
+            self.backup_hubs.update_soon(now);
+        }
+        self.backup_hubs
+            .update(now, neighbours, self.pulse.is_busy(), events);
         self.watch.update(now, neighbours, &self.suspects);
         neighbours.end_turn();
     }
 
     /// The next segment to send, and its destination.
     pub fn poll_transmit(&mut self, events: &mut Events) -> Option<(&str, Segment<I>)> {
+        let (peer, segment, _) = self.poll_transmit_with_reach(events)?;
+        Some((peer, segment))
+    }
+
+    /// Like [`poll_transmit`](Gossip::poll_transmit), with what this node reaches.
+    pub(crate) fn poll_transmit_with_reach(
+        &mut self,
+        events: &mut Events,
+    ) -> Option<(&str, Segment<I>, Reach)> {
         let announcement = self.batches.announcement(self.now);
         while let Some(index) = self.neighbours.next_to_poll() {
             let neighbour = &mut self.neighbours[index];
@@ -497,7 +547,8 @@ impl<I: Item> Gossip<I> {
             let is_resent = link.stats().retransmitted > retransmitted;
             let resend_cause = link.resend_cause();
             if !segment.items.is_empty() {
-                segment.waited = self.batches.waited(self.now, neighbour, is_resent);
+                let is_late = std::mem::take(&mut neighbour.has_missing_items) || is_resent;
+                segment.waited = self.batches.waited(self.now, neighbour, is_late);
                 if !neighbour.is_parent && neighbour.kind == LinkKind::Tree {
                     segment.next = announcement;
                 }
@@ -523,7 +574,12 @@ impl<I: Item> Gossip<I> {
             }
             let is_standalone_ack = has_new_items && segment.items.is_empty();
             segment.watch = self.watch.ask(index, is_standalone_ack);
-            return Some((&self.neighbours[index].id, segment));
+            let neighbour = &self.neighbours[index];
+            return Some((
+                &neighbour.id,
+                segment,
+                self.backup_hubs.reach_for(neighbour),
+            ));
         }
         None
     }
@@ -560,6 +616,9 @@ impl<I: Item> Gossip<I> {
             self.catch_up.poll_timeout(),
             self.suspects.poll_timeout(),
             self.backup_hubs.poll_timeout(),
+            self.pulse.poll_timeout(),
+            self.yardstick
+                .poll_timeout(&self.neighbours, self.pulse.allowance()),
             self.handover.poll_timeout(&self.neighbours),
         ];
         timers.into_iter().flatten().min()

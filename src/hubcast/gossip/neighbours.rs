@@ -11,6 +11,7 @@ use std::ops::{Index, IndexMut, Range};
 use std::time::Duration;
 
 use super::link_kind::{BackupLink, LinkKind};
+use super::reach::Reach;
 use super::tree;
 use crate::config::Config;
 use crate::event::SyncCause;
@@ -25,16 +26,47 @@ pub(super) struct Neighbour<I> {
     pub(super) id: String,
     /// Its position in the node list.
     pub(super) position: usize,
-    /// Whether it is the parent in the tree or, on a backup link, the node with the lower position.
+    /// Whether it is the parent in the tree or, on a backup link, the end that the other needs.
     pub(super) is_parent: bool,
     pub(super) kind: LinkKind,
     pub(super) link: Link<I>,
+    pub(super) contact: Contact,
     /// Single-recipient items held while the link awaits the neighbour's digest.
     pub(super) delayed: Vec<I>,
+    /// Whether the next delta on a backup link has items that the digest showed to be missing.
+    pub(super) has_missing_items: bool,
     /// The reason to log for the next digest; `None` for a retry.
     pub(super) sync_cause: Option<SyncCause>,
     /// The deadline registered for this link in [`Neighbours::timers`], if any.
     timer: Option<Instant>,
+}
+
+/// What the [search](super::search) knows about a neighbour.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Contact {
+    /// What its latest segment said, and when that arrived.
+    pub(super) reach: Reach,
+    pub(super) heard_at: Instant,
+    /// When it was first and last probed, since it last entered the search's scope.
+    pub(super) probed: Option<(Instant, Instant)>,
+    /// The probes since its last reply.
+    unanswered: u32,
+    /// When it last echoed a timestamp, which shows that the link works both ways.
+    pub(super) replied_at: Option<Instant>,
+    pub(super) unreachable_since: Option<Instant>,
+}
+
+impl Contact {
+    pub(super) fn record_probe(&mut self, now: Instant) {
+        // One dropped probe should not send all the nodes below to look for it.
+        self.replied_at.take_if(|_| self.unanswered >= 2);
+        self.unanswered = self.unanswered.saturating_add(1);
+        self.probed = Some((self.probed.map_or(now, |(first, _)| first), now));
+    }
+
+    pub(super) fn record_reply(&mut self, now: Instant) {
+        (self.replied_at, self.unanswered) = (Some(now), 0);
+    }
 }
 
 impl<I> Neighbour<I> {
@@ -45,7 +77,9 @@ impl<I> Neighbour<I> {
             is_parent,
             kind,
             link,
+            contact: Contact::default(),
             delayed: Vec::new(),
+            has_missing_items: false,
             sync_cause: None,
             timer: None,
         }
@@ -53,6 +87,20 @@ impl<I> Neighbour<I> {
 
     pub(super) fn accepts_items(&self) -> bool {
         self.kind.is_open()
+    }
+
+    /// Whether it is a child, or needs a backup link to this node.
+    pub(super) fn is_below(&self) -> bool {
+        self.kind == LinkKind::Tree && !self.is_parent || self.kind.is_needed_by_peer()
+    }
+
+    /// Whether its link works, as far as this node knows.
+    pub(super) fn is_in_contact(&self) -> bool {
+        if self.kind.is_open() {
+            self.contact.unreachable_since.is_none()
+        } else {
+            self.contact.replied_at.is_some()
+        }
     }
 }
 
@@ -221,8 +269,13 @@ impl<I: Item> Neighbours<I> {
         self.own_position
     }
 
-    pub(super) fn hubs(&self) -> usize {
-        self.hubs
+    pub(super) fn limits(&self) -> &Limits {
+        &self.limits
+    }
+
+    /// The positions of a node's children.
+    pub(super) fn children_of(&self, position: usize) -> Vec<usize> {
+        tree::place(self.ids.len(), self.hubs, position).children
     }
 
     /// The position of a node's parent; `None` for the root.
@@ -287,6 +340,22 @@ impl<I: Item> Neighbours<I> {
         for &index in &self.touched {
             self.list[index].link.handle_timeout(now);
         }
+    }
+
+    /// Records which of the touched neighbours are unreachable. Returns whether that has changed.
+    ///
+    /// Unless some link `is_measured`, one timeout may mean only that the network is slow.
+    pub(super) fn note_unreachable(&mut self, now: Instant, is_measured: bool) -> bool {
+        let mut has_changed = false;
+        for &index in &self.touched {
+            let Neighbour { link, contact, .. } = &mut self.list[index];
+            let is_unreachable = link.has_timed_out(is_measured);
+            if is_unreachable != contact.unreachable_since.is_some() {
+                contact.unreachable_since = is_unreachable.then_some(now);
+                has_changed = true;
+            }
+        }
+        has_changed
     }
 
     /// Queues the touched links for polling.

@@ -59,15 +59,13 @@ impl Suspects {
         &self.indices
     }
 
-    /// Adds the touched neighbours whose links have become suspect. Returns whether one of them
-    /// is a hub below this node.
+    /// Adds the touched neighbours whose links have become suspect.
     pub(super) fn add_new(
         &mut self,
         now: Instant,
         neighbours: &Neighbours<impl Item>,
         events: &mut Events,
-    ) -> bool {
-        let mut has_lost_hub_below = false;
+    ) {
         for &index in neighbours.touched() {
             let neighbour = &neighbours[index];
             let link = &neighbour.link;
@@ -76,19 +74,16 @@ impl Suspects {
             }
             self.changed_at = now;
             if neighbours.is_in_tree(index) {
-                has_lost_hub_below |=
-                    !neighbour.is_parent && neighbour.position < neighbours.hubs();
                 let awaited = if link.needs_sync() {
                     Awaited::Digest
                 } else {
                     Awaited::Ack
                 };
-                let time = as_millis(now - link.awaiting_since().unwrap_or(now));
+                let time = as_millis(now - link.unanswered_since().unwrap_or(now));
                 events.push(Event::NoAnswer(neighbour.id.clone(), awaited, time));
                 events.push(Event::Suspect(neighbour.id.clone(), link.unacked()));
             }
         }
-        has_lost_hub_below
     }
 
     /// Removes a neighbour that has replied, if it was a suspect.
@@ -106,12 +101,12 @@ impl Suspects {
         }
     }
 
-    /// Starts the timer for round-robin probes if this node `is_hub`, and stops it when there are
-    /// no suspects.
+    /// Starts the timer for round-robin probes if this node `is_hub` and has suspects, and stops it
+    /// otherwise.
     pub(super) fn schedule_probe(&mut self, now: Instant, is_hub: bool) {
-        if self.indices.is_empty() {
+        if self.indices.is_empty() || !is_hub {
             self.probe_at = None;
-        } else if is_hub {
+        } else {
             let outage = now - self.changed_at;
             let interval = (outage / MAX_OUTAGE_RATIO).clamp(PROBE_INTERVAL, link::BACKOFF_CAP);
             self.probe_at.get_or_insert(now + interval);
@@ -127,11 +122,12 @@ impl Suspects {
         if self.probe_at.take_if(|at| *at <= now).is_none() {
             return;
         }
-        // A probe restarts its link's timer, and a parent counts as unreachable only once that
-        // timer expires. Until then, the round robin skips the parent.
+        // A probe restarts its link's timer, and a parent or a routine ping may need that timer to
+        // expire once more. Until then, the round robin skips the link.
         let needs_probe = |index: &&usize| {
             let neighbour = &neighbours[**index];
-            !neighbour.is_parent || neighbour.link.is_unreachable()
+            neighbour.contact.unreachable_since.is_some()
+                || !neighbour.is_parent && neighbour.link.has_timed_out(true)
         };
         let mut suspects = self.indices.iter().filter(needs_probe);
         let first = suspects.clone().next();

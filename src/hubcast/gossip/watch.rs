@@ -12,17 +12,14 @@
 //! 3. A guard that gets no such ack pings the hub. If the hub does not reply, the guard searches
 //!    for a [backup hub](super::backup_hub), and digests reveal who is missing what.
 //!
-//! Some nodes watch without being asked: a node watches its backup hub, and the root watches the
-//! leaves of an unresponsive hub. A node that watches a tree neighbour asks for guards of its own,
-//! so two deaths in a row are noticed.
+//! A node that watches a tree neighbour asks for guards of its own, so two deaths in a row are
+//! noticed.
 
 use std::collections::BTreeSet;
 
-use super::backup_hub::BackupHubs;
 use super::neighbours::{Neighbour, Neighbours};
 use super::recovery::Suspects;
 use crate::item::Item;
-use crate::link::Segment;
 use crate::time::Instant;
 
 /// The maximum number of guards. Each costs one ack when the load stops.
@@ -88,7 +85,6 @@ impl Watch {
         neighbours: &mut Neighbours<impl Item>,
         suspects: &Suspects,
     ) {
-        unwatch_children_of_recovered_hubs(neighbours, suspects);
         let mut has_lost_guard = false;
         for &index in neighbours.touched() {
             let neighbour = &neighbours[index];
@@ -98,7 +94,7 @@ impl Watch {
             // keep watching.
             let is_parent_of_hub = neighbours.is_in_tree(index) && neighbours.children() > 0;
             let is_unreachable_parent = neighbour.is_parent && is_suspect && !is_parent_of_hub;
-            let is_ignored = !neighbour.kind.is_wanted() || is_unreachable_parent;
+            let is_ignored = !neighbour.kind.is_open() || is_unreachable_parent;
             // This node may be the neighbour's only watcher, so it needs guards itself. Backup
             // links are excluded, or two nodes would watch each other forever.
             let is_watching = neighbours.is_in_tree(index) && neighbour.link.is_watching();
@@ -151,55 +147,4 @@ fn choose_guards(neighbours: &Neighbours<impl Item>) -> BTreeSet<usize> {
         .filter(|&index| can_watch(&neighbours[index]))
         .take(MAX_GUARDS)
         .collect()
-}
-
-/// Whether to watch a neighbour after receiving this segment. True if any of these holds:
-///
-/// - The segment asks for a watch and the link is open.
-/// - The neighbour is this node's backup hub, no matter who opened the link.
-/// - The neighbour is a leaf whose hub this node cannot reach. The leaf may still reach that hub,
-///   which could die later. Each ping makes the leaf ping its hub.
-pub(super) fn should_watch<I: Item>(
-    index: usize,
-    segment: &Segment<I>,
-    neighbours: &Neighbours<I>,
-    suspects: &Suspects,
-    backup_hubs: &BackupHubs,
-) -> bool {
-    let Neighbour { kind, position, .. } = &neighbours[index];
-    let is_asked = segment.watch && kind.is_open();
-    if neighbours.is_in_tree(index) {
-        return is_asked;
-    }
-    let is_backup_hub =
-        backup_hubs.needs_backup() && kind.is_open() && *position < neighbours.own_position();
-    let has_lost_hub = || {
-        let hub = neighbours.parent_of(*position);
-        let mut suspects = suspects.indices().range(neighbours.tree_indices());
-        suspects.any(|&suspect| Some(neighbours[suspect].position) == hub)
-    };
-    is_asked || is_backup_hub || kind.is_needed() || neighbours.children() > 0 && has_lost_hub()
-}
-
-/// Stops watching the children of each suspect hub that has just replied. The next ping would end
-/// the watch too, but after a long outage it is minutes away.
-fn unwatch_children_of_recovered_hubs(neighbours: &mut Neighbours<impl Item>, suspects: &Suspects) {
-    let recovered: Vec<usize> = neighbours
-        .touched()
-        .range(neighbours.tree_indices())
-        .filter(|&&index| {
-            suspects.indices().contains(&index) && !neighbours[index].link.is_suspect()
-        })
-        .map(|&index| neighbours[index].position)
-        .collect();
-    if recovered.is_empty() {
-        return;
-    }
-    for index in neighbours.backup_indices() {
-        let hub = neighbours.parent_of(neighbours[index].position);
-        // An open link may be watched for other reasons; that watch ends when it closes.
-        if !neighbours[index].kind.is_open() && hub.is_some_and(|hub| recovered.contains(&hub)) {
-            neighbours.touch(index).link.end_watch();
-        }
-    }
 }

@@ -3,6 +3,7 @@
 //! Links, gossip and the replicated log carry items without knowing which workload created them.
 //! The public types are exported from [`workload`](crate::workload).
 
+pub(crate) mod buckets;
 mod crc32;
 mod effects;
 pub mod interval_set;
@@ -10,6 +11,7 @@ mod name;
 pub mod verbatim;
 
 use crate::json::{self, Json};
+pub use buckets::Buckets;
 pub use crc32::crc32;
 pub use effects::{Effects, NodeInfo};
 pub use name::Name;
@@ -112,6 +114,13 @@ impl Ranges {
     pub(crate) fn contains(&self, value: i64) -> bool {
         let index = self.0.partition_point(|(_, last)| *last < value);
         self.0.get(index).is_some_and(|(first, _)| *first <= value)
+    }
+
+    /// Whether each of the other's ranges lies within one of these.
+    pub(crate) fn covers(&self, other: &Ranges) -> bool {
+        let covers =
+            |(first, last): &(i64, i64)| self.0.iter().any(|own| own.0 <= *first && *last <= own.1);
+        other.0.iter().all(covers)
     }
 }
 

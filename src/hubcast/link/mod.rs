@@ -55,8 +55,7 @@
 //!   one round trip, then two, and so on up to [`BACKOFF_CAP`].
 //! - **An overdue ack.** A segment arrives more than a round trip after some items were sent, yet
 //!   does not acknowledge them (RFC 9002, 6.1.2). Before the first round-trip sample, the threshold
-//!   is 250 ms and the items are retransmitted with a *ping*: a probe that must be answered within
-//!   the latency target.
+//!   is 250 ms.
 //! - **A timeout.** Nothing comes back within the *retransmission timeout*: the longest expected
 //!   round trip, as [measured](RoundTrip), plus the ack delay (RFC 6298).
 //!
@@ -75,7 +74,8 @@
 //!
 //! Detection takes time, and retransmissions can be lost too. So after a loss, the next deltas also
 //! repeat the items in flight, provided that costs no extra message. This fills a gap before it is
-//! reported (*redundancy*, as in RFC 2198 for audio).
+//! reported (*redundancy*, as in RFC 2198 for audio). On a jittery link, every segment does so,
+//! because it may overtake the earlier ones.
 //!
 //! # Incarnations
 //!
@@ -451,7 +451,12 @@ impl<I: Item> Link<I> {
     /// timeouts are therefore required, unless this node requested an immediate reply. A
     /// [watch](Link::watch) ping also requires two.
     pub fn is_unreachable(&self) -> bool {
-        let is_reliable = self.round_trip.is_measured() || self.has_open_request();
+        self.has_timed_out(self.round_trip.is_measured() || self.has_open_request())
+    }
+
+    /// Like [`is_unreachable`](Link::is_unreachable), if the caller knows whether the timeout
+    /// `is_reliable`.
+    pub(crate) fn has_timed_out(&self, is_reliable: bool) -> bool {
         let required = if is_reliable && !self.prober.is_watch_ping() {
             1
         } else {
@@ -761,8 +766,14 @@ impl<I: Item> Link<I> {
             .outgoing
             .count_sendable(self.window_bytes(), &self.limits);
         // During the grace period the link is congested or down, so sending more would not help.
-        if count == 0 || self.grace_until.is_some() {
+        if self.grace_until.is_some() {
             return None;
+        }
+        if count == 0 {
+            // An ack is a message anyway, so it may as well carry the items in flight.
+            let is_free = self.ack.is_due && !self.is_echo_wanted && una < nxt;
+            let repeats = is_free && self.round_trip.has_jitter() && self.use_redundancy(0);
+            return repeats.then(|| self.send(now, una, nxt));
         }
         if let Some(notice) = self.announce(now, nxt, nxt + count) {
             return Some(notice);

@@ -33,6 +33,10 @@ pub struct Prober {
 }
 
 impl Prober {
+    pub(super) fn asked_at(&self) -> Option<Instant> {
+        self.asked_at
+    }
+
     pub fn is_pinging(&self) -> bool {
         self.is_pinging
     }
@@ -101,6 +105,38 @@ impl<I: Item> Link<I> {
     /// Sends a probe to check whether the neighbour is still reachable.
     pub fn ping(&mut self) {
         self.prober.ping(self.is_suspect());
+    }
+
+    /// Like [`ping`](Link::ping), but patient: it is repeated for an ack delay, and it then takes two
+    /// timeouts to make the neighbour unreachable.
+    pub(crate) fn ping_routinely(&mut self, now: Instant) {
+        if self.prober.is_pinging || self.is_suspect() {
+            return;
+        }
+        self.ping();
+        self.prober.is_watch_ping = self.outgoing.flights.is_empty();
+        self.congested_until = self.congested_until.max(now + self.ack_delay);
+    }
+
+    /// When the open ping was sent, unless it is routine or its timer has already expired.
+    pub(crate) fn pinged_at(&self) -> Option<Instant> {
+        let prober = &self.prober;
+        let is_waiting = !self.is_suspect() && self.grace_until.is_none();
+        prober
+            .asked_at
+            .filter(|_| prober.is_pinging && !prober.is_watch_ping && is_waiting)
+    }
+
+    /// Gives the open ping, if any, a grace period of `extra` beyond the usual round trip.
+    pub(crate) fn allow_for_jitter(&mut self, extra: Duration) {
+        if let Some(at) = self.pinged_at() {
+            self.congested_until = self.congested_until.max(at + self.loss_delay() + extra);
+        }
+    }
+
+    /// Sends one ack that asks for a reply. No timer runs, so it is not retransmitted.
+    pub(crate) fn request_echo(&mut self) {
+        (self.ack.is_due, self.is_echo_wanted) = (true, true);
     }
 
     /// How long a watched neighbour may be silent before it is pinged.

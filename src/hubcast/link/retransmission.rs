@@ -51,6 +51,10 @@ impl fmt::Display for ResendCause {
     }
 }
 
+/// Redundancy for jitter may make a delta this many times larger. A busy link, with many small
+/// deltas in flight, would otherwise send each item hundreds of times.
+const MAX_JITTER_COPIES: u64 = 16;
+
 impl<I: Item> Link<I> {
     /// Marks the link as healthy, and restarts the retransmission timer if more replies are
     /// outstanding (RFC 6298, 5.2 and 5.3). Returns whether the link was suspect.
@@ -72,7 +76,7 @@ impl<I: Item> Link<I> {
 
     /// Handles a retransmission timeout: probes, and marks the link suspect unless it is in a grace
     /// period.
-    pub(super) fn handle_silence(&mut self, now: Instant) {
+    pub(crate) fn handle_silence(&mut self, now: Instant) {
         if !self.is_suspect() {
             self.prober.cause = ResendCause::Timeout;
             let until = self.congested_until.max(now + self.grace_period());
@@ -131,6 +135,11 @@ impl<I: Item> Link<I> {
             .or(self.prober.sent_at)
     }
 
+    /// Like [`awaiting_since`](Link::awaiting_since), but from the first of several probes.
+    pub(crate) fn unanswered_since(&self) -> Option<Instant> {
+        self.prober.asked_at().or(self.awaiting_since())
+    }
+
     /// When the oldest items in flight were last sent.
     pub(crate) fn in_flight_since(&self) -> Option<Instant> {
         self.outgoing.flights.front().map(|flight| flight.sent_at)
@@ -162,8 +171,7 @@ impl<I: Item> Link<I> {
         self.round_trip.sample(now - start, was_suspect);
         if !self.round_trip.is_measured() {
             // The sample was implausible. Take another to see if the network really is that slow.
-            self.ack.is_due = true;
-            self.is_echo_wanted = true;
+            self.request_echo();
         }
         if !was_measured && !self.has_open_request() {
             // The running timer was set from a guess.
@@ -255,13 +263,11 @@ impl<I: Item> Link<I> {
             is_overdue &= !is_missing;
             start = flight.end;
         }
-        if !self.round_trip.is_measured()
-            && self.outgoing.flights.iter().any(|flight| flight.is_lost)
-        {
-            // The neighbour can send, but may be receiving nothing. Without a ping, only the
-            // timeout would reveal that, and it is still a guess.
-            self.ping();
-        }
+    }
+
+    /// Whether some items are waiting to be retransmitted.
+    pub(crate) fn has_lost_items(&self) -> bool {
+        self.outgoing.first_lost_range().is_some()
     }
 
     /// How old an unacknowledged item must be to count as lost. Also the minimum interval between
@@ -308,6 +314,11 @@ impl<I: Item> Link<I> {
         self.ack.deadline.get_or_insert(now + self.ack_delay);
     }
 
+    /// Sends an ack by `deadline`, unless another segment carries it first.
+    pub(crate) fn ack_by(&mut self, deadline: Instant) {
+        self.ack.deadline = Some(self.ack.deadline.unwrap_or(deadline).min(deadline));
+    }
+
     /// Sends an ack now, on its own if there are no items to send.
     pub fn ack_immediately(&mut self) {
         self.ack.is_due = true;
@@ -348,12 +359,14 @@ impl<I: Item> Link<I> {
     /// Decides whether the next delta, with `count` new items, also carries a copy of the in-flight
     /// items. Call it once per delta.
     pub(super) fn use_redundancy(&mut self, count: u64) -> bool {
-        if self.redundant_deltas == 0 {
-            return false;
-        }
-        self.redundant_deltas -= 1;
         let una = self.outgoing.una;
         let total = self.outgoing.nxt() - una + count;
+        // On a jittery network, a later segment often overtakes a slow one.
+        let is_cheap = count == 0 || total <= count * MAX_JITTER_COPIES;
+        if self.redundant_deltas == 0 && !(self.round_trip.has_jitter() && is_cheap) {
+            return false;
+        }
+        self.redundant_deltas = self.redundant_deltas.saturating_sub(1);
         let (outgoing, limits) = (&self.outgoing, &self.limits);
         !limits.is_exceeded(Limit::RedundantItems, total as usize)
             && !limits.is_exceeded(Limit::RedundantBytes, outgoing.bytes(una, una + total))
@@ -361,17 +374,14 @@ impl<I: Item> Link<I> {
     }
 
     /// The retransmission timeout: the longest expected round trip plus the neighbour's ack delay,
-    /// which pings and sync requests skip. The timeout doubles each time (RFC 6298, 5.5), up to
-    /// [`BACKOFF_CAP`].
+    /// which sync requests skip, and pings do once the link is measured. The timeout doubles each
+    /// time (RFC 6298, 5.5), up to [`BACKOFF_CAP`].
     pub(super) fn timeout(&self) -> Duration {
-        let timeout = if self.prober.is_pinging() && !self.round_trip.is_measured() {
-            // On a network that can meet the latency target, the reply arrives within it.
-            latency_target(self.ack_delay).max(self.loss_delay())
-        } else if self.has_open_request() {
+        let is_guess = !self.round_trip.is_measured();
+        let timeout = if self.has_open_request() && !(is_guess && self.prober.is_pinging()) {
             self.round_trip.longest()
         } else {
             // Without a sample, allow for any round trip that can meet the latency target.
-            let is_guess = !self.round_trip.is_measured();
             let allowed = latency_target(self.ack_delay) * u32::from(is_guess);
             self.round_trip.longest().max(allowed) + self.ack_delay
         };

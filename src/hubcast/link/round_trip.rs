@@ -90,6 +90,11 @@ impl RoundTrip {
         self.deviation * 4
     }
 
+    /// Whether the round trips vary by more than half of their mean.
+    pub(crate) fn has_jitter(&self) -> bool {
+        self.variation() > self.smoothed / 2
+    }
+
     /// How long to wait for a reordered message: the variation, but at least 10 ms.
     pub fn reordering_window(&self) -> Duration {
         self.variation().max(GRANULARITY)

@@ -51,8 +51,8 @@ pub struct Segment<I> {
     /// Omitted until those items are queued. In other segments: the new end, if new items have
     /// overtaken them.
     pub end: Option<u64>,
-    /// On a backup link: a version number that is odd while the sender needs the link. One node is
-    /// then the other's backup hub. The number is incremented on each change, so a lower number
+    /// On a backup link: a version number that is odd while the sender needs the link. The receiver
+    /// is then its backup hub, or the far end of a bridge. The number is incremented on each change, so a lower number
     /// marks a late segment. Omitted when 0.
     pub need: u64,
     /// Whether the receiver must watch the sender, because another of the sender's neighbours may

@@ -26,13 +26,13 @@ use crate::cluster::{Census, ClusterError, ClusterId, Verdict};
 use crate::config::Config;
 use crate::consensus::MAX_VOTERS;
 use crate::event::{self, Event, Events};
-use crate::gossip::Gossip;
-use crate::item::{Digest, Effects, Item, NodeInfo, Route};
+use crate::gossip::{Gossip, Reach};
+use crate::item::{Buckets, Digest, Effects, Item, NodeInfo, Route};
 use crate::journal::{self, Disk, Header, Journal, RecoveredState};
 use crate::json::Json;
 use crate::limits::Limits;
 use crate::link::{self, Link, LinkState, RoundTrip, Segment};
-use crate::message::{self, BYTE_ORDER_MARK, Message, Refusal};
+use crate::message::{self, BYTE_ORDER_MARK, Fields, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{Workload, echo};
 
@@ -490,15 +490,21 @@ impl<W: Workload> Running<W> {
         {
             return true;
         }
-        let Some((peer, segment)) = self.gossip.poll_transmit(&mut self.core.events) else {
+        let Some((peer, segment, reach)) =
+            self.gossip.poll_transmit_with_reach(&mut self.core.events)
+        else {
             return false;
         };
         let start = out.len();
         message::write(out, &self.id, peer, |body| {
             segment.write(body);
+            reach.write(body);
             write_cluster(&self.core.workload, body);
             if segment.digest {
                 self.core.workload.digest().write(body.field("have"));
+                if let Some(buckets) = self.core.workload.buckets() {
+                    buckets.write(body.field("buckets"));
+                }
             }
         });
         if segment.digest {
@@ -572,10 +578,13 @@ impl<W: Workload> Running<W> {
         let segment = Segment::read(kind, message.body)?;
         let read_digest = || (message.body).read("have", W::Digest::WHAT, W::Digest::read);
         let digest = segment.digest.then(read_digest).transpose()?;
+        let buckets = read_buckets(segment.digest, message.body)?;
+        let reach = Reach::read(message.body)?;
         self.raise_epoch_above(now, message.src, segment.peer);
 
         let events = &mut self.core.events;
-        let result = (self.gossip).handle_segment(now, message.src, &segment, events);
+        let result =
+            (self.gossip).handle_segment_with_reach(now, message.src, &segment, reach, events);
         let delivery = match result {
             Ok(Some(delivery)) => delivery,
             // Stale segment.
@@ -609,7 +618,10 @@ impl<W: Workload> Running<W> {
         if let Some(digest) = digest
             && self.gossip.needs_digest(delivery.from)
         {
-            let missing = self.core.workload.missing(&digest);
+            let missing = match &buckets {
+                Some(buckets) => self.core.workload.missing_from_buckets(&digest, buckets),
+                None => self.core.workload.missing(&digest),
+            };
             self.gossip.queue_missing_items(now, delivery.from, missing);
         }
         self.spread(now, created_items);
@@ -663,6 +675,14 @@ impl<W: Workload> Core<W> {
     }
 }
 
+/// Reads the hashes that may come with a digest.
+fn read_buckets(has_digest: bool, body: Fields<'_>) -> Result<Option<Buckets>, String> {
+    let read = || body.read("buckets", Buckets::WHAT, Buckets::read);
+    (has_digest && body.get("buckets").is_some())
+        .then(read)
+        .transpose()
+}
+
 fn reply_error(request: &Message<'_>, refusal: &Refusal, mut effects: Effects<'_, ()>) {
     effects.reply(request, "error", |body| {
         body.count("code", refusal.code as u8);
@@ -687,8 +707,7 @@ fn mean_round_trip(trips: &[&RoundTrip]) -> Option<Duration> {
         .iter()
         .filter(|rtt| rtt.is_measured() || !has_sample)
         .map(|rtt| {
-            let has_jitter = rtt.variation() > rtt.smoothed() / 2;
-            if has_jitter {
+            if rtt.has_jitter() {
                 rtt.smoothed() + rtt.variation()
             } else {
                 rtt.smoothed()

@@ -19,8 +19,9 @@
 //! A non-integer `message` is rejected. Maelstrom sends none, and only integers compress into
 //! ranges, where a million take a few bytes.
 
+use crate::item::buckets::mix;
 use crate::item::interval_set::IntervalSet;
-use crate::item::{Effects, Ranges, Run};
+use crate::item::{Buckets, Effects, Ranges, Run};
 use crate::limits::{Limit, Limits};
 use crate::message::{Message, Refusal};
 use crate::workload::listing::Listing;
@@ -73,6 +74,15 @@ impl<const G_SET: bool> Set<G_SET> {
     pub fn values(&self) -> &IntervalSet {
         &self.values
     }
+}
+
+fn hash_values(values: &[i64]) -> Buckets {
+    let mut buckets = Buckets::new(values.len());
+    for value in values {
+        let key = mix(*value as u64);
+        buckets.add(key, mix(key));
+    }
+    buckets
 }
 
 impl<const G_SET: bool> Workload for Set<G_SET> {
@@ -134,9 +144,8 @@ impl<const G_SET: bool> Workload for Set<G_SET> {
         self.limits = limits.clone();
     }
 
-    /// Dense values need few ranges, so the limit is rarely reached. For sparse values, a complete
-    /// digest would be as long as the values themselves. (A Merkle tree or a Bloom filter would be
-    /// shorter, but is not worth the extra code here.)
+    /// The lowest ranges. Dense values need few, but for sparse ones a complete list would be
+    /// longer than the values themselves.
     fn digest(&self) -> Ranges {
         let count = self
             .limits
@@ -146,6 +155,21 @@ impl<const G_SET: bool> Workload for Set<G_SET> {
 
     fn missing(&self, have: &Ranges) -> Vec<i64> {
         self.values.without(&have.0)
+    }
+
+    /// Hashes of the values above the digest's ranges.
+    fn buckets(&self) -> Option<Buckets> {
+        let rest = self.values.without(&self.digest().0);
+        (!rest.is_empty()).then(|| hash_values(&rest))
+    }
+
+    fn missing_from_buckets(&self, have: &Ranges, buckets: &Buckets) -> Vec<i64> {
+        let mut values = self.missing(have);
+        let is_hashed = |value: &i64| have.0.last().is_none_or(|(_, last)| value > last);
+        let rest = &values[values.partition_point(|value| !is_hashed(value))..];
+        let differs = hash_values(rest).compare(buckets);
+        values.retain(|value| !is_hashed(value) || differs(mix(*value as u64)));
+        values
     }
 
     fn pieces(&self) -> impl Iterator<Item = Run> {

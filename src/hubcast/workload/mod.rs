@@ -57,7 +57,7 @@ use crate::cluster::Member;
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Place;
 pub use crate::item::{
-    Digest, Effects, Item, Name, NodeInfo, Ranges, Route, Run, interval_set, verbatim,
+    Buckets, Digest, Effects, Item, Name, NodeInfo, Ranges, Route, Run, interval_set, verbatim,
 };
 use crate::json::Json;
 use crate::limits::Limits;
@@ -163,6 +163,16 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// Returns the items missing from a peer whose digest is `have`. May include some that the peer
     /// already has.
     fn missing(&self, have: &Self::Digest) -> Vec<Self::Item>;
+
+    /// Returns hashes that refine the digest of a large state, so that a peer resends less.
+    fn buckets(&self) -> Option<Buckets> {
+        None
+    }
+
+    /// Like [`missing`](Workload::missing), for a peer that also sent [`buckets`](Workload::buckets).
+    fn missing_from_buckets(&self, have: &Self::Digest, _buckets: &Buckets) -> Vec<Self::Item> {
+        self.missing(have)
+    }
 
     /// Returns the whole state, for a snapshot.
     fn pieces(&self) -> impl Iterator<Item = Self::Piece>;

@@ -162,3 +162,37 @@ fn up_to_date_neighbour_is_sent_no_transactions() {
     assert!(!state.missing(&Txn::default().digest()).is_empty());
     assert_eq!(state.missing(&same.digest()), []);
 }
+
+/// What `ahead` sends to `behind` in reply to its digest.
+fn missing_from<W: Workload>(behind: &W, ahead: &W) -> Vec<W::Item> {
+    let buckets = behind.buckets().expect("a large state has buckets");
+    ahead.missing_from_buckets(&behind.digest(), &buckets)
+}
+
+#[test]
+fn a_neighbour_that_lacks_a_few_sparse_values_is_sent_few() {
+    let values: Vec<i64> = (0..5000).map(|number| number * 1_000_003).collect();
+    let lacking = [values[7], values[3000], values[4999]];
+    let behind = merge_all::<Broadcast>(values.iter().filter(|value| !lacking.contains(value)));
+    let missing = missing_from(&behind, &merge_all(&values));
+    assert!(lacking.iter().all(|value| missing.contains(value)));
+    assert!(missing.len() < 50, "{}", missing.len());
+    assert_eq!(missing_from(&behind, &behind), []);
+}
+
+#[test]
+fn a_neighbour_that_lacks_a_few_of_many_registers_is_sent_few() {
+    let write = |clock: u64| {
+        let number = |number: u64| verbatim::Verbatim::from_json(&Json::Int(number as i64));
+        txn::Committed {
+            stamp: [clock, 0, 1],
+            writes: [(number(clock % 5000), number(clock))].into(),
+        }
+    };
+    let items: Vec<_> = (1..=6000).map(write).collect();
+    // This node never saw the writes that were overwritten.
+    let behind = merge_all::<Txn>(items[..5990].iter().rev());
+    let missing = missing_from(&behind, &merge_all(&items));
+    assert!(items[5990..].iter().all(|item| missing.contains(item)));
+    assert!(missing.len() < 200, "{}", missing.len());
+}

@@ -27,9 +27,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::operations::{self, KeyAndWrite, Operation as _};
-use crate::item::fnv;
+use crate::item::buckets::mix;
 use crate::item::verbatim::{self, Verbatim};
-use crate::item::{Digest, Effects, Item, NodeInfo};
+use crate::item::{Buckets, Digest, Effects, Item, NodeInfo};
 use crate::json::{self, Json};
 use crate::message::{Message, Refusal};
 use crate::time::Instant;
@@ -92,6 +92,8 @@ pub struct Txn {
     clock: u64,
     /// The last writer of each key.
     writers: BTreeMap<Verbatim, Transaction>,
+    /// Hashes of the keys and their timestamps. Each write updates them, so a digest is quick.
+    buckets: Buckets,
 }
 
 /// A transaction as an item: `[clock, node, epoch, [[key, value], ...]]`.
@@ -144,34 +146,38 @@ impl Item for Committed {
     }
 }
 
-/// The number of key buckets that a digest hashes separately.
+/// The number of buckets in a digest.
 const BUCKETS: usize = 32;
 
-/// The registers' digest: for each of 32 buckets, a hash of its keys and their timestamps.
-///
-/// The neighbour sends its transactions for the buckets that differ, so a few recent writes do not
-/// trigger a full state transfer. More than about a hundred do.
+/// The registers' digest: for each of 32 [`Buckets`], a hash of its keys and their timestamps. A
+/// larger state comes with finer buckets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Hash([u128; BUCKETS]);
+pub struct Hash([u64; BUCKETS]);
 
-fn bucket(key: &Verbatim) -> usize {
-    // The lowest bits of FNV depend only on the lowest bits of each byte.
-    (fnv(key.text().bytes()) % 251) as usize % BUCKETS
+fn hash_key(key: &Verbatim) -> u64 {
+    let word = |bytes: &[u8]| {
+        bytes
+            .iter()
+            .fold(0, |word, byte| word << 8 | u64::from(*byte))
+    };
+    let words = key.text().as_bytes().chunks(8).map(word);
+    words.fold(0, |hash, word| mix(hash ^ word))
+}
+
+/// The hash of a register, given that of its key.
+fn hash_register(key: u64, [clock, node, epoch]: Stamp) -> u64 {
+    mix(mix(mix(key ^ clock) ^ node) ^ epoch)
 }
 
 impl Digest for Hash {
-    const WHAT: &'static str = "32 hashes of the registers, each in hexadecimal digits";
+    const WHAT: &'static str = "16 hexadecimal digits for each of 32 buckets";
 
     fn write(&self, out: &mut Vec<u8>) {
-        json::list(out, self.0, |hash, out| {
-            json::encode_str(&format!("{hash:x}"), out)
-        });
+        Buckets::from_hashes(&self.0).write(out);
     }
 
     fn read(json: &Json<'_>) -> Option<Hash> {
-        let read = |hash: &Json<'_>| u128::from_str_radix(hash.as_str()?, 16).ok();
-        let hashes: Vec<u128> = json.as_array()?.iter().map(read).collect::<Option<_>>()?;
-        hashes.try_into().ok().map(Hash)
+        Buckets::read(json)?.hashes().try_into().ok().map(Hash)
     }
 }
 
@@ -227,6 +233,19 @@ impl Txn {
             stamp: transaction.stamp,
             writes: transaction.writes.iter().cloned().collect(),
         })
+    }
+
+    /// Makes sure that there are enough buckets for the keys. Their number doubles each time, so
+    /// hashing all keys again costs a constant per key.
+    fn grow_buckets(&mut self) {
+        let count = Buckets::count_for(self.writers.len()).max(BUCKETS);
+        if count > self.buckets.hashes().len() {
+            self.buckets = Buckets::from_hashes(&vec![0; count]);
+            for (key, writer) in &self.writers {
+                let key = hash_key(key);
+                self.buckets.add(key, hash_register(key, writer.stamp));
+            }
+        }
     }
 
     /// Runs the transaction in `request` and replies to the client.
@@ -310,6 +329,7 @@ impl Workload for Txn {
         self.clock = self.clock.max(item.stamp[0]);
         let transaction = Transaction::from(item);
         let mut is_new = false;
+        self.grow_buckets();
         for key in item.writes.keys() {
             let writer = self.writers.get_mut(key);
             let last = writer.as_ref().map(|writer| writer.stamp);
@@ -317,6 +337,10 @@ impl Workload for Txn {
                 continue;
             }
             is_new = true;
+            let hash = hash_key(key);
+            let old = last.map_or(0, |last| hash_register(hash, last));
+            self.buckets
+                .add(hash, hash_register(hash, item.stamp).wrapping_sub(old));
             let transaction = transaction.clone();
             match writer {
                 Some(writer) => *writer = transaction,
@@ -328,19 +352,21 @@ impl Workload for Txn {
 
     fn digest(&self) -> Hash {
         let mut hashes = [0; BUCKETS];
-        for (key, writer) in &self.writers {
-            let hash: &mut u128 = &mut hashes[bucket(key)];
-            let stamp = writer.stamp.into_iter().flat_map(u64::to_le_bytes);
-            let register = key.text().bytes().chain([0]).chain(stamp);
-            *hash = fnv(hash.to_le_bytes().into_iter().chain(register));
-        }
+        hashes.copy_from_slice(self.buckets.fold(BUCKETS).hashes());
         Hash(hashes)
     }
 
     fn missing(&self, have: &Hash) -> Vec<Committed> {
-        let own = self.digest();
-        self.transactions(|key| own.0[bucket(key)] != have.0[bucket(key)])
-            .collect()
+        self.missing_from_buckets(have, &Buckets::from_hashes(&have.0))
+    }
+
+    fn buckets(&self) -> Option<Buckets> {
+        (self.buckets.hashes().len() > BUCKETS).then(|| self.buckets.clone())
+    }
+
+    fn missing_from_buckets(&self, _have: &Hash, buckets: &Buckets) -> Vec<Committed> {
+        let differs = self.buckets.compare(buckets);
+        self.transactions(|key| differs(hash_key(key))).collect()
     }
 
     fn pieces(&self) -> impl Iterator<Item = Committed> {

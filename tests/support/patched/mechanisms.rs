@@ -20,8 +20,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         name: "retransmitted items are not marked as late",
         file: "src/hubcast/gossip/batches.rs",
-        right: "if neighbour.is_parent && is_resent {",
-        wrong: "if neighbour.is_parent && is_resent && false {",
+        right: "if neighbour.is_parent && is_late {",
+        wrong: "if neighbour.is_parent && is_late && false {",
     },
     Patch {
         name: "late items do not wait for others",
@@ -56,14 +56,14 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         name: "the worst link's variation counts for all links",
         file: "src/hubcast/gossip/timetable/network.rs",
-        right: "variation: variation / measured.len() as u32,",
-        wrong: "variation: variation.max(measured.iter().map(|trip| trip.variation()).max()?),",
+        right: "sum.variation += trip.variation();",
+        wrong: "sum.variation = trip.variation().max(sum.variation / count.max(1)) * (count + 1);",
     },
     Patch {
         name: "no part of the promise is reserved for batching",
         file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: ".max(fast.mul_f64(MIN_BATCHING_SHARE))",
-        wrong: "",
+        right: ".max(fast / MIN_PERIOD_DIVISOR)",
+        wrong: ".max(fast * 0)",
     },
     Patch {
         name: "the first item does not sample the round trip",
@@ -199,21 +199,15 @@ pub const MECHANISMS: &[Patch] = &[
     },
     Patch {
         name: "before the first sample a loss causes no ping",
-        file: "src/hubcast/link/retransmission.rs",
-        right: "&& self.outgoing.flights.iter().any(|flight| flight.is_lost)",
-        wrong: "&& false && self.outgoing.flights.iter().any(|flight| flight.is_lost)",
+        file: "src/hubcast/gossip/mod.rs",
+        right: "&& link.has_lost_items() {",
+        wrong: "&& link.has_lost_items() && false {",
     },
     Patch {
         name: "a sync request does not sample the round trip",
         file: "src/hubcast/link/anti_entropy.rs",
         right: "ts: is_request.then(|| now.as_micros()),",
         wrong: "ts: None,",
-    },
-    Patch {
-        name: "the first batch does not depart earlier",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: "let margin = if self.is_first_sample {",
-        wrong: "let margin = if self.is_first_sample && false {",
     },
     Patch {
         name: "a restarted node catches up with all nodes at once",
@@ -236,14 +230,44 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         name: "no backup hubs",
         file: "src/hubcast/gossip/backup_hub.rs",
-        right: "let needs_backup = neighbours",
-        wrong: "let needs_backup = false && neighbours",
+        right: "let above = if parent.contact.unreachable_since.is_some() {",
+        wrong: "let above = if parent.contact.unreachable_since.is_some() && false {",
     },
     Patch {
-        name: "a backup hub alerts no other nodes",
+        name: "a probe does not make a node check its parent",
         file: "src/hubcast/gossip/backup_hub.rs",
-        right: "if self.is_backup_hub && !was_backup_hub {",
-        wrong: "if self.is_backup_hub && !was_backup_hub && false {",
+        right: "let mut is_alert = is_probe && !was_open && !is_reply;",
+        wrong: "let mut is_alert = false && is_reply;",
+    },
+    Patch {
+        name: "a hub does not name its lost children",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "is_lost[child.position] = true;",
+        wrong: "",
+    },
+    Patch {
+        name: "an overdue delta causes no ping",
+        file: "src/hubcast/gossip/mod.rs",
+        right: "if self.pulse.take_overdue(now) {",
+        wrong: "if self.pulse.take_overdue(now) && false {",
+    },
+    Patch {
+        name: "jitter does not extend the timeouts for a parent",
+        file: "src/hubcast/gossip/pulse.rs",
+        right: "(self.jitter * 3 + change.min(MAX_LULL)) / 4",
+        wrong: "change * 0",
+    },
+    Patch {
+        name: "no yardstick before the first sample",
+        file: "src/hubcast/gossip/yardstick.rs",
+        right: "if link.round_trip().is_measured() ||",
+        wrong: "if true || link.round_trip().is_measured() ||",
+    },
+    Patch {
+        name: "a target out of reach ends batching",
+        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        right: "round_trip > self.target + MARGIN",
+        wrong: "round_trip > self.target + MARGIN && false",
     },
     Patch {
         name: "a backup hub does not probe the hub in its turn",
@@ -256,11 +280,5 @@ pub const MECHANISMS: &[Patch] = &[
         file: "src/hubcast/link/prober.rs",
         right: "echo >= self.asked_at",
         wrong: "(echo.is_none() || echo.is_some())",
-    },
-    Patch {
-        name: "batches are not longer after a partition",
-        file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: "} else if now < self.recovery_until {",
-        wrong: "} else if now < self.recovery_until && false {",
     },
 ];

@@ -11,9 +11,6 @@ use std::rc::Rc;
 use super::*;
 use crate::event::Level;
 
-/// The base latency, in milliseconds.
-const LATENCY: i64 = 100;
-
 #[derive(Clone, Debug)]
 pub struct GossipCluster {
     pub now: Instant,
@@ -21,11 +18,17 @@ pub struct GossipCluster {
     nodes: Vec<Option<Rc<Member>>>,
     /// The messages in flight, in arrival order.
     packets: VecDeque<Packet>,
+    /// The base latency, in milliseconds.
+    latency: i64,
     /// Extra latency at each end, in milliseconds per position in the node list. 0 makes all links
     /// equal.
     slope: i64,
     /// The `(src, dest)` pairs whose next message is dropped.
     losses: Vec<(usize, usize)>,
+    /// The links that drop every message, in both directions.
+    cuts: Vec<(usize, usize)>,
+    /// How many messages the nodes have sent.
+    pub sent: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -44,6 +47,7 @@ pub struct Packet {
     pub sent_at: Instant,
     arrives_at: Instant,
     pub segment: Segment<u32>,
+    reach: Reach,
     /// The sender's items, if the segment is a digest.
     digest: Option<BTreeSet<u32>>,
 }
@@ -64,6 +68,30 @@ impl GossipCluster {
             hubs: Some(hubs),
             ..Config::default()
         };
+        GossipCluster {
+            slope,
+            ..GossipCluster::with_config(nodes, config)
+        }
+    }
+
+    pub fn with_target(nodes: usize, within: Duration) -> GossipCluster {
+        GossipCluster::with_config(
+            nodes,
+            Config {
+                within,
+                ..Config::default()
+            },
+        )
+    }
+
+    pub fn with_latency(nodes: usize, latency: i64) -> GossipCluster {
+        GossipCluster {
+            latency,
+            ..GossipCluster::new(nodes, 1, 0)
+        }
+    }
+
+    fn with_config(nodes: usize, config: Config) -> GossipCluster {
         let ids: Vec<String> = (0..nodes).map(|node| format!("n{node}")).collect();
         let member = |id: &String| Member {
             gossip: Gossip::new(&config, Instant::ZERO, id, &ids).expect("a valid list"),
@@ -74,8 +102,11 @@ impl GossipCluster {
             now: Instant::ZERO,
             nodes: ids.iter().map(|id| Some(Rc::new(member(id)))).collect(),
             packets: VecDeque::new(),
-            slope,
+            latency: 100,
+            slope: 0,
             losses: Vec::new(),
+            cuts: Vec::new(),
+            sent: 0,
         }
     }
 
@@ -154,6 +185,15 @@ impl GossipCluster {
         self.losses.push((src, dest));
     }
 
+    /// Cuts these links, and repairs all others.
+    pub fn cut(&mut self, links: &[(usize, usize)]) {
+        self.cuts = links.to_vec();
+    }
+
+    pub fn is_cut(&self, one: usize, other: usize) -> bool {
+        self.cuts.contains(&(one, other)) || self.cuts.contains(&(other, one))
+    }
+
     /// Cancels any pending drops.
     pub fn heal(&mut self) {
         self.losses.clear();
@@ -213,13 +253,14 @@ impl GossipCluster {
             src,
             dest,
             segment,
+            reach,
             digest,
             ..
         } = packet;
         let Member { gossip, held, .. } = self.member(dest);
         let src = format!("n{src}");
         let delivery = gossip
-            .handle_segment(now, &src, &segment, &mut no_events())
+            .handle_segment_with_reach(now, &src, &segment, reach, &mut no_events())
             .expect("a valid segment")
             .expect("no restarts");
         for item in &segment.items {
@@ -238,7 +279,7 @@ impl GossipCluster {
 
     /// Ends a node's turn, and sends its messages.
     fn end_turn(&mut self, src: usize) {
-        let (now, slope) = (self.now, self.slope);
+        let (now, base, slope) = (self.now, self.latency, self.slope);
         let Member {
             gossip,
             held,
@@ -247,8 +288,8 @@ impl GossipCluster {
         *last_turn = now;
         gossip.end_turn(now, &mut no_events());
         let mut packets = Vec::new();
-        let latency = |dest: usize| LATENCY + slope * (src + dest) as i64;
-        while let Some((dest, segment)) = gossip.poll_transmit(&mut no_events()) {
+        let latency = |dest: usize| base + slope * (src + dest) as i64;
+        while let Some((dest, segment, reach)) = gossip.poll_transmit_with_reach(&mut no_events()) {
             let dest = dest[1..].parse().expect("a number");
             packets.push(Packet {
                 src,
@@ -257,9 +298,12 @@ impl GossipCluster {
                 arrives_at: now + Duration::from_millis(latency(dest) as u64),
                 digest: segment.digest.then(|| held.clone()),
                 segment,
+                reach,
             });
             assert!(packets.len() < 1000, "n{src} never stops sending");
         }
+        self.sent += packets.len();
+        packets.retain(|packet| !self.is_cut(packet.src, packet.dest));
         for packet in packets {
             if let Some(loss) = self
                 .losses

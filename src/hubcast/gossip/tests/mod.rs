@@ -3,10 +3,14 @@
 //! | module | content |
 //! |---|---|
 //! | `cluster` | a small cluster in virtual time |
+//! | `faults` | what a fault costs |
+//! | `graphs` | every choice of working links |
 //! | `model` | every choice of dropped messages, and every moment at which a hub dies |
 //! | `watch` | who watches a node, and for how long |
 
 mod cluster;
+mod faults;
+mod graphs;
 mod model;
 mod watch;
 

@@ -67,17 +67,18 @@ fn one_ack_per_guard_ends_the_watch_after_delivery() {
 }
 
 #[test]
-fn guard_pings_a_silent_hub_at_doubling_intervals_up_to_77_s() {
+fn a_node_that_is_down_for_good_causes_ever_fewer_pings() {
     let mut cluster = GossipCluster::warm(7, 1, 0);
     // The hub cannot end the watch, because one node never gets the item.
     cluster.kill(6);
     cluster.broadcast(0, 1);
-    let packets = cluster.run(secs(400));
-    assert_eq!(
-        ping_times(1, 0, &packets),
-        [4, 14, 34, 73, 150, 228, 305, 383]
-    );
-    assert_eq!(ping_times(4, 0, &packets), [], "n4 is not a guard");
+    let packets = cluster.run(secs(600));
+    for node in 1..6 {
+        let times = ping_times(node, 0, &packets);
+        let late = times.iter().filter(|time| **time >= 300).count();
+        assert!(late <= 5, "n{node}: {times:?}");
+    }
+    assert!(ping_times(1, 0, &packets)[0] < 10, "n1 is a guard");
 }
 
 /// Each of the 24 other nodes gets the item and acknowledges it. Three or four acks end the watch.

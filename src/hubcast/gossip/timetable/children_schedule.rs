@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::slots::Slots;
-use super::{Announcement, MARGIN, Network};
+use super::{Announcement, Load, MARGIN, Network};
 use crate::config::BatchMode;
 use crate::event::Event;
 use crate::time::Instant;
@@ -11,19 +11,12 @@ use crate::time::Instant;
 /// A late item is treated as having waited this fraction of the period.
 ///
 /// It waits out the last tenth together with other late items. At 1, a healed partition would cost
-/// one flush per node that was cut off: 2.64 messages per operation instead of 2.34.
+/// one flush per node that was cut off.
 const LATE_ITEM_AGE: f64 = 0.9;
 
 /// Even without jitter, items must arrive 1/75 of the latency target before a slot: 8 ms of 585 ms,
 /// 23 ms of 1700 ms. With a longer period, missing a slot costs more and arriving early costs less.
 const SLOT_MARGIN_DIVISOR: u32 = 75;
-
-/// The first batch after the first sample is flushed 1/40 of the latency target early: 10 ms of
-/// 400 ms.
-///
-/// That sample covers a single message to one child. When every child gets a delta, the slowest
-/// takes longer, especially just after the nodes have started.
-const FIRST_MARGIN_DIVISOR: u32 = 40;
 
 /// Until the network is measured, the period is the latency target divided by this, then by the
 /// number of round trips per value.
@@ -32,16 +25,16 @@ const FIRST_MARGIN_DIVISOR: u32 = 40;
 /// sixths of it. Guaranteeing that on any network would rule out batching them.
 const UNMEASURED_DIVISOR: u32 = 6;
 
-/// The decay applied to past load at each flush. The last four flushes dominate the average, so it
-/// tracks a changing load.
-const LOAD_DECAY: f64 = 0.75;
-
-/// The minimum period, as a fraction of the latency target minus a fast round trip.
+/// The minimum period is the time that a fast round trip leaves of the latency target, divided by
+/// this. If the target is out of reach, the minimum is the whole target divided by this.
 ///
-/// On a jittery network, the longest round trip keeps growing the longer you measure. With a mean
-/// latency of 100 ms (uniform or exponential) and a 400 ms target, this leaves about 150 ms, for
-/// 2.0 to 2.4 messages per operation.
-const MIN_BATCHING_SHARE: f64 = 0.4;
+/// On a jittery network, the longest round trip keeps growing the longer you measure, and one far
+/// child would leave no time for anybody.
+const MIN_PERIOD_DIVISOR: u32 = 2;
+
+/// If the target is out of reach, the period grows to the round trip divided by this, up to the
+/// target. The slower the network, the less the wait matters.
+const SLOW_NETWORK_DIVISOR: u32 = 3;
 
 /// Decides when to flush the batch for the children, and what to announce to them.
 #[derive(Clone, Debug)]
@@ -55,45 +48,21 @@ pub struct ChildrenSchedule {
     mode: BatchMode,
     /// The round trips to the neighbours; `None` before the first measurement.
     network: Option<Network>,
-    /// Whether `network` is based only on the first sample, a single round trip to one child.
-    is_first_sample: bool,
 
     /// When the batch's oldest item was created; `None` if it is empty.
     oldest: Option<Instant>,
     /// Whether the parent already batched some of the items, which makes the flush immediate.
     is_batched_by_parent: bool,
-    /// Until this time, late items wait a full period because a suspect has just recovered.
-    recovery_until: Instant,
     /// The flush times announced to the children; `None` in lazy mode.
     slots: Option<Slots>,
 
+    /// When the first item was added.
+    first_item_at: Option<Instant>,
     load: Load,
     /// When the oldest item in the last flushed batch was created.
     oldest_sent: Instant,
     /// Whether the network is too slow for the latency target, as last logged.
     is_target_missed: bool,
-}
-
-/// The arrival rate of items, as a moving average.
-#[derive(Clone, Copy, Debug, Default)]
-struct Load {
-    /// The item count, decayed at each update.
-    items: f64,
-    /// The elapsed time, decayed likewise.
-    seconds: f64,
-    updated_at: Instant,
-    /// Items per second at the last update.
-    rate: f64,
-}
-
-impl Load {
-    /// Starts a new period at `now`.
-    fn update(&mut self, now: Instant) {
-        self.seconds = self.seconds * LOAD_DECAY + (now - self.updated_at).as_secs_f64();
-        self.updated_at = now;
-        self.rate = self.items / self.seconds;
-        self.items *= LOAD_DECAY;
-    }
 }
 
 impl ChildrenSchedule {
@@ -111,11 +80,10 @@ impl ChildrenSchedule {
             descendants: u32::try_from(descendants).unwrap_or(u32::MAX),
             mode,
             network: None,
-            is_first_sample: false,
             oldest: None,
             is_batched_by_parent: false,
-            recovery_until: Instant::ZERO,
             slots: None,
+            first_item_at: None,
             load: Load::default(),
             oldest_sent: Instant::ZERO,
             is_target_missed: false,
@@ -168,13 +136,14 @@ impl ChildrenSchedule {
     ///
     /// `trip` is the round-trip sample that came with the item, or zero.
     pub fn add_item(&mut self, now: Instant, waited: Duration, trip: Duration) {
-        self.load.items += 1.0;
+        self.load.add(1);
+        self.first_item_at.get_or_insert(now);
         // A late item was dropped along the way, and probably others were too. Treat it as younger
         // than it is, so it waits for them.
         let is_late = waited > self.target;
         let waited = if !is_late {
             waited
-        } else if now < self.recovery_until {
+        } else if self.is_out_of_reach() {
             Duration::ZERO
         } else {
             self.lazy_period().mul_f64(LATE_ITEM_AGE)
@@ -197,17 +166,9 @@ impl ChildrenSchedule {
         self.is_batched_by_parent = true;
     }
 
-    /// Lets late items wait for a whole period, because a suspect child has just replied.
-    ///
-    /// Other suspects may reply soon and bring more late items. This lasts for one latency target.
-    /// Without it, a healed partition costs three flushes in 0.2 s.
-    pub fn handle_recovery(&mut self, now: Instant) {
-        self.recovery_until = now + self.target;
-    }
-
     /// Whether no batch has been started yet.
     pub fn is_new(&self) -> bool {
-        self.load.seconds == 0.0 && self.oldest.is_none()
+        self.first_item_at.is_none()
     }
 
     /// Adopts the first network measurement immediately, so that it applies to the first batch.
@@ -215,7 +176,6 @@ impl ChildrenSchedule {
     pub fn init_network(&mut self, network: impl FnOnce() -> Option<Network>) {
         if self.network.is_none() {
             self.network = network();
-            self.is_first_sample = self.network.is_some();
         }
     }
 
@@ -225,14 +185,19 @@ impl ChildrenSchedule {
         self.oldest_sent = self.oldest.take().unwrap_or(now);
         self.is_batched_by_parent = false;
         self.network = network;
-        self.is_first_sample = false;
-        if self.slots.is_some_and(|slots| now < slots.next) {
-            // An extra flush for items that missed their slot does not move the next slot.
+        let period = self.slot_period();
+        let is_valid = |slots: &Slots| slots.period <= period + self.slot_margin();
+        if self
+            .slots
+            .filter(is_valid)
+            .is_some_and(|slots| now < slots.next)
+        {
+            // An extra flush for items that missed their slot does not move the next slot, unless
+            // the network has become too slow for these slots.
             return;
         }
         self.load.update(now);
         let slot = self.slots.map_or(now, |slots| slots.next);
-        let period = self.slot_period();
         self.slots = self.prefers_slots().then(|| {
             let mut slots = Slots { next: slot, period };
             slots.skip_to(now + Duration::from_micros(1));
@@ -277,6 +242,17 @@ impl ChildrenSchedule {
         })
     }
 
+    /// Whether the network alone exceeds the latency target, so that no schedule can meet it.
+    fn is_out_of_reach(&self) -> bool {
+        let round_trip = match (self.network, self.first_item_at) {
+            (Some(network), _) => network.longest() * self.round_trips,
+            // The first item asked for an ack, which has not come in all this time.
+            (None, Some(first)) => self.oldest_sent - first,
+            (None, None) => Duration::ZERO,
+        };
+        round_trip > self.target + MARGIN
+    }
+
     /// The period in lazy mode: the total time a value may wait here and at a child.
     fn lazy_period(&self) -> Duration {
         self.lazy_period_after(Duration::ZERO)
@@ -284,19 +260,17 @@ impl ChildrenSchedule {
 
     /// The lazy period for a value whose trip took `delay` longer than expected.
     fn lazy_period_after(&self, delay: Duration) -> Duration {
+        if self.is_out_of_reach() {
+            let share = self.longest_round_trip() / SLOW_NETWORK_DIVISOR;
+            return share.clamp(self.target / MIN_PERIOD_DIVISOR, self.target);
+        }
         let Some(network) = self.network else {
             let period = self.target / (UNMEASURED_DIVISOR * self.round_trips);
             return self.time_left(self.target - period);
         };
         let fast = self.time_left(network.shortest() * self.round_trips);
-        // The slowest of many messages takes longer than the first sample.
-        let margin = if self.is_first_sample {
-            MARGIN.max(self.target / FIRST_MARGIN_DIVISOR)
-        } else {
-            MARGIN
-        };
-        self.time_left((network.longest() + margin) * self.round_trips + delay)
-            .max(fast.mul_f64(MIN_BATCHING_SHARE))
+        self.time_left((network.longest() + MARGIN) * self.round_trips + delay)
+            .max(fast / MIN_PERIOD_DIVISOR)
     }
 
     /// The period between two slots.
@@ -335,9 +309,9 @@ impl ChildrenSchedule {
         let n = f64::from(self.descendants);
         // With several hubs, a value takes two messages to reach the root.
         let up = f64::from(self.round_trips);
-        let x = self.load.rate * self.lazy_period().as_secs_f64();
+        let x = self.load.rate() * self.lazy_period().as_secs_f64();
         let lazy_cost = up + n / (x + 1.0);
-        let x = self.load.rate * period.as_secs_f64();
+        let x = self.load.rate() * period.as_secs_f64();
         let slot_cost = n * (2.0 - (-x / n).exp()) / x;
         x > 0.0 && slot_cost < lazy_cost
     }
@@ -425,7 +399,7 @@ mod tests {
 
     #[test]
     fn first_sample_reschedules_a_pending_batch() {
-        for (within, before, trip, after) in [(600, 107, 200, 392), (6000, 1007, 2000, 3857)] {
+        for (within, before, trip, after) in [(600, 107, 200, 401), (6000, 1007, 2000, 4001)] {
             let mut schedule = ChildrenSchedule::new(ms(within), BatchMode::Cheaper, 24, 24);
             schedule.add_item(at(7), ms(0), ms(0));
             assert_eq!(schedule.departs_at(), Some(at(before)));
@@ -441,6 +415,35 @@ mod tests {
     }
 
     #[test]
+    fn a_target_out_of_reach_leaves_half_of_it_to_all_of_it_for_batching() {
+        for (trip, period) in [(600, 0), (610, 300), (1200, 400), (5000, 600)] {
+            assert_eq!(
+                schedule(24, &trips(&[trip])).lazy_period(),
+                ms(period),
+                "{trip}"
+            );
+        }
+        let mut at_once = ChildrenSchedule::new(ms(0), BatchMode::Cheaper, 24, 24);
+        at_once.depart(at(0), Network::of([&trips(&[200])].into_iter()));
+        assert_eq!(at_once.lazy_period(), ms(0));
+    }
+
+    #[test]
+    fn one_far_child_does_not_end_batching() {
+        let (near, far) = (trips(&[200]), trips(&[600]));
+        let mut schedule = schedule(24, &near);
+        schedule.depart(at(0), Network::of([&far].into_iter().chain([&near; 24])));
+        assert_eq!(schedule.lazy_period(), ms(192));
+    }
+
+    #[test]
+    fn an_extra_flush_drops_slots_that_the_network_is_too_slow_for() {
+        let (mut schedule, now, _) = with_slots();
+        schedule.depart(at(now + 1), Network::of([&trips(&[700])].into_iter()));
+        assert_eq!(schedule.announcement(at(now + 1)), None);
+    }
+
+    #[test]
     fn batch_is_flushed_one_period_after_its_oldest_item() {
         let schedule = schedule(24, &trips(&[200]));
         assert_eq!(flush_time_with(&schedule, 1000, 0), 1394);
@@ -448,14 +451,10 @@ mod tests {
     }
 
     #[test]
-    fn late_item_waits_a_full_period_only_after_a_recovery() {
-        let mut schedule = schedule(24, &trips(&[200]));
+    fn late_item_waits_a_tenth_of_the_period() {
+        let schedule = schedule(24, &trips(&[200]));
         assert_eq!(flush_time_with(&schedule, 1000, 5000), 1000 + 394 / 10);
         assert_eq!(flush_time_with(&schedule, 10_000, 9000), 10_000 + 394 / 10);
-        schedule.handle_recovery(at(990));
-        assert_eq!(flush_time_with(&schedule, 1000, 5000), 1000 + 394);
-        let long_after = flush_time_with(&schedule, 1600, 5000);
-        assert_eq!(long_after, 1600 + 394 / 10);
     }
 
     #[test]

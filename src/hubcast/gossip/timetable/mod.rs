@@ -55,18 +55,18 @@
 //! once also queue up at the hub (*incast*). So the children aim to arrive one *margin* before the
 //! slot. The margin grows with the round-trip variation, and comes out of the period.
 //!
-//! **The first batch** relies on the first sample, a single round trip to one child. When every
-//! child gets a delta, the slowest takes longer, so this batch is flushed a little early.
-//!
 //! **Missed slots.** A delta that misses its slot must not wait for the next one. By the rule
 //! above, the hub makes an extra flush for it, which costs one more message per child. (Growing the
 //! margin after each miss saved under 4 % of the messages with 150 ms stalls, and nothing
 //! otherwise.)
 //!
-//! **Jittery networks** have no longest round trip: the longer you measure, the longer it gets. So
-//! the allowance for slow round trips is capped at three fifths of the time left after a fast one.
-//! Anything slower arrives late. As conditions worsen, the message count suffers first, then
-//! latency.
+//! **Jittery networks** have no longest round trip: the longer you measure, the longer it gets. And
+//! one far child would set the pace for all. So the period is at least half of what a fast round
+//! trip to the average child leaves of the target. Anything slower arrives late.
+//!
+//! **A target out of reach.** If the network alone takes longer than the target, sending at once
+//! would cost seven times the messages and still be late. The hub then batches for half the target,
+//! or for up to the whole target on a very slow network. A target of 0 still means no batching.
 //!
 //! # Several hubs
 //!
@@ -75,6 +75,7 @@
 //! forwards values from the root immediately.
 
 mod children_schedule;
+mod load;
 mod network;
 mod parent_schedule;
 mod slots;
@@ -84,6 +85,7 @@ use std::time::Duration;
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::{Aim, Timetable};
 pub use children_schedule::ChildrenSchedule;
+pub(crate) use load::Load;
 pub use network::Network;
 pub use parent_schedule::ParentSchedule;
 pub use slots::Announcement;

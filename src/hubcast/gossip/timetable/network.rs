@@ -16,6 +16,8 @@ pub struct Network {
     /// With many links, one of them has always just seen a slow sample. That raises both its
     /// smoothed round trip and its deviation, so the subtraction cancels it out.
     pub(super) smoothed: Duration,
+    /// The same, for the average neighbour.
+    typical: Duration,
     /// The round-trip variation (four mean deviations), averaged over all links.
     ///
     /// Using the maximum would let one link's worst sample shorten the period for everyone.
@@ -25,15 +27,18 @@ pub struct Network {
 impl Network {
     /// Summarises the links' round trips. Returns `None` if none of them is measured yet.
     pub fn of<'a>(trips: impl Iterator<Item = &'a RoundTrip>) -> Option<Network> {
-        let measured: Vec<_> = trips.filter(|trip| trip.is_measured()).collect();
-        let smoothed = measured
-            .iter()
-            .map(|trip| trip.smoothed().saturating_sub(trip.variation() / 4))
-            .max()?;
-        let variation: Duration = measured.iter().map(|trip| trip.variation()).sum();
+        let (mut sum, mut count) = (Network::default(), 0);
+        for trip in trips.filter(|trip| trip.is_measured()) {
+            let smoothed = trip.smoothed().saturating_sub(trip.variation() / 4);
+            sum.smoothed = sum.smoothed.max(smoothed);
+            sum.typical += smoothed;
+            sum.variation += trip.variation();
+            count += 1;
+        }
         Some(Network {
-            smoothed,
-            variation: variation / measured.len() as u32,
+            smoothed: sum.smoothed,
+            typical: sum.typical.checked_div(count)?,
+            variation: sum.variation / count,
         })
     }
 
@@ -50,9 +55,8 @@ impl Network {
         self.variation < ROUNDING
     }
 
-    /// A fast round trip: two mean deviations below the smoothed one. Without jitter it equals the
-    /// longest.
+    /// A fast round trip: two mean deviations below that of the average neighbour.
     pub(super) fn shortest(self) -> Duration {
-        self.smoothed.saturating_sub(self.variation / 2)
+        self.typical.saturating_sub(self.variation / 2)
     }
 }

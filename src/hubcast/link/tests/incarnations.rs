@@ -107,7 +107,8 @@ scripts! {
     fn unmeasured_link_is_unreachable_after_one_ping_timeout(new_link) "
         0      send 0                            > delta 0
                ping                              > delta 0 probe
-        250                                      > delta 0 probe = suspect; unreachable
+        2249                                     = not unreachable
+        2250                                     > delta 0 probe = suspect; unreachable
     "
 
     fn items_sent_before_a_ping_do_not_count_as_its_reply(measured) "

@@ -44,8 +44,16 @@ scripts! {
 
     fn redundancy_respects_the_item_limit(after_loss) "
         500    send 101                          > delta 101
-        700    send 102-164                      > delta 101-164
-        750    send 165                          > delta 165
+        700    send 102-356                      > delta 101-356
+        750    send 357                          > delta 357
+    "
+
+    fn on_a_jittery_link_deltas_and_acks_repeat_the_items_in_flight(measured) "
+        0      send 100                          > delta 100
+        400    < ack 101 echo 0                  = trip 400
+               send 101                          > delta 101
+        410    send 102                          > delta 101-102
+        420    < delta 0 probe                   > delta 101-102 ack 1
     "
 
     fn adjacent_lost_flights_are_merged_into_full_segments(measured) "
@@ -62,7 +70,7 @@ scripts! {
 
     fn unaddressed_segment_reveals_a_lost_first_flight(new_link) "
         0      send 0                            > delta 0
-        251    < delta 0 peer 0                  > delta 0 ack 1 probe
+        251    < delta 0 peer 0                  > delta 0 ack 1
     "
 
     fn two_reports_within_a_round_trip_cause_one_retransmission(measured) "

@@ -45,12 +45,11 @@ scripts! {
                > sync probe end 101 > delta 100 [7] = restarted
     "
 
-    fn unmeasured_link_retransmits_with_a_ping_after_250_ms(new_link) "
+    fn unmeasured_link_retransmits_after_250_ms(new_link) "
         0      send 0                            > delta 0
         250    < ack 0
-        251    < ack 0                           > delta 0 probe
-        500                                      = not unreachable
-        501                                      > delta 0 probe = unreachable
+        251    < ack 0                           > delta 0
+        2000                                     = not unreachable
     "
 
     fn a_sync_request_samples_the_round_trip(new_link) "

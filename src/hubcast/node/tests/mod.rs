@@ -560,11 +560,11 @@ fn first_item_goes_to_one_child_early_to_sample_the_round_trip() {
     let reply = format!(r#"{},"echo":0"#, ack(0, 1));
     receive(&mut node, ms(20), "n1", &reply);
     assert_eq!(
-        end_turn(&mut node, ms(369)),
+        end_turn(&mut node, ms(373)),
         [],
-        "the batch departs after 370 of the 400 ms, since the round trip took 20 ms"
+        "the batch departs after 374 of the 400 ms, since the round trip took 20 ms"
     );
-    let to: Vec<_> = end_turn(&mut node, ms(370))
+    let to: Vec<_> = end_turn(&mut node, ms(374))
         .into_iter()
         .map(|sent| sent.0)
         .collect();
@@ -662,9 +662,12 @@ fn a_retransmission_is_marked_as_late() {
     broadcast(&mut node, ms(5), 7);
     end_turn(&mut node, ms(5));
     end_turn(&mut node, ms(1000));
-    let timeout = node.poll_timeout().expect("a retransmission timer");
-    let sent = end_turn(&mut node, timeout);
-    assert!(sent[0].1.contains(r#""waited":4294967296"#), "{sent:?}");
+    let (_, sent) = run_until(&mut node, ms(1001), "n0", |_| true);
+    let (_, retransmission) = sent.iter().find(|(to, _)| to == "n0").unwrap();
+    assert!(
+        retransmission.contains(r#""waited":4294967296"#),
+        "{sent:?}"
+    );
 }
 
 #[test]
@@ -790,25 +793,32 @@ fn is_probe_to_hub((to, body): &Sent) -> bool {
     to == "n0" && body.contains("probe")
 }
 
+/// A reply to a probe that was sent at `at`, from a node of this group.
+fn reply(at: Instant, group: usize) -> String {
+    format!(r#"{},"echo":{},"group":{group}"#, ack(0, 0), at.as_micros())
+}
+
 #[test]
-fn probe_from_another_leaf_is_acked_but_opens_no_link() {
+fn probe_from_another_leaf_prompts_a_ping_but_opens_no_link() {
     let mut node = node(5, "n3");
     receive(&mut node, ms(1), "n4", &first_probe());
-    assert_eq!(end_turn(&mut node, ms(1)), [message("n4", &ack(0, 0))]);
+    let sent = end_turn(&mut node, ms(1));
+    assert!(is_probe_to_hub(&sent[0]), "{sent:?}");
+    assert_eq!(sent[1..], [message("n4", &ack(0, 0))]);
     broadcast(&mut node, ms(2), 7);
     let (_, sent) = run_until(&mut node, ms(2), "n0", |body| body.contains("[7]"));
     assert!(sent.iter().all(|(to, _)| to == "n0"), "{sent:?}");
 }
 
 #[test]
-fn leaf_cut_off_at_startup_seeks_a_backup_hub_after_1400_ms() {
+fn leaf_cut_off_at_startup_probes_another_leaf_after_1250_ms() {
     let mut node = node(25, "n3");
     broadcast(&mut node, ms(5), 7);
     end_turn(&mut node, ms(5));
     let sent = end_turn(&mut node, ms(1000));
     assert!(sent.len() == 1 && is_probe_to_hub(&sent[0]), "{sent:?}");
     let (now, _) = run_until(&mut node, ms(1001), "n1", |_| true);
-    assert_eq!(now, ms(1400));
+    assert_eq!(now, ms(1250));
 }
 
 #[test]
@@ -836,10 +846,13 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     assert!(!sent.iter().any(|(to, _)| to == "n3"), "n3 is a later node");
 
     // When n1 responds, both nodes exchange digests, and n1 gets all values.
-    receive(&mut node, now, "n1", &ack(0, 0));
-    assert!(take_events(&mut node).contains(&Event::StandIn("n1".into())));
+    receive(&mut node, now, "n1", &reply(now, 1));
     let (_, sent) = run_until(&mut node, now, "n1", |body| body.contains("sync"));
-    assert!(sent[0].1.contains(r#""need":1"#), "{sent:?}");
+    assert!(take_events(&mut node).contains(&Event::StandIn("n1".into())));
+    assert!(
+        sent.iter().any(|(_, body)| body.contains(r#""need":1,"#)),
+        "{sent:?}"
+    );
     receive(&mut node, now, "n1", EMPTY_DIGEST);
     run_until(&mut node, now, "n1", |body| {
         body.contains(r#""values":[7]"#)
@@ -865,20 +878,21 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     assert!(!sent.iter().any(is_9_to_n1), "{sent:?}");
 }
 
-#[test]
-fn first_leaf_becomes_backup_hub_for_all_reachable_leaves() {
+/// Returns n1 of four nodes, once it has given up on the hub and probed the others, and the time.
+fn first_leaf_without_hub() -> (Node<Broadcast>, Instant) {
     let mut node = node(4, "n1");
     broadcast(&mut node, ms(0), 7);
-    let (now, sent) = run_until(&mut node, ms(0), "n3", |_| true);
-    assert!(sent.iter().any(|(to, _)| to == "n2"));
+    let (now, _) = run_until(&mut node, ms(0), "n2", |_| true);
+    receive(&mut node, now, "n2", &reply(now, 2));
+    let (now, _) = run_until(&mut node, now, "n3", |body| body.contains(r#""group":1"#));
+    (node, now)
+}
+
+#[test]
+fn first_leaf_serves_as_backup_hub_for_all_that_need_it() {
+    let (mut node, now) = first_leaf_without_hub();
     for peer in ["n2", "n3"] {
-        receive(&mut node, now, peer, &ack(0, 0));
-        let sent = end_turn(&mut node, now);
-        let is_digest = |(to, body): &Sent| to == peer && body.contains("sync");
-        assert!(sent.iter().any(is_digest), "{peer}: {sent:?}");
-    }
-    for peer in ["n2", "n3"] {
-        receive(&mut node, now, peer, EMPTY_DIGEST);
+        receive(&mut node, now, peer, DIGEST_WITH_NEED);
         run_until(&mut node, now, peer, |body| {
             body.contains(r#""values":[7]"#)
         });
@@ -886,10 +900,22 @@ fn first_leaf_becomes_backup_hub_for_all_reachable_leaves() {
 }
 
 #[test]
+fn first_leaf_opens_only_one_bridge_to_the_roots_group() {
+    let (mut node, now) = first_leaf_without_hub();
+    for peer in ["n2", "n3"] {
+        receive(&mut node, now, peer, &reply(now, 0));
+    }
+    let mut sent = end_turn(&mut node, now);
+    sent.retain(|(_, body)| body.contains("sync"));
+    assert!(
+        sent.len() == 1 && sent[0].1.contains(r#""joined":[0]"#),
+        "{sent:?}"
+    );
+}
+
+#[test]
 fn backup_hub_keeps_probing_its_parent() {
-    let mut node = node(4, "n1");
-    broadcast(&mut node, ms(0), 7);
-    let (now, _) = run_until(&mut node, ms(0), "n3", |_| true);
+    let (mut node, now) = first_leaf_without_hub();
     let probes = (1..=8)
         .map(|turn| {
             let now = now + PROBE_INTERVAL * turn;
@@ -905,26 +931,25 @@ fn backup_hub_keeps_probing_its_parent() {
 }
 
 #[test]
-fn new_backup_hub_prompts_later_leaves_to_probe_their_parent() {
-    let mut n2 = node(5, "n2");
-    receive(&mut n2, ms(1), "n3", &first_probe());
-    let sent = end_turn(&mut n2, ms(1));
-    assert!(
-        !sent.iter().any(is_probe_to_hub),
-        "a probe from a later node is not an alert: {sent:?}"
+fn a_leaf_probes_the_nodes_that_its_hub_cannot_reach() {
+    let mut node = node(5, "n2");
+    receive(
+        &mut node,
+        ms(1),
+        "n0",
+        &format!(r#"{},"unreached":[[3,4]]"#, ack(0, 0)),
     );
-    receive(&mut n2, ms(2), "n3", DIGEST_WITH_NEED);
-    let sent = end_turn(&mut n2, ms(2));
-    assert!(
-        sent.iter().any(is_probe_to_hub),
-        "n3 needs n2, so the hub may be away: {sent:?}"
-    );
-    let alerted: Vec<_> = sent.iter().map(|(to, _)| to.as_str()).collect();
-    assert!(alerted.contains(&"n4") && !alerted.contains(&"n1"));
+    let sent = end_turn(&mut node, ms(1));
+    assert_eq!(Vec::from_iter(sent.iter().map(|(to, _)| to)), ["n3", "n4"]);
+}
 
-    let mut n4 = node(5, "n4");
-    receive(&mut n4, ms(3), "n2", &first_probe());
-    let sent = end_turn(&mut n4, ms(3));
+#[test]
+fn a_leaf_whose_first_item_is_overdue_pings_its_hub() {
+    let mut node = node(5, "n2");
+    broadcast(&mut node, ms(0), 7);
+    end_turn(&mut node, ms(0));
+    receive(&mut node, ms(251), "n0", &first_delta(&[8]));
+    let sent = end_turn(&mut node, ms(251));
     assert!(sent.iter().any(is_probe_to_hub), "{sent:?}");
 }
 

@@ -224,6 +224,8 @@ fn follower_hub_gets_new_messages_ahead_of_the_log() {
         network.write(1, 0, 1);
         network.run(ms(200));
     }
+    // The last message may wait for the hub's next slot.
+    network.run(ms(200));
     assert_eq!(network.nodes[0].items(), 34);
 }
 

@@ -54,7 +54,7 @@ impl Tracer<'_> {
             Event::Resent(peer, offset, items) => {
                 self.describe_resend(node, peer, *offset, *items, turn)
             }
-            Event::StandIn(peer) => describe_backup_hub(node, peer),
+            Event::StandIn(peer) => describe_backup_link(node, peer),
             Event::Restarted(peer) => {
                 format!("{name} detects a restart of {peer}: its epoch is higher than before")
             }
@@ -77,12 +77,12 @@ impl Tracer<'_> {
                  was set back"
             ),
             Event::PromiseBroken(within, network) => format!(
-                "{name} stops batching: a round trip takes {network} ms and the latency target is \
-                 {within} ms"
+                "{name} cannot meet its target: a round trip takes {network} ms and the latency \
+                 target is {within} ms"
             ),
             Event::PromiseKept(within, network) => format!(
-                "{name} resumes batching: a round trip takes {network} ms and the latency target \
-                 is {within} ms"
+                "{name} can meet its target again: a round trip takes {network} ms and the \
+                 latency target is {within} ms"
             ),
             _ => return None,
         })
@@ -115,12 +115,16 @@ impl Tracer<'_> {
             return format!("{name} retransmits {items} to {peer}, from offset {offset} ({cause})");
         }
         let is_resend = |event: &Event| matches!(event, Event::Resent(to, ..) if to == peer);
-        let next = self
-            .forecast_event(node, is_resend)
-            .map_or(String::new(), |at| {
-                let seconds = (at - self.simulation.cluster.now()).as_secs_f64();
-                format!("; next probe in {seconds:.2} s")
-            });
+        // A leaf that received nothing would start round-robin probes, but it usually gets a reply.
+        let next = if node == 0 || cause == ResendCause::RoundRobin {
+            self.forecast_event(node, is_resend)
+        } else {
+            self.forecast_probe(node, cluster::index(peer).unwrap_or_default())
+        };
+        let next = next.map_or(String::new(), |at| {
+            let seconds = (at - self.simulation.cluster.now()).as_secs_f64();
+            format!("; next probe in {seconds:.2} s")
+        });
         let cause = describe_cause(cause, peer);
         format!("{name} probes {peer} from offset {offset} ({cause}){next}")
     }
@@ -154,13 +158,13 @@ impl Tracer<'_> {
     }
 }
 
-/// Announces a backup hub: whichever of `node` and `peer` has the lower index.
-fn describe_backup_hub(node: usize, peer: &str) -> String {
+/// Announces a backup hub, which is an earlier node, or a bridge.
+fn describe_backup_link(node: usize, peer: &str) -> String {
     let name = cluster::name(node);
     if cluster::index(peer).unwrap_or_default() < node {
         format!("{name} uses {peer} as its backup hub: {peer} replied")
     } else {
-        format!("{name} is the backup hub of {peer}: {peer} replied")
+        format!("{name} opens a bridge to {peer}, which claims to reach an earlier node")
     }
 }
 

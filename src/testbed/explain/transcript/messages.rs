@@ -214,10 +214,18 @@ impl Tracer<'_> {
         match self.cause {
             _ if !packet.is_bare_ack && is_sample => " (samples the round trip)".into(),
             _ if !packet.is_bare_ack => String::new(),
-            // Leaves only talk to each other while the hub is unresponsive.
-            _ if packet.is_probe && 0 < dest && dest < src => " (looks for a backup hub)".into(),
-            _ if packet.is_probe && 0 < src && src < dest => {
+            // Leaves only talk to each other while some node cannot reach the hub.
+            _ if packet.is_probe && 0 < dest && dest < src && packet.is_cut_off => {
+                " (looks for a backup hub)".into()
+            }
+            _ if packet.is_probe && 0 < src && src < dest && packet.is_cut_off => {
                 format!(" (alerts n{dest}: n0 may be unreachable)")
+            }
+            Cause::Message { from, is_probe } if packet.is_probe && is_probe && from == dest => {
+                format!(" (answers the probe, and checks that n{dest} can hear)")
+            }
+            _ if packet.is_probe && 0 < src && 0 < dest && !self.is_measured(src, dest) => {
+                format!(" (checks whether n{src} can reach n{dest})")
             }
             Cause::Timer if packet.is_probe && !self.is_measured(src, dest) => {
                 " (delayed ack; the reply will measure the round trip)".into()
@@ -233,9 +241,12 @@ impl Tracer<'_> {
             Cause::Message { .. } if src > 0 && dest > 0 && !packet.needs_link => {
                 " (no longer needs the backup link)".into()
             }
+            _ if packet.needs_link => " (needs the backup link)".into(),
             _ if watched && !packet.asks_to_watch => {
                 format!(" (n{dest}'s watch ends: all nodes are up to date)")
             }
+            _ if packet.names_unreached => format!(" (names the nodes that n{src} cannot reach)"),
+            _ if packet.is_cut_off => format!(" (says that n{src} is outside n0's group)"),
             _ => format!(
                 " (delayed ack: no message to n{dest} for {} s)",
                 link::ack_delay(self.story.within).as_secs_f64()

@@ -32,6 +32,10 @@ pub struct Packet {
     pub needs_link: bool,
     /// Whether the sender asks the receiver to watch it.
     pub asks_to_watch: bool,
+    /// Whether the sender is outside the root's group.
+    pub is_cut_off: bool,
+    /// Whether it lists nodes for the receiver to look for.
+    pub names_unreached: bool,
 }
 
 /// Parses a line that `src` sent to another node. It must be a segment or a digest. In a log story,
@@ -90,6 +94,8 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
         packet.is_probe = segment.probe;
         packet.needs_link = is_needed(segment.need);
         packet.asks_to_watch = segment.watch;
+        packet.is_cut_off = message.body.get("group").is_some();
+        packet.names_unreached = message.body.get("unreached").is_some();
         packet.items = segment.items;
     }
     if packet.is_probe {

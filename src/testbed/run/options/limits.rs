@@ -83,17 +83,18 @@ impl Options {
             && self.network.duplicate == 0.0
             && self.faults.stall.is_zero()
             && self.faults.types.is_empty();
-        // Even two nodes expect a reply within the target, although a value takes only one hop.
-        let is_fast = within >= network && (hops != 1 || within >= network * 2);
-        let is_checked = self.job == Job::Efficient && is_steady && !self.maelstrom && is_fast;
-        // Messages from all other nodes may hit one inbox at the same time.
-        let inbox = self.network.service * (self.nodes.count as u32 - 1);
         // Real processes run a little late. (Maelstrom's threads can lag even more.)
         let scheduling_margin = if self.virtual_time {
             Duration::ZERO
         } else {
             stalls::MARGIN
         };
+        // Even two nodes expect a reply within the target, although a value takes only one hop.
+        let round_trip = network * if hops == 1 { 2 } else { 1 };
+        let is_fast = hops == 0 || within >= round_trip + scheduling_margin;
+        let is_checked = self.job == Job::Efficient && is_steady && !self.maelstrom && is_fast;
+        // Messages from all other nodes may hit one inbox at the same time.
+        let inbox = self.network.service * (self.nodes.count as u32 - 1);
         let initial_batch_delay = Duration::from_millis(within.as_millis() as u64 / 6);
         Some(LatencyTarget {
             within,

@@ -101,7 +101,7 @@ fn run_on_stalling_machines(within: u64) -> (f64, usize, usize, u64) {
 #[ignore = "slow: ./run.sh test-long"]
 fn stalls_make_at_most_1_in_1000_values_late_and_by_at_most_50_ms() {
     let mut violations = Vec::new();
-    for (within, bound) in [(400, 1.70), (585, 1.10), (1700, 0.39)] {
+    for (within, bound) in [(400, 1.72), (585, 1.12), (1700, 0.39)] {
         let (messages, late, values, longest) = run_on_stalling_machines(within);
         let text = format!(
             "{within} ms: {messages:.3} messages per operation (bound {bound}), {late} of \

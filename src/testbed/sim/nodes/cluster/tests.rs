@@ -68,8 +68,8 @@ fn one_value_takes_24_deltas_24_acks_and_4_monitoring_messages() {
     assert_eq!(sent, 2 * 24 + 4);
     assert_eq!(
         last - start,
-        Duration::from_millis(400 - 10 + 1400 + 100 + 1400),
-        "the value arrived 10 ms before the latency target; its acks, and those that ended the \
+        Duration::from_millis(400 - 6 + 1400 + 100 + 1400),
+        "the value arrived 6 ms before the latency target; its acks, and those that ended the \
          watch after them, waited for 1.4 s"
     );
     let mut links = cluster.nodes().iter().flat_map(|node| node.links());

@@ -1,0 +1,131 @@
+//! Pulse: under load, a parent's deltas double as its heartbeat.
+//!
+//! A busy hub sends each child a delta every period. When the next one is overdue, the child pings
+//! it, without waiting for an ack timeout. That costs one ping per child when the load stops.
+
+use std::time::Duration;
+
+use super::timetable::Load;
+use crate::link::{RoundTrip, Segment};
+use crate::time::Instant;
+
+/// A delta is overdue once this many items should have arrived since it was due. If items arrive at
+/// random, such a lull happens by chance once in e^8, or 3000, periods.
+const MISSED_ITEMS: f64 = 8.0;
+
+/// The shortest lull. With the default target it lets the next delta stand in for a dropped one.
+const MIN_LULL: Duration = Duration::from_millis(280);
+
+/// If a lull could last longer than this, the load is too light to tell, and the ack timeout is
+/// about as quick.
+const MAX_LULL: Duration = Duration::from_secs(1);
+
+/// With exponentially distributed delays, one message in 3000 is later than this many times the
+/// jitter.
+const JITTER_FACTOR: u32 = 8;
+
+/// A busy machine may stall for this long, even if the network has shown no jitter so far.
+const STALL: Duration = Duration::from_millis(60);
+
+/// The rate of items from the tree parent, and when its next delta is overdue.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Pulse {
+    load: Load,
+    is_busy: bool,
+    /// When the last delta arrived, and its timestamp.
+    last: Option<(Instant, Instant)>,
+    /// The mean difference between two deltas' travel times (RFC 3550, 6.4.1).
+    jitter: Duration,
+    overdue_at: Option<Instant>,
+}
+
+impl Pulse {
+    /// Whether the cluster was busy at the last delta. If so, every node notices a silent parent.
+    pub(super) fn is_busy(&self) -> bool {
+        self.is_busy
+    }
+
+    /// Handles a delta from the parent. `trip` is the round trip to it.
+    pub(super) fn handle_delta<I>(
+        &mut self,
+        now: Instant,
+        delta: &Segment<I>,
+        trip: &RoundTrip,
+        target: Duration,
+    ) {
+        self.load.add(delta.items.len());
+        self.load.update(now);
+        let sent = Instant::from_micros(delta.ts.unwrap_or(0));
+        if let Some((last_arrived, last_sent)) = self.last.replace((now, sent)) {
+            let change = (now - last_arrived + (last_sent - sent)).abs_diff(sent - last_sent);
+            self.jitter = (self.jitter * 3 + change.min(MAX_LULL)) / 4;
+        }
+        let lull = MISSED_ITEMS / self.load.rate();
+        self.is_busy = lull <= MAX_LULL.as_secs_f64();
+        self.overdue_at = (self.is_busy && trip.is_measured()).then(|| {
+            let period = match delta.next {
+                // No child can make a slot that is this close, so it may pass without a delta.
+                Some((next, every)) if Duration::from_millis(next) < trip.smoothed() => {
+                    Duration::from_millis(next.saturating_add(every))
+                }
+                Some((next, _)) => Duration::from_millis(next),
+                None if trip.smoothed() > target => target,
+                None => target.saturating_sub(trip.smoothed()).max(target / 2),
+            };
+            let lull = Duration::from_secs_f64(lull).max(MIN_LULL);
+            now + period + lull + self.jitter * JITTER_FACTOR
+        });
+    }
+
+    /// How much longer than usual a message from the parent may take. The link itself underestimates
+    /// this at first, because it gets a sample only for each delta that it sends.
+    pub(super) fn allowance(&self) -> Duration {
+        (self.jitter * JITTER_FACTOR).max(STALL * u32::from(self.is_busy))
+    }
+
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.overdue_at
+    }
+
+    /// Returns whether the parent should be pinged now.
+    pub(super) fn take_overdue(&mut self, now: Instant) -> bool {
+        self.overdue_at.take_if(|at| *at <= now).is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::json::Json;
+    use crate::message::Fields;
+
+    const fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+
+    /// Returns how long after a delta with 50 items and this announcement the next is overdue.
+    fn overdue_after(next: Option<(u64, u64)>) -> Duration {
+        let (mut pulse, mut trip) = (Pulse::default(), RoundTrip::default());
+        trip.sample(ms(200), false);
+        let body = Json::parse(br#"{"epoch":1,"peer":1,"offset":0,"ack":0}"#).unwrap();
+        let delta = Segment {
+            items: vec![0_i64; 50],
+            next,
+            ..Segment::read("ack", Fields(&body)).unwrap()
+        };
+        let now = Instant::from_millis(1000);
+        pulse.handle_delta(now, &delta, &trip, ms(1700));
+        pulse.poll_timeout().unwrap() - now
+    }
+
+    #[test]
+    fn a_delta_is_overdue_after_a_period_and_a_lull() {
+        assert_eq!(overdue_after(None), ms(1500 + 280));
+        assert_eq!(overdue_after(Some((900, 1450))), ms(900 + 280));
+    }
+
+    #[test]
+    fn a_slot_that_no_child_can_make_may_pass_in_silence() {
+        assert_eq!(overdue_after(Some((10, 1450))), ms(10 + 1450 + 280));
+    }
+}

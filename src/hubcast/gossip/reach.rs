@@ -1,0 +1,98 @@
+//! What a node tells its neighbours about the part of the cluster that it reaches.
+//!
+//! The fields ride on every segment, and are omitted while all is well:
+//!
+//! ```text
+//! {"type":"ack",...,"group":1,"joined":[0],"unreached":[[7,7],[12,24]]}
+//! ```
+
+use crate::item::{Digest, Ranges};
+use crate::json::{self, Object};
+use crate::limits::{Limit, Limits};
+use crate::message::Fields;
+
+/// A node's [group](super::backup_hub), and who is still missing from it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Reach {
+    /// The position of the group's first node; 0 is the root's group.
+    pub(super) group: usize,
+    /// The other groups that this node or one above it has a bridge to.
+    pub(super) joined: Vec<usize>,
+    /// The positions that the receiver should [search](super::search) for.
+    pub(super) unreached: Ranges,
+}
+
+impl Reach {
+    /// Whether items travel between this node and `group`.
+    pub(super) fn includes(&self, group: usize) -> bool {
+        self.group == group || self.joined.contains(&group)
+    }
+
+    pub(super) fn includes_root(&self) -> bool {
+        self.includes(0)
+    }
+
+    /// Reads the fields from a segment's body.
+    pub(crate) fn read(body: Fields<'_>) -> Result<Reach, String> {
+        let joined = body.optional("joined", |body, name| {
+            body.list(name, "a position", |json| Some(json.as_count()? as usize))
+        })?;
+        let read_ranges =
+            |body: Fields<'_>, name: &str| body.read(name, Ranges::WHAT, Ranges::read);
+        Ok(Reach {
+            group: body.optional("group", Fields::count)?.unwrap_or(0) as usize,
+            joined: joined.unwrap_or_default(),
+            unreached: body.optional("unreached", read_ranges)?.unwrap_or_default(),
+        })
+    }
+
+    pub(crate) fn write(&self, body: &mut Object<'_>) {
+        if self.group != 0 {
+            body.count("group", self.group);
+        }
+        if !self.joined.is_empty() {
+            body.list("joined", self.joined.iter().copied(), json::encode_count);
+        }
+        if !self.unreached.0.is_empty() {
+            self.unreached.write(body.field("unreached"));
+        }
+    }
+}
+
+/// The positions that are set, as ranges. Past the limit, the last range takes in all the rest,
+/// which costs only some needless probes.
+pub(super) fn to_ranges(is_set: &[bool], limits: &Limits) -> Ranges {
+    let mut ranges: Vec<(i64, i64)> = Vec::new();
+    for (position, _) in (0..).zip(is_set).filter(|(_, is_set)| **is_set) {
+        let count = ranges.len();
+        match ranges.last_mut() {
+            Some((_, last))
+                if *last + 1 == position || limits.is_reached(Limit::UnreachedRanges, count) =>
+            {
+                *last = position;
+            }
+            _ => ranges.push((position, position)),
+        }
+    }
+    Ranges(ranges)
+}
+
+/// Sets the positions in `ranges`.
+pub(super) fn set_all(is_set: &mut [bool], ranges: &Ranges) {
+    for (position, is_set) in (0..).zip(is_set) {
+        *is_set |= ranges.contains(position);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn past_the_limit_the_last_range_covers_the_rest() {
+        let is_set = [true, true, false, true, false, true, false];
+        let limits = Limits::new(|_| 2);
+        assert_eq!(to_ranges(&is_set, &limits).0, [(0, 1), (3, 5)]);
+        assert_eq!(to_ranges(&is_set, &Limits::default()).0.len(), 3);
+    }
+}

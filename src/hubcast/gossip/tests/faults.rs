@@ -1,0 +1,109 @@
+//! What a fault costs, in messages and in time.
+
+use super::cluster::{GossipCluster, Packet};
+use super::*;
+
+const fn ms(millis: u64) -> Duration {
+    Duration::from_millis(millis)
+}
+
+/// Sends the leaves an item every `pause` for `time`, and returns the messages delivered.
+fn load(cluster: &mut GossipCluster, pause: Duration, time: Duration) -> Vec<Packet> {
+    let leaves = cluster.held().count() - 1;
+    let mut packets = Vec::new();
+    for _ in 0..time.as_millis() / pause.as_millis() {
+        let item = (cluster.now.as_micros() / 1000) as u32 + 10_000;
+        let leaf = 1 + (cluster.now.as_micros() / pause.as_micros() as u64) as usize % leaves;
+        cluster.broadcast(leaf, item);
+        packets.extend(cluster.run(pause));
+    }
+    packets
+}
+
+#[test]
+fn one_broken_link_costs_at_most_half_as_much_again() {
+    for (hubs, pause) in [(1, 50), (1, 500), (3, 50)] {
+        let start = GossipCluster::warm(10, hubs, 0);
+        let cost = |cuts: &[(usize, usize)]| {
+            let mut cluster = start.clone();
+            cluster.cut(cuts);
+            load(&mut cluster, ms(pause), ms(pause * 100));
+            let messages = cluster.sent - start.sent;
+            cluster.run(ms(2000));
+            assert!(cluster.is_settled(), "{cuts:?}");
+            messages
+        };
+        let healthy = cost(&[]);
+        for child in [1, 2, 9] {
+            let parent = tree::place(10, hubs, child).parent.unwrap();
+            let broken = cost(&[(parent, child)]);
+            let case = format!("{hubs} hubs, an item every {pause} ms, n{child} cut off");
+            assert!(
+                2 * broken <= 3 * healthy,
+                "{case}: {broken} messages against {healthy}"
+            );
+        }
+    }
+}
+
+#[test]
+fn under_load_failover_takes_1200_ms_plus_the_target() {
+    for target in [400, 1000, 5000].map(ms) {
+        let mut start = GossipCluster::with_target(9, target);
+        load(&mut start, ms(20), target * 3 + ms(1000));
+        for _ in 0..3 {
+            load(&mut start, ms(20), target / 3);
+            let mut cluster = start.clone();
+            cluster.cut(&Vec::from_iter((1..9).map(|leaf| (0, leaf))));
+            cluster.broadcast(5, 1);
+            load(&mut cluster, ms(20), ms(1200) + target);
+            let late = cluster.held().filter(|(_, held)| !held.contains(&1));
+            assert_eq!(
+                Vec::from_iter(late.map(|(node, _)| node)),
+                [0],
+                "{target:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_member_probes_a_limited_number_of_nodes_per_round() {
+    // n1 and n2 form a group. Its only way out leads from n2 to n49, the last to be probed.
+    let mut cluster = GossipCluster::warm(50, 1, 0);
+    let others = (0..50).filter(|node| ![1, 2].contains(node));
+    let cuts = others.flat_map(|node| [(1, node), (2, node)]);
+    cluster.cut(&Vec::from_iter(cuts.filter(|cut| *cut != (2, 49))));
+    cluster.broadcast(2, 1);
+    let packets = cluster.run(ms(15_000));
+    assert!(cluster.is_settled());
+    let sent_at = |dest| {
+        packets
+            .iter()
+            .find(|p| (p.src, p.dest) == (2, dest))
+            .unwrap()
+            .sent_at
+    };
+    assert!(
+        sent_at(49) - sent_at(1) >= ms(2000),
+        "n49 is probed in the second round"
+    );
+}
+
+#[test]
+fn if_only_the_hub_is_dead_the_leaves_do_not_probe_each_other() {
+    let mut cluster = GossipCluster::warm(12, 1, 0);
+    cluster.kill(0);
+    cluster.broadcast(5, 1);
+    let packets = cluster.run(ms(60_000));
+    assert!(cluster.is_settled());
+    let strays = packets.iter().filter(|p| p.src > 1 && p.dest > 1);
+    assert_eq!(strays.count(), 0);
+}
+
+#[test]
+fn a_slow_network_is_not_mistaken_for_a_dead_hub() {
+    let mut cluster = GossipCluster::with_latency(6, 800);
+    let packets = load(&mut cluster, ms(20), ms(8000));
+    assert!(packets.iter().all(|packet| packet.segment.need == 0));
+}

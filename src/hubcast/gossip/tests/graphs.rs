@@ -1,0 +1,158 @@
+//! A model of small clusters in which only some links work.
+//!
+//! **Invariant:** an item reaches every node that working links lead to, within a time limit. Once
+//! all links work again, the cluster converges and falls silent.
+//!
+//! The search tries every graph, every node as the item's source, and a start with and without
+//! round-trip samples. All other nodes are idle, so they have no reason to notice the fault.
+
+use super::cluster::{Event, GossipCluster};
+use super::*;
+use crate::test_size::full_or_reduced;
+
+/// How long an item may take if the graph does not change and no message is dropped.
+const LIMIT: Duration = Duration::from_secs(15);
+
+/// How long it may take otherwise. A search repeats all its probes at least once a minute.
+const LONG_LIMIT: Duration = Duration::from_secs(150);
+
+/// The links that are cut.
+type Cuts = Vec<(usize, usize)>;
+
+fn all_graphs(nodes: usize) -> impl Iterator<Item = Cuts> {
+    let pairs: Cuts = (0..nodes)
+        .flat_map(|b| (0..b).map(move |a| (a, b)))
+        .collect();
+    (0..1 << pairs.len()).map(move |bits: usize| {
+        let cut = (0..pairs.len()).filter(|bit| bits >> bit & 1 == 1);
+        cut.map(|bit| pairs[bit]).collect()
+    })
+}
+
+fn starts(nodes: usize, hubs: usize) -> [GossipCluster; 2] {
+    [GossipCluster::new, GossipCluster::warm].map(|create| create(nodes, hubs, 0))
+}
+
+/// Whether every node that is connected to `source` holds `item`.
+fn has_spread(cluster: &GossipCluster, source: usize, item: u32) -> bool {
+    let (mut component, mut next) = (BTreeSet::from([source]), vec![source]);
+    while let Some(node) = next.pop() {
+        let linked = cluster
+            .held()
+            .filter(|(other, _)| !cluster.is_cut(node, *other));
+        next.extend(
+            linked
+                .map(|(other, _)| other)
+                .filter(|other| component.insert(*other)),
+        );
+    }
+    let mut members = cluster.held().filter(|(node, _)| component.contains(node));
+    members.all(|(_, held)| held.contains(&item))
+}
+
+/// Runs until `item` has spread from `source`. Returns false if that takes longer than `limit`.
+/// Before each event, `branch` sees the cluster.
+fn spreads(
+    cluster: &mut GossipCluster,
+    (source, item): (usize, u32),
+    limit: Duration,
+    mut branch: impl FnMut(&GossipCluster, Event),
+) -> bool {
+    let end = cluster.now + limit;
+    while !has_spread(cluster, source, item) {
+        let Some((_, event)) = cluster.next_event().filter(|(at, _)| *at <= end) else {
+            return false;
+        };
+        branch(cluster, event);
+        cluster.handle(event);
+    }
+    true
+}
+
+fn check_graphs(nodes: usize, hubs: usize) {
+    for (start, is_warm) in starts(nodes, hubs).iter().zip([false, true]) {
+        for cuts in all_graphs(nodes) {
+            for source in 0..nodes {
+                let case = format!("{hubs} hubs, warm: {is_warm}, cut: {cuts:?}, from n{source}");
+                let mut cluster = start.clone();
+                cluster.cut(&cuts);
+                cluster.broadcast(source, 1);
+                assert!(
+                    spreads(&mut cluster, (source, 1), LIMIT, |_, _| ()),
+                    "stays split: {case}"
+                );
+                cluster.cut(&[]);
+                cluster.run(Duration::from_secs(30));
+                assert!(cluster.is_settled(), "stays behind after healing: {case}");
+                assert_eq!(cluster.next_event(), None, "never falls silent: {case}");
+            }
+        }
+    }
+}
+
+#[test]
+fn an_item_reaches_its_component_in_every_graph_of_four_nodes() {
+    check_graphs(4, 1);
+    check_graphs(4, 2);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn an_item_reaches_its_component_in_every_larger_graph() {
+    let clusters = [(5, 1), (5, 2), (5, 3), (6, 1), (6, 2)];
+    for &(nodes, hubs) in full_or_reduced(&clusters[..], &clusters[..2]) {
+        check_graphs(nodes, hubs);
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn an_item_reaches_its_component_whichever_message_is_dropped() {
+    let clusters = [(4, 1), (4, 2), (5, 1), (5, 2)];
+    for &(nodes, hubs) in full_or_reduced(&clusters[..], &clusters[..2]) {
+        let start = GossipCluster::warm(nodes, hubs, 0);
+        for cuts in all_graphs(nodes) {
+            for source in 0..nodes {
+                let mut cluster = start.clone();
+                cluster.cut(&cuts);
+                cluster.broadcast(source, 1);
+                spreads(&mut cluster, (source, 1), LIMIT, |cluster, event| {
+                    if let Event::Arrival(_) = event {
+                        let mut other = cluster.clone();
+                        let dropped = other.take_packet();
+                        assert!(
+                            spreads(&mut other, (source, 1), LONG_LIMIT, |_, _| ()),
+                            "stays split: {hubs} hubs, cut: {cuts:?}, from n{source}, {dropped:?}"
+                        );
+                    }
+                });
+            }
+        }
+    }
+}
+
+/// The first graph leaves groups and bridges behind that are wrong for the second.
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn an_item_reaches_its_component_after_the_graph_changes() {
+    for hubs in [1, 2] {
+        let start = GossipCluster::warm(4, hubs, 0);
+        for before in all_graphs(4) {
+            let mut adapted = start.clone();
+            adapted.cut(&before);
+            (0..4).for_each(|node| adapted.broadcast(node, 10 + node as u32));
+            adapted.run(Duration::from_secs(20));
+            for (after, source) in
+                all_graphs(4).flat_map(|cuts| [0, 1, 2, 3].map(|n| (cuts.clone(), n)))
+            {
+                let mut cluster = adapted.clone();
+                cluster.cut(&after);
+                cluster.broadcast(source, 1);
+                assert!(
+                    spreads(&mut cluster, (source, 1), LONG_LIMIT, |_, _| ()),
+                    "stays split: {hubs} hubs, cut: {before:?} and then {after:?}, from n{source}"
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! Mutants of the groups, bridges and search, and of the digests that a failover exchanges.
+
+use crate::patched::Patch;
+
+pub const GROUPS: &[Patch] = &[
+    Patch {
+        name: "two backup hubs use each other for ever",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "is_earlier && (neighbour.kind.is_open()",
+        wrong: "(is_earlier || true) && (neighbour.kind.is_open()",
+    },
+    Patch {
+        name: "a backup hub stays in use for ever",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "if needed.contains(&index) != neighbours[index].kind.is_needed() {",
+        wrong: "if needed.contains(&index) && !neighbours[index].kind.is_needed() {",
+    },
+    Patch {
+        name: "a searched backup hub is sent a digest at once",
+        file: "src/hubcast/gossip/search.rs",
+        right: "link.request_echo();",
+        wrong: "link.request_digest();",
+    },
+    Patch {
+        name: "no bridges",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "let is_useful = other.group < reach.group || other.includes_root();",
+        wrong: "let is_useful = false;",
+    },
+    Patch {
+        name: "bridges lead only to the root's group",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "let is_useful = other.group < reach.group || other.includes_root();",
+        wrong: "let is_useful = other.group == 0;",
+    },
+    Patch {
+        name: "a node opens a bridge to everybody who replies",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "let is_new = !reach.includes_root() && !reach.includes(other.group);",
+        wrong: "let is_new = reach.group != 0;",
+    },
+    Patch {
+        name: "only the first node of a group searches",
+        file: "src/hubcast/gossip/search.rs",
+        right: "if is_first { nodes } else { MAX_PROBES }",
+        wrong: "if is_first { nodes } else { MAX_PROBES * usize::from(!is_cut_off) }",
+    },
+    Patch {
+        name: "a slot that no child can make must have a delta",
+        file: "src/hubcast/gossip/pulse.rs",
+        right: "next.saturating_add(every)",
+        wrong: "next.saturating_add(every * 0)",
+    },
+    Patch {
+        name: "every round starts with the same nodes",
+        file: "src/hubcast/gossip/search.rs",
+        right: "(self.cursor, next) = (position, now);",
+        wrong: "next = now;",
+    },
+    Patch {
+        name: "members probe the nodes that their group has reached",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "unreached[neighbour.position] &= !neighbour.is_in_contact();",
+        wrong: "let _ = (&mut unreached, neighbour);",
+    },
+    Patch {
+        name: "a lost hub's leaves are not looked for",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "is_lost[leaf] = true;",
+        wrong: "let _ = leaf;",
+    },
+    Patch {
+        name: "the root does not hear whom the other hubs have lost",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "LinkKind::Tree => self.lost.clone(),",
+        wrong: "LinkKind::Tree => Ranges::default(),",
+    },
+    Patch {
+        name: "a ping from below does not go on upwards",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "|| is_probe && is_below &&",
+        wrong: "|| false && is_probe && is_below &&",
+    },
+    Patch {
+        name: "rounds do not ping silent links",
+        file: "src/hubcast/gossip/search.rs",
+        right: "if kind.is_open() && link.is_quiet() && is_silent {",
+        wrong: "if false && kind.is_open() && link.is_quiet() && is_silent {",
+    },
+    Patch {
+        name: "a search outlasts its fault",
+        file: "src/hubcast/gossip/search.rs",
+        right: "if !uses_backup && !self.scope.contains(&true) {",
+        wrong: "if !uses_backup && self.round_at.is_none() && !self.scope.contains(&true) {",
+    },
+    Patch {
+        name: "items held up by a failover wait for a whole period",
+        file: "src/hubcast/gossip/mod.rs",
+        right: "std::mem::take(&mut neighbour.has_missing_items) || is_resent",
+        wrong: "is_resent",
+    },
+    Patch {
+        name: "any timeout before the first sample causes a failover",
+        file: "src/hubcast/gossip/neighbours.rs",
+        right: "link.has_timed_out(is_measured)",
+        wrong: "link.has_timed_out(is_measured || true)",
+    },
+    Patch {
+        name: "slots outlive the network they were planned for",
+        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        right: "slots.period <= period + self.slot_margin()",
+        wrong: "slots.period <= period + self.target",
+    },
+    Patch {
+        name: "one far child sets the minimum period",
+        file: "src/hubcast/gossip/timetable/network.rs",
+        right: "self.typical.saturating_sub(",
+        wrong: "self.smoothed.max(self.typical).saturating_sub(",
+    },
+    Patch {
+        name: "the buckets of a set are ignored",
+        file: "src/hubcast/workload/broadcast.rs",
+        right: "values.retain(|value| !is_hashed(value) || differs(mix(*value as u64)));",
+        wrong: "values.retain(|value| differs(*value as u64) || true);",
+    },
+    Patch {
+        name: "values below the hashed ones are not sent",
+        file: "src/hubcast/workload/broadcast.rs",
+        right: "|value| !is_hashed(value) || differs(",
+        wrong: "|value| is_hashed(value) && differs(",
+    },
+    Patch {
+        name: "an overwritten register stays in its bucket",
+        file: "src/hubcast/workload/txn.rs",
+        right: "let old = last.map_or(0, |last| hash_register(hash, last));",
+        wrong: "let old = 0;",
+    },
+];
