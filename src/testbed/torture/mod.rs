@@ -130,11 +130,21 @@ mod tests {
     #[ignore = "slow: ./run.sh test-long"]
     fn hundreds_of_runs_pass_and_reach_every_fault_and_limit() {
         let mut total = Statistics::default();
+        let check = |plan: Plan, total: &mut Statistics| match run(&plan) {
+            Ok(statistics) => total.add(&statistics),
+            Err(text) => {
+                let seed = plan.seed;
+                panic!("{text}\n{plan}again: ./run.sh torture --runs 1 --seed {seed}")
+            }
+        };
         for seed in 0..450 {
-            let plan = Plan::draw(seed);
-            match run(&plan) {
-                Ok(statistics) => total.add(&statistics),
-                Err(text) => panic!("{text}\n{plan}again: ./run.sh torture --runs 1 --seed {seed}"),
+            check(Plan::draw(seed), &mut total);
+        }
+        // Some limits are rarely reached, so continue with the plans that shrink one of those.
+        for plan in (450..3000).map(Plan::draw) {
+            let mut small = plan.small_limits.keys();
+            if small.any(|limit| total.limits[limit] == 0) {
+                check(plan, &mut total);
             }
         }
         for fault in [

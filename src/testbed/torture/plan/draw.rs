@@ -12,7 +12,7 @@ use hubcast::link;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use super::{Fault, FaultEffect, Kill, Plan, Request, Restart};
+use super::{Fault, FaultEffect, Kill, MAX_DELAY, Plan, Request, Restart};
 use crate::sim::world::nemesis::Kind;
 use crate::sim::world::network::{Distribution, NetworkConfig};
 use crate::support::rng::Rng;
@@ -244,11 +244,23 @@ impl Plan {
     }
 
     /// Adds a partial partition to some plans. It lasts until the network heals.
+    ///
+    /// Most of these then drop nothing else, and go on for so long that each component must converge, after one last
+    /// request that finds the other nodes idle.
     fn draw_partial_partition(&mut self, rng: &mut Rng) {
-        let (start, end, effect) = (self.draw_time(rng), self.heal, self.draw_graph(rng));
-        if rng.chance(0.1) && effect.has_effect() {
-            self.faults.push(Fault { start, end, effect });
+        let (start, effect) = (self.draw_time(rng), self.draw_graph(rng));
+        if !rng.chance(0.1) || !effect.has_effect() {
+            return;
         }
+        if !self.has_replicated_log() && rng.chance(0.8) {
+            self.network.loss = 0.0;
+            let (time, node) = (self.heal + MAX_DELAY, self.draw_node(rng));
+            let value = 1 << 20;
+            self.requests.push(Request { time, node, value });
+            self.heal = self.heal + LONG_PARTITION;
+        }
+        let end = self.heal;
+        self.faults.push(Fault { start, end, effect });
     }
 
     /// Adds frequent crashes to a quarter of the plans with journals. A faulty recovery only shows

@@ -38,7 +38,7 @@ impl Plan {
             6 if rng.chance(0.5) => self.cut_where("deaf-voter", |_, dest| dest == voter),
             6 => self.cut_where("mute-voter", |src, _| src == voter),
             _ => {
-                let (cut_chance, salt) = (0.1 + 0.6 * rng.fraction(), rng.next());
+                let (cut_chance, salt) = (0.1 + 0.8 * rng.fraction(), rng.next());
                 self.cut_where("random-graph", |a, b| {
                     let pair = a.min(b) * self.nodes + a.max(b);
                     Rng::new(salt ^ pair as u64, "link").chance(cut_chance)

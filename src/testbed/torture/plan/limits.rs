@@ -31,8 +31,10 @@ fn is_in_bytes(limit: Limit) -> bool {
 /// Whether a limit only affects how work is split or scheduled, and never delays a request.
 fn is_harmless(limit: Limit) -> bool {
     use Limit::*;
-    matches!(limit, RedundantItems | ReportedGaps | PollBytes)
-        || format!("{limit:?}").starts_with("Compaction")
+    matches!(
+        limit,
+        RedundantItems | ReportedGaps | UnreachedRanges | PollBytes
+    ) || format!("{limit:?}").starts_with("Compaction")
 }
 
 /// Whether anything over this limit is skipped and recovered later, so that it does not cap
@@ -150,6 +152,9 @@ impl Plan {
             _ if is_harmless(limit) || is_best_effort(limit) => Demand::ONE.in_unit_of(limit),
             _ => Demand { requests, bytes }.in_unit_of(limit),
         });
+        if let Some(count) = self.small_limits.get_mut(&Limit::EarlyMessages) {
+            *count = 1;
+        }
         // A receiver acknowledges a full segment at once, and anything less after a delay. So a
         // window must hold several segments, as the default one does.
         for (window, value) in self.small_limits.clone() {

@@ -46,6 +46,14 @@ const GATHERING_TIME: Duration = Duration::from_millis(50);
 /// stricter.
 const COPIES: u32 = 4;
 
+/// How long a search for bridges takes after a change at `since`.
+///
+/// It may be in a pause, which is a quarter of its age. Its news may then start other searches,
+/// which need two rounds for 60 nodes, 2.5 s apart.
+fn search_time(since: Instant) -> Duration {
+    (since - Instant::ZERO) / 4 + Duration::from_secs(10)
+}
+
 impl Plan {
     /// The maximum latency in a steady run.
     pub(super) fn max_latency(&self) -> Duration {
@@ -151,15 +159,15 @@ impl Plan {
     }
 
     /// How long a connected component has to converge, even without a hub, provided no request
-    /// arrives and no fault starts or ends.
+    /// arrives and no fault starts or ends after `since`.
     ///
     /// Returns `None` if messages are dropped at random, or if the workload uses the replicated
     /// log, which needs a majority of voters.
     ///
     /// See [`sync_time_without_hub`](Plan::sync_time_without_hub).
-    pub fn component_sync_limit(&self) -> Option<Duration> {
+    pub fn component_sync_limit(&self, since: Instant) -> Option<Duration> {
         let has_limit = self.network.loss == 0.0 && !self.has_replicated_log();
-        has_limit.then(|| self.sync_time_without_hub())
+        has_limit.then(|| self.sync_time_without_hub() + search_time(since))
     }
 
     /// How long the survivors have to converge once the network heals, while other nodes are still

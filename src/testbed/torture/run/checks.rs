@@ -3,10 +3,10 @@
 use hubcast::cluster::ClusterError;
 use hubcast::event::Event;
 use hubcast::limits::Limit;
-use hubcast::link::LinkState;
 use hubcast::time::Instant;
 
 use super::Run;
+use crate::run::spread;
 use crate::sim::nodes::cluster;
 use crate::sim::world::network::Distribution;
 use crate::torture::statistics::Counter;
@@ -86,7 +86,8 @@ impl Run<'_> {
     /// Checks that none of a node's links has received more items than were sent.
     fn check_links(&self, index: usize) -> Result<(), String> {
         let own_name = cluster::name(index);
-        for (peer, link) in self.cluster.nodes()[index].links() {
+        let links = self.cluster.nodes()[index].links();
+        for (peer, link) in links.into_iter().filter(|(_, link)| link.received > 0) {
             let peer_index = cluster::index(peer).ok_or("a neighbour is not a node")?;
             // A node that is looking for a backup hub has links that the peer does not know about
             // yet.
@@ -98,9 +99,7 @@ impl Run<'_> {
                 continue;
             };
             let is_same_connection = link.epochs == (peer_link.epochs.1, peer_link.epochs.0);
-            let is_ahead =
-                |receiver: &LinkState, sender: &LinkState| receiver.received > sender.nxt;
-            if is_same_connection && (is_ahead(&link, &peer_link) || is_ahead(&peer_link, &link)) {
+            if is_same_connection && link.received > peer_link.nxt {
                 return Err(format!(
                     "between n{index} and {peer}, more items were received than sent"
                 ));
@@ -111,8 +110,8 @@ impl Run<'_> {
 
     /// Checks the connected components just before connectivity changes.
     ///
-    /// A component is a group of nodes that can all exchange messages with each other, and with no
-    /// other node. They must converge once `Plan::component_sync_limit` has passed without a
+    /// A component is the nodes that two-way links connect, directly or through each other.
+    /// They must converge once `Plan::component_sync_limit` has passed without a
     /// connectivity change or a request to any of them.
     ///
     /// This holds only if one of them has received a new item since the last change. Otherwise no
@@ -126,7 +125,7 @@ impl Run<'_> {
         let (limit, counter) = if self.is_healed {
             (Some(self.plan.survivors_limit()), Counter::Survivors)
         } else {
-            (self.plan.component_sync_limit(), Counter::Components)
+            (self.plan.component_sync_limit(since), Counter::Components)
         };
         let Some(limit) = limit.filter(|&limit| now >= since + limit) else {
             return Ok(());
@@ -160,27 +159,11 @@ impl Run<'_> {
     /// The connected components with at least two nodes.
     fn components(&self) -> Vec<Vec<usize>> {
         let is_running = |node: &usize| self.pauses[*node] + self.kills[*node] == 0;
-        let running: Vec<usize> = (0..self.plan.nodes).filter(is_running).collect();
-        let is_connected =
-            |a: usize, b: usize| !self.network.is_cut(a, b) && !self.network.is_cut(b, a);
-        // Every node connected to this one, including itself.
-        let neighbours = |node: usize| -> Vec<usize> {
-            running
-                .iter()
-                .copied()
-                .filter(|&other| is_connected(node, other))
-                .collect()
-        };
-        let mut components = Vec::new();
-        for &first in &running {
-            let component = neighbours(first);
-            // Each component is found once, by its first node.
-            let is_new = component[0] == first && component.len() > 1;
-            if is_new && component.iter().all(|&node| neighbours(node) == component) {
-                components.push(component);
-            }
-        }
-        components
+        let running = (0..self.plan.nodes).filter(is_running).collect();
+        spread::components(running, |src, dest| !self.network.is_cut(src, dest))
+            .into_iter()
+            .map(Vec::from_iter)
+            .collect()
     }
 
     fn count_items(&self, nodes: &[usize]) -> Vec<u64> {
