@@ -158,7 +158,7 @@ fn the_report_shows_a_partition() {
     page.open("partition", "partition --virtual --seed 1");
     check_above_the_fold(&mut page, "partition");
     check_partition(&mut page);
-    let (lanes, from) = (9, "hubcast.cuts[0][0] + 1750000");
+    let (lanes, from) = (9, "hubcast.cuts[1][1] - 200000");
     check_presentation_mode(&mut page, "partition", lanes, from, "$('next')");
     page.call("Emulation.setDeviceMetricsOverride", WIDE);
     check_suspects(&mut page);

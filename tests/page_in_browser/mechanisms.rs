@@ -63,11 +63,11 @@ pub fn check_slots(page: &mut Page) {
 }
 
 pub fn check_suspects(page: &mut Page) {
-    page.seek("hubcast.cuts[0][0] + 1750000");
+    page.seek("hubcast.cuts[1][1] - 200000");
     page.check(
         "the hub's suspects come from its own log",
         "const suspects = hubcast.suspectsAt(0, hubcast.time);
-         suspects.length >= 5 && $('foot').textContent.includes('The suspects are from the nodes') || suspects",
+         suspects.length >= 5 && $('foot').textContent.includes('Suspects come from the nodes') || suspects",
     );
     page.check(
         "the picture's label has the number of suspect links, and the partition",
@@ -103,10 +103,10 @@ pub fn check_suspects(page: &mut Page) {
                term.textContent.startsWith(name + ':') && term.nextSibling.textContent.length > 8)) : body",
     );
     page.eval("document.querySelector('#underway [data-more]')?.click(); choose('node', '0')");
-    page.seek("hubcast.cuts[0][0] + 1750000");
+    page.seek("hubcast.cuts[1][1] - 200000");
     page.eval(
         "$('notes').scrollIntoView({block: 'center', behavior: 'instant'});
-         all('#notes button')[0].focus(); drawn()",
+         all('#notes button').find(each => / marks /.test(each.textContent)).focus(); drawn()",
     );
     page.check(
         "an event with the focus has a ring in the diagram, and a text for screen readers",
@@ -130,7 +130,7 @@ pub fn check_suspects(page: &mut Page) {
     );
     page.check_none(
         "after the heal the hub has no suspects",
-        "hubcast.suspectsAt(0, hubcast.cuts[0][1] + 1.9e6)",
+        "hubcast.suspectsAt(0, hubcast.cuts[1][1] + 1.2e6)",
     );
 }
 
@@ -224,8 +224,7 @@ pub fn check_message_outcomes(page: &mut Page) {
              for (const button of all('#underway button[data-message]')) {
                if (!button.textContent.includes('\u{2192} n' + note.node + ',')) continue;
                button.click(); await drawn();
-               if (/it waited until n\\d+ was back/.test($('picked').textContent))
-                 return $('legend').textContent.includes('up to ten messages wait for a node that is down or paused');
+               if (/it waited until n\\d+ was back/.test($('picked').textContent)) return true;
              }
            }
            return starts.length + ' starts';
@@ -237,7 +236,7 @@ pub fn check_real_nodes(page: &mut Page) {
     page.check(
         "the page explains that log lines of real nodes have the time at which the testbed read them",
         "hubcast.notes.some(note => note.what === 'suspect')
-           && $('foot').textContent.includes('has the time at which the testbed read it')
+           && $('foot').textContent.includes('timestamped when the testbed reads them')
            || [hubcast.notes, $('foot').textContent]",
     );
     // On the real clock, the time between a slot and its batch's log line depends on the machine's

@@ -128,7 +128,7 @@ pub fn check_partition(page: &mut Page) {
         "Math.abs(hubcast.time - hubcast.cuts[0][0]) < 200000 || hubcast.time",
     );
     check_playback(page);
-    page.seek("hubcast.cuts[0][0] + 1750000");
+    page.seek("hubcast.cuts[1][1] - 200000");
     page.check(
         "the picture's label names the partition",
         "const label = $('tree').getAttribute('aria-label');
@@ -145,14 +145,14 @@ pub fn check_partition(page: &mut Page) {
     page.seek("hubcast.cuts[0][1] + 300000");
     page.save_full_page("partition-heal-dark");
     page.check_console();
-    page.seek("hubcast.cuts[0][0] + 1750000");
+    page.seek("hubcast.cuts[1][1] - 200000");
 }
 
 pub fn check_long_run(page: &mut Page) {
     page.check(
         "the page of a long run has its first 20 000 messages or more, and says so",
         "hubcast.messageCount >= 20000 && hubcast.end < 240e6
-           && $('leftout').textContent.startsWith(`This page has the first ${(hubcast.end / 1e6).toFixed(1)} s of the run`)
+           && $('leftout').textContent.startsWith(`This report covers the first ${(hubcast.end / 1e6).toFixed(1)} s of the run`)
            || [hubcast.messageCount, $('leftout').textContent]",
     );
     page.seek("30e6");

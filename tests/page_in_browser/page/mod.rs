@@ -28,6 +28,11 @@ const MAX_LOAD_SECS: f64 = 2.5;
 /// second; readers notice anything slower.
 const MAX_FRAME_MS: f64 = 33.0;
 
+/// Triples a CPU time limit in CI, where the speed of the shared cores varies by a factor of two.
+fn relaxed(limit: f64) -> f64 {
+    limit * full_or_reduced(1.0, 3.0)
+}
+
 /// A desktop window.
 pub const WIDE: &str = r#"{"width":1280,"height":900,"deviceScaleFactor":1,"mobile":false}"#;
 
@@ -104,7 +109,7 @@ impl Page {
         let before = self.cpu_times();
         self.eval("watch()");
         let time = self.cpu_time_since(&before) / self.eval_number("seen.count");
-        self.check_range(what, time * 1e3, 0.0..MAX_FRAME_MS, "ms a frame");
+        self.check_range(what, time * 1e3, 0.0..relaxed(MAX_FRAME_MS), "ms a frame");
     }
 
     pub fn check_console(&mut self) {
@@ -150,7 +155,12 @@ impl Page {
         self.eval("until(() => document.readyState === 'complete' && (typeof hubcast === 'object' || typeof run === 'object'))");
         self.eval("drawn()");
         let time = self.cpu_time_since(&before);
-        self.check_range("the page appears soon", time, 0.0..MAX_LOAD_SECS, "s");
+        self.check_range(
+            "the page appears soon",
+            time,
+            0.0..relaxed(MAX_LOAD_SECS),
+            "s",
+        );
         self.check_none(
             "the page loads no other file",
             "performance.getEntriesByType('resource').map(each => each.name)",

@@ -64,6 +64,10 @@ const explainFields = (i, from, to) => {
     held: 'How many milliseconds ago that ts arrived. This time is not part of the round trip.',
     waited: `How long the oldest ${ITEM} has waited since it was created, in milliseconds.`,
     need: `A version number. While it is odd, ${from} needs this backup link.`,
+    group: `${from} is outside the root\u2019s group. This is the position of the first node in its own.`,
+    joined: `The other groups that ${from} reaches over a bridge.`,
+    unreached: `The nodes that ${from} cannot reach, as pairs of first and last position.`,
+    watch: `Another neighbour of ${from} may be missing an item, so ${to} checks now and then that ${from} is alive.`,
     next: `The next slot: the time until ${from}\u2019s next batch is flushed, in milliseconds. Items that arrive before are part of this batch.`,
     every: 'The time between two slots after that, in milliseconds.',
     missing: `The gaps in ${to}\u2019s stream, as pairs of first and last number. Later ${ITEMS} have arrived. ${to} retransmits only the missing ones.`,
@@ -74,7 +78,7 @@ const explainFields = (i, from, to) => {
     : 'The receiver. This is a backup link, because a hub is not responding.';
   const fields = Object.keys(body).map(name => {
     if (name === 'values') return [name, `[${messages.items[i].length}]`, explanations[name]];
-    const value = name === 'missing' ? JSON.stringify(body[name]) : body[name];
+    const value = Array.isArray(body[name]) ? JSON.stringify(body[name]) : body[name];
     return [name, value, explanations[name]];
   });
   return [['src', from, 'The sender.'], ['dest', to, receiver], ...fields];

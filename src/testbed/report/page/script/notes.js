@@ -44,7 +44,7 @@ const NOTE_TEXTS = {
   'stand-in': (note, node, peers) =>
     (Math.min(...note.peers) < note.node
       ? `${node} uses ${peers} as its backup hub`
-      : `${node} is the backup hub of ${peers}`) + `: ${peers} answered`,
+      : `${node} opens a bridge to ${peers}`) + `: ${peers} answered`,
   restarted: (note, node, peers) => `${node} detects a restart of ${peers}`,
   start: (note, node) => `${node} restarts`,
   log: (note, node) => `${node}\u2019s log: ${note.detail}`,
@@ -56,8 +56,8 @@ const NOTE_TEXTS = {
     `${node} ignores a segment of ${peers}\u2019s earlier incarnation`,
   ignored: (note, node) => `${node} does not execute a message`,
   dropped: (note, node) => `${node} drops log events, because its stderr has no room`,
-  'promise-broken': (note, node) => `${node} stops batching: ${comparePromise(note.detail)}`,
-  'promise-kept': (note, node) => `${node} batches again: ${comparePromise(note.detail)}`,
+  'promise-broken': (note, node) => `${node} cannot meet its latency target: ${comparePromise(note.detail)}`,
+  'promise-kept': (note, node) => `${node} can meet its latency target again: ${comparePromise(note.detail)}`,
 };
 // The notes whose sentence does not have the details of the log line.
 const DETAILED_NOTES = ['restored', 'torn', 'ignored', 'dropped'];

@@ -53,13 +53,15 @@ const findNodeStates = () => {
     const since = lastKill(node, t);
     const sent = messages.filter(each => each.from === node && each.sent > since);
     const received = messages.filter(each => each.to === node && each.fate === 'arrived' && each.end <= t && each.end > since);
-    // `need` is odd while two leaves use their link. The first of the two is the backup hub.
+    // `need` is odd while a leaf needs its link to another: a backup hub if that is an earlier one.
     for (const [peer, need] of new Map(sent.map(each => [each.to, each.body.need])))
-      if (need % 2 === 1 && Math.min(node, peer) > 0) states[Math.min(node, peer)].role = 'backup hub';
+      if (need % 2 === 1 && 0 < peer && peer < node) states[peer].role = 'backup hub';
     if (run.workload === 'kafka') {
       const items = sent.flatMap(logItemsOf);
-      const [last, append] = [items.at(-1), items.findLast(item => item.append)];
-      if (last) states[node].status.push(`term ${last.term}, commit ${last.commit}`);
+      // A probe retransmits old items, so the last item sent need not be the newest.
+      const newest = (/** @type {string} */ name) => items.reduce((most, item) => Math.max(most, item[name] ?? 0), 0);
+      if (items.length) states[node].status.push(`term ${newest('term')}, commit ${newest('commit')}`);
+      const append = items.findLast(item => item.append && item.term === newest('term'));
       if (append?.term > leader.term) leader = {node, term: append.term};
       continue;
     }
