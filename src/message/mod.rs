@@ -34,8 +34,8 @@ pub struct Message<'a> {
     pub dest: &'a str,
     /// The request's ID, exactly as received; `None` if the sender wants no reply.
     pub msg_id: Option<&'a Json<'a>>,
-    /// Whether the body has `in_reply_to`, which makes it a reply whatever its type. The star sends no
-    /// requests, so it never reads this.
+    /// Whether the body has `in_reply_to`, which makes it a reply whatever its type. The star sends
+    /// no requests, so it never reads this.
     pub is_reply: bool,
     /// The body's fields.
     pub body: Fields<'a>,

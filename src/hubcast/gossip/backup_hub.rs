@@ -48,8 +48,8 @@ const NEWS_DELAY: Duration = Duration::from_millis(300);
 /// the fault and search for themselves.
 const BUSY_DELAY: Duration = Duration::from_millis(2500);
 
-/// After an urgent ping for another node's sake, the next ones are routine for this long. On a lossy
-/// network, urgent pings cause false failovers, whose searches would cause more pings.
+/// After an urgent ping for another node's sake, the next ones are routine for this long. On a
+/// lossy network, urgent pings cause false failovers, whose searches would cause more pings.
 const ALERT_PAUSE: Duration = Duration::from_secs(5);
 
 /// Where this node is attached, and what it tells its neighbours about that.

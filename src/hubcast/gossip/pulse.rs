@@ -77,8 +77,8 @@ impl Pulse {
         });
     }
 
-    /// How much longer than usual a message from the parent may take. The link itself underestimates
-    /// this at first, because it gets a sample only for each delta that it sends.
+    /// How much longer than usual a message from the parent may take. The link itself
+    /// underestimates this at first, because it gets a sample only for each delta that it sends.
     pub(super) fn allowance(&self) -> Duration {
         (self.jitter * JITTER_FACTOR).max(STALL * u32::from(self.is_busy))
     }

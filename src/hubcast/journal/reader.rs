@@ -125,7 +125,8 @@ impl Header<'_> {
             })
     }
 
-    /// Checks that a journal with the header `json` belongs to this node. Returns its first section.
+    /// Checks that a journal with the header `json` belongs to this node. Returns its first
+    /// section.
     fn check(self, json: &Json<'_>) -> Result<Section, String> {
         const NO_HEADER: &str = "a journal must begin with its version, node and workload";
         let (Json::Object(fields), Some(Json::Int(version))) = (json, json.get("journal")) else {

@@ -107,8 +107,8 @@ impl<I: Item> Link<I> {
         self.prober.ping(self.is_suspect());
     }
 
-    /// Like [`ping`](Link::ping), but patient: it is repeated for an ack delay, and it then takes two
-    /// timeouts to make the neighbour unreachable.
+    /// Like [`ping`](Link::ping), but patient: it is repeated for an ack delay, and it then takes
+    /// two timeouts to make the neighbour unreachable.
     pub(crate) fn ping_routinely(&mut self, now: Instant) {
         if self.prober.is_pinging || self.is_suspect() {
             return;

@@ -52,8 +52,8 @@ pub struct Segment<I> {
     /// overtaken them.
     pub end: Option<u64>,
     /// On a backup link: a version number that is odd while the sender needs the link. The receiver
-    /// is then its backup hub, or the far end of a bridge. The number is incremented on each change, so a lower number
-    /// marks a late segment. Omitted when 0.
+    /// is then its backup hub, or the far end of a bridge. The number is incremented on each
+    /// change, so a lower number marks a late segment. Omitted when 0.
     pub need: u64,
     /// Whether the receiver must watch the sender, because another of the sender's neighbours may
     /// still be missing an item. Omitted when false.

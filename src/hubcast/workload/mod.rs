@@ -169,7 +169,8 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
         None
     }
 
-    /// Like [`missing`](Workload::missing), for a peer that also sent [`buckets`](Workload::buckets).
+    /// Like [`missing`](Workload::missing), for a peer that also sent
+    /// [`buckets`](Workload::buckets).
     fn missing_from_buckets(&self, have: &Self::Digest, _buckets: &Buckets) -> Vec<Self::Item> {
         self.missing(have)
     }

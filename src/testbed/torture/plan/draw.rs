@@ -245,8 +245,8 @@ impl Plan {
 
     /// Adds a partial partition to some plans. It lasts until the network heals.
     ///
-    /// Most of these then drop nothing else, and go on for so long that each component must converge, after one last
-    /// request that finds the other nodes idle.
+    /// Most of these then drop nothing else, and go on for so long that each component must
+    /// converge, after one last request that finds the other nodes idle.
     fn draw_partial_partition(&mut self, rng: &mut Rng) {
         let (start, effect) = (self.draw_time(rng), self.draw_graph(rng));
         if !rng.chance(0.1) || !effect.has_effect() {
