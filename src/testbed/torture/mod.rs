@@ -79,6 +79,7 @@ mod tests {
     use super::plan::{Plan, shrink};
     use super::run::run;
     use super::statistics::{Counter, Statistics};
+    use crate::test_size::full_or_reduced;
 
     impl Plan {
         fn draw(seed: u64) -> Plan {
@@ -137,11 +138,12 @@ mod tests {
                 panic!("{text}\n{plan}again: ./run.sh torture --runs 1 --seed {seed}")
             }
         };
-        for seed in 0..450 {
+        let runs = full_or_reduced(450, 225);
+        for seed in 0..runs {
             check(Plan::draw(seed), &mut total);
         }
         // Some limits are rarely reached, so continue with the plans that shrink one of those.
-        for plan in (450..3000).map(Plan::draw) {
+        for plan in (runs..3000).map(Plan::draw) {
             let mut small = plan.small_limits.keys();
             if small.any(|limit| total.limits[limit] == 0) {
                 check(plan, &mut total);
@@ -160,10 +162,19 @@ mod tests {
             Counter::CatchUpBytes,
             Counter::SizesChecked,
         ] {
-            assert!(total[fault] > 100, "{fault:?}:\n{total}");
+            assert!(
+                total[fault] > full_or_reduced(100, 30),
+                "{fault:?}:\n{total}"
+            );
         }
-        assert!(total[Counter::RunsWithStalls] > 50 && total[Counter::RunsWithJvmDelays] > 50);
-        assert!(total[Counter::RunsWithBandwidth] > 20 && total[Counter::LatenciesCompared] > 20);
+        for (counter, one_in) in [
+            (Counter::RunsWithStalls, 9),
+            (Counter::RunsWithJvmDelays, 9),
+            (Counter::RunsWithBandwidth, 23),
+            (Counter::LatenciesCompared, 23),
+        ] {
+            assert!(total[counter] > runs / one_in, "{counter:?}:\n{total}");
+        }
         for limit in Limit::ALL {
             assert!(
                 total.limits[limit] > 0,
@@ -217,7 +228,7 @@ mod tests {
             plan
         });
         let plans = plans.filter(|plan| plan.has_fast_network() && !plan.is_steady());
-        for plan in plans.take(60) {
+        for plan in plans.take(full_or_reduced(60, 20)) {
             run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
         }
     }

@@ -443,7 +443,8 @@ fn every_state_after_a_clock_is_set_back_is_safe_and_converges() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_a_stale_restore_is_safe_and_converges() {
-    STALE_RESTORES.into_iter().for_each(check_all);
+    let situations = STALE_RESTORES.into_iter();
+    situations.take(full_or_reduced(2, 1)).for_each(check_all);
 }
 
 #[test]

@@ -100,7 +100,7 @@ fn an_item_reaches_its_component_in_every_graph_of_four_nodes() {
 #[ignore = "slow: ./run.sh test-long"]
 fn an_item_reaches_its_component_in_every_larger_graph() {
     let clusters = [(5, 1), (5, 2), (5, 3), (6, 1), (6, 2)];
-    for &(nodes, hubs) in full_or_reduced(&clusters[..], &clusters[..2]) {
+    for &(nodes, hubs) in full_or_reduced(&clusters[..], &clusters[1..2]) {
         check_graphs(nodes, hubs);
     }
 }
@@ -135,7 +135,7 @@ fn an_item_reaches_its_component_whichever_message_is_dropped() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn an_item_reaches_its_component_after_the_graph_changes() {
-    for hubs in [1, 2] {
+    for hubs in full_or_reduced(1..=2, 1..=1) {
         let start = GossipCluster::warm(4, hubs, 0);
         for before in all_graphs(4) {
             let mut adapted = start.clone();

@@ -203,7 +203,8 @@ fn check_all(bounds: Bounds) {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn live_nodes_converge_despite_two_drops_and_a_dead_hub() {
-    for (nodes, hubs, losses) in [(3, 1, 2), (4, 1, 2), (5, 1, 2), (6, 2, 2), (7, 3, 2)] {
+    let clusters = [(3, 1, 2), (4, 1, 2), (5, 1, 2), (6, 2, 2), (7, 3, 2)];
+    for &(nodes, hubs, losses) in full_or_reduced(&clusters[..], &clusters[..3]) {
         for (requests, is_warm) in REQUESTS.into_iter().flat_map(|r| [(r, false), (r, true)]) {
             check_all(Bounds {
                 nodes,

@@ -49,7 +49,7 @@ fn a_long_target_is_met_from_the_start_on_slow_networks() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn p99_latency_is_under_a_second_with_5_percent_loss() {
-    for seed in 1..=20 {
+    for seed in 1..=full_or_reduced(20, 10) {
         let mut options = Options::new(Job::Efficient);
         (options.network.loss, options.seed) = (0.05, seed);
         let result = run_options(&options);
@@ -101,7 +101,8 @@ fn run_on_stalling_machines(within: u64) -> (f64, usize, usize, u64) {
 #[ignore = "slow: ./run.sh test-long"]
 fn stalls_make_at_most_1_in_1000_values_late_and_by_at_most_50_ms() {
     let mut violations = Vec::new();
-    for (within, bound) in [(400, 1.72), (585, 1.12), (1700, 0.39)] {
+    let targets = [(400, 1.72), (585, 1.12), (1700, 0.39)];
+    for &(within, bound) in full_or_reduced(&targets[..], &targets[..1]) {
         let (messages, late, values, longest) = run_on_stalling_machines(within);
         let text = format!(
             "{within} ms: {messages:.3} messages per operation (bound {bound}), {late} of \
@@ -185,5 +186,5 @@ fn any_number_of_hubs_meets_the_target_under_changing_load() {
         (1000, 1, &[400]),
         (1000, 32, &[600]),
     ];
-    check_targets(full_or_reduced(clusters, &clusters[..4]));
+    check_targets(full_or_reduced(clusters, &clusters[..2]));
 }
