@@ -103,19 +103,37 @@ mod tests {
         Duration::from_millis(millis)
     }
 
-    /// Returns how long after a delta with 50 items and this announcement the next is overdue.
-    fn overdue_after(next: Option<(u64, u64)>) -> Duration {
-        let (mut pulse, mut trip) = (Pulse::default(), RoundTrip::default());
+    /// Handles a delta with 50 items, sent and received at these milliseconds.
+    fn receive(pulse: &mut Pulse, [sent, now]: [u64; 2], next: Option<(u64, u64)>) {
+        let mut trip = RoundTrip::default();
         trip.sample(ms(200), false);
         let body = Json::parse(br#"{"epoch":1,"peer":1,"offset":0,"ack":0}"#).unwrap();
         let delta = Segment {
             items: vec![0_i64; 50],
+            ts: Some(sent * 1000),
             next,
             ..Segment::read("ack", Fields(&body)).unwrap()
         };
-        let now = Instant::from_millis(1000);
-        pulse.handle_delta(now, &delta, &trip, ms(1700));
-        pulse.poll_timeout().unwrap() - now
+        pulse.handle_delta(Instant::from_millis(now), &delta, &trip, ms(1700));
+    }
+
+    /// Returns how long after a delta with this announcement the next is overdue.
+    fn overdue_after(next: Option<(u64, u64)>) -> Duration {
+        let mut pulse = Pulse::default();
+        receive(&mut pulse, [900, 1000], next);
+        pulse.poll_timeout().unwrap() - Instant::from_millis(1000)
+    }
+
+    #[test]
+    fn uneven_travel_times_extend_the_timeouts() {
+        let mut pulse = Pulse::default();
+        receive(&mut pulse, [900, 1000], None);
+        receive(&mut pulse, [1900, 2000], None);
+        assert_eq!(pulse.allowance(), STALL);
+        receive(&mut pulse, [2900, 3100], None);
+        assert_eq!(pulse.allowance(), ms(8 * 100 / 4));
+        let overdue_at = Instant::from_millis(3100 + 1500 + 280 + 200);
+        assert_eq!(pulse.poll_timeout(), Some(overdue_at));
     }
 
     #[test]

@@ -103,7 +103,10 @@ fn if_only_the_hub_is_dead_the_leaves_do_not_probe_each_other() {
 
 #[test]
 fn a_slow_network_is_not_mistaken_for_a_dead_hub() {
-    let mut cluster = GossipCluster::with_latency(6, 800);
-    let packets = load(&mut cluster, ms(20), ms(8000));
-    assert!(packets.iter().all(|packet| packet.segment.need == 0));
+    for latency in [800, 1000, 1200] {
+        let mut cluster = GossipCluster::with_latency(6, latency);
+        let packets = load(&mut cluster, ms(20), ms(8000));
+        let failover = packets.iter().find(|packet| packet.segment.need != 0);
+        assert!(failover.is_none(), "{latency} ms: {failover:?}");
+    }
 }

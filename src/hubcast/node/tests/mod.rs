@@ -944,6 +944,15 @@ fn a_leaf_probes_the_nodes_that_its_hub_cannot_reach() {
 }
 
 #[test]
+fn a_leaf_that_nobody_answers_needs_two_timeouts_to_form_a_group() {
+    let mut node = node(5, "n2");
+    broadcast(&mut node, ms(0), 7);
+    end_turn(&mut node, ms(0));
+    let (at, sent) = run_until(&mut node, ms(0), "n0", |body| body.contains("group"));
+    assert_eq!(at, ms(6650), "the probe after the second timeout: {sent:?}");
+}
+
+#[test]
 fn a_leaf_whose_first_item_is_overdue_pings_its_hub() {
     let mut node = node(5, "n2");
     broadcast(&mut node, ms(0), 7);

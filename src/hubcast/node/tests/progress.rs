@@ -223,6 +223,7 @@ fn follower_hub_gets_new_messages_ahead_of_the_log() {
     for _ in 0..3 {
         network.write(1, 0, 1);
         network.run(ms(200));
+        assert!(network.nodes[0].items() > 30, "the hub waits for the log");
     }
     // The last message may wait for the hub's next slot.
     network.run(ms(200));
