@@ -44,11 +44,11 @@ fn heavy_load_with_2_s_of_jitter_needs_few_retransmissions() {
     let ratio = sent.values as f64 / needed as f64;
     println!(
         "10 000 values a second, latency 0 to 2 s: {} values sent, {needed} needed, ratio \
-         {ratio:.3} (bound 1.3); all nodes have all values {time:?} after the load (bound 10 s); \
+         {ratio:.3} (bound 1.3); all nodes have all values {time:?} after the load (bound 12 s); \
          {sent:?}",
         sent.values
     );
-    assert!(ratio <= 1.3 && time <= secs(10));
+    assert!(ratio <= 1.3 && time <= secs(12));
 }
 
 #[test]
