@@ -4,13 +4,13 @@ use crate::patched::Patch;
 
 pub const GROUPS: &[Patch] = &[
     Patch {
-        name: "two backup hubs use each other for ever",
+        name: "two backup hubs use each other forever",
         file: "src/hubcast/gossip/backup_hub.rs",
         right: "is_earlier && (neighbour.kind.is_open()",
         wrong: "(is_earlier || true) && (neighbour.kind.is_open()",
     },
     Patch {
-        name: "a backup hub stays in use for ever",
+        name: "a backup hub stays in use forever",
         file: "src/hubcast/gossip/backup_hub.rs",
         right: "if needed.contains(&index) != neighbours[index].kind.is_needed() {",
         wrong: "if needed.contains(&index) && !neighbours[index].kind.is_needed() {",
