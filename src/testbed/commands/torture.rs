@@ -31,7 +31,7 @@ pub struct Torture {
     pub shrink: bool,
     /// `None` gives each run a random workload.
     pub workload: Option<Name>,
-    /// Whether every run wipes or replaces journals.
+    /// Whether every run wipes or replaces journals, or resizes the cluster.
     has_journal_faults: bool,
     /// The program to play stories against. If `None`, hubcast itself is tested with random runs.
     bin: Option<Program>,

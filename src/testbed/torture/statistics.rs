@@ -50,6 +50,8 @@ counters! {
     JournalsSetAside "journals set aside for the majority's cluster"
     Conflicts "nodes that stopped serving because of another cluster"
     ResolvedConflicts "conflicts without a majority, resolved by an operator"
+    ReplacedDisks "disks replaced during faults"
+    Resizes "changes of the node list"
     RollingRestarts "restarts with no state while all other nodes were idle"
     ClocksSetBack "clocks set back"
     RaisedEpochs "epochs raised because a neighbour had seen a later one"

@@ -9,7 +9,7 @@
 //! [voters](super::voters) must agree.
 
 use hubcast::cluster::{Claim, ClusterId, Member};
-use hubcast::collections::OrdSet;
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
@@ -36,6 +36,17 @@ pub trait Merging: Workload {
         self.pieces()
     }
 
+    /// Whether a piece of the shared state comes from the replicated log, and must be as safe as
+    /// the log itself.
+    fn is_from_log(_piece: &Self::Piece) -> bool {
+        false
+    }
+
+    /// Describes a shared piece that clients cannot read.
+    fn find_hidden(&self) -> Option<String> {
+        None
+    }
+
     /// The node's replicated log, if it has one that differs from `earlier`.
     fn read_log(&self, _earlier: &VoterLog) -> Option<VoterLog> {
         None
@@ -55,6 +66,26 @@ impl Merging for UniqueIds {
 impl Merging for Log {
     fn shared_pieces(&self) -> impl Iterator<Item = LogItem> {
         self.shared_items()
+    }
+
+    fn is_from_log(piece: &LogItem) -> bool {
+        matches!(piece, LogItem::Entry(..))
+    }
+
+    /// A consumer that starts at offset 0 must get to every message.
+    fn find_hidden(&self) -> Option<String> {
+        let mut last = OrdMap::new();
+        for item in self.shared_items() {
+            if let LogItem::Entry(_, key, offset, msg) = item
+                && msg.text() != "null"
+            {
+                last.insert(key, offset);
+            }
+        }
+        last.into_iter().find_map(|(key, last)| {
+            let is_readable = self.entries(&key, 0).any(|(offset, _)| offset == last);
+            (!is_readable).then(|| format!("a way past a gap to offset {last} of key {key}"))
+        })
     }
 
     fn read_log(&self, earlier: &VoterLog) -> Option<VoterLog> {
@@ -80,7 +111,11 @@ pub struct MergeChecker<W> {
     states: Vec<W>,
     /// The same states, serialised.
     serialised: Vec<Vec<u8>>,
+    /// The length of the node list.
+    size: usize,
     voters: Voters,
+    /// What all nodes had from the log when a voter last lost its memory or was removed.
+    owed: OrdMap<usize, W>,
     /// The nodes that will restart with an older copy of their journal.
     old_copies: OrdSet<usize>,
     /// Each node's cluster after its last turn.
@@ -137,10 +172,13 @@ fn check_nothing_lost<W: Merging>(text: &[u8], earlier: &W) -> Result<(), String
 
 impl<W: Merging> MergeChecker<W> {
     pub fn new(plan: &Plan) -> MergeChecker<W> {
+        let size = plan.first_nodes.unwrap_or(plan.nodes);
         MergeChecker {
+            size,
+            owed: OrdMap::new(),
             states: (0..plan.nodes).map(|_| W::default()).collect(),
             serialised: vec![Vec::new(); plan.nodes],
-            voters: Voters::new(plan.nodes),
+            voters: Voters::new(size),
             old_copies: OrdSet::new(),
             clusters: vec![None; plan.nodes],
             first_id: None,
@@ -161,10 +199,61 @@ impl<W: Merging> MergeChecker<W> {
         }
     }
 
+    /// Remembers what the nodes have from the log, before `node` takes its copy away.
+    fn record_debt(&mut self, node: usize) {
+        if node < MAX_VOTERS {
+            let mut owed = W::default();
+            self.states
+                .iter()
+                .chain(self.owed.get(&node))
+                .flat_map(W::shared_pieces)
+                .filter(W::is_from_log)
+                .for_each(|piece| owed.restore(&piece));
+            self.owed.insert(node, owed);
+        }
+    }
+
+    /// Finds a piece of `owed` that a node lacks, unless the manual allows for its loss.
+    fn find_unpaid(&self, node: usize, owed: &W) -> Option<String> {
+        let mut pieces = owed.shared_pieces().peekable();
+        if self.voters.is_unprotected || pieces.peek().is_none() {
+            return None;
+        }
+        let held: OrdSet<&[u8]> = self.serialised[node].split(|&byte| byte == b'\n').collect();
+        let missing = pieces.find(|piece| {
+            let mut text = Vec::new();
+            piece.write(&mut text);
+            !held.contains(&text[..])
+        });
+        missing.map(|piece| text(&piece))
+    }
+
+    /// Checks that a voter has caught up by the time it counts again.
+    fn check_vote(&mut self, index: usize, state: &W) -> Result<(), String> {
+        let claim = state.member().and_then(Member::claim);
+        let has_vote = claim.is_some_and(|claim| claim.has_vote && Some(claim.id) != self.stale_id);
+        if self.voters.check_vote(index, has_vote)?
+            && let Some(owed) = self.owed.get(&index)
+            && let Some(piece) = self.find_unpaid(index, owed)
+        {
+            return Err(format!("counts again, but lacks {piece}"));
+        }
+        Ok(())
+    }
+
+    /// Finds something that the first node has lost for good, or hides from its clients.
+    fn find_lost(&self) -> Option<(usize, String)> {
+        let unpaid = self
+            .owed
+            .values()
+            .find_map(|owed| self.find_unpaid(0, owed));
+        Some((0, unpaid.or_else(|| self.states[0].find_hidden())?))
+    }
+
     /// Records that a node may have lost its cluster ID along with its journal.
     fn lose_id(&mut self, node: usize) {
         self.clusters[node] = None;
-        let voters = self.clusters.len().min(MAX_VOTERS);
+        let voters = self.size.min(MAX_VOTERS);
         self.may_form_new_cluster |=
             is_majority(voters, |&voter| self.clusters[voter] != self.first_id);
     }
@@ -222,6 +311,7 @@ impl<W: Merging> MergeChecker<W> {
 impl<W: Merging> Invariants for MergeChecker<W> {
     fn handle_kill(&mut self, node: usize, is_memory_lost: bool, has_copy: bool) -> bool {
         if is_memory_lost {
+            self.record_debt(node);
             self.lose_state(node, has_copy);
             self.lose_id(node);
             self.voters.handle_memory_loss(node, has_copy);
@@ -237,6 +327,20 @@ impl<W: Merging> Invariants for MergeChecker<W> {
     fn handle_stale_journal(&mut self, node: usize, id: ClusterId) {
         (self.stale_id, self.clusters[node]) = (Some(id), Some(id));
         self.voters.forget(node);
+    }
+
+    fn handle_resize(&mut self, nodes: usize) {
+        self.size = nodes;
+        self.voters.resize(nodes);
+    }
+
+    fn handle_removal(&mut self, node: usize) {
+        self.record_debt(node);
+        self.lose_state(node, false);
+    }
+
+    fn is_counting(&self, voter: usize) -> bool {
+        self.voters.counting.contains(&voter)
     }
 
     fn claim(&self, node: &dyn AnyNode) -> Option<Claim> {
@@ -260,15 +364,19 @@ impl<W: Merging> Invariants for MergeChecker<W> {
     }
 
     fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
-        self.update_state(index, downcast::<W>(node).workload())
+        let state = downcast::<W>(node).workload();
+        self.update_state(index, state)
+            .and_then(|()| self.check_vote(index, state))
             .map_err(|reason| format!("n{index}: {reason}"))
     }
 
-    /// Once a majority of voters have lost their memory, every voter is needed to make progress.
+    /// Unless the voters that count are a majority, every voter is needed to make progress.
     fn is_synced(&self, _nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
-        let mut voters = 0..self.serialised.len().min(MAX_VOTERS);
-        let is_blocked =
-            self.voters.is_loss_possible && voters.any(|voter| !component.contains(&voter));
+        let voters = self.size.min(MAX_VOTERS);
+        let counts = |voter: &usize| component.contains(voter) && self.is_counting(*voter);
+        let is_stuck = self.first_id.is_some() && !is_majority(voters, counts);
+        let is_blocked = (self.voters.is_loss_possible || is_stuck)
+            && (0..voters).any(|voter| !component.contains(&voter));
         let agrees = |&node: &usize| self.serialised[node] == self.serialised[component[0]];
         !W::IS_REPLICATED || is_blocked || component.iter().all(agrees)
     }
@@ -280,12 +388,13 @@ impl<W: Merging> Invariants for MergeChecker<W> {
         if !W::IS_REPLICATED {
             true
         } else if self.voters.is_loss_possible {
-            self.voters.find_difference().is_none()
+            self.voters.find_difference().is_none() && self.find_lost().is_none()
         } else {
-            self.serialised
+            self.serialised[..self.size]
                 .iter()
                 .all(|text| *text == self.serialised[0])
                 && self.voters.find_incomplete().is_none()
+                && self.find_lost().is_none()
         }
     }
 
@@ -294,7 +403,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             return None;
         }
         if self.voters.is_loss_possible {
-            return self.voters.find_difference();
+            return self.voters.find_difference().or_else(|| self.find_lost());
         }
         if let Some(incomplete) = self.voters.find_incomplete() {
             return Some(incomplete);
@@ -305,7 +414,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             .iter()
             .flat_map(|text| parts(text))
             .collect();
-        self.serialised
+        self.serialised[..self.size]
             .iter()
             .enumerate()
             .find_map(|(index, text)| {
@@ -314,6 +423,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
                     .find(|part| !parts(text).any(|own| own == **part))?;
                 Some((index, String::from_utf8_lossy(missing).into_owned()))
             })
+            .or_else(|| self.find_lost())
     }
 
     fn is_loss_possible(&self) -> bool {

@@ -51,6 +51,17 @@ pub trait Invariants {
     /// excuse losing committed entries.
     fn handle_stale_journal(&mut self, _node: usize, _id: ClusterId) {}
 
+    /// Records that the node list is about to change to this length.
+    fn handle_resize(&mut self, _nodes: usize) {}
+
+    /// Records that a node has left the node list. It keeps its journal.
+    fn handle_removal(&mut self, _node: usize) {}
+
+    /// Whether a voter counts towards a majority, and has not lost its memory since it said so.
+    fn is_counting(&self, _voter: usize) -> bool {
+        false
+    }
+
     /// Returns the cluster membership a node claims.
     fn claim(&self, _node: &dyn AnyNode) -> Option<Claim> {
         None

@@ -111,8 +111,15 @@ pub struct Voters {
     committed: OrdMap<u64, String>,
     /// The state at each commit index, as first seen on any voter.
     states: OrdMap<u64, String>,
-    /// Voters that restarted without their memory and do not know it yet.
-    unaware: OrdSet<usize>,
+    /// The voters that know the cluster's ID and count towards a majority.
+    pub counting: OrdSet<usize>,
+    /// For each voter that has lost its memory and does not count yet, the last entry that was
+    /// committed before the loss.
+    owed: OrdMap<usize, u64>,
+    /// Whether an old copy of a journal has been restored, which the manual forbids.
+    has_old_copy: bool,
+    /// Whether the manual's conditions for losing nothing have been broken.
+    pub is_unprotected: bool,
     /// The term each voter last restored from an old copy. That copy may be the only trace of the
     /// term, so the others may have reused it.
     restored_terms: OrdMap<usize, u64>,
@@ -124,10 +131,13 @@ pub struct Voters {
 impl Voters {
     /// Creates the voters for a cluster of this size.
     pub fn new(nodes: usize) -> Voters {
-        Voters {
-            count: nodes.min(MAX_VOTERS),
-            ..Voters::default()
-        }
+        let mut voters = Voters::default();
+        voters.resize(nodes);
+        voters
+    }
+
+    pub fn resize(&mut self, nodes: usize) {
+        self.count = nodes.min(MAX_VOTERS);
     }
 
     /// After a turn, checks node `index`'s log against all voter logs seen so far. `read` is given
@@ -140,11 +150,10 @@ impl Voters {
         let Some(log) = read(self.logs.entry(index).or_default()) else {
             return Ok(());
         };
-        if log.has_lost_memory && self.unaware.remove(&index) {
-            // The voter mistook its restart for the cluster's first start, because no peer it
-            // reached remembered it. Now it discards what it has committed since.
-            let discarded = self.logs.insert(index, VoterLog::default());
-            self.is_loss_possible |= self.is_any_at_risk(&discarded.unwrap_or_default());
+        if log.has_lost_memory && !self.logs[&index].has_lost_memory {
+            // The voter has discarded its log, which is safe only if it had nothing that counts.
+            self.logs.insert(index, VoterLog::default());
+            self.is_loss_possible |= self.is_unprotected && self.is_any_at_risk();
         }
         self.check_term(index, &log)?;
         if log.commit != self.logs[&index].commit && !self.is_loss_possible {
@@ -250,20 +259,17 @@ impl Voters {
 
     /// Records that a node restarted with an older copy of its journal.
     pub fn handle_old_copy(&mut self, index: usize, restored: VoterLog) {
-        let before = self.logs.remove(&index).unwrap_or_default();
+        (self.has_old_copy, self.is_unprotected) = (true, true);
         // The voter may have committed an entry just as it crashed, before any check saw it. If the
         // journals were then lost, the others will have committed a different entry.
         let mut committed = (restored.start..restored.commit).zip(&restored.entries);
         self.is_loss_possible |= committed
             .any(|(at, entry)| self.committed.get(&at).is_some_and(|first| first != entry));
-        if restored.entries.is_empty() && restored.start == 0 {
-            // A copy made before the first entry is the same as no journal at all.
-            self.unaware.insert(index);
-        } else {
+        if restored.end() > 0 {
             self.restored_terms.insert(index, restored.term);
         }
         self.logs.insert(index, restored);
-        self.is_loss_possible |= self.is_any_at_risk(&before);
+        self.is_loss_possible |= self.is_any_at_risk();
         // The next turn compares the whole log.
         self.logs.remove(&index);
     }
@@ -271,26 +277,53 @@ impl Voters {
     /// Forgets the log of node `index`, which belongs to another cluster or has just left one.
     pub fn forget(&mut self, index: usize) {
         self.logs.remove(&index);
+        self.counting.remove(&index);
     }
 
-    /// Records that a node lost its memory. This can lose committed entries unless the others are
-    /// known to have a copy of everything.
-    pub fn handle_memory_loss(&mut self, index: usize, has_copy: bool) {
-        if let Some(lost) = self.logs.remove(&index) {
-            self.is_loss_possible |= !has_copy && self.is_any_at_risk(&lost);
-        }
-        self.unaware.insert(index);
-    }
-
-    /// Whether any committed entry in the `lost` log is now stored by less than a majority.
+    /// Records that a node lost its memory. `has_copy` is set if the others have everything.
     ///
-    /// An entry is safe while a majority stores it, because any two majorities overlap. Otherwise a
-    /// majority that lacks it may carry on while cut off from the rest. Hence the rule: *a
-    /// committed entry may be lost only if at some moment less than a majority had it on disk.*
-    fn is_any_at_risk(&self, lost: &VoterLog) -> bool {
-        self.committed.iter().any(|(&at, entry)| {
-            lost.contains(at, entry)
-                && is_majority(self.count, |&voter| !self.stores(voter, at, entry))
-        })
+    /// The manual promises that nothing is lost while a majority of the voters count. It does not
+    /// matter how many of them store a given entry: one is enough.
+    pub fn handle_memory_loss(&mut self, index: usize, has_copy: bool) {
+        self.forget(index);
+        if index >= self.count {
+            return;
+        }
+        if let Some((&last, _)) = self.committed.last_key_value() {
+            self.owed.insert(index, last);
+        }
+        let has_majority = is_majority(self.count, |voter| self.counting.contains(voter));
+        if !has_copy && (!has_majority || self.has_old_copy) {
+            self.is_unprotected = true;
+            self.is_loss_possible |= self.is_any_at_risk();
+        }
+    }
+
+    /// Records whether a voter counts. Returns true if it has just started to.
+    ///
+    /// # Errors
+    ///
+    /// It has lost its memory, and counts before it has caught up.
+    pub fn check_vote(&mut self, index: usize, has_vote: bool) -> Result<bool, String> {
+        if !has_vote {
+            self.counting.remove(&index);
+            return Ok(false);
+        }
+        if let Some(at) = self.owed.remove(&index)
+            && !self.is_loss_possible
+            && !self.stores(index, at, &self.committed[&at])
+        {
+            return Err(format!(
+                "counts again, but lacks the entry at {at}, committed before its memory loss"
+            ));
+        }
+        Ok(self.counting.insert(index))
+    }
+
+    /// Whether a majority lacks any committed entry. It may then carry on without it, while cut off
+    /// from the rest.
+    fn is_any_at_risk(&self) -> bool {
+        let mut entries = self.committed.iter();
+        entries.any(|(&at, entry)| is_majority(self.count, |&voter| !self.stores(voter, at, entry)))
     }
 }

@@ -112,6 +112,7 @@ impl Plan {
         plan.draw_deaths(&mut Rng::new(seed, "deaths"));
         plan.draw_old_copies(&mut Rng::new(seed, "old copies"));
         plan.draw_earlier_journals(&mut Rng::new(seed, "wipes"));
+        plan.draw_operations(&mut Rng::new(seed, "operator"));
         plan
     }
 

@@ -10,8 +10,8 @@ use super::{Fault, Kill, Plan, is_majority};
 use crate::support::rng::Rng;
 
 impl Plan {
-    /// Draws a plan that wipes or replaces journals, trying a sequence of seeds from `seed` until
-    /// one fits. The workload must use the replicated log.
+    /// Draws a plan that wipes or replaces journals or resizes the cluster, trying a sequence of
+    /// seeds from `seed` until one fits. The workload must use the replicated log.
     pub fn draw_with_journal_faults(workload: Option<Name>, seed: u64) -> Plan {
         let is_journal_fault = |kill: &Kill| {
             kill.is_journal_lost || !kill.copies.is_empty() || kill.stale_at.is_some()
@@ -20,10 +20,8 @@ impl Plan {
             .map(|attempt: u64| Plan::draw_for(workload, seed.wrapping_add(attempt << 32)))
             .filter(|plan| plan.has_replicated_log() && !plan.is_steady())
             .find(|plan| {
-                plan.faults
-                    .iter()
-                    .filter_map(Fault::kill)
-                    .any(is_journal_fault)
+                let mut kills = plan.faults.iter().filter_map(Fault::kill);
+                kills.any(is_journal_fault) || !plan.resizes.is_empty()
             })
             .expect("an endless sequence")
     }

@@ -22,12 +22,14 @@ mod graphs;
 mod journals;
 mod limits;
 mod load;
+mod operator;
 mod shrink;
 mod steady;
 mod time_limits;
 
 pub use limits::REQUEST_BYTES;
 pub use load::{BULK_KEY_BYTES, Call, Stream};
+pub use operator::Resize;
 pub use shrink::shrink;
 pub use time_limits::CLIENT_TIMEOUT;
 
@@ -43,7 +45,12 @@ const MAX_SHOWN_DIRECTIONS: usize = 24;
 pub struct Plan {
     /// Also seeds the network's random events.
     pub seed: u64,
+    /// The number of nodes, including any that are only sometimes on the node list.
     pub nodes: usize,
+    /// The length of the first node list, if there are resizes.
+    pub first_nodes: Option<usize>,
+    /// Sorted by time. They do not overlap, and end before the network heals.
+    pub resizes: Vec<Resize>,
     /// The nodes' settings, including the workload.
     pub config: Config,
     /// The limits that are below their defaults.
@@ -159,6 +166,9 @@ pub struct Kill {
     pub earlier_epoch: Option<u64>,
     /// Whether the nodes' journals are lost.
     pub is_journal_lost: bool,
+    /// Whether an operator chooses to replace the disk. The kill is then skipped unless the manual
+    /// allows it.
+    pub is_planned: bool,
     /// The nodes whose journals are replaced by older copies, and when each copy was made.
     pub copies: OrdMap<usize, Instant>,
     /// If set, the nodes restart with an [earlier cluster's](Plan::earlier_cluster) journals as of
@@ -359,6 +369,12 @@ impl fmt::Display for Plan {
             }
             writeln!(f, "{}", fault.effect)?;
         }
+        if let Some(nodes) = self.first_nodes {
+            writeln!(f, "  the first node list has {nodes} nodes")?;
+        }
+        for resize in &self.resizes {
+            writeln!(f, "  {resize}")?;
+        }
         for Restart { pause, kill } in &self.restarts {
             writeln!(f, "  when all is quiet, for {pause:?}: {kill}")?;
         }
@@ -401,7 +417,9 @@ impl fmt::Display for Kill {
                 f.write_str(", of which the next one fails")?;
             }
         }
-        if self.is_journal_lost {
+        if self.is_planned {
+            f.write_str(", to replace its disk if the other voters allow")?;
+        } else if self.is_journal_lost {
             f.write_str(", journals lost")?;
         }
         for (&node, time) in &self.copies {

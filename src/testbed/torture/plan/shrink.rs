@@ -39,8 +39,11 @@ fn smaller_plans(plan: &Plan) -> Vec<Plan> {
     for restart in 0..plan.restarts.len() {
         add(&|plan| drop(plan.restarts.remove(restart)));
     }
+    for resize in 0..plan.resizes.len() {
+        add(&|plan| drop(plan.resizes.remove(resize)));
+    }
     for nodes in [2, plan.nodes / 2, plan.nodes.saturating_sub(1)] {
-        if (1..plan.nodes).contains(&nodes) {
+        if (1..plan.nodes).contains(&nodes) && plan.first_nodes.is_none() {
             add(&|plan| keep_nodes(plan, nodes));
         }
     }
@@ -65,7 +68,7 @@ fn smaller_plans(plan: &Plan) -> Vec<Plan> {
 }
 
 /// Keeps only the first `nodes` nodes. Requests and pauses for the removed ones are reassigned.
-fn keep_nodes(plan: &mut Plan, nodes: usize) {
+pub(super) fn keep_nodes(plan: &mut Plan, nodes: usize) {
     plan.nodes = nodes;
     for request in &mut plan.requests {
         request.node %= nodes;

@@ -24,7 +24,7 @@ impl Run<'_> {
             self.statistics[Counter::ForcedCompactions] += u64::from(is_compacted);
         }
         if self.cluster.is_down(index) {
-            if self.kills[index] == 0 {
+            if self.kills[index] == 0 && index < self.lists[index] {
                 return Err(format!("n{index} exited although no fault was injected"));
             }
             self.last_change = self.cluster.now();
@@ -66,6 +66,8 @@ impl Run<'_> {
                 Event::Raised(..) => self.statistics[Counter::RaisedEpochs] += 1,
                 // The client gets an error and decides whether it was justified.
                 Event::Ignored(_, from, _) if cluster::index(&from).is_none() && may_reject() => {}
+                // The sender has another node list.
+                Event::Ignored(..) if self.statistics[Counter::Resizes] > 0 => {}
                 Event::Ignored(..) | Event::Refused(..) => {
                     return Err(format!("n{index} rejects a message: {event}"));
                 }
@@ -253,7 +255,7 @@ impl Run<'_> {
         let Some((index, missing)) = missing else {
             return self.clients.describe_waiting();
         };
-        let nodes: Vec<usize> = (0..self.plan.nodes).collect();
+        let nodes: Vec<usize> = (0..self.size).collect();
         let items = self.count_items(&nodes);
         format!("n{index} does not have {missing}; item counts: {items:?}")
     }

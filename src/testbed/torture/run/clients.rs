@@ -188,16 +188,16 @@ impl Clients {
         self.begin(now, client, operation)
     }
 
-    /// Returns the next round of final requests and their target nodes. Empty once all clients have
-    /// finished.
+    /// Returns the next round of final requests to the first `nodes` nodes, each with its target.
+    /// Empty once all clients have finished.
     ///
     /// Writes come first. If a node rejects one, the other nodes wait until it succeeds, or their
     /// last reads would come too early.
-    pub fn begin_final_round(&mut self, now: Instant) -> Vec<(usize, Vec<u8>)> {
+    pub fn begin_final_round(&mut self, now: Instant, nodes: usize) -> Vec<(usize, Vec<u8>)> {
         self.is_final = true;
         let is_behind =
             |node: usize| self.needs_majority && self.groups[node].final_operations == 0;
-        let mut nodes: Vec<usize> = (0..self.groups.len()).collect();
+        let mut nodes: Vec<usize> = (0..nodes).collect();
         if nodes.iter().any(|&node| is_behind(node)) {
             nodes.retain(|&node| is_behind(node));
         }
@@ -473,7 +473,7 @@ mod tests {
         (plan.network.latency, plan.network.loss) = (Duration::from_millis(20), 0.0);
         let mut clients = Clients::new(&plan);
         let fails = |_| {
-            clients.begin_final_round(Instant::ZERO);
+            clients.begin_final_round(Instant::ZERO, plan.nodes);
             clients.time_out().is_err()
         };
         assert_eq!((0..20).position(fails), Some(9));

@@ -16,7 +16,11 @@ impl Run<'_> {
                 self.pauses[*index] += 1;
                 self.cluster.pause(*index);
             }
+            FaultEffect::Kill(kill) if kill.is_planned && !self.may_replace_disk(kill.nodes[0]) => {
+                self.skipped.insert(fault);
+            }
             FaultEffect::Kill(kill) => {
+                self.statistics[Counter::ReplacedDisks] += u64::from(kill.is_planned);
                 for &index in &kill.nodes {
                     self.kills[index] += 1;
                     let is_crash_deferred = match kill.crash_after {
@@ -45,6 +49,7 @@ impl Run<'_> {
                     self.check_turn(*index)?;
                 }
             }
+            FaultEffect::Kill(_) if self.skipped.contains(&fault) => {}
             FaultEffect::Kill(kill) => {
                 for &index in &kill.nodes {
                     self.kills[index] -= 1;
@@ -74,6 +79,10 @@ impl Run<'_> {
             return false;
         };
         let index = restart.kill.nodes[0];
+        if index >= self.size || self.size == 1 {
+            self.restarts += 1;
+            return self.begin_next_restart();
+        }
         self.kills[index] += 1;
         self.kill(index, &restart.kill);
         self.recovery_start = self.cluster.now() + restart.pause;
@@ -117,8 +126,12 @@ impl Run<'_> {
         self.statistics[Counter::CrashesInWrite] += u64::from(has_crashed && has_lost_items);
     }
 
-    /// Restarts a killed node and checks the state it recovered from its journal.
+    /// Restarts a killed node, unless it has been removed, and checks the state it recovered from
+    /// its journal.
     pub(super) fn restart(&mut self, index: usize, kill: &Kill) -> Result<(), String> {
+        if index >= self.lists[index] {
+            return Ok(());
+        }
         let has_journal = self.plan.has_journals() && !kill.is_journal_lost;
         self.statistics[if has_journal {
             Counter::RestartsWithJournal
@@ -130,7 +143,7 @@ impl Run<'_> {
             Some(epoch) => self.cluster.start_at(index, epoch),
             None => self.cluster.start(index),
         }
-        self.cluster.init_one(index);
+        self.cluster.init_with_list(index, self.lists[index]);
         if let Some(error) = self.cluster.journal_error() {
             return Err(error.into());
         }

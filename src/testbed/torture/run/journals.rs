@@ -12,7 +12,7 @@ use crate::torture::plan::{Kill, is_majority};
 use crate::torture::statistics::Counter;
 
 impl Run<'_> {
-    fn claim(&self, node: usize) -> Option<Claim> {
+    pub(super) fn claim(&self, node: usize) -> Option<Claim> {
         self.invariants.claim(&*self.cluster.nodes()[node])
     }
 

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use hubcast::cluster::ClusterId;
-use hubcast::collections::OrdMap;
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 use hubcast::limits::Limits;
 use hubcast::link;
@@ -29,6 +29,7 @@ mod cost;
 mod faults;
 mod journals;
 mod large_state;
+mod operator;
 mod progress;
 mod traffic;
 mod wires;
@@ -71,6 +72,11 @@ enum Event {
     CopyJournal(usize, Instant),
     /// A node comes back up during a rolling restart.
     EndRestart(usize),
+    BeginResize(usize),
+    /// This node stops for a resize.
+    Stop(usize),
+    /// This node gets the new node list.
+    Relist(usize),
     /// The network stops dropping, duplicating and reordering messages. All faults have ended, but
     /// some nodes may still be dead.
     Heal,
@@ -91,6 +97,12 @@ struct Run<'a> {
     pauses: Vec<u32>,
     /// For each node, the number of active faults that keep it down.
     kills: Vec<u32>,
+    /// The planned kills that the operator has called off, by fault.
+    skipped: OrdSet<usize>,
+    /// The length of the latest node list.
+    size: usize,
+    /// The length of each node's own list. A node that is not on it stays down.
+    lists: Vec<usize>,
     /// Journal copies, by node and time.
     copies: OrdMap<(usize, Instant), Vec<u8>>,
     /// The ID of the earlier cluster, once nodes have restarted with its journals.
@@ -140,7 +152,9 @@ impl<'a> Run<'a> {
         let limits = plan.create_limits();
         let mut cluster = Cluster::with_limits(plan.nodes, &plan.config, limits.clone());
         cluster.set_compaction(plan.min_compaction_length, plan.compaction_room);
-        cluster.init();
+        let size = plan.first_nodes.unwrap_or(plan.nodes);
+        (0..size).for_each(|node| cluster.init_with_list(node, size));
+        (size..plan.nodes).for_each(|node| cluster.kill(node, 0));
         cluster.set_stalls([plan.max_stall, plan.mean_stall_gap], plan.seed);
         // A burst lands in the node's pipe all at once.
         let bursts = plan
@@ -164,6 +178,9 @@ impl<'a> Run<'a> {
                 cluster.schedule(time, Event::CopyJournal(node, time));
             }
         }
+        for (index, resize) in plan.resizes.iter().enumerate() {
+            cluster.schedule(resize.start(), Event::BeginResize(index));
+        }
         cluster.schedule(plan.heal, Event::Heal);
         if plan.has_large_state {
             cluster.schedule(Instant::ZERO, Event::LargeState);
@@ -179,6 +196,9 @@ impl<'a> Run<'a> {
             restarts: 0,
             pauses: vec![0; plan.nodes],
             kills: vec![0; plan.nodes],
+            skipped: OrdSet::new(),
+            size,
+            lists: vec![size; plan.nodes],
             copies: OrdMap::new(),
             stale_id: None,
             epochs: vec![plan.config.epoch; plan.nodes],
@@ -279,7 +299,9 @@ impl<'a> Run<'a> {
     /// Sends the next round of final requests. Returns whether there were any.
     fn begin_final_round(&mut self) -> Result<bool, String> {
         self.recovery_start = self.cluster.now();
-        let requests = self.clients.begin_final_round(self.recovery_start);
+        let requests = self
+            .clients
+            .begin_final_round(self.recovery_start, self.size);
         for (node, line) in &requests {
             self.deliver_lines(*node, &[line])?;
         }
@@ -315,6 +337,15 @@ impl<'a> Run<'a> {
                 Ok(())
             }
             Event::EndRestart(index) => self.end_restart(index),
+            Event::BeginResize(index) => {
+                self.begin_resize(index);
+                Ok(())
+            }
+            Event::Stop(node) => {
+                self.stop(node);
+                Ok(())
+            }
+            Event::Relist(node) => self.relist(node),
             Event::Heal => {
                 if self.plan.is_steady() {
                     let progress = Progress {

@@ -193,12 +193,19 @@ impl<E> Cluster<E> {
     }
 
     /// Sends `init` to all nodes. It has no `msg_id`, so they do not reply.
+    #[cfg(test)]
     pub fn init(&mut self) {
         (0..self.nodes.len()).for_each(|node| self.init_one(node));
     }
 
+    #[cfg(test)]
     pub fn init_one(&mut self, node: usize) {
-        let names: Vec<String> = (0..self.nodes.len()).map(name).collect();
+        self.init_with_list(node, self.nodes.len());
+    }
+
+    /// Sends `init` with a list of only the first `nodes` nodes.
+    pub fn init_with_list(&mut self, node: usize, nodes: usize) {
+        let names: Vec<String> = (0..nodes).map(name).collect();
         let init = line("c0", &names[node], |body| {
             body.word("type", "init");
             write_names(body, node, &names);

@@ -1,0 +1,58 @@
+//! An operator who replaces disks and changes the node list, and follows the manual in doing so.
+
+use hubcast::consensus::MAX_VOTERS;
+
+use super::{Event, Run};
+use crate::torture::plan::{Kill, is_majority};
+use crate::torture::statistics::Counter;
+
+impl Run<'_> {
+    /// Whether a node's disk may be replaced: no resize is in progress, and the other voters that
+    /// count are a majority.
+    pub(super) fn may_replace_disk(&self, node: usize) -> bool {
+        let voters = self.size.min(MAX_VOTERS);
+        let is_resized = |voter| {
+            let claim = self.claim(voter);
+            claim.is_none_or(|claim| claim.lists.iter().eq([&voters]))
+        };
+        let counts = |&voter: &usize| voter != node && self.invariants.is_counting(voter);
+        node < self.size
+            && self.lists.iter().all(|list| *list == self.size)
+            && (0..voters).all(is_resized)
+            && is_majority(voters, counts)
+    }
+
+    /// Schedules a resize's restarts, unless a voter does not count yet.
+    pub(super) fn begin_resize(&mut self, index: usize) {
+        let resize = &self.plan.resizes[index];
+        let counts = |voter| self.invariants.is_counting(voter);
+        if resize.nodes == self.size || !(0..self.size.min(MAX_VOTERS)).all(counts) {
+            return;
+        }
+        self.statistics[Counter::Resizes] += 1;
+        self.size = resize.nodes;
+        self.invariants.handle_resize(self.size);
+        for (node, [stop, restart]) in resize.outages.iter().enumerate() {
+            self.cluster.schedule(*stop, Event::Stop(node));
+            self.cluster.schedule(*restart, Event::Relist(node));
+        }
+    }
+
+    pub(super) fn stop(&mut self, node: usize) {
+        self.kills[node] += 1;
+        self.kill(node, &Kill::default());
+    }
+
+    /// Gives a stopped node the current list, and restarts it unless a fault keeps it down.
+    pub(super) fn relist(&mut self, node: usize) -> Result<(), String> {
+        self.lists[node] = self.size;
+        self.kills[node] -= 1;
+        if node >= self.size {
+            self.invariants.handle_removal(node);
+        }
+        if self.kills[node] > 0 {
+            return Ok(());
+        }
+        self.restart(node, &Kill::default())
+    }
+}
