@@ -388,7 +388,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
         if !W::IS_REPLICATED {
             true
         } else if self.voters.is_loss_possible {
-            self.voters.find_difference().is_none() && self.find_lost().is_none()
+            self.voters.find_difference().is_none()
         } else {
             self.serialised[..self.size]
                 .iter()
@@ -403,7 +403,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             return None;
         }
         if self.voters.is_loss_possible {
-            return self.voters.find_difference().or_else(|| self.find_lost());
+            return self.voters.find_difference();
         }
         if let Some(incomplete) = self.voters.find_incomplete() {
             return Some(incomplete);

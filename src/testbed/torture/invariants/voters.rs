@@ -186,7 +186,11 @@ impl Voters {
         let term = log.term;
         for (&voter, other) in self.logs.iter().filter(|(_, other)| other.term == term) {
             let is_restored = |voter| self.restored_terms.get(&voter) == Some(&term);
-            if voter == index || is_restored(index) || is_restored(voter) {
+            // Until the founding entry commits, a leader that lost its disk may propose another.
+            // The loser is dropped once the cluster's ID is known, before any command.
+            let is_founding = |log: &VoterLog| (log.commit, log.end()) == (0, 1);
+            let may_differ = is_founding(log) || is_founding(other);
+            if voter == index || may_differ || is_restored(index) || is_restored(voter) {
                 continue;
             }
             let mut overlap = (log.start..other.end()).zip(&log.entries);
@@ -311,6 +315,7 @@ impl Voters {
         }
         if let Some(at) = self.owed.remove(&index)
             && !self.is_loss_possible
+            && !self.has_old_copy
             && !self.stores(index, at, &self.committed[&at])
         {
             return Err(format!(

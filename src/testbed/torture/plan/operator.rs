@@ -4,17 +4,22 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
+use hubcast::collections::Sort;
 use hubcast::consensus::MAX_VOTERS;
+use hubcast::limits::Limit;
 use hubcast::time::Instant;
 
 use super::draw::draw_ms;
 use super::shrink::keep_nodes;
-use super::{Fault, FaultEffect, Kill, Plan};
+use super::{Fault, FaultEffect, Kill, Plan, Request};
 use crate::support::rng::Rng;
 
 /// A cluster may go from any size to any other within one of these ranges: the smallest includes a
 /// majority of the largest.
-const SIZES: [RangeInclusive<usize>; 5] = [1..=2, 2..=4, 3..=4, 3..=5, 3..=7];
+const SIZES: [RangeInclusive<usize>; 6] = [1..=2, 2..=4, 3..=4, 3..=5, 3..=5, 3..=7];
+
+/// The minimum number of requests while an operator is at work.
+const MIN_REQUESTS: usize = 80;
 
 /// A change of the node list. It is skipped unless every voter counts when it begins.
 #[derive(Clone, Debug, PartialEq)]
@@ -74,6 +79,19 @@ impl Plan {
         for request in &mut self.requests {
             request.time = Instant::ZERO + (request.time - Instant::ZERO).mul_f64(stretch);
         }
+        // Mixed node lists only show with requests on both sides, and missing messages only after
+        // a snapshot.
+        while self.requests.len() < MIN_REQUESTS && !self.has_large_state {
+            let (time, node) = (self.draw_time(rng), rng.below(self.nodes as u64) as usize);
+            let value = rng.next() as i64;
+            self.requests.push(Request { time, node, value });
+        }
+        self.requests.order_by_key(|request| request.time);
+        if rng.chance(0.6) {
+            let commands = 1 + rng.below(6) as usize;
+            self.small_limits
+                .insert(Limit::CompactionCommands, commands);
+        }
         let kind = rng.below(5);
         if kind < 3 {
             self.draw_resizes(sizes, rng);
@@ -85,8 +103,11 @@ impl Plan {
 
     /// Adds resizes in both directions, one after another. Two thirds of them are rolling.
     fn draw_resizes(&mut self, sizes: RangeInclusive<usize>, rng: &mut Rng) {
-        let draw_size =
-            |rng: &mut Rng| sizes.start() + rng.below(sizes.clone().count() as u64) as usize;
+        let draw_size = |rng: &mut Rng| match rng.below(5) {
+            0 | 1 => *sizes.start(),
+            2 | 3 => *sizes.end(),
+            _ => sizes.start() + rng.below(sizes.clone().count() as u64) as usize,
+        };
         let mut size = draw_size(rng);
         self.first_nodes = Some(size);
         let mut time = Instant::ZERO;

@@ -53,6 +53,8 @@ impl Run<'_> {
         if self.kills[node] > 0 {
             return Ok(());
         }
+        // This disarms any disk fault that was meant for the node while it was down.
+        self.kill(node, &Kill::default());
         self.restart(node, &Kill::default())
     }
 }
