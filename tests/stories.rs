@@ -345,7 +345,7 @@ fn a_transaction_story_reports_no_anomalies() {
 #[test]
 fn each_workload_has_a_built_in_story() {
     for (workload, part) in [
-        ("kafka", "returns 11 12"),
+        ("kafka", "returns 12 11"),
         ("g-counter", "the sum 3"),
         ("pn-counter", "the sum 3"),
         ("txn-rw-register", r#"[["r",1,6]]"#),

@@ -235,15 +235,20 @@ impl Display for Event {
         debug_assert_eq!(fields.split(' ').count(), values.len(), "{names}");
         write!(f, "level={} event={event}", Level::ALL[level as usize].0)?;
         for (name, value) in fields.split(' ').zip(values) {
-            let mut value = clip(&value.to_string());
-            let is_plain = |c: char| !c.is_whitespace() && !c.is_control() && c != '"' && c != '=';
-            if value.is_empty() || !value.chars().all(is_plain) {
-                value = Json::String(value.into()).to_string();
-            }
-            write!(f, " {name}={value}")?;
+            write!(f, " {name}={}", format_value(&value.to_string()))?;
         }
         Ok(())
     }
+}
+
+/// Clips a logfmt value, and quotes it if necessary.
+pub(crate) fn format_value(value: &str) -> String {
+    let value = clip(value);
+    let is_plain = |c: char| !c.is_whitespace() && !c.is_control() && c != '"' && c != '=';
+    if value.is_empty() || !value.chars().all(is_plain) {
+        return Json::String(value.into()).to_string();
+    }
+    value
 }
 
 /// The queue's capacity. Further events are dropped.

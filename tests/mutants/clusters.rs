@@ -28,7 +28,7 @@ pub const CLUSTERS: &[Patch] = &[
     Patch {
         name: "a stale journal is overwritten",
         file: "src/hubcast/journal/mod.rs",
-        right: "self.disk.keep_copy(label)?;",
+        right: "self.keep_copy(label)?;",
         wrong: "format!(\"journal.{label}\");",
     },
     Patch {

@@ -271,6 +271,17 @@ impl Process {
         while let Some(event) = self.node.poll_event() {
             self.log.push(&event.to_string());
         }
+        while let Some(notice) = self.node.poll_notice() {
+            self.log.push(&notice.to_string());
+        }
+        self.back_up_journal()
+    }
+
+    /// Lets the node copy its journal before records are stored, and logs any cluster error.
+    fn back_up_journal(&mut self) -> io::Result<()> {
+        if let Some(journal) = &mut self.journal {
+            self.node.back_up_journal(journal)?;
+        }
         if let Some(error) = self.node.poll_cluster_error() {
             self.log.push(&error.to_string());
         }
@@ -295,6 +306,7 @@ impl Process {
     }
 
     fn store_records(&mut self) -> io::Result<()> {
+        self.back_up_journal()?;
         if let Some(journal) = &mut self.journal
             && !self.records.is_empty()
         {

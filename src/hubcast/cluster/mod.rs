@@ -2,7 +2,7 @@
 //!
 //! A journal can outlive its cluster: someone restores one backup, or a node is offline while the
 //! others are wiped. Its log then looks like any other, and if it is longer it wins the next
-//! election. So a cluster with journals commits an ID [before its first
+//! election. So every cluster commits an ID [before its first
 //! command](crate::consensus#founding). Each node stores the ID and sends it with every message. A
 //! node without an ID adopts the first one it hears, and never handles a message with another ID.
 //!
@@ -12,7 +12,7 @@
 //! |---|---|
 //! | its own ID | carries on |
 //! | another ID | sets its journal aside, and rejoins with no state |
-//! | no ID | stops serving, and keeps asking |
+//! | no ID | stops serving, and keeps asking; without a journal, it follows the first voter |
 //!
 //! The majority must hold under *every* node list involved. Shrink a cluster from five nodes to
 //! two, wipe those, and later grow it again: the three stale journals are a majority of five, but
@@ -73,6 +73,18 @@ pub struct Claim {
     pub has_vote: bool,
 }
 
+/// What a node tells its operator about its voter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Status {
+    /// The current term and its leader's index, once the voter has joined the term.
+    pub(crate) leader: Option<(u64, usize)>,
+    pub(crate) incarnation: u64,
+    pub(crate) commit: u64,
+    pub(crate) is_admitted: bool,
+    /// Whether it takes part in the current term, with all the data that its log stands for.
+    pub(crate) is_whole: bool,
+}
+
 /// A workload's cluster membership. Only workloads on the replicated log implement it.
 pub trait Member {
     /// Returns the cluster's ID, if this node knows it.
@@ -80,6 +92,15 @@ pub trait Member {
 
     /// Returns this node's claim, if it knows the cluster's ID.
     fn claim(&self) -> Option<Claim>;
+
+    /// Returns the voter's status, if this node has an active one.
+    fn status(&self) -> Option<Status> {
+        None
+    }
+
+    /// Notes that the pieces restored so far are a snapshot in journal format 3, whose last entries
+    /// the next records may repeat.
+    fn end_format_3_snapshot(&mut self) {}
 
     /// Allows this node to propose an ID as leader. Called before the workload begins.
     fn allow_founding(&mut self);
@@ -125,6 +146,8 @@ pub struct Census {
     /// This node's index.
     own: usize,
     voters: usize,
+    /// Whether the first voter breaks ties, because there is no journal for an operator to save.
+    pub(crate) breaks_ties: bool,
     conflict: Option<Conflict>,
     /// The foreign ID that has won, if any.
     winner: Option<ClusterId>,
@@ -197,7 +220,15 @@ impl Census {
         let Some(conflict) = &mut self.conflict else {
             return;
         };
-        let winner = conflict.find_winner(self.own, own);
+        let claim = |voter| {
+            conflict
+                .replies
+                .get(&voter)
+                .or((voter == self.own).then_some(own))
+        };
+        let is_tied = self.breaks_ties && (0..self.voters).all(|voter| claim(voter).is_some());
+        let first = claim(0).filter(|_| is_tied).map(|claim| claim.id);
+        let winner = conflict.find_winner(self.own, own).or(first);
         if winner.is_some() || conflict.foreign_nodes.is_empty() {
             self.winner = winner.filter(|id| *id != own.id);
             self.conflict = None;
@@ -296,6 +327,13 @@ pub enum ClusterError {
         /// Where the old journal is kept; `None` if the node has no journal.
         file: Option<String>,
     },
+    /// The voter has discarded its log, because it was an old copy or the majority has lost it.
+    Discarded {
+        /// The number of committed entries in that log.
+        entries: u64,
+        /// Where the old journal is kept; `None` if the node has no journal.
+        file: Option<String>,
+    },
 }
 
 impl ClusterError {
@@ -311,6 +349,11 @@ impl ClusterError {
                 "this node belonged to cluster {old}, but a majority of the voters belongs to \
                  cluster {new}, which it has now joined without its data"
             ),
+            ClusterError::Discarded { entries, .. } => format!(
+                "this voter's log does not match what the others know of it, so it has discarded \
+                 its {entries} committed entries and is taking theirs. Writes that only this voter \
+                 had are lost"
+            ),
         }
     }
 }
@@ -321,9 +364,13 @@ impl fmt::Display for ClusterError {
         match self {
             ClusterError::Conflict { .. } => f.write_str("cluster-conflict")?,
             ClusterError::SetAside { file: None, .. } => f.write_str("cluster-changed")?,
-            ClusterError::SetAside {
-                file: Some(file), ..
-            } => write!(f, "journal-set-aside file={}", Json::String(file.into()))?,
+            ClusterError::SetAside { .. } => f.write_str("journal-set-aside")?,
+            ClusterError::Discarded { .. } => f.write_str("log-discarded")?,
+        }
+        if let ClusterError::SetAside { file, .. } | ClusterError::Discarded { file, .. } = self
+            && let Some(file) = file
+        {
+            write!(f, " file={}", Json::String(file.into()))?;
         }
         write!(f, " reason={}", Json::String(self.reason().into()))
     }

@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use super::quorum::{Tally, votes_of};
-use super::{MAX_VOTERS, Replica};
+use super::{Body, MAX_VOTERS, Message, Replica};
 use crate::collections::Sort;
 
 /// The voters that must agree on a term's log.
@@ -120,12 +120,15 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.durable.configuration.needed(self.durable.commit)
     }
 
-    /// The configuration to put in messages; `None` if the log depends only on the current voters.
-    pub(super) fn explicit_configuration(&self) -> Option<Configuration> {
-        let configuration = &self.durable.configuration;
-        let needed = configuration.needed(self.durable.commit);
-        let is_implied = needed.eq([self.peers.len()]);
-        (!is_implied).then(|| configuration.clone())
+    /// Whether a message comes from a voter with another node list, which gives terms other
+    /// leaders. A cluster's first terms belong to no particular list, but its appends do.
+    pub(super) fn is_from_other_list(&self, message: &Message<C, S>) -> bool {
+        let listed = match &message.body {
+            Body::Append(part) => part.voters(),
+            _ => None,
+        };
+        let voters = voters_in_term(message.term).or(listed);
+        voters.is_some_and(|voters| voters != self.peers.len())
     }
 
     /// The sizes of the configurations that must elect this term's leader, ending with the current

@@ -163,10 +163,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Returns leadership to the first voter if it has acknowledged the log up to `end`.
+    /// Returns leadership to the first voter if it has acknowledged the log up to `end`. Every
+    /// vote would repeat the uncommitted entries, so this waits while they are long.
     pub(crate) fn hand_back_lead(&mut self, end: u64) {
         let is_ready = self.durable.is_admitted(0) && self.peers[0].acked >= Some(end);
-        if self.is_leading() && self.own > 0 && is_ready {
+        if self.is_leading() && self.own > 0 && is_ready && !self.is_long(self.durable.commit) {
             let voters = self.peers.len() as u64;
             self.begin_term(self.durable.term + voters - self.own as u64);
         }

@@ -45,8 +45,7 @@ pub struct LogPart<C, S> {
     pub start: u64,
     /// The entries from `start` to the end of the log.
     pub entries: Vec<Entry<C>>,
-    /// The log's configuration; `None` if it depends only on the current voters, and in old
-    /// journals.
+    /// The log's configuration; `None`, as in old journals, stands for the current voters.
     pub configuration: Option<Configuration>,
 }
 

@@ -11,7 +11,7 @@
 
 use std::fmt::Debug;
 
-use super::configuration::term_at;
+use super::configuration::{term_at, voters_in_term};
 use super::{Entry, Replica};
 
 /// A restarted voter's summary of its log.
@@ -61,8 +61,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         };
         let end = self.durable.log.end();
         let peer = &self.peers[voter];
-        // A term's leader always has the longest log in that term.
-        let seen_end = match self.leader_of(log_term) {
+        // A term's leader always has the longest log in that term, which may predate a resize.
+        let voters = self.durable.configuration.voters;
+        let seen_end = match (log_term % voters as u64) as usize {
             leader if leader == voter => Some(end),
             leader if leader == self.own => peer.acked,
             _ => None,
@@ -79,6 +80,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         // cluster wipe. A freshly restarted leader cannot tell, as it may be the stale one.
         let can_check = self.is_leading()
             && peer.commit.is_some()
+            && voters_in_term(memory.log_term).is_none_or(|listed| listed == voters)
             && self.leader_of(memory.log_term) == self.own;
         let is_foreign = (log_term, end) < (memory.log_term, memory.end)
             || log_term == memory.log_term && differs;

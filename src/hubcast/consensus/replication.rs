@@ -138,11 +138,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Appends a voter's commands, skipping any already in the log.
     ///
     /// When the voter sent them, its commit index was `commit` and they were still pending, so only
-    /// later entries need searching. If any of those have been compacted, the commands are ignored
-    /// and the voter retries with a higher commit index.
+    /// later entries need searching. If any of those have been compacted, a duplicate could slip
+    /// through. Unless the caller allows that, the voter has to retry with a higher commit index,
+    /// which never succeeds while two compactions fit into its round trip.
     fn append_commands(&mut self, commands: Vec<C>, commit: u64) {
         let log = &self.durable.log;
-        if commit < log.first() || self.is_log_full() {
+        if commit < log.first() && !self.may_repeat_commands || self.is_log_full() {
             return;
         }
         let mut entries: Vec<Entry<C>> = Vec::new();
@@ -172,11 +173,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             .is_reached(Limit::UncommittedEntries, uncommitted as usize)
     }
 
-    /// Appends the commands from this leader's clients, and an admission for each voter that has
-    /// lost its memory.
-    ///
-    /// A term's first message thus admits everyone who voted in it, and its recipients ignore older
-    /// messages from those voters.
+    /// Appends the commands from this leader's clients, and the admissions that are due.
     pub(super) fn append_own(&mut self) {
         if !self.is_log_full() && !self.awaits_founding() {
             let commands = self
@@ -194,11 +191,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             let incarnation = self.durable.incarnations[voter];
             let admission = Entry::Admission { voter, incarnation };
             let log = &self.durable.log;
-            let is_in_log = self.durable.is_admitted(voter)
-                || log
-                    .range(self.durable.commit, log.end())
-                    .any(|entry| *entry == admission);
-            if !is_in_log {
+            let is_due = self.awaits_admission(voter)
+                && (log.range(self.durable.commit, log.end())).all(|entry| *entry != admission);
+            if is_due {
                 self.record(Record::Entries(vec![admission]));
             }
         }
@@ -218,8 +213,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let voters = (0..self.peers.len())
             .filter(|&voter| self.acked(voter) >= Some(end))
             .map(|voter| (voter, self.durable.is_admitted(voter)));
-        let configuration = &self.durable.configuration;
-        let needed: Vec<usize> = configuration.needed(self.durable.commit).collect();
+        let needed: Vec<usize> = self.lists().collect();
         count_jointly(&needed, voters)
     }
 

@@ -42,6 +42,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         replica
     }
 
+    /// Whether this voter has no entries and takes that for a first start. If the cluster turns out
+    /// to have committed anything, the voter has lost its memory.
+    pub(crate) fn is_blank(&self) -> bool {
+        self.incarnation() == 0 && self.durable.log.end() == 0
+    }
+
     /// A new incarnation above `known`.
     ///
     /// `known + 1` will not do: an earlier process may have taken it in response to the same
@@ -128,6 +134,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             Entry::Admission { .. } => None,
         });
         replica.committed = snapshot.into_iter().chain(commands).collect();
+        // A shrink forgets the incarnations of the removed voters, but not their admissions.
+        for (voter, incarnation) in replica.durable.log.part(0).admissions() {
+            replica.update_incarnation(voter, incarnation);
+        }
         replica.change_configuration();
         // The others may have committed more since then.
         replica.is_watching = voters > 1;
@@ -143,6 +153,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             own,
             limits: Limits::default(),
             weigher: Weigher(|_| 0),
+            may_repeat_commands: false,
+            admissible: [u64::MAX; MAX_VOTERS],
             durable: Durable::new(voters),
             founding: Founding::Never,
             peers: (0..voters).map(|_| peer()).collect(),

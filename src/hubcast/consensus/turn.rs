@@ -38,6 +38,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         if from == self.own || from >= voters || !message.body.is_valid(voters) {
             return;
         }
+        if self.is_from_other_list(&message) {
+            return;
+        }
         if self.is_dead(message.body.entries().iter()) {
             // The reply tells the sender the cluster's ID.
             return self.retransmit(from);
@@ -126,7 +129,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     }
 
     /// Stores a voter's higher incarnation, which invalidates replies from the old one.
-    fn update_incarnation(&mut self, voter: usize, incarnation: u64) {
+    pub(super) fn update_incarnation(&mut self, voter: usize, incarnation: u64) {
         let is_present = voter < self.peers.len() && voter != self.own;
         if is_present && incarnation > self.durable.incarnations[voter] {
             self.record(Record::Incarnation { voter, incarnation });
@@ -257,6 +260,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                 .collect();
         }
         let mut voters: Vec<usize> = (0..self.peers.len()).filter(|v| *v != self.own).collect();
+        if self.awaits_founding() {
+            // A voter that misses the founding entry needs an admission.
+            return voters;
+        }
         voters.order_by_key(|&voter| {
             let peer = &self.peers[voter];
             let is_catching_up = peer.is_receiving && peer.start() < Some(self.durable.commit);
@@ -266,8 +273,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                 !self.durable.is_admitted(voter),
             )
         });
-        let configuration = &self.durable.configuration;
-        let needed: Vec<usize> = configuration.needed(self.durable.commit).collect();
+        let needed: Vec<usize> = self.lists().collect();
         let tally = |count: usize| {
             let acks = voters[..count]
                 .iter()
@@ -331,7 +337,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             Election::VoteRequested { start } => Body::Vote {
                 log_term: self.durable.log_term,
                 log: LogPart {
-                    configuration: self.explicit_configuration(),
+                    configuration: Some(self.durable.configuration.clone()),
                     ..self.durable.log.part(start)
                 },
                 is_admitted: self.durable.is_admitted(self.own),
@@ -363,7 +369,6 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// Builds an append with a voter's unacknowledged entries, or a probe for its position.
     fn build_append(&mut self, voter: usize) -> Body<C, S> {
-        let configuration = self.explicit_configuration();
         let Some(start) = self.peers[voter].start() else {
             return Body::NewTerm;
         };
@@ -388,7 +393,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         // Once everything is committed, the voter's clients are no longer waiting.
         peer.awaits_commit &= self.durable.commit < log.end();
         Body::Append(LogPart {
-            configuration,
+            configuration: Some(self.durable.configuration.clone()),
             ..part
         })
     }

@@ -88,8 +88,8 @@
 //! restored together. Each node needs its own journal, and each workload its own directory.
 //!
 //! - If a disk dies, start its node without a journal, and it recovers the state from the others.
-//!   With `kafka`, `lin-kv` and `txn-list-append`, a majority of the voters must still have their
-//!   journals.
+//!   With `kafka`, `lin-kv` and `txn-list-append`, a majority of the voters must still
+//!   [count](crate::node::Notice::Admitted).
 //! - With these three workloads, never restore an old copy of one journal alongside newer ones.
 //!   That node would be missing entries it has acknowledged. A journal from an earlier cluster is
 //!   recognised by its record `{"cluster":"5be0c19a77d3"}`, and [set aside](crate::cluster).
@@ -348,9 +348,14 @@ impl<D: Disk + ?Sized> Journal<D> {
     ///
     /// Disk errors, which leave the journal unchanged.
     pub fn set_aside(&mut self, label: &str) -> io::Result<String> {
-        let name = self.disk.keep_copy(label)?;
+        let name = self.keep_copy(label)?;
         self.is_uncertain = true;
         Ok(name)
+    }
+
+    /// Copies the journal as [`set_aside`](Journal::set_aside) does, but goes on using it.
+    pub(crate) fn keep_copy(&mut self, label: &str) -> io::Result<String> {
+        self.disk.keep_copy(label)
     }
 
     /// Writes a snapshot to a second file and returns the file's length.

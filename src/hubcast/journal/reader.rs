@@ -62,6 +62,8 @@ pub(super) struct Reader<'a, W: Workload> {
     /// Items buffered until their turn's last record is read.
     turn: Vec<W::Item>,
     section: Section,
+    /// Whether the header has the version of formats 2 and 3.
+    may_be_format_3: bool,
     /// The line number of the last record read.
     line: u64,
     /// The byte offset after the last line read.
@@ -192,6 +194,7 @@ impl<'a, W: Workload> Reader<'a, W> {
             state: RecoveredState::default(),
             turn: Vec::new(),
             section: Section::Turns,
+            may_be_format_3: false,
             line: 0,
             end: 0,
             tail: Vec::new(),
@@ -280,6 +283,7 @@ impl<'a, W: Workload> Reader<'a, W> {
         let json = Json::parse_own(text).map_err(|error| LineError::Corrupt(error.to_string()))?;
         if self.line == 1 {
             self.section = self.header.check(&json).map_err(LineError::Foreign)?;
+            self.may_be_format_3 = json.get("journal") == Some(&Json::Int(EARLIER_VERSION));
             Ok(())
         } else {
             self.apply_record(&json)
@@ -363,6 +367,9 @@ impl<'a, W: Workload> Reader<'a, W> {
             ("holds", Json::Array(pieces)) => {
                 for json in pieces {
                     state.workload.restore(&read_item(json)?);
+                }
+                if let Some(member) = state.workload.member_mut().filter(|_| self.may_be_format_3) {
+                    member.end_format_3_snapshot();
                 }
                 // A snapshot is always at the start of the journal.
                 state.short = self.end;

@@ -7,7 +7,7 @@
 use std::any::Any;
 use std::io;
 
-use super::Node;
+use super::{Node, Notice};
 use crate::cluster::ClusterError;
 use crate::config::Config;
 use crate::event::Event;
@@ -45,15 +45,16 @@ use crate::workload::unique_ids::UniqueIds;
 ///   [`poll_persist`](AnyNode::poll_persist) and *stores* them: it writes and syncs them. The
 ///   output depends on these records. If the driver cannot store them, it must not send the output
 ///   that it has taken since it last stored records, and must stop the node. After a turn without
-///   output, the records may wait for the next output.
+///   output, the records may wait for the next output. Before it stores records, the driver calls
+///   [`back_up_journal`](AnyNode::back_up_journal).
 /// - If the node [has a stale journal](AnyNode::has_stale_journal) after a turn, the driver stores
 ///   the turn's records and calls [`set_journal_aside`](AnyNode::set_journal_aside), and then ends
 ///   another turn. Until then the node serves no client.
 /// - [`poll_timeout`](AnyNode::poll_timeout) returns when the next turn is due, with or without
 ///   lines. An early turn is harmless. `None` means that no turn is due before a line arrives.
-/// - The driver takes events with [`poll_event`](AnyNode::poll_event) and
-///   [`poll_cluster_error`](AnyNode::poll_cluster_error) at any time. The node keeps at most 10 000
-///   events, and the latest error.
+/// - The driver takes events with [`poll_event`](AnyNode::poll_event),
+///   [`poll_notice`](AnyNode::poll_notice) and [`poll_cluster_error`](AnyNode::poll_cluster_error)
+///   at any time. The node keeps at most 10 000 events, 100 notices, and the latest error.
 pub trait AnyNode: std::fmt::Debug {
     /// Handles one line, without its newline.
     ///
@@ -92,6 +93,16 @@ pub trait AnyNode: std::fmt::Debug {
         Ok(())
     }
 
+    /// Copies the journal if the node has just discarded committed entries. The next records may
+    /// erase them from it.
+    ///
+    /// # Errors
+    ///
+    /// The copy could not be written. The driver must then stop the node.
+    fn back_up_journal(&mut self, _journal: &mut Journal) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Ends the turn, once all available lines have been handled.
     fn end_turn(&mut self, now: Instant);
 
@@ -117,6 +128,12 @@ pub trait AnyNode: std::fmt::Debug {
     /// Takes the oldest event, if any. Only events enabled by [`Config::log`] are queued.
     #[must_use]
     fn poll_event(&mut self) -> Option<Event>;
+
+    /// Takes the oldest notice about the replicated log that [`Config::log`] enables, if any.
+    #[must_use]
+    fn poll_notice(&mut self) -> Option<Notice> {
+        None
+    }
 
     /// Takes the latest cluster error. The driver logs it regardless of the log level.
     #[must_use]

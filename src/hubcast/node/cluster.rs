@@ -129,12 +129,13 @@ impl<W: Workload> Running<W> {
     }
 
     /// Stores a newly learned ID and tells every neighbour except `source`, since idle neighbours
-    /// would otherwise never hear of it.
+    /// would otherwise never hear of it. Without journals, the next message will do.
     fn announce_cluster(&mut self, source: Option<usize>) {
         self.stored_cluster = self.cluster();
-        if self.core.config.data_dir.is_some() {
-            journal::write_cluster(&mut self.core.records, &self.core.workload);
+        if self.core.config.data_dir.is_none() {
+            return;
         }
+        journal::write_cluster(&mut self.core.records, &self.core.workload);
         for (peer, _) in self.gossip.links() {
             if let Some(node) = self.gossip.position_of(peer)
                 && Some(node) != source

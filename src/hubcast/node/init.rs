@@ -76,6 +76,7 @@ impl<W: Workload> Running<W> {
             census: Default::default(),
             logged_conflict: None,
             cluster_error: None,
+            notices: Default::default(),
         };
         if !node.needs_journal {
             node.begin(now);

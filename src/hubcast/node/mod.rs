@@ -12,6 +12,7 @@ mod any;
 mod cluster;
 mod direct;
 mod init;
+mod notices;
 mod stats;
 #[cfg(test)]
 mod tests;
@@ -40,6 +41,8 @@ use crate::workload::{Workload, echo};
 pub use crate::hubcast::deprecated::node;
 pub use any::{AnyNode, create_node, create_node_with_limits};
 use cluster::write_cluster;
+pub use notices::Notice;
+use notices::Notices;
 use stats::Stats;
 use wrong_workload::Offer;
 
@@ -95,8 +98,6 @@ struct Core<W: Workload> {
     records: Vec<u8>,
     /// New items, for the next journal record.
     unsaved_items: Vec<W::Item>,
-    /// Whether the state was restored from a journal.
-    is_restored: bool,
     events: Events,
 }
 
@@ -120,6 +121,7 @@ struct Running<W: Workload> {
     logged_conflict: Option<ClusterError>,
     /// An error waiting for the driver.
     cluster_error: Option<ClusterError>,
+    notices: Notices,
 }
 
 impl<W: Workload> AnyNode for Node<W> {
@@ -190,6 +192,11 @@ impl<W: Workload> AnyNode for Node<W> {
             .map_or(Ok(()), |node| node.leave_stale_cluster(now, journal))
     }
 
+    fn back_up_journal(&mut self, journal: &mut Journal) -> std::io::Result<()> {
+        self.running_mut()
+            .map_or(Ok(()), |node| node.back_up_journal(journal))
+    }
+
     fn end_turn(&mut self, now: Instant) {
         if let Some(node) = self.running_mut() {
             node.end_turn(now);
@@ -226,6 +233,10 @@ impl<W: Workload> AnyNode for Node<W> {
 
     fn poll_event(&mut self) -> Option<Event> {
         self.core_mut().events.pop()
+    }
+
+    fn poll_notice(&mut self) -> Option<Notice> {
+        self.running_mut()?.notices.queue.pop_front()
     }
 
     fn poll_cluster_error(&mut self) -> Option<ClusterError> {
@@ -267,7 +278,6 @@ impl<W: Workload> Node<W> {
             replies: Vec::new(),
             records: Vec::new(),
             unsaved_items: Vec::new(),
-            is_restored: false,
         }))
     }
 
@@ -291,7 +301,6 @@ impl<W: Workload> Node<W> {
             self.journal_header().write(&mut records);
         }
         let core = self.core_mut();
-        core.is_restored = recovered.length > 0;
         // The clock may have been set back or the journal lost, so take the higher epoch.
         let epoch = core.config.epoch.max(recovered.epoch + 1);
         core.config.epoch = epoch;
@@ -446,6 +455,7 @@ impl<W: Workload> Running<W> {
             self.core.workload.handle_timeout(&mut effects);
             let items = effects.into_created();
             self.spread(now, items);
+            self.report_changes();
         }
         self.end_cluster_turn(now);
         self.gossip.end_turn(now, &mut self.core.events);
@@ -526,17 +536,16 @@ impl<W: Workload> Running<W> {
     /// Starts the census and the workload, once the node knows its incarnation.
     fn begin(&mut self, now: Instant) {
         self.census = Census::new(self.place.index, self.voters().len());
+        self.census.breaks_ties = self.core.config.data_dir.is_none();
         self.stored_cluster = self.cluster();
         let core = &mut self.core;
         self.place.epoch = core.config.epoch;
-        // Without journals, no state can outlive its cluster.
-        if let Some(member) = core.workload.member_mut()
-            && core.config.data_dir.is_some()
-        {
+        if let Some(member) = core.workload.member_mut() {
             member.allow_founding();
         }
         core.workload.set_limits(&core.limits);
         core.workload.begin(self.place, now);
+        self.notices.status = self.status();
     }
 
     /// Raises this node's epoch above `seen` if `src` has seen a higher epoch than ours.
@@ -595,10 +604,7 @@ impl<W: Workload> Running<W> {
             }
         };
 
-        // After a restart, this node has no record of earlier incarnations of its neighbours. They may
-        // have restarted at the same time.
-        let first_contact = delivery.first_contact.filter(|_| self.core.is_restored);
-        if let Some(neighbour) = delivery.restarted.or(first_contact) {
+        if let Some(neighbour) = delivery.restarted {
             self.core.workload.handle_restart(now, neighbour);
         }
         let mut effects = Effects::new(now, &self.id, &mut self.core.replies);

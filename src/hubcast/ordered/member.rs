@@ -2,7 +2,7 @@
 
 use super::voter::Voter;
 use super::{OrderedCommands, StateMachine};
-use crate::cluster::{Claim, ClusterId, Member};
+use crate::cluster::{Claim, ClusterId, Member, Status};
 use crate::consensus::{Founding, Record};
 use crate::json::Json;
 
@@ -36,6 +36,14 @@ impl<M: StateMachine> Member for OrderedCommands<M> {
         })
     }
 
+    fn status(&self) -> Option<Status> {
+        self.voter.as_ref()?.status()
+    }
+
+    fn end_format_3_snapshot(&mut self) {
+        self.restored.mark_snapshot();
+    }
+
     fn allow_founding(&mut self) {
         self.may_found = true;
     }
@@ -46,7 +54,6 @@ impl<M: StateMachine> Member for OrderedCommands<M> {
     }
 
     fn lose_memory(&mut self) {
-        // This is all that a voter leaves behind if it is killed while joining.
         self.restored.add(&Record::Term(0));
     }
 

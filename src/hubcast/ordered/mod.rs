@@ -118,7 +118,7 @@ pub struct OrderedCommands<M: StateMachine> {
     voters: usize,
     /// The cluster's ID, if it came from the journal or from another node.
     adopted: Option<ClusterId>,
-    /// Whether this node may propose an ID as leader.
+    /// Whether this node may propose an ID as leader, because its messages will carry it.
     may_found: bool,
     /// The number of commands that this node has created.
     sent: u64,
@@ -133,6 +133,8 @@ pub struct OrderedCommands<M: StateMachine> {
     restored: RestoredRecords<M>,
     /// Only voters use this.
     machine: M,
+    /// Whether the machine was replaced. The workload may clear this.
+    pub has_new_machine: bool,
     /// The size of the applied log.
     log_size: LogSize,
     /// Whether committed commands are waiting for the driver to drain the earlier replies.
@@ -340,11 +342,27 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.voter.as_ref()?.leader()
     }
 
-    /// Handles the restart of a neighbour, which may be a voter.
-    pub fn handle_restart(&mut self, now: Instant, neighbour: usize) {
+    /// Sets whether the node has all the data that the applied commands stand for. Call this after
+    /// each step of a turn; a voter that has lost its memory is not admitted without it.
+    pub fn set_whole(&mut self, now: Instant, is_whole: bool) {
         if let Some(voter) = &mut self.voter {
-            voter.handle_restart(now, neighbour);
+            voter.set_whole(now, is_whole);
         }
+    }
+
+    /// Sends a letter to the other voters, and returns their number.
+    pub fn send_to_voters<I: From<Packet<M>>>(
+        &mut self,
+        letter: &Letter<M>,
+        effects: &mut Effects<'_, I>,
+    ) -> usize {
+        let own = self.process.unwrap_or_default().node;
+        for voter in (0..self.voters).filter(|voter| *voter != own) {
+            self.transport
+                .send(effects.now, voter, letter.clone(), true);
+        }
+        self.flush(effects);
+        self.voters - 1
     }
 
     /// The records restored so far, which the journal reader appends to. `None` once the node has
@@ -429,6 +447,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         };
         if voter.take_reset() {
             (self.machine, self.log_size) = (M::default(), LogSize::default());
+            self.has_new_machine = true;
         }
         self.has_backlog = false;
         let mut reply_bytes = 0;
@@ -440,7 +459,7 @@ impl<M: StateMachine> OrderedCommands<M> {
                 Committed::Snapshot {
                     state, unresolved, ..
                 } => {
-                    self.machine = state;
+                    (self.machine, self.has_new_machine) = (state, true);
                     self.log_size = LogSize::of_snapshot(self.machine.weight());
                     for command in unresolved {
                         if !self.machine.has_applied(&command) {

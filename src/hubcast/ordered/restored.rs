@@ -9,7 +9,7 @@ use crate::item::NodeInfo;
 #[derive(Clone, Debug)]
 pub struct RestoredRecords<M: StateMachine> {
     records: Vec<Record<M>>,
-    /// How many of them belong to the journal's initial snapshot.
+    /// How many of them belong to the initial snapshot of a journal in format 3; otherwise 0.
     in_snapshot: usize,
 }
 
@@ -27,7 +27,7 @@ impl<M: StateMachine> RestoredRecords<M> {
         add_record(&mut self.records, record);
     }
 
-    /// Marks everything so far as part of the journal's snapshot.
+    /// Marks everything so far as part of a snapshot in format 3.
     pub fn mark_snapshot(&mut self) {
         self.in_snapshot = self.records.len();
     }
@@ -41,8 +41,8 @@ impl<M: StateMachine> RestoredRecords<M> {
     /// Drops the entries that duplicate the end of the snapshot.
     ///
     /// In journal format 3, a leader could write a snapshot mid-turn, so that turn's new entries
-    /// appear both in the snapshot and in the following records. A leader never appends a command
-    /// that it already has above its commit index, so all such entries are duplicates.
+    /// appear both in the snapshot and in the following records. In later formats, a repeated entry
+    /// is real, and dropping it would shift every index after it.
     fn drop_duplicate_entries(&mut self, node: NodeInfo) {
         let (snapshot, turns) = self.records.split_at_mut(self.in_snapshot);
         let (mut log, mut commit, mut term) = (None, 0, 0);

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use super::CommandOf;
+use crate::cluster::ClusterId;
 use crate::item::{Effects, Item, NodeInfo, Route};
 use crate::json::Json;
 use crate::message::{Message, Refusal};
@@ -20,7 +21,9 @@ pub struct LogCluster<W: Workload> {
     pub away: Vec<usize>,
     /// Nodes reachable only by direct items, as if their hub were cut off.
     pub off_tree: Vec<usize>,
-    in_flight: VecDeque<(usize, W::Item)>,
+    in_flight: VecDeque<(usize, Option<ClusterId>, W::Item)>,
+    /// The cluster ID that each node's journal would store.
+    ids: Vec<Option<ClusterId>>,
     /// The size of the longest item so far, in bytes of JSON.
     pub longest: usize,
     /// The current time, shared by all nodes.
@@ -38,6 +41,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
             away: Vec::new(),
             off_tree: Vec::new(),
             in_flight: VecDeque::new(),
+            ids: vec![None; nodes],
             longest: 0,
             now: Instant::ZERO,
             replies: Vec::new(),
@@ -51,6 +55,11 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
         self.nodes[node] = W::default();
         for item in &self.journals[node] {
             self.nodes[node].restore(item);
+        }
+        let member = self.nodes[node].member_mut().unwrap();
+        member.allow_founding();
+        if let Some(id) = self.ids[node].filter(|_| !self.journals[node].is_empty()) {
+            member.adopt(id);
         }
         let info = NodeInfo {
             index: node,
@@ -69,6 +78,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
     ) -> T {
         let mut effects = Effects::new(self.now, "n", &mut self.replies);
         let result = act(&mut self.nodes[node], &mut effects);
+        self.ids[node] = self.nodes[node].member().unwrap().cluster();
         for item in effects.items {
             let mut text = Vec::new();
             item.write(&mut text);
@@ -78,7 +88,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
             if !matches!(item.route(), Route::To(_)) {
                 self.journals[node].push(item.clone());
             }
-            self.in_flight.push_back((node, item));
+            self.in_flight.push_back((node, self.ids[node], item));
         }
         result
     }
@@ -100,7 +110,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
 
     /// Delivers items until there are none left.
     pub fn deliver_all(&mut self) {
-        while let Some((from, item)) = self.in_flight.pop_front() {
+        while let Some((from, id, item)) = self.in_flight.pop_front() {
             for node in (0..self.nodes.len()).filter(|node| *node != from) {
                 let is_on_route = match item.route() {
                     Route::To(receiver) => receiver == node,
@@ -110,6 +120,9 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
                 let is_on_route =
                     is_on_route && (item.is_direct() || !self.off_tree.contains(&node));
                 if is_on_route && !self.away.contains(&from) && !self.away.contains(&node) {
+                    if let (None, Some(id)) = (self.ids[node], id) {
+                        self.nodes[node].member_mut().unwrap().adopt(id);
+                    }
                     self.act(node, |node, effects| {
                         if node.merge(&item) {
                             node.heard(&item, effects);

@@ -24,8 +24,6 @@ pub struct Packet<C, S> {
     pub to: usize,
     /// The sender's epoch.
     pub epoch: u64,
-    /// The first epoch that the sender saw from the receiver; 0 if none.
-    pub peer: u64,
     /// The sender's sequence number for the packet.
     pub number: u64,
     /// Whether the sender has missed a reply, or has never had one. See [`Item::checks_route`].
@@ -52,7 +50,7 @@ pub struct Detour {
 pub enum Letter<C, S> {
     /// Announces the sender.
     Hello {
-        /// Whether the sender wants a reply, to learn whether the receiver remembers it.
+        /// Whether the sender wants a reply, to learn whether the cluster exists.
         asks: bool,
         /// A summary of the sender's log, if it has restarted and needs it verified. A reply
         /// that finds something missing echoes it.
@@ -60,6 +58,10 @@ pub enum Letter<C, S> {
         /// In reply to such a summary: true unless something is known to be missing.
         is_complete: Option<bool>,
     },
+    /// Asks the leader to admit this incarnation of the sender, which has caught up.
+    Admit(u64),
+    /// A fingerprint of the `kafka` messages that the sender lacks.
+    Gaps(u64),
     /// A client's command, forwarded by a non-voter.
     Propose(C),
     /// A command's result, for the non-voter that forwarded it.
@@ -140,6 +142,15 @@ impl<C, S> Letter<C, S> {
         }
     }
 
+    /// The commit index that the letter mentions, or else 0.
+    pub fn commit(&self) -> u64 {
+        match self {
+            Letter::Log(message) => message.commit,
+            Letter::Hello { memory, .. } => memory.as_ref().map_or(0, |memory| memory.commit),
+            _ => 0,
+        }
+    }
+
     /// The new commands in the letter.
     pub fn commands_mut(&mut self) -> &mut [C] {
         match self {
@@ -159,9 +170,6 @@ impl<C: Item, S: Item> Packet<C, S> {
         out.count("from", self.from);
         out.count("to", self.to);
         out.count("epoch", self.epoch);
-        if self.peer > 0 {
-            out.count("peer", self.peer);
-        }
         out.count("number", self.number);
         if self.checks_route {
             out.value("check", &Json::Bool(true));
@@ -191,6 +199,8 @@ impl<C: Item, S: Item> Packet<C, S> {
                     out.value("complete", &Json::Bool(*is_complete));
                 }
             }
+            Letter::Admit(incarnation) => out.count("admit", *incarnation),
+            Letter::Gaps(fingerprint) => out.count("gaps", *fingerprint),
             Letter::Propose(command) => command.write(out.field("propose")),
             Letter::Answer {
                 origin,
@@ -269,6 +279,10 @@ impl<C: Item, S: Item> Packet<C, S> {
                 memory,
                 is_complete: json.get("complete").map(|json| *json == Json::Bool(true)),
             }
+        } else if let Some(incarnation) = json.get("admit") {
+            Letter::Admit(incarnation.as_count()?)
+        } else if let Some(fingerprint) = json.get("gaps") {
+            Letter::Gaps(fingerprint.as_count()?)
         } else if let Some(command) = json.get("propose") {
             Letter::Propose(C::read(command)?)
         } else if let Some(origin) = json.get("answers") {
@@ -324,7 +338,6 @@ impl<C: Item, S: Item> Packet<C, S> {
             from: fields.count("from").ok()? as usize,
             to: fields.count("to").ok()? as usize,
             epoch: fields.count("epoch").ok()?,
-            peer: fields.optional("peer", Fields::count).ok()?.unwrap_or(0),
             number: fields.count("number").ok()?,
             checks_route: fields.flag("check").ok()?,
             detour,
@@ -516,30 +529,20 @@ fn read_log<C: Item, S: Item>(json: &Json<'_>) -> Option<LogPart<C, S>> {
 fn write_configuration(configuration: &Configuration, out: &mut Object<'_>) {
     out.count("voters", configuration.voters);
     if !configuration.former.is_empty() {
-        let former: Vec<u64> = configuration
-            .former
-            .iter()
-            .map(|voters| *voters as u64)
-            .collect();
-        write_numbers(&former, out.field("former"));
+        write_nodes(&configuration.former, out.field("former"));
         out.count("since", configuration.start);
     }
 }
 
 fn read_configuration(fields: &Fields<'_>) -> Option<Configuration> {
-    let voters = fields.count("voters").ok()? as usize;
-    if fields.0.get("former").is_none() {
-        return Some(Configuration {
-            voters,
-            former: Vec::new(),
-            start: 0,
-        });
-    }
-    let read_number = |json: &Json<'_>| json.as_count().map(|voters| voters as usize);
+    let (former, start) = match fields.0.get("former") {
+        None => (Vec::new(), 0),
+        Some(former) => (read_nodes(former)?, fields.count("since").ok()?),
+    };
     Some(Configuration {
-        voters,
-        former: fields.list("former", "a number", read_number).ok()?,
-        start: fields.count("since").ok()?,
+        voters: fields.count("voters").ok()? as usize,
+        former,
+        start,
     })
 }
 

@@ -33,6 +33,8 @@
 //! | full disks | there is no room to compact a journal |
 //! | early compaction | a node compacts its journal after any turn |
 //! | old copies | some or all voters restart from older copies of their journals. Or all nodes stop, and one comes back without its journal |
+//! | replaced disks | during other faults, voters lose their journals in turn, as far as the manual allows. Nothing may be lost |
+//! | resizes | the node list grows and shrinks, with all nodes stopped or one at a time. Nothing may be lost |
 //! | rolling restarts | once the cluster is quiet, nodes restart one by one with no state. Nothing may be lost |
 //!
 //! **Load:** single requests and bursts. Half of the runs test `broadcast`, with dense, sparse,
@@ -98,6 +100,14 @@ mod tests {
         }
     }
 
+    /// In this run, the first voter has caught up while large entries are uncommitted.
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn handing_back_does_not_repeat_large_entries() {
+        let plan = Plan::draw_for(Some(Name::LinKv), 5006);
+        assert_eq!(run(&plan).map(|_| ()), Ok(()));
+    }
+
     /// With two voters, the first is normally a majority on its own. In this run it has lost its
     /// memory, and a round trip outlasts its timeouts.
     #[test]
@@ -122,6 +132,8 @@ mod tests {
             Counter::StaleJournals,
             Counter::JournalsSetAside,
             Counter::Conflicts,
+            Counter::ReplacedDisks,
+            Counter::Resizes,
         ] {
             assert!(total[event] > 0, "{event:?}");
         }

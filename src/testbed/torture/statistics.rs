@@ -48,6 +48,7 @@ counters! {
     OldCopies "journals replaced by older copies"
     StaleJournals "journals replaced by those of an earlier cluster"
     JournalsSetAside "journals set aside for the majority's cluster"
+    DiscardedLogs "logs discarded with committed entries"
     Conflicts "nodes that stopped serving because of another cluster"
     ResolvedConflicts "conflicts without a majority, resolved by an operator"
     ReplacedDisks "disks replaced during faults"

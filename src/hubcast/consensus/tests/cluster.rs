@@ -39,6 +39,8 @@ pub enum Input {
     Restart,
     /// The process restarts without its disk.
     Forget,
+    /// The process restarts without its disk, and takes that for the cluster's first start.
+    Wipe,
     /// The process restarts without its disk, and with its clock set back.
     Rewind,
     /// The process restarts from stale records, and no voter that could detect this replies.
@@ -165,7 +167,7 @@ impl ReplicaGroup {
         }
     }
 
-    /// Lets each voter propose its own cluster ID. No voter may lose its disk afterwards.
+    /// Lets each voter propose its own cluster ID. Afterwards, only a wipe may take a disk.
     pub fn allow_founding(&mut self) {
         for (node, id) in self.nodes.iter_mut().zip(1..) {
             node.replica.set_founding(Founding::Proposing(id));
@@ -181,7 +183,7 @@ impl ReplicaGroup {
     ) -> Result<Vec<Envelope>, Violation> {
         let voters = self.nodes.len();
         let loses_memory = match &input {
-            Input::Forget | Input::Rewind | Input::Restore(_) => true,
+            Input::Forget | Input::Wipe | Input::Rewind | Input::Restore(_) => true,
             Input::Message(envelope) => {
                 envelope.message.peer > self.nodes[voter].replica.incarnation()
             }
@@ -199,6 +201,9 @@ impl ReplicaGroup {
             Input::Message(envelope) => {
                 if let (None, Some(id)) = (node.cluster(), envelope.cluster) {
                     node.replica.set_founding(Founding::Founded(id));
+                    if node.replica.is_blank() {
+                        node.replica.lose_memory((self.losses + 1) * 1_000_000);
+                    }
                 }
                 node.replica.handle_message(envelope.from, envelope.message);
                 if loses_memory {
@@ -232,6 +237,11 @@ impl ReplicaGroup {
             }
             Input::Forget => {
                 *node = Node::new(Replica::new(voters, voter, self.losses * 1_000_000));
+            }
+            Input::Wipe => {
+                *node = Node::new(Replica::new(voters, voter, 0));
+                node.replica.set_founding(Founding::Proposing(97));
+                node.replica.assume_new_cluster(self.losses * 1_000_000);
             }
             Input::Rewind => *node = Node::new(Replica::new(voters, voter, self.losses * 1000)),
             Input::Restore(disk) => {

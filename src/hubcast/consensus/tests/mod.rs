@@ -400,6 +400,92 @@ fn stale_journal_is_detected_by_its_commit_index() {
     assert!(replicas[0].has_more_than(1, &older, checksum));
 }
 
+/// Voter 0 led term 6 of three voters. With five, that term would be voter 1's.
+#[test]
+fn lagging_journal_is_not_stale_after_a_resize() {
+    let part = LogPart {
+        entries: vec![Entry::Command(7), Entry::Command(8)],
+        configuration: Some(Configuration::new(3)),
+        ..LogPart::empty(0)
+    };
+    let replica = TestReplica::restore(5, 2, [Record::Log { term: 6, part }]);
+    let memory = Memory {
+        log_term: 6,
+        end: 1,
+        commit: 0,
+        last: None,
+    };
+    let is_stale = |voter| replica.has_more_than(voter, &memory, |_| 0);
+    assert_eq!([0, 1].map(is_stale), [true, false]);
+}
+
+/// Voter 1 has joined a term with three voters, which the old leader takes for one of its own.
+#[test]
+fn journal_from_after_a_resize_is_not_stale_to_the_old_leader() {
+    let replicas = replicas(5);
+    let memory = Memory {
+        log_term: 3_000_000_000_000,
+        end: 1,
+        commit: 0,
+        last: None,
+    };
+    assert!(!replicas[0].has_more_than(1, &memory, |_| 0));
+}
+
+/// The journal was compacted while voter 2 was off the list, which dropped its incarnation.
+#[test]
+fn voter_that_returns_to_the_list_is_not_admitted_again_and_again() {
+    let part = LogPart {
+        entries: vec![Entry::Admission {
+            voter: 2,
+            incarnation: 5,
+        }],
+        ..LogPart::empty(0)
+    };
+    let mut leader = TestReplica::restore(3, 0, [Record::Log { term: 0, part }, Record::Commit(1)]);
+    end_turn(&mut leader);
+    assert_eq!(leader.durable().log.end(), 1);
+}
+
+#[test]
+fn voter_ignores_terms_and_appends_from_another_node_list() {
+    let append = Body::Append(LogPart {
+        entries: vec![Entry::Command(7)],
+        configuration: Some(Configuration::new(3)),
+        ..LogPart::empty(0)
+    });
+    for (term, body) in [(3_000_000_000_000, Body::NewTerm), (0, append)] {
+        let mut replica = TestReplica::new(5, 1, 0);
+        let before = replica.durable().clone();
+        let message = Message {
+            incarnation: 0,
+            peer: 0,
+            term,
+            commit: 0,
+            is_everywhere: false,
+            body,
+        };
+        replica.handle_message(0, message);
+        assert_eq!(*replica.durable(), before, "term {term}");
+    }
+}
+
+/// The leader compacts twice while the follower's command is in flight.
+#[test]
+fn node_accepts_commands_from_a_voter_whose_commit_index_is_compacted() {
+    let mut replicas = replicas(3);
+    replicas[0] = replicas[0].clone().for_node(Limits::default(), |_| 0);
+    replicas[2].propose(9);
+    let (_, message) = end_turn(&mut replicas[2]).remove(0);
+    for command in 0..2 {
+        replicas[0].propose(command);
+        deliver_all(&mut replicas);
+        replicas[0].compact(u64::from(command) + 1, Vec::new());
+    }
+    replicas[0].handle_message(2, message);
+    assert_eq!(replicas[0].durable().log.end(), 3);
+}
+
 #[test]
 fn shorter_log_in_the_same_term_does_not_contradict_a_journal() {
     let checksum = |_: &Entry<u32>| 0;
@@ -478,7 +564,7 @@ fn follower_retransmits_small_commands_but_not_large_ones() {
     // A command's value is its size in bytes.
     for (first, second_message) in [(100, vec![100, 7]), (100_000, vec![7])] {
         let limits = crate::limits::Limits::default();
-        let mut follower = TestReplica::new(3, 1, 0).with_limits(limits, |bytes| *bytes as usize);
+        let mut follower = TestReplica::new(3, 1, 0).for_node(limits, |bytes| *bytes as usize);
         let mut propose = |command| {
             follower.propose(command);
             follower.retransmit(0);

@@ -388,6 +388,19 @@ const STALE_DISK: Situation = Situation {
     },
 };
 
+/// Voters 0 and 1 committed a command that voter 2 lacks. Voter 1 has a new disk, and may restart
+/// before it hears the cluster's ID.
+const NEW_DISK: Situation = Situation {
+    steps: "journals, end 0, 0>1 Append, 0>2 Append, 1>0 Ack, 2>0 Ack, timeout 0, 0>2 Append,
+        client 0 a, 0>1 Append, 1>0 Ack, answered 0 a, lose 0, wipe 1, client 1 b, lose 1",
+    bounds: Bounds {
+        timeouts: [0, 2, 0],
+        restarts: 1,
+        in_flight: 2,
+        ..NOTHING
+    },
+};
+
 /// Voter 0 has compacted an entry that voter 2 lacks.
 const SNAPSHOT: Situation = Situation {
     steps: "client 0 a, 0>1 Append, 1>0 Ack, compact 0, client 0 b, 0>1 Append, 1>0 Ack,
@@ -433,6 +446,12 @@ fn founding_always_picks_one_id_and_converges() {
 #[ignore = "slow: ./run.sh test-long"]
 fn disk_from_an_earlier_cluster_is_safe_and_converges() {
     check_all(STALE_DISK);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_state_after_a_disk_is_replaced_is_safe_and_converges() {
+    check_all(NEW_DISK);
 }
 
 #[test]

@@ -7,6 +7,7 @@
 //! | `0>1 Append` | the last `Append` from voter 0 to voter 1 arrives |
 //! | `timeout 1`, `timeout 1 4` | voter 1's timer expires once, or four times |
 //! | `restart 1`, `forget 1` | voter 1 restarts with its disk, or without it |
+//! | `wipe 1` | voter 1 restarts without its disk, and does not know that it had one |
 //! | `rewind 1` | voter 1 restarts without its disk, and with its clock set back |
 //! | `copy 1`, `restore 1` | voter 1's disk is copied; it restarts from the copy, or an empty disk |
 //! | `journals` | the voters found a cluster, as nodes with journals do |
@@ -101,6 +102,7 @@ impl World {
             }
             "restart" => Input::Restart,
             "forget" => Input::Forget,
+            "wipe" => Input::Wipe,
             "rewind" => Input::Rewind,
             "copy" => {
                 let disk = self.cluster.nodes[voter].disk.clone();
@@ -209,6 +211,6 @@ impl World {
                 self.step(&format!("timeout {voter}"))?;
             }
         }
-        Err(format!("a voter waits for ever, with voter {away:?} away"))
+        Err(format!("a voter waits forever, with voter {away:?} away"))
     }
 }

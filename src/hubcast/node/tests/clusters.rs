@@ -3,15 +3,16 @@
 use super::network::{Network, ms};
 use crate::cluster::ClusterError;
 use crate::item::Name;
+use crate::journal::crc32;
 use crate::json::Json;
 
 /// Starts a cluster from these journals, with the clocks set to day `generation`.
-fn start(workload: Name, generation: u64, journals: &[&[u8]]) -> Network {
+pub fn start(workload: Name, generation: u64, journals: &[&[u8]]) -> Network {
     Network::with_journals(workload, generation * 86_400_000_000, journals)
 }
 
 /// Stores `writes` values, each `generation` bytes long, in a new cluster. Returns its journals.
-fn run_cluster(workload: Name, generation: u64, nodes: usize, writes: usize) -> Vec<Vec<u8>> {
+pub fn run_cluster(workload: Name, generation: u64, nodes: usize, writes: usize) -> Vec<Vec<u8>> {
     let mut network = start(workload, generation, &vec![&[][..]; nodes]);
     for _ in 0..writes {
         assert_writes(&mut network, 0, generation as usize);
@@ -32,12 +33,12 @@ fn call(network: &mut Network, send: impl FnOnce(&mut Network) -> usize) -> Stri
     "no reply".into()
 }
 
-fn assert_writes(network: &mut Network, node: usize, bytes: usize) {
+pub fn assert_writes(network: &mut Network, node: usize, bytes: usize) {
     let reply = call(network, |network| network.write(node, 0, bytes));
     assert!(reply.contains("_ok\""), "n{node}: {reply}");
 }
 
-fn read(network: &mut Network, node: usize) -> String {
+pub fn read(network: &mut Network, node: usize) -> String {
     let fields = match network.config.workload {
         Name::Kafka => r#""type":"poll","offsets":{"0":0}"#,
         Name::LinKv => r#""type":"read","key":0"#,
@@ -173,12 +174,25 @@ fn stale_majority_after_a_resize_stops_every_node() {
 
 #[test]
 fn old_journals_get_an_id_even_if_a_lagging_node_is_down() {
-    let mut earlier = Network::new(Name::LinKv, 3, ms(5));
-    assert_writes(&mut earlier, 0, 1);
-    earlier.run(ms(10_000));
-    earlier.isolate(2);
-    assert_writes(&mut earlier, 0, 2);
-    let journal = |node: usize| Vec::from_iter(earlier.nodes[node].short_form().flatten());
+    let write = |number: usize| {
+        let command = format!(
+            r#"{{"type":"write","key":0,"value":"{}"}}"#,
+            "x".repeat(number)
+        );
+        format!(r#"{{"origin":[0,17,{number}],"first":0,"command":{command}}}"#)
+    };
+    let journal = |node: usize| {
+        let writes = if node == 2 { 1 } else { 2 };
+        let entries = Vec::from_iter((1..=writes).map(write)).join(",");
+        let log =
+            format!(r#"{{"log_term":0,"log":{{"start":0,"voters":3,"entries":[{entries}]}}}}"#);
+        let lines = [
+            format!(r#"{{"journal":5,"node":"n{node}","workload":"lin-kv"}}"#),
+            format!(r#"{{"items":[{{"record":{log}}},{{"record":{{"commit":{writes}}}}}]}}"#),
+        ];
+        let lines = lines.map(|text| format!("{:08x} {text}\n", crc32(text.as_bytes())));
+        lines.concat().into_bytes()
+    };
     assert_eq!(id(&journal(0)), None);
     let mut network = start(Name::LinKv, 1, &[&journal(0), &journal(1), &journal(2)]);
     network.isolate(2);

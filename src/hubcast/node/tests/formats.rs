@@ -45,7 +45,9 @@ const KINDS: &[(Check, &str)] = &[
         {"entry":[3,17,0],"key":"k","offset":5,"msg":{"a":[1.0]}}
         {"key":"k","committed":5}
         {"from":2,"to":0,"epoch":17,"number":5,"check":true,"hello":true}
-        {"from":2,"to":0,"epoch":17,"peer":3,"number":5,"propose":{"send":[3,17,0],"key":"k","from":7,"msg":8}}
+        {"from":2,"to":0,"epoch":17,"number":5,"propose":{"send":[3,17,0],"key":"k","from":7,"msg":8}}
+        {"from":2,"to":0,"epoch":17,"number":5,"admit":17}
+        {"from":2,"to":0,"epoch":17,"number":5,"gaps":4711}
         {"from":2,"to":0,"epoch":17,"number":5,"answers":[3,17,0],"leader":1,"reply":{"type":"send_ok"}}
         {"from":2,"to":0,"epoch":17,"number":5,"receipt":[23,3,1],"have":[[0,4],[6,6]]}
         {"from":2,"to":0,"epoch":17,"number":5,"next":0,"via":[],"ping":8446120}

@@ -3,9 +3,9 @@
 
 mod backlog;
 mod clusters;
-mod first_contact;
 mod formats;
 mod network;
+mod operator;
 mod progress;
 mod slow_links;
 mod wrong_workload;

@@ -35,7 +35,7 @@ pub struct Network {
     limits: Limits,
     /// Each node's disk and open journal. Empty if journalling is off.
     pub disks: Vec<MemoryDisk>,
-    journals: Vec<Journal>,
+    journals: BTreeMap<usize, Journal>,
     pub nodes: Vec<Box<dyn AnyNode>>,
     pub now: Instant,
     pub latency: Duration,
@@ -70,7 +70,7 @@ impl Network {
 
     pub fn with_config(config: Config, limits: Limits, nodes: usize, latency: Duration) -> Network {
         let mut network = Network::create(config, limits, nodes, latency);
-        (0..nodes).for_each(|node| network.init(node));
+        (0..nodes).for_each(|node| network.init(node, nodes));
         network
     }
 
@@ -88,7 +88,7 @@ impl Network {
             ..MemoryDisk::with(*journal)
         };
         network.disks = journals.iter().map(disk).collect();
-        (0..journals.len()).for_each(|node| network.init(node));
+        (0..journals.len()).for_each(|node| network.init(node, journals.len()));
         network
     }
 
@@ -100,7 +100,7 @@ impl Network {
         let create = |_| create_node_with_limits(config.clone(), limits.clone());
         Network {
             disks: Vec::new(),
-            journals: Vec::new(),
+            journals: BTreeMap::new(),
             nodes: (0..nodes).map(create).collect(),
             config,
             limits,
@@ -118,24 +118,27 @@ impl Network {
         }
     }
 
-    fn init(&mut self, node: usize) {
-        let ids: Vec<String> = (0..self.nodes.len())
-            .map(|node| format!("n{node}"))
-            .collect();
+    fn init(&mut self, node: usize, nodes: usize) {
+        let ids: Vec<String> = (0..nodes).map(|node| format!("n{node}")).collect();
         self.request(
             node,
             &format!(r#""type":"init","node_id":"n{node}","node_ids":{ids:?}"#),
         );
     }
 
-    /// Restarts a node with no state.
+    /// Restarts a node, with its journal if it has one.
     pub fn restart(&mut self, node: usize) {
+        self.restart_with_list(node, self.nodes.len());
+    }
+
+    /// Restarts a node with a list of only the first `nodes` nodes.
+    pub fn restart_with_list(&mut self, node: usize, nodes: usize) {
         let config = Config {
             epoch: self.config.epoch + self.now.as_micros(),
             ..self.config.clone()
         };
         self.nodes[node] = create_node_with_limits(config, self.limits.clone());
-        self.init(node);
+        self.init(node, nodes);
     }
 
     /// Cuts all links between `left` and `right`, in both directions.
@@ -171,6 +174,16 @@ impl Network {
     /// Sends a request that stores a `bytes`-long string under `key`.
     pub fn write(&mut self, node: usize, key: usize, bytes: usize) -> usize {
         self.request(node, &self.write_fields(key, bytes))
+    }
+
+    /// Writes to key 0, and waits until the client would have given up. Tries three times, and
+    /// returns whether a write was acknowledged.
+    pub fn write_patiently(&mut self, node: usize, bytes: usize) -> bool {
+        (0..3).any(|_| {
+            let number = self.write(node, 0, bytes);
+            self.run(ms(5000));
+            self.reply(number).is_some_and(Reply::is_ok)
+        })
     }
 
     /// Sends a write for each key, all in one turn.
@@ -257,13 +270,16 @@ impl Network {
         if current.wants_journal().is_some() {
             let opened =
                 current.open_journal(self.now, Box::new(self.disks[node].clone()), 1 << 20);
-            self.journals.push(opened.expect("a valid journal"));
+            self.journals.insert(node, opened.unwrap());
         }
         current.end_turn(self.now);
         let (mut output, mut records) = (Vec::new(), Vec::new());
         while current.poll_transmit(&mut output) {}
         if current.poll_persist(&mut records) {
-            self.journals[node]
+            current
+                .back_up_journal(self.journals.get_mut(&node).unwrap())
+                .expect("room on the disk");
+            (self.journals.get_mut(&node).unwrap())
                 .store(&records, || current.short_form())
                 .expect("room on the disk");
         }
@@ -275,7 +291,7 @@ impl Network {
         }
         if self.nodes[node].has_stale_journal() {
             self.nodes[node]
-                .set_journal_aside(self.now, &mut self.journals[node])
+                .set_journal_aside(self.now, self.journals.get_mut(&node).unwrap())
                 .expect("room on the disk");
             self.take_turn(node, None);
         }

@@ -113,7 +113,7 @@ impl<M: StateMachine> Transport<M> {
             let parts = parts::split_message::<M>(message, &self.limits);
             if !parts.is_empty() {
                 self.sent += 1;
-                let transfer = Outgoing::new(self.sent, packet.peer, message.clone(), parts);
+                let transfer = Outgoing::new(self.sent, message.clone(), parts);
                 self.outgoing.insert(to, transfer);
                 self.routes.leave_tree(to);
                 self.note_progress(now, to);
@@ -147,7 +147,6 @@ impl<M: StateMachine> Transport<M> {
             from: self.node.index,
             to,
             epoch: self.node.epoch,
-            peer: 0,
             number: 0,
             checks_route: false,
             detour: None,
@@ -325,7 +324,6 @@ impl<M: StateMachine> Transport<M> {
         };
         self.busy_until = now;
         Some(Arrival::Packet(Box::new(Packet::<M> {
-            peer: packet.peer,
             from: packet.from,
             epoch: packet.epoch,
             ..self.new_packet(packet.to, Letter::<M>::Log(message))
@@ -371,15 +369,8 @@ impl<M: StateMachine> Transport<M> {
         let Some(transfer) = self.outgoing.get_mut(&to) else {
             return;
         };
-        let peer = transfer.peer;
         for letter in transfer.begin_round(now, have, &self.limits) {
-            self.send_packet(
-                now,
-                Packet::<M> {
-                    peer,
-                    ..self.new_packet(to, letter)
-                },
-            );
+            self.send_packet(now, self.new_packet(to, letter));
         }
     }
 
@@ -412,13 +403,12 @@ impl<M: StateMachine> Transport<M> {
             .outgoing
             .iter_mut()
             .filter(|(_, transfer)| transfer.retry_at <= now)
-            .map(|(to, transfer)| (*to, transfer.peer, transfer.end(now)))
+            .map(|(to, transfer)| (*to, transfer.end(now)))
             .collect();
-        for (to, peer, end) in ends {
+        for (to, end) in ends {
             self.send_packet(
                 now,
                 Packet::<M> {
-                    peer,
                     checks_route: true,
                     ..self.new_packet(to, end)
                 },

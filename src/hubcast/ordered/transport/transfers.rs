@@ -62,8 +62,6 @@ pub fn has_commands<M: StateMachine>(letter: &Letter<M>) -> bool {
 pub struct Outgoing<M: StateMachine> {
     /// The transfer's number, unique within this process.
     pub id: u64,
-    /// The `peer` field of its packets.
-    pub peer: u64,
     /// The message without its parts.
     message: MessageOf<M>,
     /// Each part, with the round in which it was last sent.
@@ -86,12 +84,11 @@ pub struct Outgoing<M: StateMachine> {
 
 impl<M: StateMachine> Outgoing<M> {
     /// Creates a transfer. Nothing is sent before the first [round](Outgoing::begin_round).
-    pub fn new(id: u64, peer: u64, message: MessageOf<M>, parts: Vec<PartOf<M>>) -> Outgoing<M> {
+    pub fn new(id: u64, message: MessageOf<M>, parts: Vec<PartOf<M>>) -> Outgoing<M> {
         let bytes: usize = parts.iter().map(Part::weight).sum();
         let is_one_round = bytes <= Limit::TransferBytes.default_value();
         Outgoing {
             id,
-            peer,
             message,
             parts: parts.into_iter().map(|part| (part, None)).collect(),
             received: 0,

@@ -1,24 +1,20 @@
 //! Joining: how a voter without a journal finds out whether it has lost its memory.
 //!
-//! Such a voter cannot tell a new cluster from one it has forgotten. It asks the other voters and
-//! waits about [`JOIN_TIME`] for their replies. If any of them remembers an earlier process of this
-//! node, the voter starts a new incarnation, which has to be admitted before it counts.
+//! The [cluster's ID](crate::cluster) decides. A voter that hears the ID while its log is empty was
+//! not there when the cluster was founded, or has forgotten that it was. It starts a new
+//! incarnation, which has to be admitted before it counts. This holds at any time, so it makes no
+//! difference whether the voter has restarted meanwhile, or who tells it.
 //!
-//! If some do not reply, the voter assumes that the cluster is new. It may be wrong, and an absent
-//! voter may hold entries from the terms it would lead. So it derives its terms from the clock.
-//!
-//! The journal records that joining has begun, as a lone `Term(0)`. If the process is killed now,
-//! the others will remember it, so its successor starts a new incarnation right away. Finding out
-//! later would cost it whatever it had committed in the meantime.
-//!
-//! A voter that has itself restarted does not remember the others' processes, so it assumes that
-//! any voter without a journal has lost its memory.
+//! To avoid founding a second cluster, the voter first greets the others and waits about
+//! [`JOIN_TIME`] for their replies, which carry the ID if there is one. Unless all of them are just
+//! starting too, one may hold entries from the terms that this voter would lead. So it derives its
+//! terms from the clock.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Letter, Stage, Voter};
-use crate::consensus::{Message, Replica, is_majority};
+use crate::collections::OrdMap;
+use crate::consensus::{Replica, is_majority};
 use crate::item::Item;
 use crate::time::Instant;
 
@@ -35,18 +31,15 @@ const MAX_JOIN_TIME: Duration = Duration::from_secs(4);
 /// arrived by then, so retries cost nothing.
 const JOIN_RETRY_DELAY: Duration = Duration::from_millis(500);
 
-/// The state of a voter that is asking the others whether they remember it.
+/// The state of a voter that is asking the others whether the cluster exists.
 #[derive(Clone, Debug)]
-pub(super) struct Joining<C, S> {
+pub(super) struct Joining {
     started: Instant,
     pub until: Instant,
     /// When to ask the silent voters again.
     pub retry_at: Instant,
-    replied: BTreeSet<usize>,
-    /// Client commands, buffered until the voter has joined.
-    pub commands: Vec<C>,
-    /// Messages from other voters, also buffered until then.
-    pub messages: Vec<(usize, Message<C, S>)>,
+    /// The voters heard from, and whether each was joining too.
+    replied: OrdMap<usize, bool>,
 }
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
@@ -64,34 +57,48 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         self.stage = Stage::Joining(Joining {
             started: now,
             until: now + wait,
-            retry_at: now + JOIN_RETRY_DELAY,
-            replied: BTreeSet::new(),
-            commands: Vec::new(),
-            messages: Vec::new(),
+            retry_at: now,
+            replied: OrdMap::new(),
         });
-        for voter in 0..self.voters {
-            if voter != self.node.index {
-                self.send(voter, Letter::hello(true));
-            }
-        }
+        self.continue_joining(now);
         self.finish_joining(now);
     }
 
-    /// Counts another voter's reply, if this one is still joining.
-    pub(super) fn add_reply(&mut self, now: Instant, voter: usize) {
+    /// Notes that the cluster has committed something, which a blank voter must have forgotten.
+    pub(super) fn handle_existing_cluster(&mut self) {
+        if self.replica().is_none_or(Replica::is_blank) {
+            self.recovery = None;
+            self.start(self.node.epoch);
+        }
+    }
+
+    /// Counts a letter from another voter, if this one is still joining. `is_first` is set if that
+    /// letter made it start.
+    pub(super) fn add_reply(
+        &mut self,
+        now: Instant,
+        voter: usize,
+        letter: &Letter<C, S>,
+        is_first: bool,
+    ) {
         let Stage::Joining(joining) = &mut self.stage else {
             return;
         };
-        joining.replied.insert(voter);
+        *joining.replied.entry(voter).or_default() |= *letter == Letter::hello(true);
+        if is_first {
+            return;
+        }
         let time = now - joining.started;
-        if time > JOIN_TIME && self.node.index > 0 && !joining.replied.contains(&0) {
+        if time > JOIN_TIME && self.node.index > 0 && !joining.replied.contains_key(&0) {
             // The first leader is down, so the delay came from finding a backup hub, and an
             // election is needed anyway.
             joining.until = now;
             return;
         }
-        // The first reply may be the hub's. Replies relayed by it take twice as long.
-        joining.until = joining.until.min(joining.started + JOIN_TIME.max(time * 2));
+        if *letter == Letter::hello(false) {
+            // The first reply may be the hub's. Replies relayed by it take twice as long.
+            joining.until = joining.until.min(joining.started + JOIN_TIME.max(time * 2));
+        }
         self.timer.set_round_trip(time);
         if time > JOIN_TIME {
             // The default timeout would depose the first leader before its first message arrives.
@@ -99,8 +106,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Asks again, since a request or its reply may have been dropped. With no replies, this voter
-    /// would assume that it is starting for the first time.
+    /// Greets the silent voters if it is time to. A greeting or its reply may be dropped, and with
+    /// no replies this voter would assume that the cluster is new.
     pub(super) fn continue_joining(&mut self, now: Instant) {
         let Stage::Joining(joining) = &mut self.stage else {
             return;
@@ -109,7 +116,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             return;
         }
         joining.retry_at = now + JOIN_RETRY_DELAY;
-        let silent = |voter: &usize| *voter != self.node.index && !joining.replied.contains(voter);
+        let silent =
+            |voter: &usize| *voter != self.node.index && !joining.replied.contains_key(voter);
         let silent: Vec<usize> = (0..self.voters).filter(silent).collect();
         for voter in silent {
             self.send(voter, Letter::hello(true));
@@ -129,31 +137,25 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// memory loss.
     pub(super) fn start(&mut self, incarnation: u64) {
         let mut replica = Replica::new(self.voters, self.node.index, incarnation)
-            .with_limits(self.limits.clone(), C::weight);
+            .for_node(self.limits.clone(), C::weight);
         replica.set_founding(self.founding);
-        match std::mem::replace(&mut self.stage, Stage::New) {
-            Stage::New => {}
-            Stage::Joining(joining) => {
-                if incarnation == 0 && joining.replied.len() + 1 < self.voters {
-                    replica.assume_new_cluster(self.node.epoch);
-                }
-                for command in joining.commands {
-                    replica.propose_with_reserve(command, self.reserve());
-                }
-                for (voter, message) in joining.messages {
-                    replica.handle_message(voter, message);
-                }
+        for command in self.pending() {
+            replica.propose_with_reserve(command.clone(), self.reserve());
+        }
+        self.waiting.clear();
+        let early = std::mem::take(&mut self.early);
+        if let Stage::Joining(joining) = &self.stage {
+            let starting = joining.replied.values().filter(|is_joining| **is_joining);
+            if incarnation == 0 && starting.count() + 1 < self.voters {
+                replica.assume_new_cluster(self.node.epoch);
             }
-            Stage::Active(earlier) => {
-                for command in earlier.pending_commands() {
-                    replica.propose_with_reserve(command.clone(), self.reserve());
-                }
+            for (voter, message) in early {
+                replica.handle_message(voter, message);
             }
         }
+        if incarnation > 0 {
+            replica.repeat_messages();
+        }
         self.stage = Stage::Active(Box::new(replica));
-    }
-
-    pub(super) fn is_joining(&self) -> bool {
-        matches!(self.stage, Stage::Joining(_))
     }
 }

@@ -10,9 +10,6 @@
 //!   and it returns a record of every change. Between turns a voter's state therefore matches its
 //!   journal exactly, and the journal can be compacted at any time.
 //! - **Records** are items for the journal. They reach the disk before any message leaves.
-//! - **Restarts.** The links notice a neighbour's restart even in an idle cluster, and this voter
-//!   then greets it. A voter that has lost its memory thus gets the log back right away rather than
-//!   with the next command, by which time others may have lost theirs.
 //!
 //! | module | job |
 //! |---|---|
@@ -39,9 +36,8 @@ use std::time::Duration;
 use super::VOTERS;
 use super::transport::Pong;
 use super::wire::{Letter, Packet};
-use crate::cluster::ClusterId;
-use crate::collections::OrdMap;
-use crate::consensus::{Committed, Founding, Record, Replica};
+use crate::cluster::{ClusterId, Status};
+use crate::consensus::{Committed, Founding, Message, Record, Replica};
 use crate::item::{Item, NodeInfo};
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
@@ -66,19 +62,22 @@ pub struct Voter<C, S> {
     stage: Stage<C, S>,
     /// What the voter knows about the cluster's ID. It survives memory loss.
     founding: Founding,
-    /// Whether the voter was restored from a journal.
-    has_records: bool,
-    /// The recovery check for that journal; `None` if there is nothing to check.
-    recovery: Option<RecoveryCheck<C, S>>,
+    /// The recovery check for its journal; `None` if there is nothing to check.
+    recovery: Option<RecoveryCheck>,
     /// Whether the state machine must be reset.
     needs_reset: bool,
-    /// The first epoch seen from each other node. This is how a restarted node learns that it has
-    /// lost its memory.
-    epochs: OrdMap<usize, u64>,
+    /// Whether the node has all the data that the committed entries stand for.
+    is_whole: bool,
+    /// Whether any packet has arrived.
+    has_contact: bool,
     /// The number of the last packet.
     sent: u64,
     /// The inputs since the last turn.
     inbox: Vec<Input<C, S>>,
+    /// Client commands, buffered while joining.
+    waiting: Vec<C>,
+    /// Messages from other voters, buffered while joining or recovering.
+    early: Vec<(usize, Message<C, S>)>,
     /// When the current turn ends, if there has been any input.
     turn_ends_at: Option<Instant>,
     timer: Timer<C>,
@@ -98,8 +97,6 @@ enum Input<C, S> {
     Packet(Box<Packet<C, S>>),
     /// An update about the cluster's ID.
     Founding(Founding),
-    /// The node with this index has restarted.
-    Restart(usize),
     /// The state after applying all commands below this index.
     Snapshot(u64, S),
 }
@@ -109,8 +106,8 @@ enum Input<C, S> {
 enum Stage<C, S> {
     /// The voter has no stored state, and nothing has happened yet.
     New,
-    /// It is asking the others whether they remember it.
-    Joining(Joining<C, S>),
+    /// It is asking the others whether the cluster exists.
+    Joining(Joining),
     /// It is running the protocol.
     Active(Box<Replica<C, S>>),
 }
@@ -119,29 +116,31 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Creates a node's voter from its journal records; `None` if the node does not vote.
     pub fn new(node: NodeInfo, limits: Limits, records: Vec<Record<C, S>>) -> Option<Voter<C, S>> {
         let voters = node.nodes.min(VOTERS);
-        (node.index < voters).then(|| Voter {
+        if node.index >= voters {
+            return None;
+        }
+        let replica = match records[..] {
+            [] => None,
+            // The mark of a voter that has lost its memory.
+            [Record::Term(0)] => Some(Replica::new(voters, node.index, node.epoch)),
+            _ => Some(Replica::restore(voters, node.index, records)),
+        };
+        Some(Voter {
             node,
             voters,
             founding: Founding::Never,
-            has_records: !records.is_empty(),
-            recovery: (!records.is_empty() && voters > 1).then(RecoveryCheck::new),
+            recovery: (replica.is_some() && voters > 1).then(RecoveryCheck::new),
             needs_reset: false,
-            stage: match records[..] {
-                [] => Stage::New,
-                // The previous process was killed while it was joining.
-                [Record::Term(0)] => Stage::Active(Box::new(
-                    Replica::new(voters, node.index, node.epoch)
-                        .with_limits(limits.clone(), C::weight),
-                )),
-                _ => Stage::Active(Box::new(
-                    Replica::restore(voters, node.index, records)
-                        .with_limits(limits.clone(), C::weight),
-                )),
-            },
+            stage: replica.map_or(Stage::New, |replica| {
+                Stage::Active(Box::new(replica.for_node(limits.clone(), C::weight)))
+            }),
             limits,
-            epochs: OrdMap::new(),
+            is_whole: false,
+            has_contact: false,
             sent: 0,
             inbox: Vec::new(),
+            waiting: Vec::new(),
+            early: Vec::new(),
             // A restored voter replays its committed commands.
             turn_ends_at: Some(Instant::ZERO),
             timer: Timer::new(),
@@ -168,12 +167,42 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         });
     }
 
-    /// Handles another node's restart, as detected by the links.
-    pub fn handle_restart(&mut self, now: Instant, node: usize) {
-        let is_active = matches!(self.stage, Stage::Active(_));
-        if is_active && node < self.voters && node != self.node.index {
-            self.inbox.push(Input::Restart(node));
+    /// Sets whether the node has all the data that the committed entries stand for. A voter that
+    /// has lost its memory asks for its admission once it has that and a log.
+    pub fn set_whole(&mut self, now: Instant, is_whole: bool) {
+        self.is_whole = is_whole;
+        if let Stage::Active(replica) = &mut self.stage
+            && is_whole
+            && replica.durable().log_term.is_some()
+            && replica.allow_admission(self.node.index, replica.incarnation())
+            && !replica.is_admitted()
+        {
+            replica.repeat_messages();
             self.end_turn_at(now);
+        }
+    }
+
+    /// What the node reports to its operator; `None` until this voter is active.
+    pub fn status(&self) -> Option<Status> {
+        let replica = self.replica()?;
+        let (durable, is_live) = (
+            replica.durable(),
+            self.cluster().is_some() && !self.is_recovering(),
+        );
+        let has_joined = is_live && durable.log_term == Some(durable.term);
+        Some(Status {
+            leader: has_joined.then(|| (durable.term, replica.leader())),
+            incarnation: replica.incarnation(),
+            commit: durable.commit,
+            is_admitted: replica.is_admitted(),
+            is_whole: has_joined && self.is_whole,
+        })
+    }
+
+    fn replica(&self) -> Option<&Replica<C, S>> {
+        match &self.stage {
+            Stage::Active(replica) => Some(replica),
+            _ => None,
         }
     }
 
@@ -196,15 +225,15 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Whether the voter counts towards a majority.
     pub fn has_vote(&self) -> bool {
-        matches!(&self.stage, Stage::Active(replica) if replica.is_admitted())
+        self.replica().is_some_and(Replica::is_admitted)
     }
 
     /// The sizes of the configurations that the log depends on.
     pub fn lists(&self) -> BTreeSet<usize> {
-        match &self.stage {
-            Stage::Active(replica) => replica.lists().collect(),
-            _ => BTreeSet::new(),
-        }
+        self.replica()
+            .into_iter()
+            .flat_map(Replica::lists)
+            .collect()
     }
 
     /// Replaces the log below `index` with a snapshot.
@@ -227,25 +256,17 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Adds a command, unless the pending limit plus `reserve` has been reached.
     fn add_command(&mut self, now: Instant, command: C, reserve: usize) {
         self.join(now);
-        match &mut self.stage {
-            Stage::Active(replica) => {
-                let term = replica.durable().term;
-                self.timer.begin_measuring(now, &command, term);
-                replica.propose_with_reserve(command, reserve);
-                if self.sent == 0 {
-                    // A restarted leader first asks how much the others have stored.
-                    replica.repeat_messages();
-                }
+        let waiting = self.waiting.len().saturating_sub(reserve);
+        if let Stage::Active(replica) = &mut self.stage {
+            let term = replica.durable().term;
+            self.timer.begin_measuring(now, &command, term);
+            replica.propose_with_reserve(command, reserve);
+            if self.sent == 0 {
+                // A restarted leader first asks how much the others have stored.
+                replica.repeat_messages();
             }
-            Stage::Joining(joining)
-                if !self.limits.is_reached(
-                    Limit::PendingCommands,
-                    joining.commands.len().saturating_sub(reserve),
-                ) =>
-            {
-                joining.commands.push(command);
-            }
-            _ => {}
+        } else if !self.limits.is_reached(Limit::PendingCommands, waiting) {
+            self.waiting.push(command);
         }
     }
 
@@ -307,26 +328,20 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// The current term's leader or candidate; `None` until this voter is active.
     pub fn leader(&self) -> Option<usize> {
-        match &self.stage {
-            Stage::Active(replica) => Some(replica.leader()),
-            _ => None,
-        }
+        self.replica().map(Replica::leader)
     }
 
     fn is_leading(&self) -> bool {
-        matches!(&self.stage, Stage::Active(replica) if replica.is_leading())
+        self.replica().is_some_and(Replica::is_leading)
     }
 
     /// Handles all inputs since the last turn, and returns the resulting records and packets.
     pub fn end_turn(&mut self, now: Instant) -> TurnOutput<C, S> {
         self.turn_ends_at = None;
-        let was_new = matches!(self.stage, Stage::New);
         for input in std::mem::take(&mut self.inbox) {
             match (input, &mut self.stage) {
                 (Input::Command(command), _) => self.add_command(now, command, self.reserve()),
                 (Input::Packet(packet), _) => self.open_packet(now, *packet),
-                // If the restarted voter has no journal, this is how it learns of its memory loss.
-                (Input::Restart(node), _) => self.send(node, Letter::hello(false)),
                 (Input::Snapshot(index, state), Stage::Active(replica)) => {
                     replica.compact(index, state);
                 }
@@ -335,6 +350,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                     self.founding = founding;
                     if let Stage::Active(replica) = stage {
                         replica.set_founding(founding);
+                    }
+                    if self.cluster().is_some() {
+                        self.handle_existing_cluster();
                     }
                 }
             }
@@ -355,9 +373,6 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             }
         }
         let mut records = Vec::new();
-        if was_new && self.is_joining() {
-            records = self.records();
-        }
         if let Stage::Active(replica) = &mut self.stage {
             if !is_recovering {
                 let timeout = self.timer.base_timeout();
@@ -375,7 +390,11 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             self.needs_reset |= records
                 .iter()
                 .any(|record| matches!(record, Record::MemoryLoss));
+            let (leader, is_ready) = (replica.leader(), replica.awaits_admission(self.node.index));
             for (voter, message) in messages {
+                if is_ready && voter == leader {
+                    self.send(voter, Letter::Admit(message.incarnation));
+                }
                 self.send(voter, Letter::Log(message));
             }
         }
@@ -409,12 +428,16 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Whether any client command is uncommitted, or any input is queued.
     pub fn has_pending(&self) -> bool {
-        let is_pending = match &self.stage {
-            Stage::New => false,
-            Stage::Joining(joining) => !joining.commands.is_empty(),
-            Stage::Active(replica) => replica.has_pending(),
-        };
-        is_pending || !self.inbox.is_empty()
+        self.pending().next().is_some() || !self.inbox.is_empty()
+    }
+
+    pub fn pending_bytes(&self) -> usize {
+        self.pending().map(Item::weight).sum()
+    }
+
+    fn pending(&self) -> impl Iterator<Item = &C> {
+        let replica = self.replica().into_iter();
+        (self.waiting.iter()).chain(replica.flat_map(Replica::pending_commands))
     }
 
     pub fn poll_committed(&mut self) -> Option<Committed<C, S>> {
@@ -427,11 +450,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// The records that rebuild the state as of the last turn, for compacting the journal. They
     /// supersede all those that [`end_turn`](Voter::end_turn) has returned.
     pub fn records(&self) -> Vec<Record<C, S>> {
-        match &self.stage {
-            Stage::New => Vec::new(),
-            Stage::Joining(_) => vec![Record::Term(0)],
-            Stage::Active(replica) => replica.durable().records(),
-        }
+        (self.replica()).map_or(Vec::new(), |replica| replica.durable().records())
     }
 
     /// Describes what is blocking a commit, for error messages.
@@ -439,9 +458,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         match &self.stage {
             Stage::New | Stage::Joining(_) => "the other voters have not replied".into(),
             // If the voter has heard from nobody, the leader is not the only one missing.
-            Stage::Active(replica)
-                if replica.leader() == self.node.index || self.epochs.is_empty() =>
-            {
+            Stage::Active(replica) if replica.leader() == self.node.index || !self.has_contact => {
                 let tally = replica.tally();
                 let (received, total, needed) = (tally.received, tally.total, tally.needed());
                 format!("{received} of {total} votes; {needed} are needed")

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Letter, Stage, Voter};
-use crate::consensus::{Memory, Message, is_majority};
+use crate::consensus::{Memory, is_majority};
 use crate::item::Item;
 use crate::ordered::wire;
 use crate::time::Instant;
@@ -28,7 +28,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(3);
 
 /// The state of a restarted voter's recovery check.
 #[derive(Clone, Debug)]
-pub(super) struct RecoveryCheck<C, S> {
+pub(super) struct RecoveryCheck {
     /// Whether a majority has verified the journal. Until then, the voter stays out of all terms.
     pub has_majority: bool,
     /// The log's term when the voter resumed.
@@ -40,12 +40,10 @@ pub(super) struct RecoveryCheck<C, S> {
     retry_delay: Duration,
     /// The voters that have verified the journal.
     verified_by: BTreeSet<usize>,
-    /// Messages from other voters, buffered until there is a majority.
-    pub messages: Vec<(usize, Message<C, S>)>,
 }
 
-impl<C, S> RecoveryCheck<C, S> {
-    pub fn new() -> RecoveryCheck<C, S> {
+impl RecoveryCheck {
+    pub fn new() -> RecoveryCheck {
         RecoveryCheck {
             has_majority: false,
             log_term: None,
@@ -53,7 +51,6 @@ impl<C, S> RecoveryCheck<C, S> {
             retry_at: Instant::ZERO,
             retry_delay: MIN_RETRY_DELAY,
             verified_by: BTreeSet::new(),
-            messages: Vec::new(),
         }
     }
 }
@@ -79,10 +76,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Asks the other voters whether this one's journal is complete.
     fn request_verification(&mut self, now: Instant) {
-        let Stage::Active(replica) = &self.stage else {
-            return;
-        };
-        let Some(memory) = replica.memory(wire::checksum) else {
+        let Some(memory) = self.memory() else {
             self.resume();
             self.recovery = None;
             return;
@@ -107,6 +101,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 },
             );
         }
+    }
+
+    fn memory(&self) -> Option<Memory> {
+        self.replica()?.memory(wire::checksum)
     }
 
     /// Notes that `voter` found nothing missing from the journal.
@@ -157,7 +155,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             recovery.log_term = replica.durable().log_term;
             let is_verified = recovery.verified_by.len() + 1 == self.voters;
             replica.resume((!is_verified).then_some(self.node.epoch));
-            for (voter, message) in recovery.messages.drain(..) {
+            for (voter, message) in self.early.drain(..) {
                 replica.handle_message(voter, message);
             }
         }
@@ -183,8 +181,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// `checked` is the memory that the report is about. If the log has changed since, a later ack
     /// may have overtaken the hello, so the report proves nothing and the voter asks again.
     pub(super) fn handle_stale_journal(&mut self, voter: usize, checked: Option<Memory>) {
-        let is_outdated = matches!(&self.stage, Stage::Active(replica)
-            if checked.is_some() && checked != replica.memory(wire::checksum));
+        let is_outdated = checked.is_some() && checked != self.memory();
         if self.has_later_log() {
             self.handle_verified(voter);
         } else if !is_outdated && self.recovery.take().is_some() {

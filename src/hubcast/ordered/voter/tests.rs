@@ -12,7 +12,7 @@ fn ms(millis: u64) -> Instant {
     Instant::from_millis(millis)
 }
 
-/// Voter `index` in a cluster of three.
+/// Voter `index` in a cluster of three. Every cluster has the ID 1, which thus tells no two apart.
 fn voter(index: usize, epoch: u64, records: Vec<TestRecord>) -> TestVoter {
     let node = NodeInfo {
         index,
@@ -20,7 +20,19 @@ fn voter(index: usize, epoch: u64, records: Vec<TestRecord>) -> TestVoter {
         is_root: index == 0,
         epoch,
     };
-    Voter::new(node, Limits::default(), records).expect("the first nodes vote")
+    let has_commit = |record: &TestRecord| matches!(record, Record::Commit(1..));
+    let has_id = records.iter().any(has_commit);
+    let mut voter = Voter::new(node, Limits::default(), records).expect("the first nodes vote");
+    voter.set_founding(Founding::Proposing(1));
+    if has_id {
+        tell_id(&mut voter);
+    }
+    voter
+}
+
+/// Tells a voter that the cluster exists, as the ID on any message from another node does.
+fn tell_id(voter: &mut TestVoter) {
+    voter.set_founding(Founding::Founded(1));
 }
 
 /// Three voters in a new cluster.
@@ -47,6 +59,7 @@ fn run_without(
             for from in 0..voters.len() {
                 let (records, packets) = voters[from].end_turn(now);
                 stored[from].extend(records);
+                voters[from].set_whole(now, true);
                 let is_cut = |end: usize| away == Some(end);
                 for to in voters[from]
                     .take_pings()
@@ -56,6 +69,9 @@ fn run_without(
                 }
                 for packet in packets {
                     if !is_cut(from) && !is_cut(packet.to) {
+                        if voters[from].cluster() > voters[packet.to].cluster() {
+                            tell_id(&mut voters[packet.to]);
+                        }
                         voters[packet.to].handle_packet(now, &packet);
                     }
                     is_silent = false;
@@ -182,7 +198,7 @@ fn wiped_voter_gets_the_log_and_is_readmitted() {
         },
         Record::MemoryLoss,
     ];
-    assert_eq!(stored[1][1..3], loss);
+    assert_eq!(stored[1][..2], loss);
     let admission = Entry::Admission {
         voter: 1,
         incarnation: 20,
@@ -202,9 +218,7 @@ fn voter_restarted_in_an_idle_cluster_gets_the_log() {
     run(&mut voters, 0..1000);
     for restarted in [2, 0, 1] {
         voters[restarted] = voter(restarted, 20, Vec::new());
-        // The links detect the restart.
-        let neighbour = (restarted + 1) % 3;
-        voters[neighbour].handle_restart(ms(1000), restarted);
+        tell_id(&mut voters[restarted]);
         run(&mut voters, 1000..3000);
         assert_eq!(committed(&mut voters[restarted]), [7], "{restarted}");
         assert!(voters.iter().all(|voter| voter.poll_timeout().is_none()));
@@ -219,8 +233,7 @@ fn voter_with_its_clock_set_back_gets_the_log_while_idle() {
     run(&mut voters, 0..1000);
     for (start, epoch) in [(1000, 20), (3000, 15)] {
         voters[1] = voter(1, epoch, Vec::new());
-        // The links detect the restart.
-        voters[0].handle_restart(ms(start), 1);
+        tell_id(&mut voters[1]);
         run(&mut voters, start..start + 2000);
         assert_eq!(committed(&mut voters[1]), [7], "epoch {epoch}");
         assert!(voters.iter().all(|voter| voter.poll_timeout().is_none()));
@@ -299,7 +312,6 @@ fn forwarded_commands_do_not_delay_the_next_term() {
             from: 2,
             to: 1,
             epoch: 10,
-            peer: 10,
             number: 1000 + number,
             checks_route: false,
             detour: None,
@@ -375,7 +387,6 @@ fn packets_naming_unknown_nodes_are_ignored() {
             from,
             to: 1,
             epoch: 10,
-            peer: 10,
             number: 99,
             checks_route: false,
             detour: None,
@@ -452,7 +463,6 @@ fn wiped_voter_skips_past_its_last_known_incarnation() {
         from: 0,
         to: 1,
         epoch: 5,
-        peer: 7,
         number: 1,
         checks_route: false,
         detour: None,
@@ -613,23 +623,32 @@ fn first_voter_leads_a_cluster_that_starts_in_a_partition() {
     assert!(voters[0].is_leading());
 }
 
-/// Voter 1 remembers the others' first processes, which were killed while joining.
+/// Voter 1 has an entry from voter 0's first term, which voter 0 has forgotten.
 #[test]
-fn voters_killed_while_joining_commit_nothing_they_might_lose() {
+fn blank_first_voter_does_not_lead_the_first_term_of_active_voters() {
     let mut voters = voters();
-    for index in [0, 2] {
-        voters[index].propose(ms(0), 7);
-        let (journal, hellos) = voters[index].end_turn(ms(0));
-        assert_eq!(journal, voters[index].records());
-        let hello = hellos.iter().find(|packet| packet.to == 1);
-        voters[1].handle_packet(ms(0), hello.expect("it asks every voter"));
-        voters[index] = voter(index, 4_000_000, journal);
+    voters[0].propose(ms(0), 7);
+    let (_, hellos) = voters[0].end_turn(ms(0));
+    for hello in hellos {
+        voters[hello.to].handle_packet(ms(0), &hello);
     }
-    voters[0].propose(ms(0), 9);
-    run_without(Some(1), &mut voters, 0..5000);
-    assert_eq!(committed(&mut voters[0]), []);
-    run(&mut voters, 5000..20_000);
+    run_without(Some(0), &mut voters, 0..4100);
+    voters[0] = voter(0, 4_000_000, Vec::new());
+    voters[0].propose(ms(4100), 9);
+    run(&mut voters, 4100..9000);
     assert_eq!(committed(&mut voters[1]), [9]);
+    assert!(replica(&voters[0]).durable().term > 200);
+}
+
+/// Such a log has no ID, so only its commit index shows that the cluster exists.
+#[test]
+fn wiped_voter_learns_of_its_memory_loss_from_an_old_journal() {
+    let (_, [_, mut journals]) = voters_with_copies();
+    let (_, hellos) = voter(0, 20, journals.swap_remove(0)).end_turn(ms(5000));
+    let mut wiped = voter(1, 20, Vec::new());
+    wiped.handle_packet(ms(5000), &hellos[0]);
+    wiped.end_turn(ms(5000));
+    assert_eq!(replica(&wiped).incarnation(), 20);
 }
 
 /// Every journal was deleted after the copy was made, so its term numbers are being reused.
@@ -643,7 +662,7 @@ fn leader_detects_a_copy_from_before_the_cluster_was_wiped() {
         term: 3,
         part: LogPart {
             snapshot: None,
-            start: 1,
+            start: 2,
             entries: Vec::new(),
             configuration: None,
         },
@@ -722,30 +741,6 @@ fn wiped_voter_learns_of_its_memory_loss_from_restarted_voters() {
     let (_, [_, mut journals]) = voters_with_copies();
     journals[1].clear();
     let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(|(i, j)| voter(i, 20, j)).collect();
-    run(&mut voters, 5000..12_000);
-    assert_eq!(replica(&voters[1]).incarnation(), 20);
-    assert_eq!(committed(&mut voters[1]), [7, 8]);
-}
-
-/// All voters have stopped. The others' hellos are the first packets that voter 1 gets, so it knows
-/// their epochs from then on. Its own hello to voter 2 is dropped.
-#[test]
-fn restarted_voters_do_not_treat_a_wiped_voter_as_new() {
-    let (_, [_, mut journals]) = voters_with_copies();
-    journals[1].clear();
-    let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(|(i, j)| voter(i, 20, j)).collect();
-    for other in [0, 2] {
-        let (_, packets) = voters[other].end_turn(ms(5000));
-        for packet in packets.iter().filter(|packet| packet.to == 1) {
-            voters[1].handle_packet(ms(5000), packet);
-        }
-    }
-    let (_, packets) = voters[1].end_turn(ms(5000));
-    let is_lost = |packet: &&TestPacket| packet.to == 2 && packet.letter == Letter::hello(true);
-    assert_eq!(packets.iter().filter(is_lost).count(), 1);
-    for packet in packets.iter().filter(|packet| !is_lost(packet)) {
-        voters[packet.to].handle_packet(ms(5000), packet);
-    }
     run(&mut voters, 5000..12_000);
     assert_eq!(replica(&voters[1]).incarnation(), 20);
     assert_eq!(committed(&mut voters[1]), [7, 8]);

@@ -3,7 +3,7 @@
 //! | request | reply |
 //! |---|---|
 //! | `send`, `key`: a string, `msg`: any JSON | `send_ok`, `offset`: the position in the key's log, starting at 0 |
-//! | `poll`, `offsets`: key -> first offset | `poll_ok`, `msgs`: key -> `[[offset, msg], ...]`, without a gap; keys with no messages are left out |
+//! | `poll`, `offsets`: key -> first offset | `poll_ok`, `msgs`: key -> `[[offset, msg], ...]`, without a gap unless messages were lost; keys with no messages are left out |
 //! | `commit_offsets`, `offsets`: key -> last offset | `commit_offsets_ok` |
 //! | `list_committed_offsets`, `keys` | `list_committed_offsets_ok`, `offsets`: key -> last offset |
 //!
@@ -18,7 +18,7 @@
 //!
 //! **When the root is not the leader.** It may fall far behind and catch up from a snapshot, which
 //! contains the offsets but not the messages. So the voters also send their entries up the tree,
-//! and reply to non-voters themselves.
+//! and reply to non-voters themselves. `gaps.rs` tracks the messages that a voter still lacks.
 //!
 //! **Origins.** A command carries the node, epoch and number of its `send`. A message that arrives
 //! twice gets one offset, and a node recognises the entries for its own clients.
@@ -31,6 +31,7 @@
 //! committed message is lost if too many voters restart: see [loss of
 //! memory](crate::consensus#loss-of-memory).
 
+mod gaps;
 mod item;
 mod key_map;
 mod offsets;
@@ -44,7 +45,7 @@ use std::time::Duration;
 
 use crate::cluster::Member;
 use crate::collections::{OrdMap, OrdSet};
-use crate::consensus::Record;
+use crate::consensus::{MAX_VOTERS, Record};
 use crate::item::verbatim::{self, Verbatim};
 use crate::item::{Effects, NodeInfo};
 use crate::json::{self, Json};
@@ -55,6 +56,7 @@ use crate::ordered::requests::DEFAULT_TIMEOUT;
 use crate::ordered::{Letter, OrderedCommands, Packet};
 use crate::time::Instant;
 use crate::workload::{self, Workload};
+use gaps::{Gaps, TOMBSTONE};
 use item::digest_name;
 pub use item::{Command, Lengths, LogItem};
 use key_map::KeyMap;
@@ -69,6 +71,8 @@ pub struct Log {
     topics: KeyMap<Topic>,
     /// The `send` requests, and the state machine that assigns their offsets.
     sends: OrderedCommands<Offsets>,
+    gaps: Gaps,
+    index: usize,
     is_root: bool,
 }
 
@@ -96,6 +100,11 @@ impl Topic {
     /// The last offset that a client has committed.
     fn committed(&self) -> Option<u64> {
         self.committed_end.checked_sub(1)
+    }
+
+    fn get(&self, offset: u64) -> Option<&(Origin, Verbatim)> {
+        let entry = self.entries.get(offset as usize);
+        entry.or_else(|| self.after_gap.as_ref()?.get(&offset))
     }
 
     /// The contiguous entries starting at `first`.
@@ -147,12 +156,13 @@ impl Log {
         self.sends.records()
     }
 
-    /// A key's entries from an offset onwards, up to the first gap.
+    /// A key's entries from an offset onwards, up to the next gap. Messages that all voters have
+    /// lost are skipped.
     pub fn entries(&self, key: &str, from: u64) -> impl Iterator<Item = (u64, &Verbatim)> {
-        self.topics
-            .get(key)
-            .into_iter()
-            .flat_map(move |topic| topic.entries_from(from))
+        let topic = self.topics.get(key);
+        (from..u64::MAX)
+            .map_while(move |offset| Some((offset, topic?.get(offset)?)))
+            .filter(|(_, (origin, _))| *origin != TOMBSTONE)
             .map(|(offset, (_, msg))| (offset, msg))
     }
 
@@ -215,11 +225,12 @@ impl Log {
         self.sends
             .reply_to_forwarder(command.origin, is_in_flight, || send_ok(offset), effects);
         effects.may_parent_lack_items |= !is_root_leading;
-        let entry = LogItem::Entry(command.origin, command.key, offset, command.msg);
+        let entry = LogItem::Entry(command.origin, command.key.clone(), offset, command.msg);
         if self.merge(&entry) {
             self.reply_send_ok(command.origin, offset, effects);
             effects.spread(entry);
         }
+        self.update_gaps(effects.now, &command.key);
     }
 
     /// Sends `send_ok` if the message came from one of this node's clients.
@@ -237,6 +248,12 @@ impl Log {
             let end = self.topics.get(&command.key).map_or(0, Topic::end);
             command.min_offset = command.min_offset.max(end);
         });
+        if let Letter::<Offsets>::Gaps(fingerprint) = packet.letter
+            && packet.to == self.index
+            && packet.from < MAX_VOTERS
+        {
+            self.gaps.reports.insert(packet.from, fingerprint);
+        }
         // The state machine does not remember offsets, so find a retried command's entry.
         if let Letter::<Offsets>::Propose(command) = &packet.letter
             && self.sends.machine().has_assigned(command)
@@ -337,7 +354,7 @@ impl Workload for Log {
     }
 
     fn begin(&mut self, info: NodeInfo, _now: Instant) {
-        self.is_root = info.is_root;
+        (self.index, self.is_root) = (info.index, info.is_root);
         self.sends.begin(info);
     }
 
@@ -383,14 +400,20 @@ impl Workload for Log {
     }
 
     fn poll_timeout(&self) -> Option<Instant> {
-        self.sends.poll_timeout()
+        self.sends
+            .poll_timeout()
+            .into_iter()
+            .chain(self.gaps.due)
+            .min()
     }
 
     fn handle_timeout(&mut self, effects: &mut Effects<'_, LogItem>) {
+        self.handle_gap_timeout(effects);
         while let Some(results) = self.sends.end_turn(effects) {
             for (command, offset) in results {
                 self.spread_entry(command, offset, effects);
             }
+            self.find_gaps(effects.now);
         }
         let reason = "the message has not been assigned an offset yet, but may still get one";
         self.sends.expire(effects, reason);
@@ -421,14 +444,13 @@ impl Workload for Log {
 
     fn heard(&mut self, item: &LogItem, effects: &mut Effects<'_, LogItem>) {
         match item {
-            LogItem::Entry(origin, _, offset, _) => self.reply_send_ok(*origin, *offset, effects),
+            LogItem::Entry(origin, key, offset, _) => {
+                self.reply_send_ok(*origin, *offset, effects);
+                self.update_gaps(effects.now, key);
+            }
             LogItem::Packet(packet) => self.handle_packet(packet, effects),
             _ => {}
         }
-    }
-
-    fn handle_restart(&mut self, now: Instant, neighbour: usize) {
-        self.sends.handle_restart(now, neighbour);
     }
 
     fn digest(&self) -> Lengths {
@@ -460,9 +482,6 @@ impl Workload for Log {
 
     fn restore(&mut self, piece: &LogItem) {
         self.merge(piece);
-        if let Some(records) = self.sends.restored() {
-            records.mark_snapshot();
-        }
     }
 
     fn len(&self) -> u64 {

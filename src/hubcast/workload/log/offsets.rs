@@ -32,6 +32,15 @@ impl Offsets {
         Some(offset)
     }
 
+    /// The offset that a key's next message will get.
+    pub(super) fn next_offset(&self, key: &str) -> u64 {
+        self.next.get(key).copied().unwrap_or(0)
+    }
+
+    pub(super) fn keys(&self) -> impl Iterator<Item = &str> {
+        self.next.iter().map(|(key, _)| key)
+    }
+
     /// Whether a message has an offset.
     pub fn has_assigned(&self, command: &Command) -> bool {
         self.assigned.contains(command.origin)

@@ -250,7 +250,7 @@ fn mid_turn_compaction_does_not_duplicate_entries() {
         _ => 0,
     };
     let entries: usize = cluster.nodes[0].sends.records().map(entries).sum();
-    assert_eq!(entries, 2);
+    assert_eq!(entries, 3, "the founding entry and two messages");
 }
 
 /// A voter's state is 18 MB here, and a line is limited to 16 MiB.
@@ -305,13 +305,24 @@ fn digest_of_100_000_keys_is_complete_and_fits_in_a_line() {
 /// A format 3 leader wrote the snapshot in the middle of a turn.
 #[test]
 fn duplicate_entry_in_an_old_journal_is_restored_once() {
+    assert_eq!(count_restored_entries(2), 3);
+}
+
+/// A new leader may append a command again if its sender has a higher commit index.
+#[test]
+fn repeated_entry_in_a_current_journal_keeps_its_index() {
+    assert_eq!(count_restored_entries(4), 4);
+}
+
+/// Opens a journal with this header version, whose first turn repeats the snapshot's last entry.
+fn count_restored_entries(version: u8) -> usize {
     use crate::journal::memory_disk::MemoryDisk;
     use crate::journal::{Journal, crc32};
 
     let entry = |number| format!(r#"{{"send":[2,17,{number}],"key":"k","msg":{number}}}"#);
     let (first, second, third) = (entry(0), entry(1), entry(2));
     let lines = [
-        r#"{"journal":2,"node":"n0"}"#.to_owned(),
+        format!(r#"{{"journal":{version},"node":"n0"}}"#),
         r#"{"holds":[]}"#.into(),
         r#"{"epoch":17}"#.into(),
         format!(
@@ -337,7 +348,19 @@ fn duplicate_entry_in_an_old_journal_is_restored_once() {
         },
         _ => 0,
     });
-    assert_eq!(entries.sum::<usize>(), 3);
+    entries.sum()
+}
+
+#[test]
+fn poll_from_beyond_a_gap_returns_the_messages_there() {
+    let mut log = Log::default();
+    for offset in [0, 2, 3, 5] {
+        log.merge(&read_item(&format!(
+            r#"{{"entry":[0,17,{offset}],"key":"k","offset":{offset},"msg":8}}"#
+        )));
+    }
+    let poll = |from| Vec::from_iter(log.entries("k", from).map(|(offset, _)| offset));
+    assert_eq!([0, 1, 2].map(poll), [vec![0], vec![], vec![2, 3]]);
 }
 
 #[test]

@@ -191,6 +191,7 @@ impl<S: Service> Workload for OrderedService<S> {
             if self.commands.has_backlog() {
                 return;
             }
+            self.commands.set_whole(effects.now, true);
         }
         let reason = "the request has not been executed yet, but may still take effect";
         self.commands.expire(effects, reason);
@@ -218,10 +219,6 @@ impl<S: Service> Workload for OrderedService<S> {
         }
     }
 
-    fn handle_restart(&mut self, now: Instant, neighbour: usize) {
-        self.commands.handle_restart(now, neighbour);
-    }
-
     fn digest(&self) {}
 
     /// Only voters hold the state, and they replicate it among themselves.
@@ -235,9 +232,6 @@ impl<S: Service> Workload for OrderedService<S> {
 
     fn restore(&mut self, piece: &ServiceItem<S>) {
         self.merge(piece);
-        if let Some(records) = self.commands.restored() {
-            records.mark_snapshot();
-        }
     }
 
     fn len(&self) -> u64 {

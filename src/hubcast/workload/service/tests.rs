@@ -128,7 +128,13 @@ fn voter_recovers_its_reply_from_a_snapshot() {
         cluster.wait(1000);
     }
     cluster.away.clear();
-    assert_eq!(cluster.wait(3000), SWAPPED);
+    // The voter's retry may commit a second time, but the reply must not depend on that.
+    let stored = cluster.journals[2].len();
+    let reply = (0..3000).find_map(|_| {
+        let reply = cluster.wait(1);
+        (cluster.journals[2].len() > stored).then_some(reply)
+    });
+    assert_eq!(reply.as_deref(), Some(SWAPPED));
     assert_eq!(cluster.ask(2, READ), value(1));
 }
 

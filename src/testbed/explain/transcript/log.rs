@@ -71,6 +71,8 @@ fn describe_item(item: &Json<'_>) -> String {
     }
     let words = [
         ("hello", "hello"),
+        ("admit", "a request for admission"),
+        ("gaps", "its gaps"),
         ("ping", "ping"),
         ("pong", "pong"),
         ("way_back", "the way back"),

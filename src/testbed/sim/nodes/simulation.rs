@@ -69,7 +69,9 @@ impl Simulation {
         let events: Vec<Event> = std::iter::from_fn(|| self.cluster.poll_event(node)).collect();
         if let Some(log) = self.logs.get_mut(node) {
             let error = self.cluster.poll_cluster_error(node);
-            let lines = events.iter().map(Event::to_string);
+            let notices = std::iter::from_fn(|| self.cluster.poll_notice(node));
+            let lines = (events.iter().map(Event::to_string))
+                .chain(notices.map(|notice| notice.to_string()));
             for line in lines.chain(error.map(|error| error.to_string())) {
                 log.write(now, format!("{line}\n").as_bytes(), true)
                     .map_err(Failure::cannot_write)?;

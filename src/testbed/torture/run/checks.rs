@@ -79,6 +79,7 @@ impl Run<'_> {
                 self.statistics[Counter::JournalsSetAside] += 1;
                 self.last_change = self.cluster.now();
             }
+            Some(ClusterError::Discarded { .. }) => self.statistics[Counter::DiscardedLogs] += 1,
             Some(_) => self.statistics[Counter::Conflicts] += 1,
             None => {}
         }
@@ -178,7 +179,7 @@ impl Run<'_> {
 
     /// Checks the cluster once it is idle. `complete` is when the nodes converged.
     pub(super) fn check_quiet(&mut self, complete: Option<Instant>) -> Result<(), String> {
-        for (index, node) in self.cluster.nodes().iter().enumerate() {
+        for (index, node) in self.cluster.nodes()[..self.size].iter().enumerate() {
             if let Some((peer, _)) = node.links().into_iter().find(|(_, link)| !link.is_quiet) {
                 return Err(format!(
                     "n{index} has items that {peer} has not acknowledged, but no timer"
@@ -227,7 +228,7 @@ impl Run<'_> {
     /// Lists the links that still have a timer set for `next` after the nodes converged.
     pub(super) fn describe_activity(&self, next: Instant) -> String {
         let mut timers = Vec::new();
-        for (index, node) in self.cluster.nodes().iter().enumerate() {
+        for (index, node) in self.cluster.nodes()[..self.size].iter().enumerate() {
             if node.poll_timeout() != Some(next) {
                 continue;
             }

@@ -27,7 +27,7 @@ impl Run<'_> {
     }
 
     pub(super) fn has_several_clusters(&self) -> bool {
-        self.plan.has_journals() && self.cluster_ids().len() > 1
+        self.plan.has_replicated_log() && self.cluster_ids().len() > 1
     }
 
     /// Whether a majority of voters are running, admitted and in the same cluster.
@@ -91,7 +91,8 @@ impl Run<'_> {
     /// the nodes' error: keeps one cluster and restarts all other nodes without their journals.
     /// Returns whether there was a conflict.
     pub(super) fn resolve_conflict(&mut self) -> Result<bool, String> {
-        if !self.has_several_clusters()
+        if !self.plan.has_journals()
+            || !self.has_several_clusters()
             || self.has_majority()
             || !self.invariants.is_loss_possible()
         {

@@ -25,7 +25,7 @@ use hubcast::journal::{Journal, MIN_COMPACTION_LENGTH};
 use hubcast::json::{Object, encode_str};
 use hubcast::limits::Limits;
 use hubcast::message;
-use hubcast::node::{AnyNode, Node, create_node_with_limits};
+use hubcast::node::{AnyNode, Node, Notice, create_node_with_limits};
 use hubcast::time::Instant;
 use hubcast::workload::Workload;
 
@@ -356,6 +356,10 @@ impl<E> Cluster<E> {
         self.nodes[node].poll_event()
     }
 
+    pub fn poll_notice(&mut self, node: usize) -> Option<Notice> {
+        self.nodes[node].poll_notice()
+    }
+
     pub fn poll_cluster_error(&mut self, node: usize) -> Option<ClusterError> {
         self.nodes[node].poll_cluster_error()
     }
@@ -510,7 +514,8 @@ impl<E> Cluster<E> {
         let mut records = Vec::new();
         match &mut self.journals[node] {
             Some(journal) if self.nodes[node].poll_persist(&mut records) => {
-                let stored = journal.store(&records, || self.nodes[node].short_form());
+                let stored = (self.nodes[node].back_up_journal(journal))
+                    .and_then(|()| journal.store(&records, || self.nodes[node].short_form()));
                 self.survives(node, stored)
             }
             _ => true,

@@ -1,0 +1,248 @@
+//! The replicated log survives replaced disks and resizes, and tells its operator what happens.
+
+use super::clusters::{assert_writes, read, run_cluster, start};
+use super::network::{Network, ms};
+use crate::cluster::ClusterError;
+use crate::item::Name;
+
+/// Starts a cluster with journals, and writes "x" to key 0.
+fn founded(workload: Name, nodes: usize) -> Network {
+    let mut network = start(workload, 1, &vec![&[][..]; nodes]);
+    assert_writes(&mut network, 0, 1);
+    network.run(ms(2000));
+    network
+}
+
+/// Takes a node's notices, without their levels and reasons.
+fn notices(network: &mut Network, node: usize) -> Vec<String> {
+    let lines = std::iter::from_fn(|| network.nodes[node].poll_notice());
+    let shorten = |line: String| {
+        let (_, event) = line.split_once("event=").unwrap();
+        event.split(" reason=").next().unwrap().to_owned()
+    };
+    lines.map(|notice| shorten(notice.to_string())).collect()
+}
+
+fn poll(network: &mut Network, node: usize, from: u64) -> String {
+    let number = network.request(node, &format!(r#""type":"poll","offsets":{{"0":{from}}}"#));
+    let reply = network.reply(number).unwrap().body.to_string();
+    reply.replace(&"x".repeat(50_000), "long")
+}
+
+fn replace_disk(network: &mut Network, node: usize) {
+    network.disks[node].file.take();
+    network.restart(node);
+}
+
+/// n2 misses the last write, which only n0 has once n1's disk is gone.
+#[test]
+fn new_disk_does_not_vote_whoever_it_meets_and_however_it_restarts() {
+    for (has_met, is_restarted) in [(true, false), (true, true), (false, false), (false, true)] {
+        let mut network = start(Name::LinKv, 1, &[&[], &[], &[]]);
+        if !has_met {
+            network.isolate(1);
+        }
+        assert!(network.write_patiently(0, 1));
+        network.run(ms(2000));
+        network.cuts.clear();
+        network.cut(&[1], &[2]);
+        network.run(ms(10_000));
+        network.isolate(2);
+        assert!(network.write_patiently(0, 2));
+        network.isolate(0);
+        replace_disk(&mut network, 1);
+        read(&mut network, 1);
+        if is_restarted {
+            network.restart(1);
+        }
+        network.cuts.clear();
+        network.isolate(0);
+        for _ in 0..4 {
+            let reply = read(&mut network, 2);
+            assert!(
+                !reply.contains("read_ok"),
+                "{has_met} {is_restarted}: {reply}"
+            );
+        }
+        network.cuts.clear();
+        network.run(ms(20_000));
+        assert!(read(&mut network, 2).contains(r#""xx""#));
+    }
+}
+
+#[test]
+fn log_shows_the_leader_a_lost_memory_and_the_admission() {
+    let mut network = founded(Name::LinKv, 3);
+    assert_eq!(
+        notices(&mut network, 1),
+        ["leader node=n0 term=0", "admitted"]
+    );
+    replace_disk(&mut network, 1);
+    network.run(ms(5000));
+    let expected = ["memory-lost", "leader node=n0 term=0", "admitted"];
+    assert_eq!(notices(&mut network, 1), expected);
+    network.isolate(0);
+    assert!(network.write_patiently(1, 2));
+    assert_eq!(notices(&mut network, 1), ["leader node=n1 term=1"]);
+}
+
+#[test]
+fn only_the_last_100_notices_are_kept() {
+    let mut network = founded(Name::LinKv, 2);
+    for _ in 0..110 {
+        network.restart(0);
+        network.run(ms(500));
+    }
+    let notices = notices(&mut network, 1);
+    assert_eq!(
+        (notices.len(), &*notices[99]),
+        (100, "leader node=n0 term=220")
+    );
+}
+
+/// n0 and n1 go back to old copies, and carry on without n2.
+#[test]
+fn voter_that_discards_committed_entries_keeps_its_journal() {
+    let old = run_cluster(Name::LinKv, 1, 3, 1);
+    let mut network = start(Name::LinKv, 2, &[&old[0], &old[1], &old[2]]);
+    assert!(network.write_patiently(0, 7));
+    network.run(ms(2000));
+    let mut network = start(Name::LinKv, 3, &[&old[0], &old[1], &network.journal(2)]);
+    network.isolate(2);
+    assert!(network.write_patiently(0, 2));
+    network.cuts.clear();
+    network.run(ms(20_000));
+    let error = network.nodes[2].poll_cluster_error().unwrap();
+    assert!(
+        matches!(error, ClusterError::Discarded { entries: 3, .. }),
+        "{error}"
+    );
+    let start = "level=error event=log-discarded file=\"journal.discarded\" ";
+    assert!(error.to_string().starts_with(start), "{error}");
+    let kept = network.disks[2].copies.take().concat();
+    assert!(String::from_utf8_lossy(&kept).contains("xxxxxxx"));
+}
+
+#[test]
+fn rolling_shrink_loses_no_acknowledged_write() {
+    let mut network = founded(Name::TxnListAppend, 5);
+    let mut acknowledged = Vec::new();
+    let mut bytes = 1;
+    for restarted in [2, 0, 1] {
+        network.restart_with_list(restarted, 3);
+        network.run(ms(4000));
+        for node in [2, 1, 0, 4, 3] {
+            bytes += 1;
+            acknowledged.extend(network.write_patiently(node, bytes).then_some(bytes));
+        }
+    }
+    let reply = read(&mut network, 0);
+    assert!(acknowledged.len() > 6, "{acknowledged:?}");
+    for bytes in acknowledged {
+        assert!(
+            reply.contains(&format!("\"{}\"", "x".repeat(bytes))),
+            "{bytes}: {reply}"
+        );
+    }
+}
+
+#[test]
+fn idle_log_does_not_grow_after_resizes() {
+    let mut journals = run_cluster(Name::LinKv, 1, 3, 1);
+    journals.resize(5, Vec::new());
+    for (day, nodes) in [(2, 5), (3, 3), (4, 5)] {
+        let listed: Vec<&[u8]> = journals[..nodes].iter().map(Vec::as_slice).collect();
+        let mut network = start(Name::LinKv, day, &listed);
+        if day == 4 {
+            network.isolate(4);
+        }
+        assert!(network.write_patiently(0, 1));
+        network.run(ms(10_000));
+        (0..nodes).for_each(|node| journals[node] = network.journal(node));
+        network.run(ms(10_000));
+        assert_eq!(network.journal(0).len(), journals[0].len(), "day {day}");
+    }
+}
+
+/// Starts three `kafka` nodes whose 3 MB of messages have been compacted away, on slow links.
+fn compacted_kafka() -> Network {
+    let mut network = founded(Name::Kafka, 3);
+    (0..60).for_each(|_| assert_writes(&mut network, 0, 50_000));
+    network.run(ms(2000));
+    network.bandwidth = Some(300_000);
+    network
+}
+
+#[test]
+fn kafka_voter_is_admitted_only_once_it_has_the_messages() {
+    let mut network = compacted_kafka();
+    replace_disk(&mut network, 2);
+    let is_admitted = |network: &Network| {
+        let journal = network.journal(0);
+        String::from_utf8_lossy(&journal).contains("\"admit\":[2,")
+    };
+    network.run(ms(5000));
+    assert_eq!(
+        notices(&mut network, 2),
+        ["memory-lost", "leader node=n0 term=0"]
+    );
+    assert!(network.nodes[2].items() < 61 && !is_admitted(&network));
+    network.run(ms(20_000));
+    assert_eq!(notices(&mut network, 2), ["admitted"]);
+    assert!(network.nodes[2].items() == 61 && is_admitted(&network));
+}
+
+/// The operator does not wait for the admissions.
+#[test]
+fn kafka_consumers_get_past_messages_that_every_voter_has_lost() {
+    let mut network = compacted_kafka();
+    for node in [2, 1, 0] {
+        replace_disk(&mut network, node);
+        network.run(ms(3000));
+    }
+    network.bandwidth = None;
+    network.run(ms(20_000));
+    assert_writes(&mut network, 0, 3);
+    network.run(ms(10_000));
+    for node in 0..3 {
+        let reply = poll(&mut network, node, 30);
+        assert!(reply.contains(r#"[61,"xxx"]"#), "n{node}: {reply}");
+        assert!(!reply.contains("[30,"), "n{node}: {reply}");
+        assert!(notices(&mut network, node).contains(&"admitted".to_owned()));
+    }
+    assert!(network.is_quiet());
+}
+
+/// n2 has every message, so the others must wait for it, however long it is away.
+#[test]
+fn kafka_gaps_stay_while_an_absent_voter_may_have_the_messages() {
+    let mut network = compacted_kafka();
+    for node in [1, 0] {
+        replace_disk(&mut network, node);
+        network.run(ms(3000));
+    }
+    network.isolate(2);
+    network.run(ms(30_000));
+    assert!(!poll(&mut network, 0, 40).contains("long"));
+    network.cuts.clear();
+    network.run(ms(60_000));
+    assert!(poll(&mut network, 0, 40).contains(r#"[[40,"long"]"#));
+}
+
+/// n0 and n1 found a second cluster. Then n1 restarts again, and hears the first cluster's ID.
+#[test]
+fn clusters_without_journals_merge_even_if_neither_has_a_majority() {
+    let mut network = Network::new(Name::LinKv, 3, ms(5));
+    assert_writes(&mut network, 0, 1);
+    network.run(ms(2000));
+    network.isolate(2);
+    (0..2).for_each(|node| network.restart(node));
+    assert!(network.write_patiently(0, 2));
+    network.cuts.clear();
+    network.isolate(0);
+    network.restart(1);
+    read(&mut network, 1);
+    network.cuts.clear();
+    network.run(ms(30_000));
+    assert!(network.write_patiently(2, 3));
+}

@@ -1,0 +1,114 @@
+//! Bugs that only show when disks are replaced, the node list changes, or a voter is far away.
+
+use crate::patched::Patch;
+
+pub const OPERATOR: &[Patch] = &[
+    Patch {
+        name: "a blank voter counts after hearing the cluster's ID",
+        file: "src/hubcast/ordered/voter/mod.rs",
+        right: "if self.cluster().is_some() {",
+        wrong: "if self.cluster().is_some() && false {",
+    },
+    Patch {
+        name: "a blank voter counts beside a log that has no ID",
+        file: "src/hubcast/ordered/voter/packets.rs",
+        right: "packet.letter.commit() > 0",
+        wrong: "packet.letter.commit() == u64::MAX",
+    },
+    Patch {
+        name: "a blank voter leads a term that active voters may know",
+        file: "src/hubcast/ordered/voter/join.rs",
+        right: "|= *letter == Letter::hello(true);",
+        wrong: "|= true;",
+    },
+    Patch {
+        name: "only a bare majority gets the founding entry",
+        file: "src/hubcast/consensus/turn.rs",
+        right: "if self.awaits_founding() {\n            // A voter that misses",
+        wrong: "if false {\n            // A voter that misses",
+    },
+    Patch {
+        name: "clusters without journals stay split",
+        file: "src/hubcast/cluster/mod.rs",
+        right: "self.breaks_ties && ",
+        wrong: "self.breaks_ties && false && ",
+    },
+    Patch {
+        name: "a voter joins the terms of another node list",
+        file: "src/hubcast/consensus/turn.rs",
+        right: "if self.is_from_other_list(&message) {",
+        wrong: "if self.is_from_other_list(&message) && false {",
+    },
+    Patch {
+        name: "a new voter accepts appends from another node list",
+        file: "src/hubcast/consensus/configuration.rs",
+        right: "voters_in_term(message.term).or(listed)",
+        wrong: "voters_in_term(message.term).and(listed)",
+    },
+    Patch {
+        name: "a shrink forgets incarnations that the log admits",
+        file: "src/hubcast/consensus/start.rs",
+        right: "replica.update_incarnation(voter, incarnation);",
+        wrong: "replica.update_incarnation(voter, incarnation.min(0));",
+    },
+    Patch {
+        name: "an old term's leader comes from the new node list",
+        file: "src/hubcast/consensus/memory.rs",
+        right: "match (log_term % voters as u64) as usize {",
+        wrong: "match self.leader_of(log_term) {",
+    },
+    Patch {
+        name: "an old leader disowns terms from after a resize",
+        file: "src/hubcast/consensus/memory.rs",
+        right: "|listed| listed == voters",
+        wrong: "|listed| listed > 0",
+    },
+    Patch {
+        name: "the leader ignores commands from a distant voter",
+        file: "src/hubcast/consensus/mod.rs",
+        right: "may_repeat_commands: true,",
+        wrong: "may_repeat_commands: false,",
+    },
+    Patch {
+        name: "a kafka voter is admitted without its messages",
+        file: "src/hubcast/workload/log/gaps.rs",
+        right: "set_whole(now, self.gaps.keys.is_empty())",
+        wrong: "set_whole(now, true)",
+    },
+    Patch {
+        name: "the leader admits a voter that has not asked",
+        file: "src/hubcast/consensus/mod.rs",
+        right: "admissible: [0; MAX_VOTERS],",
+        wrong: "admissible: [u64::MAX; MAX_VOTERS],",
+    },
+    Patch {
+        name: "lost messages leave a gap forever",
+        file: "src/hubcast/workload/log/gaps.rs",
+        right: ".count() < others {",
+        wrong: ".count() <= others {",
+    },
+    Patch {
+        name: "a majority declares messages lost",
+        file: "src/hubcast/workload/log/gaps.rs",
+        right: ".count() < others {",
+        wrong: ".count() < others / 2 {",
+    },
+    Patch {
+        name: "polls return tombstones",
+        file: "src/hubcast/workload/log/mod.rs",
+        right: "*origin != TOMBSTONE",
+        wrong: "*origin != TOMBSTONE || true",
+    },
+    Patch {
+        name: "the repair for format 3 applies to every format",
+        file: "src/hubcast/journal/reader.rs",
+        right: ".filter(|_| self.may_be_format_3)",
+        wrong: ".filter(|_| self.may_be_format_3 || true)",
+    },
+    Patch {
+        name: "committed entries are discarded without a copy",
+        file: "src/hubcast/node/notices.rs",
+        right: "notices.discarded = Some(before.commit);",
+        wrong: "notices.discarded = None;",
+    },
+];
