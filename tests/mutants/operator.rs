@@ -72,8 +72,8 @@ pub const OPERATOR: &[Patch] = &[
     Patch {
         name: "a kafka voter is admitted without its messages",
         file: "src/hubcast/workload/log/gaps.rs",
-        right: "set_whole(now, self.gaps.keys.is_empty())",
-        wrong: "set_whole(now, true)",
+        right: "set_caught_up(now, self.gaps.keys.is_empty())",
+        wrong: "set_caught_up(now, true)",
     },
     Patch {
         name: "the leader admits a voter that has not asked",

@@ -201,6 +201,12 @@ pub const LIVELOCKS: &[Patch] = &[
         wrong: "if transfers::has_commands::<M>(&packet.letter) && false {",
     },
     Patch {
+        name: "a transfer of commands carries a stale ack",
+        file: TRANSFERS,
+        right: "*end = stored;",
+        wrong: "*end = stored.min(*end);",
+    },
+    Patch {
         name: "digests on backup links make the parent look dead",
         file: "src/hubcast/link/retransmission.rs",
         right: "self.congested_until.max(now + self.grace_period())",

@@ -76,13 +76,14 @@ pub struct Claim {
 /// What a node tells its operator about its voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Status {
-    /// The current term and its leader's index, once the voter has joined the term.
-    pub(crate) leader: Option<(u64, usize)>,
+    pub(crate) term: u64,
+    /// The index of the term's leader, once the voter has joined the term.
+    pub(crate) leader: Option<usize>,
     pub(crate) incarnation: u64,
     pub(crate) commit: u64,
     pub(crate) is_admitted: bool,
     /// Whether it takes part in the current term, with all the data that its log stands for.
-    pub(crate) is_whole: bool,
+    pub(crate) is_caught_up: bool,
 }
 
 /// A workload's cluster membership. Only workloads on the replicated log implement it.

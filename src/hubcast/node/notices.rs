@@ -104,14 +104,14 @@ impl<W: Workload> Running<W> {
                 Notice::MemoryLost
             });
         }
-        if let Some((term, leader)) = status.leader {
-            let node = &self.node_ids[leader];
+        if let Some(leader) = status.leader {
+            let (node, term) = (&self.node_ids[leader], status.term);
             report(&mut notices.term, term, &|| Notice::Leader {
                 node: node.clone(),
                 term,
             });
         }
-        if status.is_admitted && status.is_whole {
+        if status.is_admitted && status.is_caught_up {
             report(&mut notices.admitted, status.incarnation, &|| {
                 Notice::Admitted
             });

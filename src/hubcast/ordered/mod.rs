@@ -344,9 +344,9 @@ impl<M: StateMachine> OrderedCommands<M> {
 
     /// Sets whether the node has all the data that the applied commands stand for. Call this after
     /// each step of a turn; a voter that has lost its memory is not admitted without it.
-    pub fn set_whole(&mut self, now: Instant, is_whole: bool) {
+    pub fn set_caught_up(&mut self, now: Instant, is_caught_up: bool) {
         if let Some(voter) = &mut self.voter {
-            voter.set_whole(now, is_whole);
+            voter.set_caught_up(now, is_caught_up);
         }
     }
 
@@ -420,7 +420,7 @@ impl<M: StateMachine> OrderedCommands<M> {
             .flat_map(|record| parts::split_record::<M>(record, &self.limits))
             .for_each(|record| effects.spread(record.into()));
         let transport = &mut self.transport;
-        transport.retain_transfers(|to| voter.is_delivering(to));
+        transport.retain_transfers(|to| voter.is_delivering(to), voter.log_end());
         transport.handle_timeout(now);
         packets
             .into_iter()

@@ -108,6 +108,13 @@ mod tests {
         assert_eq!(run(&plan).map(|_| ()), Ok(()));
     }
 
+    /// In this run, a voter catches up while its own commands are still on their way to the leader.
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn a_delayed_ack_does_not_repeat_the_log() {
+        assert_eq!(run(&Plan::draw(702_615)).map(|_| ()), Ok(()));
+    }
+
     /// With two voters, the first is normally a majority on its own. In this run it has lost its
     /// memory, and a round trip outlasts its timeouts.
     #[test]

@@ -39,6 +39,8 @@ pub struct Network {
     pub nodes: Vec<Box<dyn AnyNode>>,
     pub now: Instant,
     pub latency: Duration,
+    /// The extra latency to and from each distant node.
+    pub distances: BTreeMap<usize, Duration>,
     /// Extra delays, applied to messages in rotation.
     pub jitter: Vec<Duration>,
     /// Directions in which all messages are dropped.
@@ -106,6 +108,7 @@ impl Network {
             limits,
             now: Instant::ZERO,
             latency,
+            distances: BTreeMap::new(),
             jitter: vec![Duration::ZERO],
             cuts: BTreeSet::new(),
             bandwidth: None,
@@ -321,7 +324,9 @@ impl Network {
             .bandwidth
             .map_or(0, |rate| line.len() as u64 * 1_000_000 / rate);
         *busy_until = self.now.max(*busy_until) + Duration::from_micros(micros);
-        let at = *busy_until + self.latency + self.jitter[self.messages % self.jitter.len()];
+        let distances = [src, dest].map(|node| self.distances.get(&node));
+        let latency = self.latency + distances.into_iter().flatten().sum::<Duration>();
+        let at = *busy_until + latency + self.jitter[self.messages % self.jitter.len()];
         self.in_flight
             .insert((at, self.messages), (dest, line.to_vec()));
     }

@@ -1,9 +1,11 @@
 //! The replicated log survives replaced disks and resizes, and tells its operator what happens.
 
 use super::clusters::{assert_writes, read, run_cluster, start};
-use super::network::{Network, ms};
+use super::network::{Network, Reply, ms};
 use crate::cluster::ClusterError;
+use crate::config::Config;
 use crate::item::Name;
+use crate::limits::{Limit, Limits};
 
 /// Starts a cluster with journals, and writes "x" to key 0.
 fn founded(workload: Name, nodes: usize) -> Network {
@@ -162,6 +164,31 @@ fn idle_log_does_not_grow_after_resizes() {
         network.run(ms(10_000));
         assert_eq!(network.journal(0).len(), journals[0].len(), "day {day}");
     }
+}
+
+/// The leader compacts its log several times during each of n2's round trips.
+#[test]
+fn distant_voter_serves_its_clients_under_a_heavy_load() {
+    let config = Config {
+        workload: Name::Kafka,
+        ..Config::default()
+    };
+    let limits = Limits::new(|limit| match limit {
+        Limit::CompactionBytes => 10_000,
+        _ => limit.default_value(),
+    });
+    let mut network = Network::with_config(config, limits, 3, ms(1));
+    network.distances.insert(2, ms(400));
+    assert!(network.write_patiently(2, 1));
+    let mut distant = Vec::new();
+    for step in 0..100 {
+        network.write(0, 1, 4000);
+        distant.extend((step % 10 == 5).then(|| network.write(2, 0, 1)));
+        network.run(ms(125));
+    }
+    let is_served = |number: &&usize| network.reply(**number).is_some_and(Reply::is_ok);
+    // The last two may still be on their way.
+    assert_eq!(distant[..8].iter().filter(is_served).count(), 8);
 }
 
 /// Starts three `kafka` nodes whose 3 MB of messages have been compacted away, on slow links.

@@ -384,9 +384,13 @@ impl<M: StateMachine> Transport<M> {
         !self.outgoing.is_empty() && now < self.busy_until
     }
 
-    /// Abandons the transfers to the nodes for which `is_wanted` returns false.
-    pub fn retain_transfers(&mut self, is_wanted: impl Fn(usize) -> bool) {
+    /// Abandons the transfers to the nodes for which `is_wanted` returns false. The others will
+    /// acknowledge the log up to `stored`.
+    pub fn retain_transfers(&mut self, is_wanted: impl Fn(usize) -> bool, stored: u64) {
         self.outgoing.retain(|to, _| is_wanted(*to));
+        for transfer in self.outgoing.values_mut() {
+            transfer.update_ack(stored);
+        }
     }
 
     /// When [`handle_timeout`](Transport::handle_timeout) is due.

@@ -111,6 +111,13 @@ impl<M: StateMachine> Outgoing<M> {
         !matches!(self.message.body, Body::Ack { .. })
     }
 
+    /// Makes an ack cover the log up to `stored`. A stale one would make the leader send it again.
+    pub fn update_ack(&mut self, stored: u64) {
+        if let Body::Ack { end, .. } = &mut self.message.body {
+            *end = stored;
+        }
+    }
+
     /// Whether `have` covers the whole message.
     pub fn is_delivered(&self, have: &Ranges) -> bool {
         have.0 == [(0, self.parts.len() as i64 - 1)]

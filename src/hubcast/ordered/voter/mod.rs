@@ -67,7 +67,7 @@ pub struct Voter<C, S> {
     /// Whether the state machine must be reset.
     needs_reset: bool,
     /// Whether the node has all the data that the committed entries stand for.
-    is_whole: bool,
+    is_caught_up: bool,
     /// Whether any packet has arrived.
     has_contact: bool,
     /// The number of the last packet.
@@ -135,7 +135,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 Stage::Active(Box::new(replica.for_node(limits.clone(), C::weight)))
             }),
             limits,
-            is_whole: false,
+            is_caught_up: false,
             has_contact: false,
             sent: 0,
             inbox: Vec::new(),
@@ -169,10 +169,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Sets whether the node has all the data that the committed entries stand for. A voter that
     /// has lost its memory asks for its admission once it has that and a log.
-    pub fn set_whole(&mut self, now: Instant, is_whole: bool) {
-        self.is_whole = is_whole;
+    pub fn set_caught_up(&mut self, now: Instant, is_caught_up: bool) {
+        self.is_caught_up = is_caught_up;
         if let Stage::Active(replica) = &mut self.stage
-            && is_whole
+            && is_caught_up
             && replica.durable().log_term.is_some()
             && replica.allow_admission(self.node.index, replica.incarnation())
             && !replica.is_admitted()
@@ -191,11 +191,12 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         );
         let has_joined = is_live && durable.log_term == Some(durable.term);
         Some(Status {
-            leader: has_joined.then(|| (durable.term, replica.leader())),
+            term: durable.term,
+            leader: has_joined.then(|| replica.leader()),
             incarnation: replica.incarnation(),
             commit: durable.commit,
             is_admitted: replica.is_admitted(),
-            is_whole: has_joined && self.is_whole,
+            is_caught_up: has_joined && self.is_caught_up,
         })
     }
 
@@ -324,6 +325,11 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Whether the long message in flight to a voter is still needed.
     pub fn is_delivering(&self, voter: usize) -> bool {
         matches!(&self.stage, Stage::Active(replica) if replica.is_receiving(voter))
+    }
+
+    /// The index after the last stored entry.
+    pub fn log_end(&self) -> u64 {
+        self.replica().map_or(0, |it| it.durable().log.end())
     }
 
     /// The current term's leader or candidate; `None` until this voter is active.

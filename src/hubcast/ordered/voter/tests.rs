@@ -59,7 +59,7 @@ fn run_without(
             for from in 0..voters.len() {
                 let (records, packets) = voters[from].end_turn(now);
                 stored[from].extend(records);
-                voters[from].set_whole(now, true);
+                voters[from].set_caught_up(now, true);
                 let is_cut = |end: usize| away == Some(end);
                 for to in voters[from]
                     .take_pings()

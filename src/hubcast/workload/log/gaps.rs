@@ -40,6 +40,13 @@ pub(super) struct Gaps {
     pub reports: OrdMap<usize, u64>,
 }
 
+impl LogItem {
+    /// Whether this entry stands in for a message that every voter has lost.
+    pub fn is_tombstone(&self) -> bool {
+        matches!(self, LogItem::Entry(TOMBSTONE, ..))
+    }
+}
+
 impl Log {
     /// Notes whether a key has a gap, after it gained an offset or an entry.
     pub(super) fn update_gaps(&mut self, now: Instant, key: &Arc<str>) {
@@ -63,7 +70,7 @@ impl Log {
         if self.gaps.keys.is_empty() {
             self.gaps = Gaps::default();
         }
-        self.sends.set_whole(now, self.gaps.keys.is_empty());
+        self.sends.set_caught_up(now, self.gaps.keys.is_empty());
     }
 
     /// Reports the gaps if they have not changed since the last look, and fills them if every other

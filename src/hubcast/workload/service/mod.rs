@@ -191,7 +191,7 @@ impl<S: Service> Workload for OrderedService<S> {
             if self.commands.has_backlog() {
                 return;
             }
-            self.commands.set_whole(effects.now, true);
+            self.commands.set_caught_up(effects.now, true);
         }
         let reason = "the request has not been executed yet, but may still take effect";
         self.commands.expire(effects, reason);

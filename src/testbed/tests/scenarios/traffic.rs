@@ -30,6 +30,7 @@ fn reordering_adds_little_to_the_cost_of_a_burst() {
     assert!(ratio <= 1.1 && time <= constant * 2);
 }
 
+/// The last value's delay depends on a few draws of the latency: it is 4 to 11 s for seeds 1 to 10.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn heavy_load_with_2_s_of_jitter_needs_few_retransmissions() {

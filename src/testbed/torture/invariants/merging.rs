@@ -76,8 +76,8 @@ impl Merging for Log {
     fn find_hidden(&self) -> Option<String> {
         let mut last = OrdMap::new();
         for item in self.shared_items() {
-            if let LogItem::Entry(_, key, offset, msg) = item
-                && msg.text() != "null"
+            if !item.is_tombstone()
+                && let LogItem::Entry(_, key, offset, _) = item
             {
                 last.insert(key, offset);
             }
@@ -370,11 +370,14 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             .map_err(|reason| format!("n{index}: {reason}"))
     }
 
-    /// Unless the voters that count are a majority, every voter is needed to make progress.
+    /// An admission needs a majority of voters that count, or else every voter.
     fn is_synced(&self, _nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
         let voters = self.size.min(MAX_VOTERS);
         let counts = |voter: &usize| component.contains(voter) && self.is_counting(*voter);
-        let is_stuck = self.first_id.is_some() && !is_majority(voters, counts);
+        let awaits_admission = |&node: &usize| node < voters && !self.is_counting(node);
+        let is_stuck = self.first_id.is_some()
+            && component.iter().any(awaits_admission)
+            && !is_majority(voters, counts);
         let is_blocked = (self.voters.is_loss_possible || is_stuck)
             && (0..voters).any(|voter| !component.contains(&voter));
         let agrees = |&node: &usize| self.serialised[node] == self.serialised[component[0]];

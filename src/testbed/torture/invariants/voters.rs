@@ -67,6 +67,12 @@ impl VoterLog {
             .find(|(at, entry)| !self.contains(*at, entry))
     }
 
+    /// Whether the log starts with a cluster's ID, which is stored as an admission of no voter.
+    fn has_founding_entry(&self) -> bool {
+        let is_id = |entry: &String| entry.starts_with(&format!("[{},", usize::MAX));
+        self.start == 0 && self.entries.first().is_some_and(is_id)
+    }
+
     fn end(&self) -> u64 {
         self.start + self.entries.len() as u64
     }
@@ -188,8 +194,10 @@ impl Voters {
             let is_restored = |voter| self.restored_terms.get(&voter) == Some(&term);
             // Until the founding entry commits, a leader that lost its disk may propose another.
             // The loser is dropped once the cluster's ID is known, before any command.
-            let is_founding = |log: &VoterLog| (log.commit, log.end()) == (0, 1);
-            let may_differ = is_founding(log) || is_founding(other);
+            let is_proposal = |log: &VoterLog| (log.commit, log.end()) == (0, 1);
+            let may_differ = (is_proposal(log) || is_proposal(other))
+                && log.has_founding_entry()
+                && other.has_founding_entry();
             if voter == index || may_differ || is_restored(index) || is_restored(voter) {
                 continue;
             }

@@ -66,8 +66,7 @@ impl Run<'_> {
                 Event::Raised(..) => self.statistics[Counter::RaisedEpochs] += 1,
                 // The client gets an error and decides whether it was justified.
                 Event::Ignored(_, from, _) if cluster::index(&from).is_none() && may_reject() => {}
-                // The sender has another node list.
-                Event::Ignored(..) if self.statistics[Counter::Resizes] > 0 => {}
+                Event::Ignored(_, from, _) if self.may_have_other_list(index, &from) => {}
                 Event::Ignored(..) | Event::Refused(..) => {
                     return Err(format!("n{index} rejects a message: {event}"));
                 }

@@ -103,6 +103,8 @@ struct Run<'a> {
     size: usize,
     /// The length of each node's own list. A node that is not on it stays down.
     lists: Vec<usize>,
+    /// The length of each node's previous list, whose messages may still be in flight.
+    former_lists: Vec<Option<usize>>,
     /// Journal copies, by node and time.
     copies: OrdMap<(usize, Instant), Vec<u8>>,
     /// The ID of the earlier cluster, once nodes have restarted with its journals.
@@ -199,6 +201,7 @@ impl<'a> Run<'a> {
             skipped: OrdSet::new(),
             size,
             lists: vec![size; plan.nodes],
+            former_lists: vec![None; plan.nodes],
             copies: OrdMap::new(),
             stale_id: None,
             epochs: vec![plan.config.epoch; plan.nodes],

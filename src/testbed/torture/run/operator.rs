@@ -3,6 +3,7 @@
 use hubcast::consensus::MAX_VOTERS;
 
 use super::{Event, Run};
+use crate::sim::nodes::cluster;
 use crate::torture::plan::{Kill, is_majority};
 use crate::torture::statistics::Counter;
 
@@ -20,6 +21,16 @@ impl Run<'_> {
             && self.lists.iter().all(|list| *list == self.size)
             && (0..voters).all(is_resized)
             && is_majority(voters, counts)
+    }
+
+    /// Whether a message to `node` may have been sent with a node list other than the receiver's.
+    pub(super) fn may_have_other_list(&self, node: usize, sender: &str) -> bool {
+        cluster::index(sender).is_some_and(|sender| {
+            let mut lists = self.former_lists[sender]
+                .iter()
+                .chain([&self.lists[sender]]);
+            lists.any(|list| *list != self.lists[node])
+        })
     }
 
     /// Schedules a resize's restarts, unless a voter does not count yet.
@@ -45,7 +56,7 @@ impl Run<'_> {
 
     /// Gives a stopped node the current list, and restarts it unless a fault keeps it down.
     pub(super) fn relist(&mut self, node: usize) -> Result<(), String> {
-        self.lists[node] = self.size;
+        self.former_lists[node] = Some(std::mem::replace(&mut self.lists[node], self.size));
         self.kills[node] -= 1;
         if node >= self.size {
             self.invariants.handle_removal(node);
