@@ -207,6 +207,18 @@ pub const LIVELOCKS: &[Patch] = &[
         wrong: "*end = stored.min(*end);",
     },
     Patch {
+        name: "a voter keeps standing for a term that it has led",
+        file: "src/hubcast/consensus/turn.rs",
+        right: "Body::Ack { .. } if self.own == self.leader() =>",
+        wrong: "Body::Ack { .. } if self.own == self.leader() && false =>",
+    },
+    Patch {
+        name: "a new disk takes the founding entry of its predecessor",
+        file: "src/hubcast/node/mod.rs",
+        right: "is_for_predecessor && self.cluster().is_none();",
+        wrong: "is_for_predecessor && false;",
+    },
+    Patch {
         name: "digests on backup links make the parent look dead",
         file: "src/hubcast/link/retransmission.rs",
         right: "self.congested_until.max(now + self.grace_period())",

@@ -117,6 +117,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             Body::Ack { end, commands } if self.is_leading() => {
                 self.handle_ack(from, end, commit, commands);
             }
+            // This voter led the term before it lost its memory, so it can never win it again.
+            Body::Ack { .. } if self.own == self.leader() => self.begin_term(term + 1),
             _ => {}
         }
     }

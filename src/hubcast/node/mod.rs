@@ -607,8 +607,14 @@ impl<W: Workload> Running<W> {
         if let Some(neighbour) = delivery.restarted {
             self.core.workload.handle_restart(now, neighbour);
         }
+        // A new disk must not take its predecessor's place among the founders of the cluster.
+        let is_for_predecessor = ![0, self.core.config.epoch].contains(&segment.peer);
+        let drops_packets = is_for_predecessor && self.cluster().is_none();
         let mut effects = Effects::new(now, &self.id, &mut self.core.replies);
         for item in &segment.items {
+            if drops_packets && matches!(item.route(), Route::To(_)) {
+                continue;
+            }
             let is_new = self.core.workload.merge(item);
             if !is_new {
                 continue;

@@ -291,7 +291,8 @@ impl<C: Clone> Requests<C> {
             self.expired_below = number + 1;
             if let Some(client) = &request.client
                 && self.is_error_in_time
-                && effects.now < request.created + self.patience
+                // The first guess at the round trip makes the patience end exactly at `MAX_WAIT`.
+                && effects.now <= request.created + self.patience
             {
                 effects.reply_to(&client.name, &client.msg_id, "error", |body| {
                     body.count("code", ErrorCode::Timeout as u8);

@@ -115,6 +115,18 @@ mod tests {
         assert_eq!(run(&Plan::draw(702_615)).map(|_| ()), Ok(()));
     }
 
+    /// In the first run, a leader loses its disk and stands for its own term again. In the second,
+    /// the founding entry reaches a disk that has replaced the one it was sent to. In the third, a
+    /// new disk first hears from a neighbour just before a request expires.
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn a_new_disk_does_not_repeat_its_predecessors_role() {
+        for seed in [8_102_718, 8_107_608, 8_106_548] {
+            let plan = Plan::draw_with_journal_faults(None, seed);
+            assert_eq!(run(&plan).map(|_| ()), Ok(()), "seed {seed}");
+        }
+    }
+
     /// With two voters, the first is normally a majority on its own. In this run it has lost its
     /// memory, and a round trip outlasts its timeouts.
     #[test]
