@@ -86,7 +86,10 @@ fn an_earlier_read_does_not_stand_in_for_the_final_one() {
     let once = r#"*) body='"type":"read_ok","messages":[11]'
         [ -n "$seen" ] && body='"type":"error","code":11'; seen=1 ;;"#;
     let traced = trace("final", story, Some(&[ACCEPTS, once].concat()));
-    traced.assert(1, "FAIL: n1 did not reply to its final read");
+    traced.assert(
+        1,
+        r#"FAIL: the final read of n1 got the reply {"type":"error","code":11}"#,
+    );
 }
 
 #[test]

@@ -34,11 +34,18 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
         "{output}"
     );
     assert!(verdict.ends_with("in 8 of 8 replays."), "{output}");
-    assert!(output.contains(", with 60 s of silence"), "{output}");
-    assert!(
-        output.contains("  stream   no fault          ok\n"),
-        "{output}"
-    );
+    assert!(output.lines().count() < 24, "{output}");
+    let verbose = run(1, &dir, "torture -w broadcast --bin flood --verbose");
+    for part in [
+        ", with 60 s of silence",
+        "  stream   no fault          ok\n",
+        "  expect all\n",
+    ] {
+        assert!(
+            verbose.contains(part) && !output.contains(part),
+            "{part} in {verbose}"
+        );
+    }
     assert!(
         output
             .lines()
@@ -117,7 +124,7 @@ fn a_crash_fails_the_simplest_story_and_prints_quoted_commands() {
         &dir.join("my node"),
         &shell_node("*) echo oops >&2; exit 3 ;;"),
     );
-    let mut command = testbed(&dir, "torture -w kafka --bin");
+    let mut command = testbed(&dir, "torture -w kafka --verbose --bin");
     let output = command.arg("./my node").output().unwrap();
     let stdout = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{stdout}");

@@ -91,7 +91,7 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         name: "a paused node sends its timeout errors late",
         file: REQUESTS,
-        right: "&& effects.now < request.created + self.patience",
+        right: "&& effects.now <= request.created + self.patience",
         wrong: "",
     },
     Patch {

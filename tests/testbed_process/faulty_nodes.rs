@@ -28,7 +28,7 @@ fn expect(name: &str, node: &str, args: &str, status: i32, part: &str) {
 #[test]
 fn a_node_exit_ends_the_run_and_shows_its_status_and_log_tail() {
     let node = "read line; echo 'something broke' >&2; exit 7";
-    let text = "n0 died; exit status: 7; its last lines on stderr:\n  something broke";
+    let text = "n0 died; exit status: 7; it last logged: something broke\n";
     expect("exits", node, ECHO, 1, text);
     let node = shell_node("*) exit 3 ;;");
     let text = "n0 died; exit status: 3; it wrote nothing to stderr";
@@ -42,7 +42,7 @@ fn a_crash_report_shows_the_error_last_message_and_log_path() {
         for frame in 1 2 3 4 5 6 7 8 9 10 11 12; do echo \"    at line $frame\" >&2; done
         exit 1";
     let node = shell_node(&format!("*) {crash} ;;"));
-    let text = "n0 died; exit status: 1; TypeError: b is undefined; from its stderr:\n  \
+    let text = "n0 died; exit status: 1; TypeError: b is undefined\nfrom its stderr:\n  \
                 TypeError: b is undefined\n      \
                 at line 1\n";
     expect("crashes", &node, ECHO, 1, text);

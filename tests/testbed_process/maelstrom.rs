@@ -1,9 +1,9 @@
 //! Tests runs that use Maelstrom instead of the testbed's own network.
 
-use std::process::Command;
+use std::process::{Command, Stdio};
 
-use crate::processes::{dir, empty_dir, testbed, text};
-use crate::{read, run, run_command, write_script};
+use crate::processes::{dir, empty_dir, testbed, text, wait_for_exit};
+use crate::{read, run, run_command, wait_until, write_script};
 
 /// A Maelstrom stub that records its arguments and writes some results.
 const MAELSTROM: &str = r#"
@@ -99,6 +99,9 @@ fn options_unsupported_by_maelstrom_are_rejected_up_front() {
         ("efficient --maelstrom", "--latency-dist jvm"),
         ("efficient", "--accidents no"),
         ("efficient", "--loss 0.1"),
+        ("efficient", "--strict"),
+        ("efficient", "--verbose"),
+        ("efficient", "--seed 1"),
         ("partition", "--nemesis-kind hub"),
         ("challenges", "--seed 7"),
         ("challenges --maelstrom", "--seed 7"),
@@ -234,4 +237,86 @@ fn a_node_crash_logs_the_reason_and_writes_no_results() {
     assert!(log.starts_with("n0 died") && log.contains("oops"), "{log}");
     let results = dir("died/target/runs/test-echo/results.edn");
     assert!(!results.exists());
+}
+
+#[test]
+fn a_crashed_node_or_checker_on_maelstrom_is_named() {
+    let crash = r"echo 'Node n0 crashed with exit status 1. Before crashing, it wrote to STDOUT:'
+printf '\nAnd to STDERR:\n\nKeyError: oops\n\nFull STDERR logs are available in n0.log\n'
+for i in $(seq 45); do printf '\tat jepsen.core.invoke(core.clj:1)\n'; done; exit 255";
+    let (stdout, stderr) = run_command(1, testbed_with_maelstrom("jvm-crash", "efficient", crash));
+    assert!(stdout.contains("FAIL: n0 aborted the run"), "{stdout}");
+    for part in [
+        "n0 crashed with exit status 1; KeyError: oops\n",
+        "runs/maelstrom/maelstrom.log",
+    ] {
+        assert!(stderr.contains(part), "no {part} in {stderr}");
+    }
+    let threw = MAELSTROM
+        .replace(
+            ":workload {",
+            ":workload {:valid? :unknown, :error \"java.lang.OutOfMemoryError: heap\", ",
+        )
+        .replace("\n :valid? true", "\n :valid? :unknown");
+    let (stdout, _) = run_command(1, testbed_with_maelstrom("jvm-threw", "efficient", &threw));
+    assert!(
+        stdout.contains("checker threw java.lang.OutOfMemoryError"),
+        "{stdout}"
+    );
+}
+
+#[test]
+fn a_missed_limit_is_inconclusive_if_maelstrom_fell_short_of_the_load() {
+    for (operations, status, verdict) in [(900, 0, "INCONCLUSIVE: "), (1900, 1, "FAIL: ")] {
+        let stats = format!("{{:stats {{:valid? true, :count {operations}}}, :net");
+        let script = MAELSTROM
+            .replace("{:net", &stats)
+            .replace("1 371", "1 2287");
+        let (stdout, _) = run_command(
+            status,
+            testbed_with_maelstrom("jvm-busy", "efficient", &script),
+        );
+        assert!(stdout.contains(verdict), "{stdout}");
+    }
+}
+
+#[test]
+fn runs_on_maelstrom_are_listed_with_their_figures() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_hubcast"));
+    command
+        .arg("efficient")
+        .current_dir(empty_dir("jvm-listed"));
+    command.env("MAELSTROM", write_script("jvm-listed", MAELSTROM));
+    run_command(0, command);
+    let list = read("jvm-listed/store/index.html");
+    for part in [
+        "on Maelstrom",
+        ">PASS<",
+        "268 ms",
+        "store/latest/results.edn",
+    ] {
+        assert!(list.contains(part), "no {part} in the list");
+    }
+}
+
+#[test]
+fn a_signal_stops_maelstrom_and_its_nodes() {
+    for args in ["efficient", "challenges 3b"] {
+        let pids = empty_dir("jvm-pids").join("pids");
+        let script = format!("sleep 100 & echo $$ $! >'{}'; wait", pids.display());
+        let mut command = testbed_with_maelstrom("jvm-signal", args, &script);
+        let child = command
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let pids = || std::fs::read_to_string(&pids).unwrap_or_default();
+        wait_until(|| pids().ends_with('\n'));
+        Command::new("kill")
+            .args(["-INT", &child.id().to_string()])
+            .status()
+            .unwrap();
+        assert_eq!(child.wait_with_output().unwrap().status.code(), Some(1));
+        pids().split_whitespace().for_each(wait_for_exit);
+    }
 }

@@ -3,6 +3,7 @@
 #[path = "../support/size.rs"]
 mod test_size;
 
+mod blame;
 mod explanations;
 mod faulty_nodes;
 mod interruptions;

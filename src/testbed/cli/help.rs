@@ -151,6 +151,7 @@ mod tests {
             [
                 "--only",
                 "--jobs",
+                "--verbose",
                 "--bin",
                 "--virtual",
                 "--seed",

@@ -194,7 +194,13 @@ pub fn execute(options: &Options, dir: &RunDir) -> Result<ExplainedRun, Failure>
         program: describe_program(options.nodes.bin.as_deref()),
     };
     let linked = dir.link_report("", &listed);
-    let result = result?;
+    let result = result.map_err(|failure| match failure.node {
+        Some(_) if dir.path.join("report.html").exists() => Failure {
+            text: format!("{failure}\nreport: {}", report_path(&dir.path)),
+            ..failure
+        },
+        _ => failure,
+    })?;
     linked.map(|()| result)
 }
 
@@ -225,19 +231,13 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
         super::handle_signals();
         let _node_files = NodeFiles::watch(dir);
         let mut nodes = start_nodes(options, &program, dir)?;
-        let finished = run(options, &mut nodes, recording, show_progress).map_err(|failure| {
-            // Scripts print the tail of this log. As in Maelstrom, there is no results file.
-            let _ = std::fs::write(dir.join("jepsen.log"), format!("{failure}\n"));
-            // The report shows the run up to the failure.
-            let written = page::write_failure(options, &failure.text, dir);
-            match (written, failure.node) {
-                (Ok(()), Some(_)) => Failure {
-                    text: format!("{failure}\nreport: {}", report_path(dir)),
-                    ..failure
-                },
-                _ => failure,
-            }
-        })?;
+        let finished =
+            run(options, &mut nodes, recording, show_progress).inspect_err(|failure| {
+                // Scripts print the tail of this log. As in Maelstrom, there is no results file.
+                let _ = std::fs::write(dir.join("jepsen.log"), format!("{failure}\n"));
+                // The report shows the run up to the failure.
+                let _ = page::write_failure(options, &failure.text, dir);
+            })?;
         // Whatever the nodes log when their stdin closes is not part of the run.
         let explained = explain(finished);
         nodes.stop();
@@ -290,7 +290,12 @@ fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<ExplainedRun, Fa
             cleanup::delete_journal(&data, &node);
         }
     }
-    maelstrom::run(&options, &find_node(&options)?, dir).map(ExplainedRun::from)
+    // The list of runs takes its figures from this file.
+    let results = dir.join("results.json");
+    let _ = std::fs::remove_file(&results);
+    let result = ExplainedRun::from(maelstrom::run(&options, &find_node(&options)?, dir)?);
+    std::fs::write(results, format!("{}\n", result.to_json())).map_err(Failure::cannot_write)?;
+    Ok(result)
 }
 
 /// A hint for a `--bin` that is a command rather than a path. Like Maelstrom, the testbed only

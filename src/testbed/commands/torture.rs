@@ -35,6 +35,8 @@ pub struct Torture {
     has_journal_faults: bool,
     /// The program to play stories against. If `None`, hubcast itself is tested with random runs.
     bin: Option<Program>,
+    /// Whether to print every story's result and the whole trace.
+    verbose: bool,
     /// An option the user passed that only applies to random runs.
     random_option: Option<String>,
 }
@@ -48,6 +50,7 @@ impl Default for Torture {
             workload: None,
             has_journal_faults: false,
             bin: None,
+            verbose: false,
             random_option: None,
         }
     }
@@ -57,6 +60,7 @@ impl Torture {
     pub const OPTIONS: &[Spec] = &[
         Spec::value("--bin"),
         Spec::value("--workload").or("-w"),
+        Spec::flag("--verbose"),
         Spec::value("--runs"),
         Spec::value("--seed"),
         Spec::flag("--journals"),
@@ -64,7 +68,7 @@ impl Torture {
     ];
 
     pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
-        if !["-w", "--bin"].contains(&arg.name) {
+        if !["-w", "--bin", "--verbose"].contains(&arg.name) {
             self.random_option = Some(arg.name.into());
         }
         match arg.name {
@@ -73,6 +77,7 @@ impl Torture {
             "--seed" => self.seed = arg.integer(0, u64::MAX)?,
             "-w" => self.workload = Some(arg.one_of(Name::ALL)?),
             "--journals" => self.has_journal_faults = true,
+            "--verbose" => self.verbose = true,
             "--shrink" => self.shrink = true,
             _ => arg.unhandled(),
         }
@@ -99,8 +104,9 @@ pub fn main(test: &Torture) -> Result<bool, Failure> {
         (None, _) if test.has_journal_faults && test.workload.is_some_and(|w| !w.has_log()) => Err(
             Failure::usage("--journals needs kafka, lin-kv or txn-list-append as the workload"),
         ),
+        (None, _) if test.verbose => Err(Failure::usage("torture takes --verbose only with --bin")),
         (None, _) => Ok(run_random_plans(test)),
-        (Some(program), None) => node::main(program, test.workload),
+        (Some(program), None) => node::main(program, test.workload, test.verbose),
         (Some(_), Some(option)) => Err(Failure::usage(format!(
             "torture --bin plays fixed stories, so it takes no {option}"
         ))),

@@ -16,19 +16,22 @@ use super::play::saved_page;
 use super::stories::{find_failed_item, items, read_story, story_options};
 use super::{bin_option, job, open_run_dir, print};
 use crate::explain::causes;
-use crate::explain::causes::diagram::{Sentence, fill};
-use crate::explain::causes::ending::{Findings, check_ending, describe_read, find_missing};
+use crate::explain::causes::diagram::Sentence;
+use crate::explain::causes::ending::{
+    Findings, check_ending, describe_failure, describe_read, find_missing,
+};
 use crate::explain::causes::timeline::Exchanges;
 use crate::explain::transcript::{self, picture};
 use crate::recording::reader::{Files, Message, Operation, Outcome, Party, Recorded};
 use crate::report::store::RunDir;
 use crate::report::store::listing::Listed;
+use crate::report::summary::Layout;
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::stalls::suspended_time;
 use crate::sim::story::{Action, Story};
 use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::Failure;
-use crate::support::terminal::{Style, paint};
+use crate::support::terminal::{Style, fill, paint};
 use crate::support::words::plural;
 
 /// The events in the built-in counter story.
@@ -172,7 +175,9 @@ fn run_with_program(
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let run = files.parse();
     let (mut text, mut explanations) = (String::new(), Vec::new());
-    let (verdict, passed) = check_expectation(story, &run, transcript::findings(&result));
+    let mut findings = transcript::findings(&result);
+    findings.warnings.extend(result.describe_race());
+    let (verdict, passed) = check_expectation(story, &run, findings);
     let (items, omitted) = (!passed)
         .then(|| find_failed_item(&result, &run))
         .flatten()
@@ -197,6 +202,10 @@ fn run_with_program(
         let dir = caller::quote_path(&dir.path);
         text += &fill(&format!("Not shown: {omitted} more traces. To see one:"));
         text += &format!("  {command} {dir} ITEM\n");
+    }
+    let error = result.describe_repeated_error().filter(|_| !passed);
+    for finding in result.describe_stuck_goroutines().into_iter().chain(error) {
+        text += &Layout::for_stdout(&options).paragraph(0, 0, &finding);
     }
     text += &describe_captions_and_reads(story, &run);
     if let Some(hidden) = run.describe_hidden_lines(&explanations) {
@@ -243,7 +252,10 @@ fn describe_captions_and_reads(story: &Story, run: &Recorded<'_>) -> String {
             let at = read.begun.time.as_secs_f64();
             match describe_read(read) {
                 Some(shown) => fill(&format!("at {at:.3} s a read on {node} returns {shown}")),
-                None => format!("at {at:.3} s {node} does not reply to a read\n"),
+                None => fill(&format!(
+                    "at {at:.3} s a read on {node} {}",
+                    describe_failure(run, Some(read))
+                )),
             }
         }),
         _ => None,

@@ -14,16 +14,13 @@ use std::path::{Path, PathBuf};
 use crate::recording::reader::{Files, Recorded};
 use crate::run::options::Job;
 use crate::run::result::{Check, Metric, Outcome, RunResult, Validity};
-use crate::support::args::caller;
+use crate::support::{args::caller, screen};
 use crate::workloads::{Role, entry};
 use causes::{Cause, MessageBreakdown};
 
 /// The largest recording to analyse for causes, in bytes. At this size, the analysis takes a few
 /// seconds.
 const MAX_EXPLAINED: u64 = 100_000_000;
-
-/// The height of a challenge's timeline, chosen so that the whole failure fits in 24 lines.
-const CHALLENGE_ROWS: usize = 12;
 
 /// A run's result plus an analysis of its recording. Dereferences to the result.
 #[derive(Clone, Debug)]
@@ -72,8 +69,9 @@ impl ExplainedRun {
             |check: &Check| check.metric != Metric::Messages && check.outcome == Outcome::Fail;
         this.trace_command = this.checks().iter().any(is_slow).then(|| command.clone());
         // A timeout is worth explaining even if the run is valid.
-        let needs_causes =
-            this.validity == Validity::NotValid || this.counts.timeouts > 0 || !this.is_available();
+        let needs_causes = this.validity == Validity::NotValid
+            || !this.counts.timeouts.is_empty()
+            || !this.is_available();
         let needs_breakdown =
             this.options.nodes.bin.is_some() && entry(this.options.workload).has_integer_items;
         if !(needs_causes || needs_breakdown) {
@@ -94,7 +92,7 @@ impl ExplainedRun {
         let mut run = files.parse();
         run.consistency = this.options.consistency();
         run.timeline_lines =
-            matches!(this.options.job, Job::Challenge(_)).then_some(CHALLENGE_ROWS);
+            matches!(this.options.job, Job::Challenge(_)).then_some(screen::TIMELINE_LINES);
         if needs_causes {
             this.find_causes(&run, &command);
         }

@@ -4,11 +4,13 @@
 //! `workload` keep that verdict, as Maelstrom does, but warn. Challenges, `efficient`, `partition`,
 //! `crash` and any run with `--strict` fail instead.
 
+use hubcast::collections::Sort;
 use hubcast::workload::Name;
 
 use super::options::{Job, Options};
 use super::result::{RunResult, Validity, deciding, silence};
 use crate::sim::world::nemesis::FaultType;
+use crate::support::words::list;
 use crate::workloads::Role;
 
 /// The fraction of broadcasts that may vanish before the message count becomes misleading.
@@ -34,7 +36,7 @@ pub fn require(result: &mut RunResult) {
     }
     gaps.append(&mut result.verdict.warnings);
     if !gaps.is_empty() {
-        result.validity = Validity::NotValid;
+        (result.validity, result.lacks_evidence) = (Validity::NotValid, true);
         result.problems = gaps;
     }
 }
@@ -45,11 +47,19 @@ fn missing_final_reads(result: &RunResult) -> Option<String> {
     let mut silent = result.options.node_ids();
     silent.truncate(result.options.clients());
     silent.retain(|node| !readers.contains(node));
-    let nodes = match &silent[..] {
-        [] => return None,
-        [node] => node.clone(),
-        [node, others @ ..] => format!("{node} and {} more", others.len()),
-    };
+    if silent.is_empty() {
+        return None;
+    }
+    // The evidence is about the node that was the first to time out.
+    let ids = result.options.node_ids();
+    let timeouts = &result.counts.timeouts;
+    silent.order_by_key(|name| {
+        timeouts
+            .iter()
+            .take_while(|it| ids[it.node] != *name)
+            .count()
+    });
+    let nodes = list(&silent);
     Some(format!(
         "no final read succeeded on {nodes}, so lost data would go unnoticed"
     ))

@@ -40,7 +40,6 @@ pub fn run(
     let load = options.create_load();
     let engine = Engine::new(options, load, nodes, recording, show_progress);
     let (mut result, recording) = engine.run()?;
-    evidence::require(&mut result);
     if recording.is_truncated() {
         result.verdict.warnings.push(format!(
             "the recording reached its limit of {} GiB per file, so the report and trace lack the \

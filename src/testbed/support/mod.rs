@@ -4,6 +4,7 @@ pub mod args;
 pub mod failure;
 pub mod html;
 pub mod rng;
+pub mod screen;
 pub mod terminal;
 pub mod threads;
 pub mod words;

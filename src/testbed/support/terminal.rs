@@ -157,6 +157,26 @@ fn skip_control_sequence(chars: &mut Peekable<Chars<'_>>) {
     chars.next_if(|c| matches!(c, '@'..='~') && *c != '\\');
 }
 
+/// Wraps a paragraph to the terminal's width, and ends each line with a newline.
+pub fn fill(text: &str) -> String {
+    wrap(&strip_controls(text), width()).join("\n") + "\n"
+}
+
+/// Wraps `text` at spaces into lines of at most `width` characters.
+pub fn wrap(text: &str, width: usize) -> Vec<String> {
+    let mut lines = vec![String::new()];
+    for word in text.split(' ') {
+        let line = lines.last_mut().expect("there is always a line");
+        if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > width {
+            lines.push(word.into());
+        } else {
+            let space = if line.is_empty() { "" } else { " " };
+            *line += &format!("{space}{word}");
+        }
+    }
+    lines
+}
+
 /// Prints to stdout, stripping all control codes except the ones from [`paint`]. Errors are
 /// ignored: a closed stdout must not make the testbed exit before it has stopped its nodes.
 pub fn print(text: &str) {

@@ -6,6 +6,7 @@ mod layers;
 pub mod misbehaving;
 mod random_node;
 pub mod scenarios;
+mod sentences;
 
 use std::fs;
 use std::path::Path;

@@ -94,6 +94,16 @@ impl AnomalyKind {
         }
     }
 
+    /// The anomalies that mean something is missing, rather than wrong.
+    pub const ABSENCES: [AnomalyKind; 6] = [
+        Self::LostValue,
+        Self::WrongSum,
+        Self::UnseenMessage,
+        Self::UnpolledMessage,
+        Self::NothingStable,
+        Self::EmptyGraph,
+    ];
+
     /// Whether this just means that there was too little data to check.
     pub fn is_inconclusive(self) -> bool {
         matches!(self, Self::EmptyGraph | Self::NothingStable)

@@ -14,7 +14,7 @@ use hubcast::collections::{OrdSet, Sort};
 use hubcast::config::UsageError;
 use list::{CHALLENGES, Challenge, numbers};
 use schedule::Capacity;
-pub use summary::Summary;
+use summary::Summary;
 
 mod children;
 mod list;
@@ -22,7 +22,7 @@ mod schedule;
 mod scoreboard;
 mod summary;
 #[cfg(test)]
-mod tests;
+pub mod tests;
 
 /// The largest value of `--jobs`.
 const MAX_JOBS: u64 = 1024;
@@ -39,6 +39,8 @@ pub struct Challenges {
     pub bin: Option<Program>,
     /// The maximum number of concurrent runs, at least 1. `None` means as many as the cores allow.
     jobs: Option<usize>,
+    /// Whether to print all the evidence for every run.
+    verbose: bool,
     /// The selected run IDs. If empty, all challenges run.
     only: OrdSet<&'static str>,
 }
@@ -51,6 +53,7 @@ impl Default for Challenges {
             seed: DEFAULT_SEED,
             bin: None,
             jobs: None,
+            verbose: false,
             only: OrdSet::new(),
         }
     }
@@ -60,6 +63,7 @@ impl Challenges {
     pub const OPTIONS: &[Spec] = &[
         Spec::value("--only"),
         Spec::value("--jobs"),
+        Spec::flag("--verbose"),
         Spec::value("--bin"),
         Spec::flag("--virtual"),
         Spec::value("--seed"),
@@ -186,6 +190,7 @@ impl Challenges {
             }
             "--jobs" => self.jobs = Some(arg.integer(1, MAX_JOBS)? as usize),
             "--virtual" => self.virtual_time = true,
+            "--verbose" => self.verbose = true,
             "--maelstrom" => self.maelstrom = true,
             "--seed" => self.seed = arg.integer(0, u64::MAX)?,
             "--bin" => self.bin = Some(Program::resolve(arg.text()?)),

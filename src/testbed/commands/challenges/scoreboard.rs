@@ -1,4 +1,4 @@
-//! The scoreboard: one row per run, then evidence for any failures, the verdict, and the reasons.
+//! The scoreboard: one row per run, then the evidence for a failure, the verdict, and the reasons.
 
 use std::path::{Path, PathBuf};
 
@@ -7,15 +7,18 @@ use super::list::{CHALLENGES, Challenge, numbers};
 use super::schedule::{self, Runner};
 use super::summary::Summary;
 use crate::commands::bin_option;
-use crate::explain::causes::diagram::fill;
 use crate::run::options::DEFAULT_SEED;
 use crate::run::result::{Outcome, limits};
 use crate::support::args::caller;
 use crate::support::failure::Failure;
-use crate::support::terminal::{self, Style, paint};
+use crate::support::screen::{self, Part, Rank};
+use crate::support::terminal::{self, Style, fill, paint};
 
 /// The workloads that `torture` has stories for.
 const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
+
+/// The most lines that the table may take from the screen for a failure.
+const MAX_TABLE: usize = 7;
 
 /// Executes the chosen runs with `runner` and prints the scoreboard with `print`. Rows appear in
 /// order, as soon as they are final. `finish` takes each final summary and returns the run's
@@ -39,98 +42,153 @@ pub fn run(
     } else {
         "challenge"
     };
-    print(&row("", title, ["msgs/op", "median", "max"]));
+    let mut table = row("", title, ["msgs/op", "median", "max"]);
+    print(&table);
     let mut results = Vec::new();
     schedule::run_all(&runs, challenges.capacity(), runner, |run, summary| {
-        print(&result_rows(challenges, run, &summary));
-        results.push((run, finish(run, &summary)?, summary));
+        let rows = result_rows(challenges, run, &summary);
+        print(&rows);
+        table += &rows;
+        let report = finish(run, &summary)?;
+        results.push(Finished {
+            run,
+            report,
+            summary,
+        });
         Ok(())
     })?;
-    let (passed, others): (Vec<_>, Vec<_>) = results
-        .iter()
-        .partition(|(.., summary)| summary.outcome == Outcome::Pass);
-    let not_passed = numbers(others.iter().map(|(run, ..)| *run));
-    let mut passing = runs.clone();
-    passing.retain(|run| !not_passed.contains(&run.number()));
-
-    let mut notes: String = passed
-        .iter()
-        .map(|(run, _, summary)| format_notes(run.id, summary))
-        .collect();
-    notes += &(describe_pairs(&runs) + &describe_programs(challenges, &runs));
-    for (run, report, summary) in &others {
-        if others.len() > 1 || !passed.is_empty() && run.number() != passed[0].0.number() {
-            let space = if notes.is_empty() { "" } else { "\n" };
-            notes += &format!(
-                "{space}{} {}\n",
-                paint(summary.outcome.style(), run.id),
-                run.title
-            );
-        }
-        notes += &summary.evidence;
-        notes.extend(
-            report
-                .iter()
-                .map(|path| format!("report: {}\n", path.display())),
-        );
-    }
-    if !notes.is_empty() {
-        print(&format!("\n{notes}"));
-    }
-
-    let has_passed = others.is_empty() && !runs.is_empty();
-    let failed = others
-        .iter()
-        .filter(|(.., summary)| summary.outcome == Outcome::Fail);
-    let inconclusive = not_passed.len() - numbers(failed.map(|(run, ..)| *run)).len();
-    let verdict = if has_passed {
-        Outcome::Pass
+    let has_passed = results.iter().all(Finished::has_passed) && !runs.is_empty();
+    print(&if has_passed {
+        describe_success(challenges, &results, all_reports)
     } else {
-        Outcome::Fail
+        // A long table may scroll away, since the verdict names the runs again.
+        let used = Some(screen::height(&table)).filter(|lines| *lines <= MAX_TABLE);
+        let parts = describe_failure(challenges, &results);
+        screen::fit(&parts, used.unwrap_or_default(), challenges.verbose)
+    });
+    Ok(has_passed)
+}
+
+/// A run that has ended.
+struct Finished {
+    run: &'static Challenge,
+    report: Option<PathBuf>,
+    summary: Summary,
+}
+
+impl Finished {
+    fn has_passed(&self) -> bool {
+        self.summary.outcome == Outcome::Pass
+    }
+
+    /// The run's warnings or reasons, each prefixed with its ID.
+    fn notes(&self) -> impl Iterator<Item = Part> {
+        let format = |part: &Part| {
+            part.rank
+                .of(format_note(self.run.id, self.summary.outcome, &part.text))
+        };
+        self.summary.brief.reasons.iter().map(format)
+    }
+}
+
+/// The line that counts the challenges that passed.
+fn describe_total(challenges: &Challenges, results: &[Finished], verdict: Outcome) -> String {
+    let count = |is_counted: fn(Outcome) -> bool| {
+        let counted = results.iter().filter(|it| is_counted(it.summary.outcome));
+        numbers(counted.map(|it| it.run)).len()
     };
-    let (label, all) = (
-        paint(verdict.style(), verdict.label()),
-        numbers(runs.iter().copied()).len(),
-    );
-    let mut line = format!("\n{label}: {} of {all} passed", all - not_passed.len());
+    let (all, not_passed) = (count(|_| true), count(|outcome| outcome != Outcome::Pass));
+    let label = paint(verdict.style(), verdict.label());
+    let mut line = format!("\n{label}: {} of {all} passed", all - not_passed);
     for (count, what) in [
-        (inconclusive, "inconclusive"),
+        (
+            not_passed - count(|outcome| outcome == Outcome::Fail),
+            "inconclusive",
+        ),
         (challenges.without_program().len(), "left out"),
     ] {
         if count > 0 {
             line += &format!(", {count} {what}");
         }
     }
-    line.push('\n');
-    if has_passed {
-        let reports: Vec<&PathBuf> = passed
-            .iter()
-            .filter_map(|(_, report, _)| report.as_ref())
-            .collect();
-        line += &suggest_torture(challenges, &passing)
-            .unwrap_or_else(|| suggest_next(challenges, &runs));
-        line += &match reports[..] {
-            [] => String::new(),
-            [report] => format!("report: {}\n", report.display()),
-            _ => format!("reports: {}\n", all_reports.display()),
-        };
-    } else {
-        // If everything failed, the rerun command would just repeat what the user typed.
-        if !passing.is_empty() {
-            print(&suggest_torture(challenges, &passing).unwrap_or_default());
-            print(&format!(
-                "rerun:  {}\n",
-                rerun_command(challenges, &not_passed)
-            ));
-        }
-        line.extend(
-            others
-                .iter()
-                .map(|(run, _, summary)| format_notes(run.id, summary)),
-        );
+    line + "\n"
+}
+
+fn describe_success(challenges: &Challenges, results: &[Finished], all_reports: &Path) -> String {
+    let runs = challenges.runnable();
+    let warnings = results.iter().flat_map(Finished::notes);
+    let mut text: String = warnings.map(|part| part.text).collect();
+    text += &(describe_pairs(&runs) + &describe_programs(challenges, &runs));
+    if !text.is_empty() {
+        text.insert(0, '\n');
     }
-    print(&line);
-    Ok(has_passed)
+    text += &describe_total(challenges, results, Outcome::Pass);
+    text += &suggest_torture(challenges, &runs).unwrap_or_else(|| suggest_next(challenges, &runs));
+    let reports: Vec<&PathBuf> = results.iter().flat_map(|it| &it.report).collect();
+    text + &match reports[..] {
+        [] => String::new(),
+        [report] => format!("report: {}\n", report.display()),
+        _ => format!("reports: {}\n", all_reports.display()),
+    }
+}
+
+/// The evidence for one run, then the verdict and every run's reasons.
+fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> {
+    let (passed, others): (Vec<_>, Vec<_>) = results.iter().partition(|it| it.has_passed());
+    let not_passed = numbers(others.iter().map(|it| it.run));
+    let runs = challenges.runnable();
+    let mut passing = runs.clone();
+    passing.retain(|run| !not_passed.contains(&run.number()));
+    // A missed limit speaks for itself, and an inconclusive run has no evidence.
+    let needs_no_evidence = |it: &&&Finished| {
+        (
+            it.summary.outcome != Outcome::Fail,
+            it.summary.missed_only_limits,
+        )
+    };
+    let shown = others.iter().min_by_key(needs_no_evidence).map(|it| it.run);
+    let is_shown = |it: &Finished| shown.is_some_and(|run| run.id == it.run.id);
+
+    let mut parts = vec![Rank::Verdict.of("\n")];
+    parts.extend(passed.iter().flat_map(|it| it.notes()));
+    parts.push(Rank::Verbose.of(describe_pairs(&runs)));
+    parts.push(Rank::Detail.of(describe_programs(challenges, &runs)));
+    for it in &others {
+        let name = paint(it.summary.outcome.style(), it.run.id);
+        let heading = (results.len() > 1).then(|| format!("{name} {}\n", it.run.title));
+        let report = it
+            .report
+            .as_ref()
+            .map(|path| format!("report: {}\n", path.display()));
+        let evidence = (heading.map(|text| Rank::Cause.of(text)).into_iter())
+            .chain(it.summary.brief.evidence.iter().cloned())
+            .chain(report.map(|text| Rank::Verdict.of(text)));
+        let min_rank = if is_shown(it) {
+            Rank::Verdict
+        } else {
+            Rank::Verbose
+        };
+        parts.extend(evidence.map(|part| part.rank.max(min_rank).of(part.text)));
+    }
+    // If everything failed, the rerun command would just repeat what the user typed.
+    if !passing.is_empty() {
+        parts.extend(suggest_torture(challenges, &passing).map(|text| Rank::Detail.of(text)));
+        let command = rerun_command(challenges, &not_passed);
+        parts.push(Rank::Verdict.of(format!("rerun:  {command}\n")));
+    }
+    parts.push(Rank::Verdict.of(describe_total(challenges, results, Outcome::Fail)));
+    for it in &others {
+        let is_same = shown.is_some_and(|run| run.number() == it.run.number());
+        let min_rank = if is_shown(it) {
+            Rank::Verdict
+        } else if is_same {
+            Rank::Cause
+        } else {
+            Rank::Detail
+        };
+        parts.extend(it.notes().map(|part| part.rank.max(min_rank).of(part.text)));
+    }
+    parts
 }
 
 /// If `--bin` is a directory, lists the files tested and the challenges that had no program.
@@ -230,15 +288,13 @@ pub fn notes_width(id: &str) -> usize {
     terminal::width().saturating_sub(id.len() + 2)
 }
 
-/// A run's notes, each prefixed with its ID.
-fn format_notes(id: &str, summary: &Summary) -> String {
-    let style = match summary.outcome {
+/// Prefixes a run's wrapped note with its ID.
+fn format_note(id: &str, outcome: Outcome, note: &str) -> String {
+    let style = match outcome {
         Outcome::Pass => Style::Warning,
         other => other.style(),
     };
-    summary
-        .notes
-        .lines()
+    note.lines()
         .filter(|line| !line.is_empty())
         .map(|line| {
             if line.starts_with(' ') {

@@ -3,21 +3,14 @@
 use hubcast::json::Json;
 
 use crate::explain::ExplainedRun;
-use crate::report::summary::Layout;
-use crate::run::options::Job;
+use crate::report::summary::{Brief, Layout};
 use crate::run::result::{Outcome, Validity};
 use crate::support::failure::Failure;
+use crate::support::screen::{Part, Rank};
 use crate::support::terminal::{self, Style};
 
 /// The cell for a figure that was not measured.
 const NO_FIGURE: &str = "-";
-
-/// The line budget for a run's evidence and reasons. The table, report path, verdict and shell
-/// prompt bring the total to 24.
-const MAX_LINES: usize = 18;
-
-/// The extra lines needed to show a challenge's limits and its partition run.
-const LIMIT_LINES: usize = 3;
 
 /// The result of one run, ready to print.
 #[derive(Clone, Debug, PartialEq)]
@@ -27,10 +20,8 @@ pub struct Summary {
     pub missed_only_limits: bool,
     /// Messages per operation, and the median and maximum latency with their units.
     pub figures: [String; 3],
-    /// Warnings if the run passed, otherwise the reasons it did not, as wrapped plain text.
-    pub notes: String,
-    /// The evidence for the reasons, as wrapped plain text.
-    pub evidence: String,
+    /// Why the run did not pass. If it did, the reasons are its warnings.
+    pub brief: Brief,
 }
 
 impl Summary {
@@ -48,20 +39,13 @@ impl Summary {
         let result = match run {
             Ok(result) => result,
             Err(failure) => {
-                // The first line is the reason; the rest is quoted node output.
-                let (reason, quoted) = failure.text.split_once('\n').unwrap_or((&failure.text, ""));
-                let quoted: Vec<String> = quoted
-                    .lines()
-                    .map(|line| wide.paragraph(2, 4, line))
-                    .collect();
-                let notes = layout.sentence(reason);
-                let room = MAX_LINES.saturating_sub(notes.lines().count());
+                let (reason, evidence) = Brief::split_abort(failure, wide);
+                let reasons = vec![Rank::Verdict.of(layout.sentence(reason))];
                 return Summary {
-                    evidence: elide_middle(&quoted.concat(), room),
                     outcome: Outcome::Fail,
                     missed_only_limits: false,
                     figures: [NO_FIGURE; 3].map(String::from),
-                    notes,
+                    brief: Brief { evidence, reasons },
                 };
             }
         };
@@ -76,16 +60,16 @@ impl Summary {
         };
         let [median, max] = latency.unwrap_or([NO_FIGURE; 2].map(String::from));
         let messages = result.format_messages_per_op();
-        let [evidence, notes] = if result.passes() {
-            let label = |warning: &String| layout.labeled(Style::Warning, "warning", warning);
-            [String::new(), result.warnings().iter().map(label).collect()]
+        let brief = if result.passes() {
+            let label =
+                |text: &String| Rank::Aside.of(layout.labeled(Style::Warning, "warning", text));
+            let reasons = result.warnings().iter().map(label).collect();
+            Brief {
+                reasons,
+                ..Brief::default()
+            }
         } else {
-            let has_limits = matches!(result.options.job, Job::Challenge(id) if id.starts_with("3d") || id.starts_with("3e"));
-            result.brief(
-                wide,
-                layout,
-                MAX_LINES - LIMIT_LINES * usize::from(has_limits),
-            )
+            result.brief(wide, layout)
         };
         Summary {
             outcome: result.outcome(),
@@ -95,24 +79,19 @@ impl Summary {
                     .iter()
                     .any(|check| check.outcome != Outcome::Pass),
             figures: [messages.unwrap_or(NO_FIGURE.into()), median, max],
-            notes,
-            evidence,
+            brief,
         }
     }
 
     /// The summary as one line of JSON.
     pub fn encode(&self) -> String {
         let [messages, median, max] = &self.figures;
-        let strings = [
-            self.outcome.label(),
-            messages,
-            median,
-            max,
-            &self.notes,
-            &self.evidence,
-        ];
+        let string = |text: &str| Json::String(text.to_owned().into());
+        let part = |part: &Part| Json::Array(vec![Json::Int(part.rank as i64), string(&part.text)]);
+        let parts = |parts: &Vec<Part>| Json::Array(parts.iter().map(part).collect());
         let mut fields = vec![Json::Bool(self.missed_only_limits)];
-        fields.extend(strings.map(|string| Json::String(string.into())));
+        fields.extend([self.outcome.label(), messages, median, max].map(string));
+        fields.extend([&self.brief.reasons, &self.brief.evidence].map(parts));
         Json::Array(fields).to_string()
     }
 
@@ -125,30 +104,27 @@ impl Summary {
             messages,
             median,
             max,
-            notes,
+            reasons,
             evidence,
         ] = json.as_array()?
         else {
             return None;
         };
         let string = |json: &Json<'_>| json.as_str().map(String::from);
+        let part = |json: &Json<'_>| match json.as_array()? {
+            [Json::Int(rank), text] => Some(Rank::ALL.get(*rank as usize)?.of(string(text)?)),
+            _ => None,
+        };
+        let parts = |json: &Json<'_>| json.as_array()?.iter().map(part).collect::<Option<_>>();
         let mut outcomes = [Outcome::Pass, Outcome::Fail, Outcome::Inconclusive].into_iter();
         Some(Summary {
             outcome: outcomes.find(|outcome| label.as_str() == Some(outcome.label()))?,
             missed_only_limits: *missed,
             figures: [string(messages)?, string(median)?, string(max)?],
-            notes: string(notes)?,
-            evidence: string(evidence)?,
+            brief: Brief {
+                evidence: parts(evidence)?,
+                reasons: parts(reasons)?,
+            },
         })
     }
-}
-
-/// Replaces the middle of `text` with an ellipsis, leaving at most `max` lines.
-fn elide_middle(text: &str, max: usize) -> String {
-    let mut lines: Vec<&str> = text.lines().collect();
-    if lines.len() > max.max(2) {
-        let kept = max.max(2) - 1;
-        lines.splice(kept.div_ceil(2)..lines.len() - kept / 2, ["  ..."]);
-    }
-    lines.iter().map(|line| format!("{line}\n")).collect()
 }

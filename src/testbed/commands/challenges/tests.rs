@@ -3,9 +3,11 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::time::Duration;
 
 use super::*;
+use crate::explain::ExplainedRun;
 use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::{Counts, KindCounts, StallEffect};
 use crate::run::result::{RunResult, limits};
+use crate::support::screen;
 use crate::tests::in_scratch_dir;
 use crate::workloads::Verdict;
 use hubcast::workload::Name;
@@ -66,6 +68,39 @@ fn run_scoreboard(
 
 fn scoreboard(challenges: &Challenges, run: fn(&Options) -> Result<RunResult, Failure>) -> String {
     run_scoreboard(challenges, run).0
+}
+
+/// Returns the output of a challenge whose runs all end like this, and checks that it fits 80x24.
+pub fn show_as_challenge(number: &str, result: &Result<ExplainedRun, Failure>) -> String {
+    struct Replay<'a>(&'a Result<ExplainedRun, Failure>, &'static str);
+    impl schedule::Runner for Replay<'_> {
+        fn start(&mut self, run: &'static Challenge) {
+            self.1 = run.id;
+        }
+
+        fn wait(&mut self) -> Result<(&'static str, Summary), Failure> {
+            Ok((
+                self.1,
+                Summary::new(self.0, scoreboard::notes_width(self.1)),
+            ))
+        }
+    }
+    let (challenges, mut text) = (
+        parse(&format!("challenges {number} --jobs 1")),
+        String::new(),
+    );
+    let report = |_: &Challenge, _: &Summary| Ok(Some("store/latest/3d/report.html".into()));
+    let print = |part: &str| text += part;
+    scoreboard::run(
+        &challenges,
+        &mut Replay(result, ""),
+        report,
+        "all".as_ref(),
+        print,
+    )
+    .unwrap();
+    assert!(screen::height(&text) < 24, "{text}");
+    text
 }
 
 /// A result that exceeds 3d's latency limits, on a machine that stalled throughout.
@@ -292,6 +327,22 @@ fn exceeding_a_limit_reports_the_metric_and_the_limit() {
     let expected = "\n3e: FAIL: 25.00 messages per operation, over the limit of 20\n";
     assert!(text.contains(expected), "{text}");
     assert!(!text.contains("\n3d: "), "{text}");
+}
+
+#[test]
+fn an_invalid_run_still_mentions_a_limit_that_it_misses() {
+    let options = CHALLENGES[5].options(&Challenges::default()).unwrap();
+    let mut counts = Counts::default();
+    counts.problems.add("a very long problem ".repeat(100));
+    let invalid = RunResult {
+        messages_per_op: Some(56.0),
+        ..RunResult::new(&options, counts, Verdict::default())
+    };
+    let text = show_as_challenge("3d", &Ok(invalid.into()));
+    assert!(
+        text.contains("3d: problem: 56.00 messages per operation"),
+        "{text}"
+    );
 }
 
 #[test]

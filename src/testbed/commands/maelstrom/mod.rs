@@ -3,20 +3,27 @@
 //! Maelstrom checks the run and writes `results.edn`. The testbed [reads](results) that file, so
 //! the report looks the same either way.
 
+mod crash;
 mod results;
 mod unread;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
+use std::time::{Duration, Instant};
 
-use super::{own_program, programs_on_path};
+use super::{handle_signals, own_program, programs_on_path};
+use crate::report::store::MAELSTROM_LOG;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
+use crate::sim::nodes::diagnosis::Diagnosis;
+use crate::sim::nodes::log_path;
 use crate::sim::nodes::processes::with_absolute_paths;
+use crate::sim::nodes::signals::{self, Group};
 use crate::sim::world::network::Distribution;
 use crate::support::args::caller;
 use crate::support::failure::{Failure, describe_path};
+use crate::support::terminal;
 
 /// The environment variable that holds the path of the real Maelstrom.
 const ENV_VAR: &str = "MAELSTROM";
@@ -25,10 +32,12 @@ const ENV_VAR: &str = "MAELSTROM";
 pub const HOW_TO_GET: &str = "Maelstrom was not found: unpack maelstrom.tar.bz2 from \
 github.com/jepsen-io/maelstrom/releases (it needs Java) and set MAELSTROM=/path/to/maelstrom/maelstrom";
 
-/// The error if Maelstrom rejects the `kill` or `pause` nemesis.
-const NEMESIS_REJECTED: &str = "this version of Maelstrom can only inject partitions. `crash` and \
---nemesis kill or pause need a version newer than 0.2.4, such as a build of its main branch. Add \
---nemesis partition, or run on the built-in testbed: drop --maelstrom and unset MAELSTROM";
+/// Roughly how long Maelstrom takes to start, to make its final reads and to check them. Used only
+/// for the progress bar.
+const OVERHEAD: Duration = Duration::from_secs(25);
+
+/// How often to check for signals and redraw the progress bar.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Rejects options that Maelstrom does not support.
 ///
@@ -51,9 +60,11 @@ pub fn check_options(options: &Options) -> Result<(), Failure> {
             "--stall-every",
         ),
         (options.load.quiet != defaults.load.quiet, "--quiet"),
-        (options.seed != defaults.seed, "--seed"),
+        (options.seed != defaults.seed || options.has_seed, "--seed"),
+        (options.rules.strict, "--strict"),
+        (options.output.verbose, "--verbose"),
         (options.faults.kind.is_some(), "--nemesis-kind"),
-        (options.rules.quirks == Some(false), "--accidents no"),
+        (options.rules.quirks.is_some(), "--accidents"),
     ]
     .into_iter()
     .filter_map(|(is_given, name)| is_given.then_some(name))
@@ -148,8 +159,8 @@ pub fn results_path(options: &Options, dir: &Path) -> PathBuf {
 ///
 /// # Errors
 ///
-/// [`Failure`] with [`HOW_TO_GET`] if Maelstrom is missing, or with the tail of its output if it
-/// crashed.
+/// [`Failure`] with [`HOW_TO_GET`] if Maelstrom is missing, or with the reason if it left no
+/// results or was interrupted.
 pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, Failure> {
     let maelstrom = find_maelstrom()?;
     let io_failure = |error: std::io::Error| Failure::new(format!("{}: {error}", dir.display()));
@@ -157,9 +168,10 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
     // Avoid picking up stale results if this run crashes.
     let latest = dir.join("store/latest");
     let _ = fs::remove_file(&latest);
-    let output = dir.join("maelstrom.log");
+    let output = dir.join(MAELSTROM_LOG);
     let log = fs::File::create(&output).map_err(io_failure)?;
-    let status = Command::new(&maelstrom)
+    let mut command = Command::new(&maelstrom);
+    command
         .args(arguments(options, program))
         .current_dir(dir)
         // If this is a script that calls back into hubcast, the inner hubcast must not delegate
@@ -167,42 +179,49 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
         .env_remove(ENV_VAR)
         .stdin(Stdio::null())
         .stderr(log.try_clone().map_err(io_failure)?)
-        .stdout(log)
-        .status()
-        .map_err(|error| {
-            Failure::new(format!(
-                "cannot start {}: {error}; {HOW_TO_GET}",
-                maelstrom.display()
-            ))
-        })?;
+        .stdout(log);
+    handle_signals();
+    let group = Group::start(&mut command).map_err(|error| {
+        Failure::new(format!(
+            "cannot start {}: {error}; {HOW_TO_GET}",
+            maelstrom.display()
+        ))
+    })?;
+    let status = wait_with_progress(group, options.load.time_limit);
+    terminal::clear_progress();
+    let status = status?;
     let log = fs::read(&output).map_err(io_failure)?;
     let log = String::from_utf8_lossy(&log);
-    let failure = |what: &str| describe_crash(what, status, &log);
+    let failure = |what: &str| crash::describe(options, what, status, &log, &output);
     let edn = fs::read_to_string(latest.join("results.edn"))
         .map_err(|_| failure("produced no results"))?;
     let mut result = results::read_results(options, &edn)
         .ok_or_else(|| failure("produced unreadable results"))?;
     result.verdict.warnings = unread::describe_unread_nodes(&log);
+    result.counts.has_late_reply = unread::has_late_reply(&log) && results::has_only_absences(&edn);
+    let diagnose = |node: &String| Diagnosis::of_file(&log_path(&latest, node));
+    result.counts.diagnoses = options.node_ids().iter().map(diagnose).collect();
     Ok(result)
 }
 
-/// Describes a run that left no usable results, quoting the end of Maelstrom's output.
-fn describe_crash(what: &str, status: ExitStatus, text: &str) -> Failure {
-    // When Maelstrom rejects a nemesis, it lists the ones it supports.
-    if let Some(line) = text
-        .lines()
-        .find(|line| line.ends_with("Must be one of partition"))
-    {
-        return Failure::new(format!("{NEMESIS_REJECTED}\nMaelstrom said: {line}"));
+/// Waits for Maelstrom to exit. On a signal, dropping the group kills the JVM and its nodes.
+fn wait_with_progress(mut group: Group, time_limit: Duration) -> Result<ExitStatus, Failure> {
+    let started = Instant::now();
+    loop {
+        if let Some(number) = signals::signal_received() {
+            return Err(Failure::new(format!("interrupted by signal {number}")));
+        }
+        if let Some(status) = group
+            .exit_status()
+            .map_err(Failure::cannot("wait for Maelstrom"))?
+        {
+            return Ok(status);
+        }
+        let fraction = started.elapsed().div_duration_f64(time_limit + OVERHEAD);
+        let details = format!("{} s on Maelstrom", started.elapsed().as_secs());
+        terminal::draw_progress("running", fraction.min(0.99), &details);
+        std::thread::sleep(POLL_INTERVAL);
     }
-    let lines: Vec<&str> = text.lines().collect();
-    let last = &lines[lines.len().saturating_sub(10)..];
-    let mut parts = unread::describe_unread_nodes(text);
-    parts.push(format!(
-        "Maelstrom {what} ({status}); its output ended with:\n{}",
-        last.join("\n")
-    ));
-    Failure::new(parts.join("\n"))
 }
 
 /// Whether the `MAELSTROM` variable selects the real Maelstrom.

@@ -33,7 +33,14 @@ pub fn read_results(options: &Options, edn: &str) -> Option<RunResult> {
         // The run had no operations.
         None => None,
     };
+    let ops = map
+        .get(":stats")
+        .and_then(|stats| stats.word(":count")?.parse().ok());
     Some(RunResult {
+        counts: Counts {
+            ops: ops.unwrap_or_default(),
+            ..Counts::default()
+        },
         validity,
         problems: problems(map),
         messages_per_op,
@@ -56,21 +63,54 @@ const REASONS: [&str; 9] = [
     ":acceptable",
 ];
 
+/// Whether the workload's checker found no wrong replies, but at most missing data.
+pub fn has_only_absences(edn: &str) -> bool {
+    let tokens = tokens(edn);
+    let workload = Map::new(&tokens).and_then(|map| map.invalid_section(":workload"));
+    let mut wrong = [":duplicated", ":anomaly-types", ":failures"].into_iter();
+    workload.is_none_or(|workload| {
+        let errors = workload.value(":bad-error-types").unwrap_or_default();
+        let is_absence = |word: &&str| !word.starts_with(':') || *word == ":unseen";
+        errors.iter().all(is_absence) && wrong.all(|name| workload.value(name).is_none_or(is_empty))
+    })
+}
+
+fn is_empty(value: &[&str]) -> bool {
+    matches!(value, ["nil"] | [_, _] | ["#", _, _])
+}
+
+/// The name of the exception that a checker threw. Jepsen stores it as a map or as a stack trace.
+fn find_exception<'a>(section: Map<'a>) -> Option<&'a str> {
+    let error = section.value(":error")?.iter();
+    let mut words = error.flat_map(|token| token.split(|c: char| !c.is_alphanumeric() && c != '.'));
+    words.find(|word| word.contains("Exception") || word.ends_with("Error"))
+}
+
 /// The problems Maelstrom found, one sentence per section of its results.
 fn problems(results: Map<'_>) -> Vec<String> {
     let mut problems = Vec::new();
-    if let Some(workload) = results.invalid_section(":workload") {
+    for (name, _) in results.entries() {
+        if let Some(exception) = results.invalid_section(name).and_then(find_exception) {
+            let name = name.trim_start_matches(':');
+            problems.push(format!(
+                "Maelstrom's {name} checker threw {exception}, so it reached no verdict"
+            ));
+        }
+    }
+    let workload = results.invalid_section(":workload");
+    if let Some(workload) = workload.filter(|it| find_exception(*it).is_none()) {
         let reasons: Vec<String> = REASONS
             .iter()
             .filter_map(|name| {
-                let value = workload.value(name)?;
-                let is_empty = matches!(value, ["nil"] | [_, _]);
+                let value = workload.value(name).filter(|value| !is_empty(value))?;
                 let value = value.join(" ").replace("( ", "(").replace(" )", ")");
-                let value = clip(&value);
-                (!is_empty).then(|| format!("{} {value}", name.trim_start_matches(':')))
+                Some(format!("{} {}", name.trim_start_matches(':'), clip(&value)))
             })
             .collect();
-        problems.push(format!("the workload check failed: {}", reasons.join(", ")));
+        problems.push(match reasons[..] {
+            [] => "the workload check failed; see results.edn".into(),
+            _ => format!("the workload check failed: {}", reasons.join(", ")),
+        });
     }
     let stats = results.invalid_section(":stats");
     let kinds = stats.and_then(|stats| stats.get(":by-f"));

@@ -77,8 +77,8 @@ fn failed_reader(line: &str) -> Option<&str> {
     )
 }
 
-/// Describes the nodes that Maelstrom stopped reading during the run, one sentence per reason.
-pub fn describe_unread_nodes(log: &str) -> Vec<String> {
+/// The nodes that Maelstrom stopped reading during the run, by reason.
+fn find_unread_nodes(log: &str) -> OrdMap<Reason<'_>, Vec<&str>> {
     let mut unread: OrdMap<Reason<'_>, Vec<&str>> = OrdMap::new();
     let mut is_shutting_down = false;
     let mut previous = "";
@@ -99,6 +99,16 @@ pub fn describe_unread_nodes(log: &str) -> Vec<String> {
         previous = line;
     }
     unread
+}
+
+/// Whether Maelstrom stopped reading a node because of a late reply.
+pub fn has_late_reply(log: &str) -> bool {
+    find_unread_nodes(log).contains_key(&Reason::LateReply)
+}
+
+/// Describes the nodes that Maelstrom stopped reading during the run, one sentence per reason.
+pub fn describe_unread_nodes(log: &str) -> Vec<String> {
+    find_unread_nodes(log)
         .into_iter()
         .map(|(reason, nodes)| {
             let mut names = nodes[..nodes.len().min(MAX_NAMED)].join(", ");

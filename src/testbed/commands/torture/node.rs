@@ -7,15 +7,15 @@ use std::time::Duration;
 use hubcast::collections::Sort;
 use hubcast::workload::Name;
 
-use super::plays::{Finding, MAX_NODES, Player, Symptom};
+use super::plays::{Finding, MAX_NODES, Player, Symptom, layout};
 use crate::commands::{handle_signals, job, print, stories::story_options};
-use crate::explain::causes::diagram::fill;
 use crate::report::store;
-use crate::report::summary::Layout;
 use crate::sim::nodes::program::Program;
 use crate::support::args::caller::{self, quote_path};
 use crate::support::failure::{Failure, FailureKind, with_path};
-use crate::support::terminal::{self, Style, paint};
+use crate::support::screen::{self, Part, Rank};
+use crate::support::terminal::{Style, fill, paint};
+use crate::support::words::list;
 use crate::torture::stories::{self, BuiltIn, SILENCE};
 
 /// How long a replay stays silent before its final reads, if the first attempt's reads were
@@ -37,6 +37,8 @@ enum Verdict {
     Broken(usize),
     /// The failure did not recur, and timing does not explain it.
     Unconfirmed,
+    /// The story failed only while the machine was too busy.
+    Delayed,
     /// The final reads were correct after a longer silence.
     Late,
     /// The only failures were timeouts, and they went away without latency.
@@ -50,7 +52,7 @@ enum Verdict {
 ///
 /// [`Failure`] if the workload has no stories, the program cannot be started, a file cannot be
 /// written, or a signal arrives.
-pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> {
+pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Result<bool, Failure> {
     let stories = workload.map_or(Vec::new(), stories::for_workload);
     let (Some(workload), Some(first)) = (workload, stories.first()) else {
         return Err(Failure::usage(
@@ -71,48 +73,58 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
     let bin = quote_path(program);
     let count = stories.chunk_by(|a, b| a.name == b.name).count();
     let name = workload.name();
-    print(&fill(&format!(
-        "Playing {count} {name} stories against {bin}"
-    )));
-    match torture(&player, &stories) {
+    let heading = fill(&format!("Playing {count} {name} stories against {bin}"));
+    print(&heading);
+    let mut parts = Vec::new();
+    let (verdict, has_passed) = match torture(&player, &stories, &mut parts) {
         Ok(Some((verdict, story, finding))) => {
             let file = choose_story_file(&dir, story.name, &stories);
             fs::write(&file, &story.parsed.text)
                 .map_err(with_path(&file))
                 .map_err(Failure::cannot_write)?;
-            print(&describe_story(story, &finding, &file, &bin));
-            print(&describe_verdict(verdict, story, &finding));
-            Ok(verdict >= Verdict::Late)
+            parts.extend(describe_story(story, &finding, &file, &bin, is_verbose));
+            (
+                describe_verdict(verdict, story, &finding),
+                verdict >= Verdict::Late,
+            )
         }
         Ok(None) => {
             let text = format!("{count} stories did not break {bin}");
-            print(&labeled(Style::Pass, "PASS", &text));
-            Ok(true)
+            print(&(screen::fit(&parts, 0, true) + &labeled(Style::Pass, "PASS", &text)));
+            return Ok(true);
         }
         Err(failure) if failure.node.is_some() => {
-            print(&format!("\n{}", Finding::abort(&failure).details));
-
-            print(&if failure.kind == FailureKind::NoReply {
+            parts.push(Rank::Verdict.of("\n"));
+            parts.extend(Finding::abort(&failure).evidence);
+            let verdict = if failure.kind == FailureKind::NoReply {
                 let text = "a story could not be played, because its setup timed out every time";
                 labeled(Style::Warning, "INCONCLUSIVE", text)
             } else {
                 labeled(Style::Fail, "FAIL", "a node failed during setup")
-            });
-            Ok(false)
+            };
+            (verdict, false)
         }
-        Err(failure) => Err(failure),
-    }
+        Err(failure) => return Err(failure),
+    };
+    parts.push(Rank::Verdict.of(verdict));
+    print(&screen::fit(
+        &parts,
+        screen::height(&heading) + 1,
+        is_verbose,
+    ));
+    Ok(has_passed)
 }
 
 /// Plays all stories, then replays those that failed, simplest first, until one fails again.
-/// Returns the story with the worst verdict, if any failed.
+/// Returns the story with the worst verdict, if any failed. Adds what it did to `parts`.
 fn torture<'a>(
     player: &Player<'_>,
     stories: &'a [BuiltIn],
+    parts: &mut Vec<Part>,
 ) -> Result<Option<(Verdict, &'a BuiltIn, Finding)>, Failure> {
     let mut findings = player.play_all("running", stories)?.into_iter();
     let (mut failed, mut warnings) = (Vec::new(), Vec::new());
-    print("\n");
+    parts.push(Rank::Verbose.of("\n"));
     for seeds in stories.chunk_by(|a, b| a.name == b.name) {
         let found: Vec<_> = seeds
             .iter()
@@ -136,13 +148,20 @@ fn torture<'a>(
         } else {
             ""
         };
-        print(&format!("  {name:<9}{class:<18}{result}{note}\n"));
+        parts.push(Rank::Verbose.of(format!("  {name:<9}{class:<18}{result}{note}\n")));
         found.order_by_key(|(_, finding)| finding.symptom as u8);
         failed.extend(found.into_iter().next());
     }
+    // A race shows up in story after story.
+    warnings.dedup_by(|(_, a), (_, b)| a.is_race && b.is_race);
     for (story, finding) in warnings {
         let text = format!("in '{}', {}", story.name, finding.summary);
-        print(&labeled(Style::Warning, "warning", &text));
+        parts.push(Rank::Detail.of(labeled(Style::Warning, "warning", &text)));
+    }
+    if !failed.is_empty() {
+        // The replays take a while, so say this now.
+        let names = list(failed.iter().map(|(story, _)| story.name));
+        print(&format!("Replaying what failed: {names}\n"));
     }
     let mut results = Vec::new();
     for (story, finding) in failed {
@@ -155,23 +174,25 @@ fn torture<'a>(
             Symptom::Timeouts => (story.without_latency(), ", without latency".into()),
             _ => (story.clone(), String::new()),
         };
-        let (count, space) = (
-            count_replays(story),
-            if results.is_empty() { "\n" } else { "" },
-        );
-        print(&format!(
-            "{space}Replaying '{}' {count} times{change}\n",
-            story.name
-        ));
-        let failures = player
-            .play_all("replay", &vec![replay; count])?
-            .iter()
-            .flatten()
-            .filter(|each| each.symptom != Symptom::Warning)
-            .count();
+        let count = count_replays(story);
+        let text = format!("\nReplayed '{}' {count} times{change}\n", story.name);
+        parts.push(Rank::Verbose.of(text));
+        let replays = player.play_all("replay", &vec![replay; count])?;
+        let mut replays: Vec<Finding> = replays.into_iter().flatten().collect();
+        replays.retain(|it| it.symptom != Symptom::Warning);
+        let delayed = replays
+            .extract_if(.., |it| it.symptom == Symptom::Delayed)
+            .last();
+        let failures = replays.len();
+        let finding = match (finding.symptom, replays.pop()) {
+            (Symptom::Delayed, Some(clean)) => clean,
+            (Symptom::WrongReply, _) | (_, Some(_)) => finding,
+            (_, None) => delayed.unwrap_or(finding),
+        };
         let verdict = match (failures, finding.symptom) {
             (0, Symptom::Incomplete) => Verdict::Late,
             (0, Symptom::Timeouts) => Verdict::Slow,
+            (0, Symptom::Delayed) => Verdict::Delayed,
             (0, Symptom::Abort | Symptom::Other) => Verdict::Unconfirmed,
             _ => Verdict::Broken(failures),
         };
@@ -188,25 +209,29 @@ fn count_replays(story: &BuiltIn) -> usize {
     (MAX_NODES / story.parsed.nodes).min(MAX_REPLAYS)
 }
 
-/// Lists the story, what happened, and the commands to replay it from `file`.
-fn describe_story(story: &BuiltIn, finding: &Finding, file: &Path, bin: &str) -> String {
-    let listing: String = story
-        .parsed
-        .text
-        .lines()
-        .map(|line| format!("  {line}\n"))
-        .collect();
-    let details = match finding.details.trim_end() {
-        "" => String::new(),
-        details => format!("{details}\n\n"),
-    };
-    let file = quote_path(file);
-    let hubcast = caller::adapt_text("./run.sh");
-    format!(
-        "\n{listing}\n{details}To run this story again, or step through it in your browser:\n  \
-         {hubcast} trace {file} --bin {bin}\n  \
-         {hubcast} play --story {file} --bin {bin}\n"
-    )
+/// What happened, and the commands to replay the story from `file`.
+fn describe_story(
+    story: &BuiltIn,
+    finding: &Finding,
+    file: &Path,
+    bin: &str,
+    is_verbose: bool,
+) -> Vec<Part> {
+    let lines = story.parsed.text.lines();
+    let listing: String = lines.map(|line| format!("  {line}\n")).collect();
+    let mut parts = vec![
+        Rank::Verbose.of(format!("\n{listing}")),
+        Rank::Verdict.of("\n"),
+    ];
+    if is_verbose && !finding.trace.is_empty() {
+        parts.push(Rank::Verbose.of(&finding.trace));
+    } else {
+        parts.extend_from_slice(&finding.evidence);
+    }
+    let (hubcast, file) = (caller::adapt_text("./run.sh"), quote_path(file));
+    parts.push(Rank::Verdict.of(format!("rerun:  {hubcast} trace {file} --bin {bin}\n")));
+    parts.push(Rank::Detail.of(format!("watch:  {hubcast} play {file} --bin {bin}\n")));
+    parts
 }
 
 fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> String {
@@ -221,18 +246,10 @@ fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> Str
     let (short, long) = (SILENCE.as_secs(), LONG_SILENCE.as_secs());
     match verdict {
         Verdict::Broken(count) => {
-            let mut text = match count {
+            let text = match count {
                 0 => format!("{what}. All {replays} replays passed, so suspect a race."),
                 _ => format!("{what}. It failed again in {count} of {replays} replays."),
             };
-            let is_slow = story.parsed.latency >= Duration::from_millis(100);
-            if is_slow
-                && story.parsed.workload == Name::Broadcast
-                && finding.symptom == Symptom::Incomplete
-            {
-                text += " This story has 100 ms of latency, which among the challenges only 3d and \
-                         3e have.";
-            }
             labeled(Style::Fail, "FAIL", &text)
         }
         Verdict::Unconfirmed => {
@@ -242,6 +259,7 @@ fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> Str
             );
             labeled(Style::Warning, "INCONCLUSIVE", &text)
         }
+        Verdict::Delayed => labeled(Style::Warning, "INCONCLUSIVE", &format!("{what}.")),
         Verdict::Slow => {
             let text = format!(
                 "{what}. No answer was wrong, and without the story's {} ms of latency all {replays} \
@@ -262,12 +280,7 @@ fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> Str
 
 /// The verdict line, preceded by a blank line.
 fn labeled(style: Style, label: &str, text: &str) -> String {
-    let layout = Layout {
-        width: terminal::width(),
-        is_colored: terminal::is_colored(),
-        is_verbose: false,
-    };
-    format!("\n{}", layout.labeled(style, label, text))
+    format!("\n{}", layout().labeled(style, label, text))
 }
 
 /// Where to save a story: `<name>.story`, or a numbered file if the user has edited that one.

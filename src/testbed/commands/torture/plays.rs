@@ -13,17 +13,18 @@ use hubcast::workload::Name;
 
 use crate::commands::{job, stories::find_failed_item, stories::story_options};
 use crate::explain::ExplainedRun;
-use crate::explain::causes::diagram::fill;
-use crate::explain::causes::{self, ending};
+use crate::explain::causes::{self, Cause, ending};
 use crate::explain::transcript::findings;
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::reader::{Files, Operation, Recorded};
 use crate::recording::writer::Recording;
+use crate::report::summary::{Brief, Layout};
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::signals;
 use crate::sim::nodes::stalls::suspended_time;
 use crate::support::failure::Failure;
+use crate::support::screen::{self, Part, Rank};
 use crate::support::terminal;
 use crate::torture::stories::BuiltIn;
 use crate::workloads::errors::find_error;
@@ -33,8 +34,8 @@ use crate::workloads::{AnomalyKind, Rule};
 pub const MAX_NODES: usize = 45;
 
 /// How many times to start a story before giving up on a node that fails during setup. A busy
-/// machine can delay the reply to `init`, which is not the node's fault. A story that fails after
-/// the testbed was suspended is also retried.
+/// machine can delay the reply to `init`, which is not the node's fault. A story that the
+/// machine has [delayed](Symptom::Delayed) is also retried.
 const MAX_ATTEMPTS: usize = 3;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -44,8 +45,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub struct Finding {
     /// What went wrong, in one sentence.
     pub summary: String,
-    /// The trace of a value that went wrong, or the details of a crash. May be empty.
-    pub details: String,
+    /// The messages behind it, or the details of a crash.
+    pub evidence: Vec<Part>,
+    /// The same with a diagram and nothing left out. May be empty.
+    pub trace: String,
+    /// Whether it is a warning about a data race.
+    pub is_race: bool,
     pub symptom: Symptom,
     /// Whether the story's fault dropped any message.
     pub had_fault: bool,
@@ -64,6 +69,8 @@ pub enum Symptom {
     Abort,
     /// A definite error, or anything else.
     Other,
+    /// Replies or values were missing, but the machine was too busy to tell why.
+    Delayed,
     /// Something that is allowed, but probably not intended.
     Warning,
 }
@@ -196,8 +203,10 @@ impl Player<'_> {
             match ended {
                 Ok(result) => {
                     let finding = check(story, &result, dir)?;
-                    let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
-                    if finding.is_none() || !was_suspended || attempts == MAX_ATTEMPTS {
+                    let is_delayed = finding
+                        .as_ref()
+                        .is_some_and(|it| it.symptom == Symptom::Delayed);
+                    if !is_delayed || attempts == MAX_ATTEMPTS {
                         return Ok(finding);
                     }
                 }
@@ -215,55 +224,79 @@ impl Player<'_> {
 impl Finding {
     /// The finding for a node that ended the story early, for example by crashing.
     pub fn abort(failure: &Failure) -> Finding {
-        // Indented lines are the node's stderr.
-        let wrap = |line: &str| {
-            if line.starts_with(' ') {
-                format!("{line}\n")
-            } else {
-                fill(line)
-            }
-        };
+        let layout = layout();
+        let (reason, mut evidence) = Brief::split_abort(failure, layout);
+        evidence.insert(0, Rank::Cause.of(layout.sentence(reason)));
+        let summary = format!("n{} aborted the story", failure.node.unwrap_or_default());
         Finding {
-            summary: format!("n{} aborted the story", failure.node.unwrap_or_default()),
-            details: failure.text.lines().map(wrap).collect(),
-            symptom: Symptom::Abort,
+            evidence,
+            ..Finding::new(Symptom::Abort, summary)
+        }
+    }
+
+    fn new(symptom: Symptom, summary: String) -> Finding {
+        Finding {
+            summary,
+            evidence: Vec::new(),
+            trace: String::new(),
+            is_race: false,
+            symptom,
             had_fault: true,
         }
+    }
+}
+
+pub fn layout() -> Layout {
+    Layout {
+        width: terminal::width(),
+        is_colored: terminal::is_colored(),
+        is_verbose: false,
     }
 }
 
 /// Checks the recording of a story as `expect all` does.
 fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Finding>, Failure> {
     let files = Files::read(dir).map_err(Failure::new)?;
-    let run = files.parse();
+    let mut run = files.parse();
     let problems = ending::check_ending(&story.parsed, &run, findings(result)).problems;
-    let had_fault = ending::had_fault(&run);
     if problems.is_empty() {
-        return Ok(ending::find_stale_commit(&run).map(|summary| Finding {
-            summary,
-            details: String::new(),
-            symptom: Symptom::Warning,
-            had_fault,
+        let race = result.describe_race();
+        let is_race = race.is_some();
+        let warning = race.or_else(|| ending::find_stale_commit(&run));
+        return Ok(warning.map(|it| Finding {
+            is_race,
+            ..Finding::new(Symptom::Warning, it)
         }));
     }
-    let trace = causes::explain(&run, find_failed_item(result, &run).as_deref());
+    let symptom = find_symptom(story, result, &run);
+    let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
+    if symptom != Symptom::WrongReply && (was_suspended || result.was_delayed()) {
+        return Ok(Some(Finding::new(
+            Symptom::Delayed,
+            result.describe_delay(),
+        )));
+    }
+    let (item, layout) = (find_failed_item(result, &run), layout());
+    let explain = |run: &Recorded<'_>| causes::explain(run, item.as_deref()).ok();
+    let stderr = result.quote_stderr(layout);
+    let mut trace = explain(&run).map_or(String::new(), |trace| trace.text(&run));
+    trace.extend(stderr.iter().map(|part| part.text.as_str()));
+    run.timeline_lines = Some(screen::TIMELINE_LINES);
+    let mut evidence = explain(&run).map_or(Vec::new(), |explanation| {
+        let cause = Cause::new(explanation, "");
+        let sentence = Rank::Cause.of(layout.paragraph(2, 2, &cause.to_string()));
+        result.show_cause(&cause, Some(sentence), layout)
+    });
+    evidence.extend(stderr);
     Ok(Some(Finding {
-        summary: problems.join("; "),
-        details: trace.map_or(String::new(), |trace| trace.text(&run)),
-        symptom: find_symptom(story, result, &run),
-        had_fault,
+        evidence,
+        trace,
+        had_fault: ending::had_fault(&run),
+        ..Finding::new(symptom, problems.join("; "))
     }))
 }
 
 fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> Symptom {
-    use AnomalyKind::{LostValue, NothingStable, UnpolledMessage, UnseenMessage, WrongSum};
-    const ABSENCES: [AnomalyKind; 5] = [
-        LostValue,
-        WrongSum,
-        UnseenMessage,
-        UnpolledMessage,
-        NothingStable,
-    ];
     let is_definite = |operation: &Operation<'_>| {
         operation
             .answer
@@ -274,7 +307,10 @@ fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> S
     };
     let has_wrong_read = ending::has_wrong_read(run);
     let anomalies = result.verdict.problems.anomalies(&[Rule::Maelstrom]);
-    if anomalies.iter().any(|(kind, _)| !ABSENCES.contains(kind)) {
+    if anomalies
+        .iter()
+        .any(|(kind, _)| !AnomalyKind::ABSENCES.contains(kind))
+    {
         Symptom::WrongReply
     } else if has_wrong_read && ending::may_be_late(&story.parsed, run) {
         Symptom::Incomplete

@@ -4,11 +4,10 @@ use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::json::Json;
 
 use super::Explanation;
-use super::text::shorten;
+use super::text::shorten_to;
 use super::timeline::{Exchanges, Focus};
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::support::words::plural;
-use crate::support::words::{list, seconds};
+use crate::support::words::{list, plural, seconds};
 
 /// The item name that selects these operations in `trace`.
 pub const ITEM: &str = "errors";
@@ -76,6 +75,7 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
         title: "unsuccessful operations".into(),
         nodes: first.node.into_iter().collect(),
         failure: Some("did not succeed"),
+        is_hang: *reason == Reason::Timeout,
         conclusion: facts.join(" "),
         ..evidence
     })
@@ -101,7 +101,9 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
             let exchange = run.find_exchange(operations[0]);
             let text = exchange
                 .and_then(|(_, reply)| reply?.body.get("text")?.as_str())
-                .map_or(String::new(), |text| format!(" (\"{}\")", shorten(text)));
+                .map_or(String::new(), |text| {
+                    format!(" (\"{}\")", shorten_to(text, 60))
+                });
             &format!("got error {code}{text}")
         }
     };
@@ -120,7 +122,7 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
     format!("{count} of {total} {kinds} requests to {nodes} {what}{partitions}.")
 }
 
-/// Says how many of these operations overlapped a partition; empty if the run had none.
+/// Says how many of these operations began during a partition; empty if the run had none.
 fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> String {
     if run.partitions.is_empty() {
         return String::new();
@@ -128,14 +130,14 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
     let during: Vec<usize> = operations
         .iter()
         .filter_map(|operation| {
-            let (begun, ended) = (operation.begun.time, operation.ended?.time);
+            let begun = operation.begun.time;
             run.partitions
                 .iter()
-                .position(|each| each.start <= ended && each.end.is_none_or(|end| begun <= end))
+                .position(|each| each.start <= begun && each.end.is_none_or(|end| begun <= end))
         })
         .collect();
     let Some(first) = during.first().map(|index| run.partitions[*index]) else {
-        return ", none during a partition".into();
+        return ", none sent during a partition".into();
     };
     let share = if during.len() == operations.len() {
         "all".into()
@@ -150,5 +152,5 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
         seconds(first.start),
         first.end.map_or("the end".into(), seconds),
     );
-    format!(", {share} during {which} from {start} to {end}")
+    format!(", {share} sent during {which} from {start} to {end}")
 }

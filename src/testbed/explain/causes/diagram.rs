@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use hubcast::time::Instant;
 
-use crate::support::terminal::{self, Style};
+use crate::support::terminal::{self, Style, wrap};
 
 /// The width of a lane, in columns.
 pub const LANE: usize = 5;
@@ -146,11 +146,6 @@ fn draw_row(margin: &str, lanes: usize, words: &str, tone: Tone) -> String {
         .collect()
 }
 
-/// Wraps a paragraph to the terminal's width, and ends each line with a newline.
-pub fn fill(text: &str) -> String {
-    wrap(&terminal::strip_controls(text), terminal::width()).join("\n") + "\n"
-}
-
 /// Whether an arrow runs from the first mark to the others.
 fn has_arrow(marks: &[(usize, char)]) -> bool {
     marks.iter().any(|(_, mark)| *mark != marks[0].1)
@@ -185,21 +180,6 @@ fn draw_marks(lanes: usize, marks: &[(usize, char)]) -> String {
         cells[lane * LANE] = if is_drawn { *mark } else { '|' };
     }
     cells.into_iter().collect()
-}
-
-/// Wraps `text` at spaces into lines of at most `width` characters.
-pub fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split(' ') {
-        let line = lines.last_mut().expect("there is always a line");
-        if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > width {
-            lines.push(word.into());
-        } else {
-            let space = if line.is_empty() { "" } else { " " };
-            *line += &format!("{space}{word}");
-        }
-    }
-    lines
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use hubcast::workload::Name;
 
 use super::kafka;
 use super::replay::replay;
-use super::timeline::Exchanges;
+use super::timeline::{Exchanges, Focus, shorten_json};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::sim::story::{KEY, Story};
 use crate::support::words::{duration, list, plural, seconds};
@@ -121,11 +121,7 @@ pub fn find_stale_commit(run: &Recorded<'_>) -> Option<String> {
 /// Whether the final reads might have passed given more time: nothing was double-counted or
 /// overwritten, and the nodes are exchanging messages.
 pub fn may_be_late(story: &Story, run: &Recorded<'_>) -> bool {
-    let sums = replay(run, Consistency::default()).sums;
-    let is_too_high = sums.is_some_and(|sums| {
-        let highest = sums.ranges.last().map(|(_, high)| high);
-        story.workload == Name::GCounter && sums.final_reads.iter().max() > highest
-    });
+    let is_too_high = replay(run, Consistency::default()).has_excess_sum(story.workload);
     let exchanges = Exchanges::new(run);
     let ledger = exchanges.ledger();
     let has_lost_update = ledger.calls.values().any(|calls| {
@@ -144,7 +140,8 @@ pub fn has_wrong_read(run: &Recorded<'_>) -> bool {
     let sums = replay(run, Consistency::default()).sums;
     let ranges = sums.as_ref().map_or(&[][..], |sums| &sums.ranges);
     (0..run.nodes.len())
-        .any(|node| find_defect(run, node, ranges).is_some_and(|defect| defect != Defect::NoReply))
+        .filter_map(|node| find_defect(run, node, ranges))
+        .any(|defect| !matches!(defect, Defect::Failed(_)))
 }
 
 fn is_down(run: &Recorded<'_>, node: usize) -> bool {
@@ -154,7 +151,8 @@ fn is_down(run: &Recorded<'_>, node: usize) -> bool {
 /// What is wrong with a node's final read.
 #[derive(PartialEq)]
 enum Defect {
-    NoReply,
+    /// It did not succeed, for [this reason](describe_failure).
+    Failed(String),
     WrongSum(i64),
     /// These items are missing.
     Missing(Vec<i64>),
@@ -177,10 +175,7 @@ pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
     }
     let expected = sums.as_ref().map_or(0, |sums| sums.acknowledged);
     let describe = |(defect, nodes): &(Defect, Vec<usize>)| match defect {
-        Defect::NoReply if nodes.len() == 1 => {
-            format!("{} did not reply to its final read", run.names(nodes))
-        }
-        Defect::NoReply => format!("{} did not reply to their final reads", run.names(nodes)),
+        Defect::Failed(why) => format!("the final read of {} {why}", run.names(nodes)),
         Defect::WrongSum(sum) => {
             format!("{} returned {sum} instead of {expected}", run.names(nodes))
         }
@@ -217,47 +212,60 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
     // Only the final read counts: the node may have lost data since an earlier one.
     let last = run.operations.iter().rfind(|each| each.node == Some(node));
     let succeeded = last.filter(|each| each.outcome == Outcome::Ok);
+    let failed = |read| Some(Defect::Failed(describe_failure(run, read)));
     match run.workload() {
         Some(Name::GCounter) => {
             match succeeded.and_then(|each| each.answer.get("value")?.as_int()) {
                 Some(sum) if sums.iter().any(|&(low, high)| (low..=high).contains(&sum)) => None,
                 Some(sum) => Some(Defect::WrongSum(sum)),
-                None => Some(Defect::NoReply),
+                None => failed(last),
             }
         }
         Some(Name::Kafka) => {
-            let (shown, has_failed) = find_final_polls(run, node);
+            let (shown, failure) = find_final_polls(run, node);
             let missing = check_missing("send", "msg", &|message| shown.contains(&message));
-            let is_unanswered = has_failed && (missing.is_some() || shown.is_empty());
-            if is_unanswered {
-                Some(Defect::NoReply)
-            } else {
-                missing
+            match failure {
+                Some(_) if missing.is_some() || shown.is_empty() => failed(failure),
+                _ => missing,
             }
         }
         _ => match succeeded.and_then(|read| read.shown.as_ref()) {
             Some(shown) => check_missing("broadcast", "value", &|value| shown.contains(value)),
-            None => Some(Defect::NoReply),
+            None => failed(last),
         },
     }
 }
 
-/// The messages in a node's final polls, and whether any of those polls failed. After a client
+/// Says what became of an unsuccessful operation: "got no reply", or "got the reply {...}".
+pub fn describe_failure(run: &Recorded<'_>, operation: Option<&Operation<'_>>) -> String {
+    let Some(reply) = operation.and_then(|it| run.find_exchange(it)?.1) else {
+        return "got no reply".into();
+    };
+    let fields = reply.body.as_object().unwrap_or_default().iter();
+    let fields = fields.filter(|(name, _)| !["in_reply_to", "msg_id"].contains(&&**name));
+    let body = Json::Object(fields.cloned().collect());
+    format!("got the reply {}", shorten_json(&body, &Focus::default()))
+}
+
+/// The messages in a node's final polls, and the first of those polls that failed. After a client
 /// crash, polling restarts from the first message.
-fn find_final_polls(run: &Recorded<'_>, node: usize) -> (Vec<i64>, bool) {
-    let (mut shown, mut has_failed) = (Vec::new(), false);
+fn find_final_polls<'a>(
+    run: &'a Recorded<'a>,
+    node: usize,
+) -> (Vec<i64>, Option<&'a Operation<'a>>) {
+    let (mut shown, mut failure) = (Vec::new(), None);
     let is_own = |each: &&Operation<'_>| each.client % run.nodes.len() == node;
     for operation in run.operations.iter().filter(is_own) {
         match operation.kind.as_str() {
-            "crash" => (shown, has_failed) = (Vec::new(), false),
+            "crash" => (shown, failure) = (Vec::new(), None),
             "poll" => {
                 shown.extend(read_messages(operation));
-                has_failed |= operation.outcome != Outcome::Ok;
+                failure = failure.or((operation.outcome != Outcome::Ok).then_some(operation));
             }
             _ => {}
         }
     }
-    (shown, has_failed)
+    (shown, failure)
 }
 
 /// The messages that a poll returned.

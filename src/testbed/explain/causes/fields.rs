@@ -78,8 +78,8 @@ pub struct Carriers {
     pub by_item: ItemIndex,
     /// Like `by_item`, but also includes messages that only mention an item.
     pub mentions: ItemIndex,
-    /// The names of the fields that carry items; empty if none were found.
-    pub fields: Vec<String>,
+    /// The message types with fields that carry items; empty if none were found.
+    pub kinds: OrdSet<String>,
     /// How many items in final reads never arrived in a known field.
     pub unexplained: usize,
 }
@@ -101,6 +101,8 @@ pub fn find_carriers(run: &Recorded<'_>, items: &[Item], reads: &[Read]) -> Carr
 struct Field {
     /// Its path, starting with the message type.
     name: String,
+    /// The field that stands for its message type.
+    kind: usize,
     /// Whether any message with this field arrived.
     has_arrived: bool,
     /// Nested fields, by their last path segment.
@@ -287,6 +289,11 @@ impl<'a> Search<'a> {
         let dot = if parent > 0 && is_member { "." } else { "" };
         self.fields.push(Field {
             name: format!("{}{dot}{name}", self.fields[parent].name),
+            kind: if parent == 0 {
+                child
+            } else {
+                self.fields[parent].kind
+            },
             ..Field::default()
         });
         self.fields[parent].children.insert(name.into(), child);
@@ -599,7 +606,7 @@ impl<'a> Search<'a> {
         received
     }
 
-    /// Rule 4. With many items, message types with no chosen field keep all their candidates.
+    /// Rule 4. Message types with no chosen field keep their plausible candidates.
     fn keep_fewest(&mut self) {
         let mut remaining = self.received_items();
         let candidates = self.candidates();
@@ -632,12 +639,13 @@ impl<'a> Search<'a> {
             chosen.insert(*best);
             remaining.retain(|item| !delivered[best].contains(item));
         }
-        let kind = |field: usize| self.fields[field].name.split('.').next().map(String::from);
+        let kind = |field: usize| self.fields[field].kind;
         let kinds: OrdSet<_> = chosen.iter().map(|field| kind(*field)).collect();
         let has_many = self.items.len() > 12;
         let mut removed = candidates;
         removed.retain(|field| {
-            !chosen.contains(field) && (!has_many || kinds.contains(&kind(*field)))
+            let is_plausible = has_many || self.fields[*field].is_mention;
+            !chosen.contains(field) && (!is_plausible || kinds.contains(&kind(*field)))
         });
         self.remove(&removed);
     }
@@ -682,7 +690,7 @@ impl<'a> Search<'a> {
         Carriers {
             by_item: self.find_messages(|field| field.is_candidate),
             mentions: self.find_messages(|field| field.is_candidate || field.is_mention),
-            fields: fields.map(|field| field.name.clone()).collect(),
+            kinds: fields.map(|it| self.fields[it.kind].name.clone()).collect(),
             unexplained,
         }
     }

@@ -7,7 +7,6 @@
 //!
 //! | file | content |
 //! |---|---|
-//! | [`errors`] | errors in the nodes' logs |
 //! | [`fields`] | the fields of an unknown protocol that carry items |
 //! | [`item_index`] | the messages that carry each item |
 //! | [`ending`] | a story's end state |
@@ -23,7 +22,6 @@
 pub mod availability;
 pub mod diagram;
 pub mod ending;
-mod errors;
 mod fields;
 mod item_index;
 mod operation;
@@ -32,7 +30,7 @@ mod set;
 pub use set::breakdown::MessageBreakdown;
 pub use set::flights;
 #[cfg(test)]
-mod tests;
+pub mod tests;
 mod text;
 pub mod timeline;
 mod unanswered;
@@ -75,11 +73,14 @@ pub struct Explanation {
     pub nodes: Vec<usize>,
     /// The last sentence: the cause, or how the item reached all nodes.
     pub conclusion: String,
-    /// Notes on omissions and whole-run totals, each a complete sentence.
+    /// As in a [`Timeline`].
     pub facts: Vec<String>,
+    pub specific_facts: usize,
     /// The kind of failure, as a verb phrase: "was dropped and not sent again". Items are grouped
     /// by it. `None` if nothing is wrong or no cause was found.
     pub failure: Option<&'static str>,
+    /// Whether the failure is that requests timed out.
+    pub is_hang: bool,
 }
 
 /// The cause of a failed run.
@@ -89,11 +90,14 @@ pub struct Cause {
     pub count: usize,
     /// A suffix for the title that describes the other items; empty if there are none.
     pub others: String,
-    /// The first such item. The next three fields come from its [`Explanation`].
+    /// The first such item. The next four fields come from its [`Explanation`].
     pub item: String,
     pub title: String,
     pub failure: &'static str,
     pub why: String,
+    pub is_hang: bool,
+    /// The first of the [`Explanation::nodes`].
+    pub node: Option<usize>,
     kind: CauseKind,
     /// The command that traces this item, quoted for the shell.
     pub command: String,
@@ -202,10 +206,8 @@ pub fn explain_each<'a>(
 
 /// Explains each node that stopped replying. The item is the node's name.
 pub fn silent_nodes(run: &Recorded<'_>) -> Vec<Explanation> {
-    unanswered::find_silences(run)
-        .into_iter()
-        .map(|silence| silence.explanation)
-        .collect()
+    let silences = unanswered::find_silences(run).into_iter();
+    silences.map(|silence| silence.explanation).collect()
 }
 
 /// The causes of a failed run: unresponsive nodes first, then the most frequent item failures.
@@ -299,7 +301,7 @@ fn group_by_failure(
 }
 
 impl Cause {
-    fn new(explanation: Explanation, command: &str) -> Cause {
+    pub fn new(explanation: Explanation, command: &str) -> Cause {
         let (kind, failure) = match explanation.failure {
             Some(failure) => (CauseKind::Observed, failure),
             None => (CauseKind::Unknown, UNKNOWN),
@@ -309,12 +311,19 @@ impl Cause {
             others: String::new(),
             timeline: Some(explanation.timeline()),
             command: format!("{command} {}", quote(&explanation.item)),
+            is_hang: explanation.is_hang,
+            node: explanation.nodes.first().copied(),
             item: explanation.item,
             title: explanation.title,
             failure,
             why: explanation.conclusion,
             kind,
         }
+    }
+
+    /// Whether the testbed stopped reading a node, which may explain every later problem.
+    pub fn is_about_ignored_node(&self) -> bool {
+        self.failure == unanswered::IGNORED
     }
 
     fn is_known(&self) -> bool {

@@ -3,15 +3,16 @@
 use std::time::Duration;
 
 use hubcast::collections::{OrdMap, OrdSet, Sort};
+use hubcast::message::clip;
 use hubcast::time::Instant;
 
 use super::Explanation;
 use super::diagram::{self, Sentence, Tone};
 use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
 use crate::recording::reader::{LogLine, Recorded};
-use crate::sim::nodes::is_echo;
-use crate::support::words::plural;
-use crate::support::words::{duration, list, seconds};
+use crate::sim::nodes::{diagnosis::is_fatal, is_echo};
+use crate::support::terminal;
+use crate::support::words::{duration, list, plural, seconds};
 
 /// The maximum number of lanes in a diagram.
 const MAX_LANES: usize = 9;
@@ -23,20 +24,21 @@ const MAX_LOG_LINES: usize = 6;
 /// The maximum length of a quoted log line, in characters.
 const MAX_LOG_LINE: usize = 110;
 
-/// The maximum length of a quoted payload, in characters.
-const MAX_PAYLOAD: usize = 60;
-
 /// How long after an event a log line still counts as related.
 const LOG_WINDOW: Duration = Duration::from_millis(60);
+
+/// How long after an event to keep looking for a logged error.
+const ERROR_WINDOW: Duration = Duration::from_millis(500);
 
 impl Explanation {
     /// Builds an explanation from a timeline. The caller fills in the item and conclusion.
     pub(super) fn around(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Explanation {
-        let Timeline { rows, facts } = Timeline::around(exchanges, focus);
+        let timeline = Timeline::around(exchanges, focus);
         Explanation {
-            sentences: rows,
+            sentences: timeline.rows,
             nodes: focus.nodes().collect(),
-            facts,
+            facts: timeline.facts,
+            specific_facts: timeline.specific_facts,
             ..Explanation::default()
         }
     }
@@ -75,22 +77,18 @@ impl Explanation {
             text += &format!("{:>11}({hidden} at the other nodes)\n", "");
         }
         text += &if self.conclusion.starts_with(&format!("{} ", self.title)) {
-            diagram::fill(&self.conclusion)
+            terminal::fill(&self.conclusion)
         } else {
-            diagram::fill(&format!("{}: {}", self.title, self.conclusion))
+            terminal::fill(&format!("{}: {}", self.title, self.conclusion))
         };
-        text.extend(self.facts.iter().map(|fact| diagram::fill(fact)));
+        text.extend(self.facts.iter().map(|fact| terminal::fill(fact)));
         text
     }
 
     /// The conclusion and the facts, as one paragraph.
     pub fn paragraph(&self) -> String {
-        [&self.conclusion]
-            .into_iter()
-            .chain(&self.facts)
-            .map(String::as_str)
-            .collect::<Vec<_>>()
-            .join(" ")
+        let facts = self.facts.iter();
+        facts.fold(self.conclusion.clone(), |text, fact| text + " " + fact)
     }
 
     /// The events as a short timeline. If there are too many, only the key nodes' events are kept.
@@ -108,7 +106,11 @@ impl Explanation {
             let hidden = self.sentences.len() - rows.len();
             facts.push(format!("Not shown: {}.", plural(hidden, "other event")));
         }
-        Timeline { rows, facts }
+        Timeline {
+            rows,
+            facts,
+            specific_facts: self.specific_facts,
+        }
     }
 
     /// The nodes marked in the sentences.
@@ -203,6 +205,19 @@ impl Recorded<'_> {
         format!("{} {verb}", self.names(nodes))
     }
 
+    /// Describes the first fatal error that a node logged during or just after this period, if any.
+    pub(super) fn describe_error(&self, node: usize, [from, to]: [Instant; 2]) -> String {
+        let is_near = |line: &&LogLine| from <= line.at && line.at <= to + ERROR_WINDOW;
+        let log = self.read_log(node).iter().filter(is_near);
+        // A line that ends in a colon only introduces the error.
+        let errors = log.filter(|line| is_fatal(&line.text));
+        let Some(line) = errors.min_by_key(|line| line.text.ends_with(':')) else {
+            return String::new();
+        };
+        let (name, text) = (&self.nodes[node], clip(line.text.trim()));
+        format!(" At {}, {name} logged: {text}", seconds(line.at))
+    }
+
     /// Describes any interference by the testbed or the host, one paragraph each.
     pub fn describe_interference(&self) -> String {
         let describe = |unread| self.describe_unread(unread);
@@ -226,7 +241,7 @@ impl Recorded<'_> {
         if self.is_truncated {
             notes.push("The recording is incomplete: the end of the run is missing.".into());
         }
-        notes.iter().map(|note| diagram::fill(note)).collect()
+        notes.iter().map(|note| terminal::fill(note)).collect()
     }
 
     fn describe_log_line(&self, node: usize, line: &LogLine) -> Sentence {
@@ -262,12 +277,8 @@ impl Recorded<'_> {
     }
 }
 
-/// Shortens a message's payload for use in a sentence.
-pub(super) fn shorten(text: &str) -> String {
-    shorten_to(text, MAX_PAYLOAD)
-}
-
-fn shorten_to(text: &str, length: usize) -> String {
+/// Cuts off text that is longer than `length` characters.
+pub(super) fn shorten_to(text: &str, length: usize) -> String {
     match text.char_indices().nth(length) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text.to_owned(),

@@ -17,8 +17,7 @@ use super::diagram::Sentence;
 use super::timeline::{Exchanges, Focus, count_kinds};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded, Unread};
-use crate::support::words::plural;
-use crate::support::words::{duration, seconds};
+use crate::support::words::{duration, plural, seconds};
 use crate::workloads::Mark;
 
 /// How many requests must go unanswered before a node is reported.
@@ -30,11 +29,19 @@ const MIN_SHARE: f64 = 0.2;
 /// A pause or stall this long is more than scheduling noise.
 const LONG_DELAY: Duration = Duration::from_secs(1);
 
+/// The start of the [`Explanation::failure`] for a hang.
+const NO_ANSWER: &str = "got no answer";
+
+/// The failure of a node whose output was ignored.
+pub const IGNORED: &str = "were cut off when the testbed stopped reading the node";
+
 /// A node whose replies are wrong, missing or ignored.
 #[derive(Debug)]
 pub struct Silence {
     /// Whether it could account for every later failure.
     pub is_total: bool,
+    /// When the trouble began.
+    since: Option<Mark>,
     /// The evidence. Its item is the node's name.
     pub explanation: Explanation,
 }
@@ -85,7 +92,7 @@ pub fn find_silences(run: &Recorded<'_>) -> Vec<Silence> {
         let explain = |unread: &Unread| requests(unread.node).explain_unread(unread);
         run.unread.iter().map(explain).collect()
     };
-    silences.order_by_key(|silence| silence.explanation.sentences.first().map(|first| first.at));
+    silences.order_by_key(|silence| silence.since);
     silences
 }
 
@@ -236,11 +243,13 @@ impl<'a> Requests<'a> {
             title: format!("requests to {}", self.name),
             nodes: vec![self.node],
             failure: Some(failure),
+            is_hang: failure.starts_with(NO_ANSWER),
             conclusion,
             ..Explanation::around(exchanges, &focus)
         };
         Silence {
             is_total: true,
+            since: self.open().next().map(|first| first.message.sent),
             explanation,
         }
     }
@@ -263,9 +272,8 @@ impl<'a> Requests<'a> {
                 |each: &&Request<'_>| request.is_some_and(|late| late.id == each.message.id);
             let request = self.all.iter().find(is_late);
             let text = self.run.describe_unread(unread)
-                + ". Timeouts and lost data after that point may just be consequences.";
-            let failure = "were cut off when the testbed stopped reading the node";
-            self.report(failure, text, request.as_slice(), reply)
+                + ". Later timeouts and losses may just be consequences.";
+            self.report(IGNORED, text, request.as_slice(), reply)
         };
         let stop = Sentence::fault(
             at,
@@ -273,6 +281,7 @@ impl<'a> Requests<'a> {
             &format!("the testbed stops reading {name}"),
         );
         silence.explanation.sentences.push(stop);
+        silence.since = Some(unread.start);
         silence
     }
 
@@ -440,7 +449,7 @@ impl<'a> Requests<'a> {
         let requests: Vec<&Request<'a>> = succeeded.into_iter().chain([first]).collect();
         Some(Silence {
             is_total: false,
-            ..self.report("got no answer", text, &requests, self.last_contact(first))
+            ..self.report(NO_ANSWER, text, &requests, self.last_contact(first))
         })
     }
 }

@@ -46,7 +46,7 @@ use crate::sim::nodes::simulation::Simulation;
 use crate::sim::nodes::{Host, cluster};
 use crate::sim::story::{Action, Story};
 use crate::sim::world::network::NetworkConfig;
-use crate::support::failure::Failure;
+use crate::support::{failure::Failure, terminal};
 use crate::workloads::Operation;
 use packet::Packet;
 
@@ -322,7 +322,7 @@ impl Tracer<'_> {
         }
         let names = names.iter().map(String::as_str);
         self.transcript.text =
-            LEGEND.lines().map(diagram::fill).collect::<String>() + &diagram::head(names, &words);
+            LEGEND.lines().map(terminal::fill).collect::<String>() + &diagram::head(names, &words);
     }
 
     /// Adds the closing summary: why the run ended and which values each node has.

@@ -7,10 +7,11 @@
 use std::fmt::Write;
 use std::ops::Range;
 
-use crate::explain::causes::diagram::{Sentence, wrap};
+use crate::explain::causes::diagram::Sentence;
 use crate::explain::transcript::{Transcript, Transfer, spaced};
 use crate::sim::story::{Action, Story};
 use crate::support::html::escape_html;
+use crate::support::terminal::wrap;
 use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::time::Instant;
 

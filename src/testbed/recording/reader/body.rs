@@ -44,7 +44,7 @@ impl<'a> Body<'a> {
         }
     }
 
-    /// The body's type; empty if it has none.
+    /// The body's type, or a placeholder such as `(no type)`.
     pub fn kind(&self) -> &str {
         &self.kind
     }

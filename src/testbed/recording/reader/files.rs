@@ -1,5 +1,6 @@
 //! Opens a run's recording and indexes it in one pass.
 
+use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -104,6 +105,15 @@ impl Files {
 /// A string field, or `""` if it is missing.
 fn text_of<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
     json.get(name).and_then(Json::as_str).unwrap_or_default()
+}
+
+/// A message's type. If that would not show up in a sentence, a description of it.
+fn printable_type<'a>(body: &'a Json<'_>) -> Cow<'a, str> {
+    match body.get("type") {
+        Some(Json::String(name)) if name.contains(char::is_alphanumeric) => Cow::Borrowed(name),
+        Some(other) => format!("(type {other})").into(),
+        None => "(no type)".into(),
+    }
 }
 
 /// Copies an operation's details, omitting fields already stored in [`Operation`].
@@ -223,7 +233,7 @@ impl<'a> Recorded<'a> {
         kinds: &mut OrdSet<Rc<str>>,
     ) -> Option<Message<'a>> {
         let body = envelope.get("body").unwrap_or(&Json::Null);
-        let kind = text_of(body, "type");
+        let kind = &*printable_type(body);
         if self.nodes.is_empty() && kind == "init" {
             self.nodes = body
                 .get("node_ids")?

@@ -160,7 +160,7 @@ impl Operation<'_> {
 }
 
 impl Message<'_> {
-    /// The body's type; empty if it has none.
+    /// The body's type, or a placeholder such as `(no type)`.
     pub fn kind(&self) -> &str {
         self.body.kind()
     }

@@ -11,6 +11,7 @@ use std::path::Path;
 use hubcast::collections::Sort;
 use hubcast::json::Json;
 
+use super::MAELSTROM_LOG;
 use super::listing::{self, Listed};
 use crate::report::style::{STYLESHEET, header};
 use crate::support::html::escape_html;
@@ -20,12 +21,13 @@ use crate::support::words::plural;
 const MAX_RUNS: usize = 1000;
 
 /// Files to link to for each run, if they exist.
-const FILES: [(&str, &str); 5] = [
+const FILES: [(&str, &str); 6] = [
     ("timeline.html", "timeline"),
     ("messages.svg", "messages"),
     ("results.edn", "results"),
     ("history.txt", "history"),
     ("node-logs", "logs"),
+    (MAELSTROM_LOG, "Maelstrom's log"),
 ];
 
 /// The numeric columns: heading, path in `results.json`, decimals and unit.
@@ -138,9 +140,14 @@ fn add_runs(store: &Path, path: &str, depth: usize, runs: &mut Vec<String>) {
     if dir.is_symlink() || !dir.is_dir() {
         return;
     }
-    if ["results.edn", "history.txt", "messages.jsonl"]
-        .iter()
-        .any(|file| dir.join(file).exists())
+    if [
+        "results.edn",
+        "history.txt",
+        "messages.jsonl",
+        MAELSTROM_LOG,
+    ]
+    .iter()
+    .any(|file| dir.join(file).exists())
     {
         runs.push(path.to_owned());
     } else if depth < 2 {
@@ -155,6 +162,7 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
     let dir = store.join(run);
     let results = fs::read(dir.join("results.json")).unwrap_or_default();
     let results = Json::parse(&results).unwrap_or(Json::Null);
+    let is_maelstrom = dir.join(MAELSTROM_LOG).exists();
     let mut parts = run.split('/');
     let [name, time, part] = [(); 3].map(|()| parts.next().unwrap_or_default());
     let link = |file: &str, text: &str| link(&format!("{base}{run}/{file}"), text);
@@ -170,9 +178,10 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
     });
     let files = FILES
         .into_iter()
+        .flat_map(|(file, text)| [file.into(), format!("store/latest/{file}")].map(|it| (it, text)))
         .filter(|(file, _)| dir.join(file).exists())
-        .chain([("", "all")])
-        .map(|(file, text)| link(file, text));
+        .chain([(String::new(), "all")])
+        .map(|(file, text)| link(&file, text));
     format!(
         "<tr><td class=\"run\">{}<div class=\"soft small\">{}</div><td class=\"verdict\">{}{}\
          <td class=\"started\">{}<td class=\"files\">{}\n",
@@ -180,8 +189,16 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
             report.unwrap_or_default(),
             command(&results, name, part).trim_end()
         ),
-        escape_html(&describe_setup(&results, listed)),
-        verdict(&dir, name, listed),
+        escape_html(&describe_setup(&results, listed, is_maelstrom)),
+        verdict(
+            &if is_maelstrom {
+                dir.join("store/latest")
+            } else {
+                dir.clone()
+            },
+            name,
+            listed
+        ),
         figures.concat(),
         escape_html(&readable_time(time)),
         files.collect::<Vec<_>>().join(" ")
@@ -202,7 +219,7 @@ fn command(results: &Json<'_>, name: &str, part: &str) -> String {
 }
 
 /// A run's program, cluster size, seed and clock, where known.
-fn describe_setup(results: &Json<'_>, listed: Option<&Listed>) -> String {
+fn describe_setup(results: &Json<'_>, listed: Option<&Listed>, is_maelstrom: bool) -> String {
     let nodes = results
         .get("nodes")
         .and_then(|nodes| nodes.to_string().parse::<usize>().ok());
@@ -211,7 +228,10 @@ fn describe_setup(results: &Json<'_>, listed: Option<&Listed>) -> String {
             .map(|listed| listed.program.clone())
             .filter(|program| !program.is_empty()),
         nodes.map(|nodes| plural(nodes, "node")),
-        results.get("seed").map(|seed| format!("seed {seed}")),
+        match results.get("seed") {
+            _ if is_maelstrom => Some("on Maelstrom".into()),
+            seed => seed.map(|seed| format!("seed {seed}")),
+        },
         (results.get("virtual") == Some(&Json::Bool(true))).then(|| "virtual".into()),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join(", ")

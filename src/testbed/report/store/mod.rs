@@ -31,6 +31,9 @@ use crate::support::failure::{Failure, with_path};
 use eviction::{Kind, MAX_RUNS};
 use listing::{Listed, RUN};
 
+/// The file that holds the output of the real Maelstrom, which keeps its own `store` next to it.
+pub const MAELSTROM_LOG: &str = "maelstrom.log";
+
 /// A run's directory. No other run uses or deletes it until this is dropped.
 #[derive(Debug)]
 pub struct RunDir {
@@ -167,6 +170,9 @@ impl RunDir {
     /// [`Failure`] if the files cannot be written.
     pub fn link_report(&self, part: &str, listed: &Listed) -> Result<(), Failure> {
         let report = self.path.join(part).join("report.html");
+        if report.with_file_name(MAELSTROM_LOG).exists() {
+            return self.list_report(part, listed);
+        }
         if self.list.is_none() || !report.exists() {
             return Ok(());
         }

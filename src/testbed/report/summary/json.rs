@@ -43,7 +43,7 @@ impl ExplainedRun {
             ("node_args", strings(&options.nodes.args)),
             ("ops", int(counts.ops)),
             ("broadcasts", int(self.begun("broadcast"))),
-            ("timeouts", int(counts.timeouts)),
+            ("timeouts", int(counts.timeouts.len() as u64)),
             ("operations", self.operations_json()),
             ("availability", or_null(availability)),
             ("msgs_per_op", or_null(self.messages_per_op.map(float))),

@@ -1,8 +1,7 @@
 //! How a report is laid out: its width, its colours and its level of detail.
 
-use crate::explain::causes::diagram::wrap;
 use crate::run::options::Options;
-use crate::support::terminal::{self, Style};
+use crate::support::terminal::{self, Style, wrap};
 
 /// The layout of a report.
 #[derive(Clone, Copy, Debug)]

@@ -1,11 +1,13 @@
 //! The [result](crate::run::result) of a run as text and as JSON.
 
+mod brief;
 mod details;
 mod faults;
 mod figures;
 mod json;
 mod layout;
 mod stalls;
+mod stderr;
 mod target;
 #[cfg(test)]
 mod tests;
@@ -15,6 +17,7 @@ mod warnings;
 
 use std::time::Duration;
 
+pub use brief::Brief;
 pub use layout::Layout;
 
 /// Rounds down to `decimals` places, so that 99.999% is not shown as 100%.

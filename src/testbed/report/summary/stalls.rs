@@ -14,7 +14,8 @@ impl ExplainedRun {
     pub fn stall_warning(&self) -> Option<String> {
         let has_long_stall = self.counts.stalls.iter().any(|it| it.time >= LONG_STALL);
         let consequence = match self.outcome() {
-            Outcome::Inconclusive if self.fails() => "a final poll timed out",
+            // The verdict itself says so.
+            Outcome::Inconclusive if self.fails() => return None,
             Outcome::Inconclusive => "a limit was exceeded",
             Outcome::Fail if has_long_stall && self.has_delay_symptoms() => "the run failed",
             _ => return None,
@@ -23,6 +24,31 @@ impl ExplainedRun {
         Some(format!(
             "{stalls}; this may be why {consequence}, so rerun when it is idle"
         ))
+    }
+
+    /// Says how the machine held up a run that [was delayed](crate::run::result::RunResult::was_delayed).
+    pub fn describe_delay(&self) -> String {
+        let longest = self
+            .counts
+            .backlogs
+            .iter()
+            .map(|it| it.end - it.start)
+            .max();
+        let backlog = longest.filter(|time| *time >= LONG_STALL).map(|time| {
+            let time = time.as_secs_f64();
+            format!("the testbed was behind in reading the nodes' output for {time:.1} s")
+        });
+        let load = self
+            .describe_slow_clients()
+            .filter(|_| self.options.maelstrom);
+        let reasons: Vec<String> = [self.describe_stalls(), backlog, load]
+            .into_iter()
+            .flatten()
+            .collect();
+        format!(
+            "{}. That can make replies late and values go missing, so rerun on an idle machine",
+            reasons.join(", and ")
+        )
     }
 
     /// Describes stalls that don't merit a [warning](ExplainedRun::stall_warning), for `--verbose`.
@@ -43,7 +69,7 @@ impl ExplainedRun {
 
     /// Whether the run has a problem that a delay alone could cause.
     fn has_delay_symptoms(&self) -> bool {
-        let has_timeouts = self.counts.timeouts > 0 && self.lacks_successes();
+        let has_timeouts = !self.counts.timeouts.is_empty() && self.lacks_successes();
         has_timeouts || !self.verdict.lost.is_empty()
     }
 

@@ -1,10 +1,10 @@
 use super::*;
 use crate::explain::ExplainedRun;
 use crate::run::options::{Job, Options};
-use crate::run::result::{Counts, Fault, Outcome, RunResult, Validity};
+use crate::run::result::{Counts, Fault, Outcome, RunResult, Timeout, Validity};
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::FaultType;
-use crate::workloads::{StableItem, Verdict};
+use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
 use hubcast::time::Instant;
 
 fn explain(options: &Options, counts: Counts, verdict: Verdict) -> ExplainedRun {
@@ -359,4 +359,57 @@ fn median_recovery_averages_the_middle_two() {
     assert_eq!(median(&[1143, 38]), Some(Duration::from_micros(590_500)));
     assert_eq!(median(&[1143, 38, 50]), Some(Duration::from_millis(50)));
     assert_eq!(median(&[]), None);
+}
+
+#[test]
+fn a_timeout_is_inconclusive_only_if_the_machine_held_it_up() {
+    let at = Instant::from_millis;
+    let outcome = |change: &dyn Fn(&mut Counts, &mut Verdict)| {
+        let (mut counts, mut verdict) = (Counts::default(), Verdict::default());
+        let (period, is_final) = (at(1000)..at(6000), false);
+        counts.ops = 10;
+        counts.timeouts.push(Timeout {
+            node: 0,
+            period,
+            is_final,
+        });
+        verdict
+            .problems
+            .add_anomaly(Rule::Maelstrom, AnomalyKind::LostValue, "lost".into());
+        change(&mut counts, &mut verdict);
+        let result = explain(&Options::new(Job::Test), counts, verdict);
+        assert!(!result.exits_successfully());
+        result.outcome()
+    };
+    let stall = |node| Stall {
+        node,
+        end: at(4000),
+        time: Duration::from_secs(2),
+    };
+    let behind = |counts: &mut Counts| counts.backlogs.push(at(2000)..at(5000));
+    assert_eq!(outcome(&|_, _| {}), Outcome::Fail);
+    assert_eq!(outcome(&|counts, _| behind(counts)), Outcome::Inconclusive);
+    assert_eq!(
+        outcome(&|counts, _| counts.backlogs.push(at(7000)..at(9000))),
+        Outcome::Fail
+    );
+    assert_eq!(
+        outcome(&|counts, _| counts.stalls.push(stall(Some(0)))),
+        Outcome::Inconclusive
+    );
+    assert_eq!(
+        outcome(&|counts, _| counts.stalls.push(stall(Some(1)))),
+        Outcome::Fail
+    );
+    let floods = outcome(&|counts, _| {
+        behind(counts);
+        counts.server.total = 1_000_000;
+    });
+    let is_wrong = outcome(&|counts, verdict| {
+        behind(counts);
+        verdict
+            .problems
+            .add_anomaly(Rule::Maelstrom, AnomalyKind::DuplicateId, "twice".into());
+    });
+    assert_eq!([floods, is_wrong], [Outcome::Fail; 2]);
 }

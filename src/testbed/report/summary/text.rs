@@ -2,7 +2,7 @@
 
 use super::Layout;
 use crate::explain::ExplainedRun;
-use crate::run::result::{Limits, limits};
+use crate::run::result::{Limits, Outcome, limits};
 use crate::support::terminal::Style;
 use crate::support::words::plural;
 use crate::workloads::Role;
@@ -124,8 +124,8 @@ impl ExplainedRun {
     /// Observations that do not affect the verdict.
     fn notes(&self, layout: Layout) -> String {
         let mut notes = Vec::new();
-        // Otherwise this already appears as the first cause below the verdict.
-        if self.causes.is_empty() || !self.fails() {
+        // Otherwise this already appears as a warning, or as the first cause below the verdict.
+        if self.causes.is_empty() && self.outcome() == Outcome::Fail {
             notes.clone_from(&self.counts.unread_nodes);
         }
         notes.extend(self.unusable_replies());

@@ -4,10 +4,12 @@ use hubcast::workload::Name;
 
 use super::{Layout, millis, percent};
 use crate::explain::ExplainedRun;
-use crate::explain::causes::availability::ITEM as ERRORS;
+use crate::explain::causes::Cause;
+use crate::explain::causes::timeline::Timeline;
 use crate::run::options::Job;
 use crate::run::result::{Check, Metric, Outcome, Validity, deciding, limits};
 use crate::sim::world::nemesis::FaultType;
+use crate::support::screen::{Part, Rank};
 use crate::support::terminal::Style;
 use crate::support::words::list;
 use crate::support::words::plural;
@@ -26,7 +28,7 @@ impl Outcome {
 
 impl ExplainedRun {
     /// The sentence after the verdict's label, plus any other problems if the run failed.
-    fn reasons(&self) -> (String, Vec<String>) {
+    pub(super) fn reasons(&self) -> (String, Vec<String>) {
         match self.outcome() {
             Outcome::Pass => (self.describe_success(), Vec::new()),
             Outcome::Inconclusive if !self.fails() => {
@@ -34,7 +36,8 @@ impl ExplainedRun {
                 parts.push(self.describe_guarantee() + &self.describe_faults());
                 (parts.join("; "), Vec::new())
             }
-            _ => {
+            Outcome::Inconclusive => (self.describe_delay(), Vec::new()),
+            Outcome::Fail => {
                 let mut failures = self.failures().into_iter();
                 let first = failures.next().unwrap_or("the run is invalid".into());
                 (first, failures.collect())
@@ -79,8 +82,41 @@ impl ExplainedRun {
         format!("\n{paragraphs}\n{commands}")
     }
 
-    fn trace_commands(&self) -> impl Iterator<Item = String> {
-        self.causes
+    /// The causes, unless they may just be consequences of a busy machine.
+    pub(super) fn causes_to_show(&self) -> &[Cause] {
+        if self.is_failure_due_to_delay() {
+            &[]
+        } else {
+            &self.causes
+        }
+    }
+
+    /// A cause's timeline. For a hang, the stuck goroutines replace it.
+    pub(super) fn timeline_of<'a>(&self, cause: &'a Cause) -> Option<&'a Timeline> {
+        let is_replaced = cause.is_hang && self.describe_stuck_goroutines().is_some();
+        cause.timeline.as_ref().filter(|_| !is_replaced)
+    }
+
+    /// The paragraphs about stuck goroutines and a repeated error.
+    pub(super) fn findings_in_stderr(&self, layout: Layout) -> Vec<Part> {
+        if self.is_failure_due_to_delay() {
+            return Vec::new();
+        }
+        // Next to other evidence, they may be beside the point.
+        let is_main = self.causes.first().is_none_or(|cause| cause.is_hang);
+        let rank = if is_main { Rank::Cause } else { Rank::Detail };
+        let findings = [
+            self.describe_stuck_goroutines(),
+            self.describe_repeated_error(),
+        ];
+        let findings = findings.into_iter().flatten();
+        findings
+            .map(|text| rank.of(layout.paragraph(2, 2, &text)))
+            .collect()
+    }
+
+    pub(super) fn trace_commands(&self) -> impl Iterator<Item = String> {
+        self.causes_to_show()
             .iter()
             .map(|cause| &cause.command)
             .chain(&self.trace_command)
@@ -89,93 +125,52 @@ impl ExplainedRun {
 
     fn paragraphs(&self, layout: Layout) -> Vec<String> {
         let mut paragraphs: Vec<String> = Vec::new();
-        for (index, cause) in self.causes.iter().enumerate() {
+        for (index, cause) in self.causes_to_show().iter().enumerate() {
             paragraphs.extend(self.describe_cause(index, layout));
-            let timeline = cause
-                .timeline
-                .as_ref()
-                .map(|timeline| timeline.text(layout.width));
+            let timeline = self.timeline_of(cause).map(|it| it.text(layout.width));
             paragraphs.extend(timeline.filter(|text| !text.is_empty()));
         }
-        paragraphs.extend(self.closing_paragraphs(layout));
+        let rest = [
+            self.findings_in_stderr(layout),
+            self.closing_paragraphs(layout),
+        ];
+        paragraphs.extend(rest.into_iter().flatten().map(|part| part.text));
         paragraphs
     }
 
     /// Formats a cause as a paragraph, unless the verdict already quotes it.
-    fn describe_cause(&self, index: usize, layout: Layout) -> Option<String> {
+    pub(super) fn describe_cause(&self, index: usize, layout: Layout) -> Option<String> {
         let (_, quoted) = self.ranked_problems();
         (quoted != Some(index)).then(|| layout.paragraph(2, 2, &self.causes[index].to_string()))
     }
 
-    fn closing_paragraphs(&self, layout: Layout) -> Vec<String> {
+    pub(super) fn closing_paragraphs(&self, layout: Layout) -> Vec<Part> {
         let indented = |text: &str| layout.paragraph(2, 2, text);
         let mut paragraphs = Vec::new();
         for violation in &self.verdict.linearizability_violations {
-            let text = violation.text();
-            paragraphs.push(text.lines().map(|line| format!("  {line}\n")).collect());
+            let text: String = violation
+                .text()
+                .lines()
+                .map(|line| format!("  {line}\n"))
+                .collect();
+            paragraphs.push(Rank::Detail.of(text));
         }
-        if let Some(breakdown) = self
+        let breakdown = self
             .breakdown
             .as_ref()
-            .filter(|_| self.exceeds_message_limit())
-        {
-            paragraphs.push(indented(&breakdown.to_string()));
+            .filter(|_| self.exceeds_message_limit());
+        paragraphs.extend(breakdown.map(|it| Rank::Detail.of(indented(&it.to_string()))));
+        if self.is_failure_due_to_delay() {
+            return paragraphs;
         }
-        if self.verdict.may_pass_maelstrom && !self.options.is_strict() {
-            paragraphs.push(indented(
-                "Maelstrom may accept this run, because it only checks the very last read.",
-            ));
+        if self.lacks_evidence && self.is_available() {
+            let text = "Maelstrom would accept this run, but it proves too little.";
+            paragraphs.push(Rank::Cause.of(indented(text)));
+        } else if self.verdict.may_pass_maelstrom && !self.options.is_strict() {
+            let text = "Maelstrom may accept this run, because it only checks the very last read.";
+            paragraphs.push(Rank::Detail.of(indented(text)));
         }
         paragraphs
-    }
-
-    /// The evidence and the reason for a run that did not pass, in about `lines` lines total. The
-    /// first timeline is never shortened. Counts and other problems fill any remaining space.
-    pub fn brief(&self, layout: Layout, reason_layout: Layout, lines: usize) -> [String; 2] {
-        let (outcome, (summary, problems)) = (self.outcome(), self.reasons());
-        let mut reason = reason_layout.labeled(outcome.style(), outcome.label(), &summary);
-        let warning = self
-            .stall_warning()
-            .map(|text| layout.labeled(Style::Warning, "warning", &text));
-        let timeline = self
-            .causes
-            .first()
-            .and_then(|cause| cause.timeline.as_ref());
-        let mut evidence: String = timeline
-            .map(|it| it.rows_text(layout.width))
-            .unwrap_or_default();
-        // A count of unsuccessful operations says much the same as the reason.
-        let first = self.causes.first().filter(|cause| cause.item != ERRORS);
-        evidence.extend(first.and_then(|_| self.describe_cause(0, layout)));
-        let end: String = warning
-            .into_iter()
-            .chain(self.trace_commands().take(1))
-            .collect();
-        let used: usize = [&reason, &evidence, &end]
-            .map(|text| text.lines().count())
-            .iter()
-            .sum();
-        let mut room = lines.saturating_sub(used);
-        let mut fits = |text: &String| {
-            let left = room.checked_sub(text.lines().count());
-            room = left.unwrap_or(room);
-            left.is_some()
-        };
-        let mut facts = timeline
-            .into_iter()
-            .flat_map(|it| it.fact_texts(layout.width));
-        evidence.extend(facts.next().filter(&mut fits));
-        let label = |text: &String| reason_layout.labeled(outcome.style(), "problem", text);
-        reason.extend(problems.iter().map(label).filter(&mut fits));
-        let others = (usize::from(first.is_some())..self.causes.len())
-            .filter_map(|index| self.describe_cause(index, layout));
-        let rest = self
-            .closing_paragraphs(layout)
-            .into_iter()
-            .chain(facts)
-            .chain(others);
-        evidence.extend(rest.filter(&mut fits));
-        [evidence + &end, reason]
     }
 
     /// Why the run failed, most important first. Problems that a cause explains are omitted, unless
@@ -205,10 +200,17 @@ impl ExplainedRun {
     }
 
     /// The unexplained problems, ranked. Among the violated rules, the one with a witness comes
-    /// first. Only a problem that could explain them all, such as rejected replies, ranks higher.
-    /// Also returns the index of the cause that holds the witness.
+    /// first. Only a problem that could explain them all, such as rejected replies, ranks higher,
+    /// and nothing ranks above a node that was ignored. Also returns the index of the cause that holds the witness.
     fn ranked_problems(&self) -> (Vec<String>, Option<usize>) {
         let mut problems = self.unexplained_problems();
+        if let Some(cause) = self.causes.first().filter(|it| it.is_about_ignored_node())
+            && self.validity == Validity::NotValid
+        {
+            problems.retain(|problem| !self.counts.unread_nodes.contains(problem));
+            problems.insert(0, cause.why.trim_end_matches('.').into());
+            return (problems, Some(0));
+        }
         let witness = self
             .causes
             .iter()

@@ -1,27 +1,38 @@
 //! Warnings about a run that proves less than it seems to.
 
+use std::time::Duration;
+
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::run::options::Job;
 use crate::run::result::Validity;
 use crate::sim::world::nemesis::FaultType;
-use crate::support::words::plural;
-
-/// Up to this many messages per operation is normal for any cluster size. Waiting for peers or
-/// services can take dozens, and so can periodic full-state exchange among a few nodes.
-const MAX_NORMAL_MESSAGES: f64 = 100.0;
-
-/// Warn if clients reach less than this share of the requested rate.
-const MIN_RATE_FRACTION: f64 = 0.5;
+use crate::support::words::{duration, plural};
 
 impl ExplainedRun {
     /// Warnings to show even if the run passes, one sentence each.
     pub fn warnings(&self) -> Vec<String> {
-        let mut warnings: Vec<String> = self.describe_excess_messages().into_iter().collect();
-        let causes = self.causes.iter().filter(|_| !self.fails());
-        warnings.extend(causes.map(Cause::to_string));
+        let mut warnings = Vec::from_iter(self.describe_race());
+        warnings.extend(self.describe_excess_messages());
+        let is_delayed = self.was_delayed() && !self.counts.timeouts.is_empty();
+        if is_delayed && !self.fails() {
+            warnings.push(self.describe_delay());
+        } else if !self.fails() {
+            warnings.extend(self.causes.iter().map(Cause::to_string));
+            warnings.extend(self.describe_stuck_goroutines());
+        }
         warnings.extend(self.describe_slow_clients());
-        warnings.extend(self.verdict.warnings.clone());
+        // The sentences above already cover the nodes that were ignored.
+        let is_said = |text: &&String| {
+            self.counts.unread_nodes.contains(text) && (is_delayed || !self.causes.is_empty())
+        };
+        warnings.extend(
+            self.verdict
+                .warnings
+                .iter()
+                .filter(|it| !is_said(it))
+                .cloned(),
+        );
         let stricter = self.stricter_notes().into_iter().filter(|_| !self.fails());
         warnings.extend(stricter.map(|note| match self.options.job {
             Job::Challenge(_) => format!("Maelstrom does not check this: {note}"),
@@ -64,10 +75,10 @@ impl ExplainedRun {
     }
 
     /// Warns if the nodes send far more messages than any protocol needs.
-    fn describe_excess_messages(&self) -> Option<String> {
+    pub(super) fn describe_excess_messages(&self) -> Option<String> {
         let nodes = self.options.nodes.count as f64;
         let (count, all) = (self.messages_per_op?, nodes * (nodes - 1.0));
-        (count > all.max(MAX_NORMAL_MESSAGES)).then(|| {
+        self.has_excess_messages().then(|| {
             let breakdown = self
                 .breakdown
                 .as_ref()
@@ -81,30 +92,29 @@ impl ExplainedRun {
 
     /// Warns if the clients fell far short of the requested rate, as the run then tests less than
     /// it seems to.
-    fn describe_slow_clients(&self) -> Option<String> {
+    pub(super) fn describe_slow_clients(&self) -> Option<String> {
         let seconds = self.options.load.time_limit.as_secs_f64();
         let actual_rate = self.counts.ops as f64 / seconds;
         let requested_rate = self.options.load.rate;
         let is_story = !self.options.load.steps.is_empty();
-        let why = match self.counts.timeouts {
+        let why = match self.counts.timeouts.len() {
+            _ if self.options.maelstrom => "the machine is busy, or the nodes are slow".into(),
             0 => {
-                let median = self.client_latency().map(|[median, _]| median.as_millis());
+                let times = self.counts.kinds.iter().flat_map(|kind| &kind.latency);
+                let mean = times.clone().sum::<Duration>() / times.count().max(1) as u32;
                 let advice = match self.options.job {
                     Job::Challenge(_) => "",
                     _ => ". Use --concurrency 4n for four clients per node",
                 };
                 format!(
-                    "each client waits for a reply before its next request, and the median reply \
-                     took {} ms{advice}",
-                    median.unwrap_or_default()
+                    "each client waits for a reply before its next request, and replies took {} on \
+                     average{advice}",
+                    duration(mean)
                 )
             }
-            count => format!(
-                "they waited for {} that never came",
-                plural(count as usize, "response")
-            ),
+            count => format!("{} timed out", plural(count, "request")),
         };
-        (!is_story && actual_rate > 0.0 && actual_rate < requested_rate * MIN_RATE_FRACTION).then(|| {
+        (!is_story && self.has_low_load()).then(|| {
             format!("the clients managed only {actual_rate:.0} of the requested {requested_rate} ops/s: {why}")
         })
     }

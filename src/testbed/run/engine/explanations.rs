@@ -3,6 +3,7 @@
 use super::Engine;
 use super::faults::State;
 use crate::recording::event::Event;
+use crate::run::result::RunResult;
 use crate::sim::nodes::is_reply;
 use crate::sim::world::services::describe_key;
 use crate::support::failure::{Failure, FailureKind};
@@ -94,12 +95,15 @@ impl Engine<'_> {
         }
     }
 
-    /// If any request timed out, closes the nodes' stdin and records any buffered replies they then
-    /// flush.
+    /// Whether requests went unanswered in a run that fails, or that could not check the final
+    /// state. A story's verdict is not known yet.
+    pub(super) fn needs_goroutines(&self, result: &RunResult) -> bool {
+        let last = result.counts.timeouts.last();
+        last.is_some_and(|last| result.fails() || last.is_final || self.is_story())
+    }
+
+    /// Closes the nodes' stdin, and records any buffered replies they then flush.
     pub(super) fn record_late_replies(&mut self) -> Result<(), Failure> {
-        if self.counts.timeouts == 0 {
-            return Ok(());
-        }
         let lines = self.host.end_input();
         let now = self.host.now();
         self.recording.record(now, Event::InputEnd)?;

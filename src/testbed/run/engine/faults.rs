@@ -61,6 +61,8 @@ pub struct NodeSlot {
     buffered: Vec<BufferedLine>,
     /// The type of the last message the node sent to a peer without a `msg_id`.
     pub last_type_without_id: String,
+    /// Whether the node has sent itself a request.
+    pub has_called_itself: bool,
     /// The type of the first reply to such a message, and an explanation.
     pub unrequested_reply: Option<(String, String)>,
 }

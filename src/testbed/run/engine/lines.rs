@@ -12,6 +12,7 @@ use super::{Engine, Phase};
 use crate::recording::event::{Event, Trigger};
 use crate::run::options::Job;
 use crate::support::failure::{Failure, FailureKind};
+use crate::support::words::seconds;
 use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::{Json, JsonError, JsonErrorKind};
 use hubcast::message::{clip, likely_cause};
@@ -81,11 +82,10 @@ impl Engine<'_> {
         reason: &str,
         trigger: Trigger,
     ) -> Result<(), Failure> {
-        let since = (now - self.load_start).as_secs_f64();
+        let at = seconds(self.displayed_time(now));
         let name = &self.node_ids[node];
-        let text = format!(
-            "Maelstrom would stop reading {name}'s output at {since:.1} s, because {reason}"
-        );
+        let text =
+            format!("Maelstrom would stop reading {name}'s output at {at}, because {reason}");
         // The report lists these one per line.
         self.counts.unread_nodes.push(text.replace('\n', "; "));
         self.outputs.ignored.insert(node, text);

@@ -38,6 +38,7 @@ use std::time::Duration;
 
 use crate::recording::event;
 use crate::recording::writer::Recording;
+use crate::run::evidence;
 use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, KindCounts, RunResult};
 use crate::sim::nodes::Host;
@@ -166,8 +167,6 @@ impl<'a> Engine<'a> {
             self.recording.flush()?;
             return Err(self.explain_failure(failure));
         }
-        self.record_late_replies()?;
-        self.recording.flush()?;
         let mut verdict = self.load.verdict();
         self.explain_stale_reads(&mut verdict);
         if self.is_story() {
@@ -188,12 +187,23 @@ impl<'a> Engine<'a> {
                 models.names().join(", ")
             ));
         }
-        let result = RunResult::new(options, self.counts, verdict);
+        let mut result = RunResult::new(options, std::mem::take(&mut self.counts), verdict);
+        evidence::require(&mut result);
+        if self.needs_goroutines(&result) {
+            self.host.dump_goroutines();
+        }
+        result.counts.diagnoses = self.host.diagnoses();
+        if !result.counts.timeouts.is_empty() {
+            self.record_late_replies()?;
+        }
+        self.recording.flush()?;
         Ok((result, self.recording))
     }
 
     /// Counts and records the machine's stalls since the load began.
     fn record_stalls(&mut self) -> Result<(), Failure> {
+        self.counts.backlogs = self.host.backlogs();
+        self.counts.final_start = self.clients.final_start;
         self.counts.stalls = self.host.stalls();
         self.counts
             .stalls
@@ -250,6 +260,15 @@ impl<'a> Engine<'a> {
                 .or_else(|failure| self.check_failure(failure))?;
         }
         Ok(())
+    }
+
+    /// Converts a time to the clock of timelines and reports, which in a story starts with it.
+    fn displayed_time(&self, time: Instant) -> Instant {
+        if self.is_story() {
+            Instant::ZERO + (time - (self.load_start + self.options.load.warm_up))
+        } else {
+            time
+        }
     }
 
     /// Whether this is a story, in which clients send only scripted requests and the final reads.

@@ -4,6 +4,7 @@ use super::clients::Request;
 use super::requests::write_fields;
 use super::{Engine, Phase};
 use crate::recording::event::{Step, Trigger};
+use crate::run::result::Timeout;
 use crate::support::failure::Failure;
 use crate::workloads::errors::find_error;
 use crate::workloads::{Operation, entry};
@@ -92,14 +93,21 @@ impl Engine<'_> {
 
     /// Notes a reply that was sent to a server instead of the waiting client.
     ///
-    /// Nodes may send each other the same request types, with any `msg_id`. So the only definite
-    /// bugs are a node replying to itself, and an `init_ok` or `topology_ok` sent to any server.
+    /// Nodes may send each other, and themselves, the same request types with any `msg_id`. So the
+    /// only definite bugs are a node replying to itself unasked, and an `init_ok` or `topology_ok`
+    /// sent to any server.
     pub(super) fn note_misdirected_reply(&mut self, src: usize, dest: usize, body: &Json<'_>) {
-        let kind = body.get("type").and_then(Json::as_str);
-        let Some(kind) = kind.and_then(|kind| kind.strip_suffix("_ok")) else {
+        let Some(slot) = self.faults.slots.get_mut(src) else {
+            // Services reply correctly.
             return;
         };
-        if dest != src && !["init", "topology"].contains(&kind) {
+        let kind = body.get("type").and_then(Json::as_str);
+        let Some(kind) = kind.and_then(|kind| kind.strip_suffix("_ok")) else {
+            slot.has_called_itself |= dest == src;
+            return;
+        };
+        let is_to_itself = dest == src && !slot.has_called_itself;
+        if !is_to_itself && !["init", "topology"].contains(&kind) {
             return;
         }
         let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
@@ -151,6 +159,14 @@ impl Engine<'_> {
         );
         if self.options.has_quirks() {
             let id = self.transport.last_id();
+            if self.counts.unread_nodes.is_empty() {
+                let (period, is_final) = (request_time..now, false);
+                self.counts.late_reply = Some(Timeout {
+                    node,
+                    period,
+                    is_final,
+                });
+            }
             self.ignore_node(now, node, &text, Trigger::LateReply { id })?;
         } else {
             let consequence = "Maelstrom would stop reading its output";

@@ -7,6 +7,7 @@ use super::events::Event;
 use super::inbox::Arrival;
 use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
 use crate::recording::event::Step;
+use crate::run::result::Timeout;
 use crate::sim::nodes::cluster;
 use crate::support::failure::{Failure, FailureKind};
 use crate::workloads::{Kind, LocalEnd, Operation};
@@ -239,7 +240,11 @@ impl Engine<'_> {
                 return Err(no_reply(node, kind, CLIENT_TIMEOUT, unmatched.as_ref()));
             }
         };
-        self.counts.timeouts += 1;
+        self.counts.timeouts.push(Timeout {
+            node,
+            period: operation.begun.time..now,
+            is_final: self.phase == Phase::Final,
+        });
         let counts = self.counts.of(operation.kind);
         if counts.unmatched.is_none() {
             counts.unmatched.clone_from(&unmatched);
@@ -256,7 +261,6 @@ impl Engine<'_> {
                 None => self.host.partial_line(node),
             };
             self.note_final_timeout(node, kind, &detail);
-            self.counts.final_timeouts.push([operation.begun.time, now]);
         }
         self.recording
             .record_operation(now, client, Step::Timeout, |_| ())?;

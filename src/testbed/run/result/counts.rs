@@ -1,7 +1,9 @@
 //! Counters and measurements for a run.
 
+use std::ops::Range;
 use std::time::Duration;
 
+use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::FaultType;
 use crate::workloads::{Kind, Problems, Role};
@@ -118,13 +120,26 @@ pub struct Fault {
     pub is_unobservable: bool,
 }
 
+/// A client's wait for a reply that did not come in time.
+#[derive(Clone, Debug)]
+pub struct Timeout {
+    pub node: usize,
+    pub period: Range<Instant>,
+    /// Whether the request was a final one.
+    pub is_final: bool,
+}
+
 #[derive(Clone, Debug, Default)]
 pub struct Counts {
     /// How many client operations began, including final requests.
     pub ops: u64,
-    pub timeouts: u64,
-    /// The start and end time of each final request that timed out.
-    pub final_timeouts: Vec<[Instant; 2]>,
+    /// The operations that timed out, in that order.
+    pub timeouts: Vec<Timeout>,
+    /// The wait for the first late reply that made the testbed stop reading a node.
+    pub late_reply: Option<Timeout>,
+    /// Whether the real Maelstrom stopped reading a node after a late reply, and then found nothing
+    /// worse than missing data.
+    pub has_late_reply: bool,
     /// The operations by kind, in the load's order.
     pub kinds: Vec<KindCounts>,
     /// Messages to and from the load's clients, including `init` and `topology`.
@@ -140,6 +155,12 @@ pub struct Counts {
     pub separations: usize,
     /// The periods when the run was starved of CPU.
     pub stalls: Vec<Stall>,
+    /// The periods when the testbed could not keep up with the nodes' output.
+    pub backlogs: Vec<Range<Instant>>,
+    /// When the final requests began.
+    pub final_start: Instant,
+    /// What each node has said on stderr. Empty for nodes in memory.
+    pub diagnoses: Vec<Diagnosis>,
     /// When the load's last operation began.
     pub last_op: Option<Instant>,
     /// When the last message between servers was sent.

@@ -13,7 +13,7 @@ use std::time::Duration;
 use super::options::{Job, Options};
 use crate::workloads::{CheckId, Problems, Role, Rule, Verdict, entry, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
-pub use counts::{Counts, Fault, KindCounts};
+pub use counts::{Counts, Fault, KindCounts, Timeout};
 use hubcast::collections::Sort;
 pub use outcome::{Check, Metric, Outcome};
 pub use stalls::StallEffect;
@@ -41,6 +41,8 @@ pub struct RunResult {
     pub options: Options,
     /// Whether the nodes met the workload's guarantees.
     pub validity: Validity,
+    /// Whether the run is invalid only because it [proves too little](super::evidence).
+    pub lacks_evidence: bool,
     /// Why the run is invalid, one sentence each.
     pub problems: Vec<String>,
     /// Messages between servers per client operation; `None` if there was no operation.
@@ -82,6 +84,7 @@ impl RunResult {
         RunResult {
             options: options.clone(),
             validity,
+            lacks_evidence: false,
             problems,
             messages_per_op: (counts.ops > 0)
                 .then(|| counts.server.total as f64 / counts.ops as f64),

@@ -7,7 +7,7 @@ use super::{Limits, RunResult, Validity, deciding};
 pub enum Outcome {
     /// Valid and within the limits, whether or not the machine stalled.
     Pass,
-    /// Over a limit or missing its final polls, possibly because of stalls.
+    /// Over a limit or missing replies, possibly because the machine was busy.
     Inconclusive,
     /// Invalid, or over a limit by more than stalls can explain.
     Fail,
@@ -73,7 +73,7 @@ impl Check {
 
 impl RunResult {
     pub fn outcome(&self) -> Outcome {
-        if self.is_available() && self.has_stalled_final_polls() {
+        if self.is_failure_due_to_delay() {
             return Outcome::Inconclusive;
         }
         if self.validity != Validity::Valid || !self.is_available() || self.lacks_latency() {
@@ -86,9 +86,10 @@ impl RunResult {
         self.outcome() == Outcome::Pass
     }
 
-    /// Whether the verdict is [`Outcome::Fail`] or the run is invalid, even if due to stalls.
+    /// Whether the verdict is [`Outcome::Fail`] or the run is invalid or unavailable, even if due
+    /// to stalls.
     pub fn fails(&self) -> bool {
-        self.outcome() == Outcome::Fail || self.validity != Validity::Valid
+        self.outcome() == Outcome::Fail || self.validity != Validity::Valid || !self.is_available()
     }
 
     /// Whether a single run exits with 0. A run with inconclusive latency exits with 0, so that a
@@ -154,7 +155,14 @@ impl RunResult {
         let best_case = self
             .stall_effect
             .map_or(measured, |effect| effect.best_case(metric, measured));
-        Check::new(metric, measured, best_case, limit)
+        // Maelstrom does not measure stalls, so they could explain any figure.
+        let is_starved = self.options.maelstrom && self.has_low_load();
+        Check::new(
+            metric,
+            measured,
+            if is_starved { 0.0 } else { best_case },
+            limit,
+        )
     }
 }
 

@@ -1,10 +1,11 @@
-//! Estimates how much stalls affected a run's measurements.
+//! Estimates how much a busy machine affected a run's measurements and its verdict.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::{Metric, RunResult, quantiles};
+use super::{Metric, RunResult, Timeout, Validity, quantiles};
 use crate::run::options::Options;
 use crate::sim::nodes::stalls::Stall;
 use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
@@ -20,6 +21,13 @@ const MAX_MEDIAN_STALLS: f64 = 3.0;
 
 /// How often an eager node is assumed to retransmit to a stalled peer, in milliseconds.
 const RETRY_INTERVAL: f64 = 100.0;
+
+/// Up to this many messages per operation is normal for any cluster size. Waiting for peers or
+/// services can take dozens, and so can periodic full-state exchange among a few nodes.
+const MAX_NORMAL_MESSAGES: f64 = 100.0;
+
+/// The load is low if the clients reach less than this share of the requested rate.
+const MIN_RATE_FRACTION: f64 = 0.5;
 
 /// How stalls may have affected a run.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -69,24 +77,75 @@ impl StallEffect {
 }
 
 impl RunResult {
-    /// Whether the run is invalid only because final polls timed out, and each of them overlapped
-    /// stalls totalling at least [`MIN_RECOVERY`].
-    pub(super) fn has_stalled_final_polls(&self) -> bool {
-        let has_stalled = |&[begun, ended]: &[Instant; 2]| {
-            self.counts
-                .stalls
-                .iter()
-                .filter(|stall| begun < stall.end && stall.start() < ended)
-                .map(|stall| stall.time)
-                .sum::<Duration>()
-                >= MIN_RECOVERY
-        };
-        let (problems, timeouts) = (&self.verdict.problems, &self.counts.final_timeouts);
+    /// How long the machine held up a request: the time for which the testbed was behind in reading
+    /// or else stalled, or the node stalled.
+    fn delay_of(&self, Timeout { node, period, .. }: &Timeout) -> Duration {
+        let stalls = self.counts.stalls.iter().filter(|stall| {
+            stall.node.is_none_or(|stalled| stalled == *node)
+                && period.start < stall.end
+                && stall.start() < period.end
+        });
+        let stalled: Duration = stalls.map(|stall| stall.time).sum();
+        // Nodes that flood the testbed cause the backlog themselves.
+        if self.has_excess_messages() && stalled < MIN_RECOVERY {
+            return stalled;
+        }
+        let backlogs = self.counts.backlogs.iter();
+        let behind = backlogs.map(|it| it.end.min(period.end) - it.start.max(period.start));
+        stalled.max(behind.sum())
+    }
+
+    /// Whether the machine can explain the run's missing replies: it held up the late reply after
+    /// which a node was ignored, or else every request that timed out. If there are none, it must
+    /// have held up the messages before the final reads.
+    pub fn was_delayed(&self) -> bool {
+        let counts = &self.counts;
+        if self.options.maelstrom {
+            return counts.has_late_reply && self.has_low_load();
+        }
+        let is_delayed = |timeout: &Timeout| self.delay_of(timeout) >= MIN_RECOVERY;
         let rules = Rule::deciding(self.options.is_strict());
-        problems.first(rules).is_some()
-            && problems.has_only(rules, &[AnomalyKind::UnpolledMessage])
-            && !timeouts.is_empty()
-            && timeouts.iter().all(has_stalled)
+        let problems = &self.verdict.problems;
+        let needs_only_final = problems.first(rules).is_some()
+            && problems.has_only(rules, &[AnomalyKind::UnpolledMessage]);
+        let mut timeouts = counts
+            .timeouts
+            .iter()
+            .filter(|it| it.is_final || !needs_only_final);
+        let is_behind_at_end = |backlog: &Range<Instant>| {
+            counts.final_start - backlog.start >= MIN_RECOVERY && backlog.end >= counts.final_start
+        };
+        match (&counts.late_reply, timeouts.next()) {
+            (Some(late), _) => is_delayed(late),
+            (None, Some(first)) => is_delayed(first) && timeouts.all(is_delayed),
+            (None, None) => {
+                counts.backlogs.iter().any(is_behind_at_end) && !self.has_excess_messages()
+            }
+        }
+    }
+
+    /// Whether the run [was delayed](RunResult::was_delayed), and fails only for missing replies and
+    /// missing data. A delay cannot make a reply wrong.
+    pub fn is_failure_due_to_delay(&self) -> bool {
+        let (verdict, rules) = (&self.verdict, Rule::deciding(self.options.is_strict()));
+        (self.validity == Validity::NotValid || !self.is_available())
+            && verdict.problems.has_only(rules, &AnomalyKind::ABSENCES)
+            && self.counts.problems.unusable_replies().is_empty()
+            && !verdict.has_excess_sum(self.options.workload)
+            && self.was_delayed()
+    }
+
+    /// Whether the clients fell far short of the requested rate.
+    pub fn has_low_load(&self) -> bool {
+        let load = &self.options.load;
+        let requested = load.rate * load.time_limit.as_secs_f64();
+        self.counts.ops > 0 && (self.counts.ops as f64) < requested * MIN_RATE_FRACTION
+    }
+
+    /// Whether the nodes sent far more messages than any protocol needs.
+    pub fn has_excess_messages(&self) -> bool {
+        let nodes = self.options.nodes.count as f64;
+        self.messages_per_op > Some(MAX_NORMAL_MESSAGES.max(nodes * (nodes - 1.0)))
     }
 
     /// Whether stalls can explain this value's latency, however high.

@@ -6,10 +6,12 @@
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
 //! | [`lesson`], [`sans_io`] | the lesson's nodes in memory |
 //! | [`simulation`] | adapts in-memory nodes to [`Host`] |
+//! | [`diagnosis`] | crashes, races and stuck goroutines in a node's stderr |
 //! | [`memory_limit`] | diagnoses `ulimit -v` errors |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
 pub mod cluster;
+pub mod diagnosis;
 pub mod disk;
 pub mod lesson;
 pub mod memory_limit;
@@ -23,11 +25,13 @@ pub mod simulation;
 pub mod stalls;
 
 use std::io;
+use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::sim::story::Action;
 use crate::sim::world::network::DropReason;
 use crate::support::failure::Failure;
+use diagnosis::Diagnosis;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 pub use node_log::{NodeLog, is_echo, log_path, log_warnings, read_log, read_log_since};
@@ -100,6 +104,19 @@ pub trait Host {
     fn stalls(&self) -> Vec<Stall> {
         Vec::new()
     }
+
+    /// The periods when the testbed could not keep up with the nodes' output.
+    fn backlogs(&self) -> Vec<Range<Instant>> {
+        Vec::new()
+    }
+
+    /// What each node has said on stderr so far. Empty for nodes in memory.
+    fn diagnoses(&self) -> Vec<Diagnosis> {
+        Vec::new()
+    }
+
+    /// After a run, makes the nodes that are Go programs dump their goroutines and exit.
+    fn dump_goroutines(&mut self) {}
 
     /// A clause that describes the node's unterminated line, which may explain a missing reply.
     /// Empty if there is none.

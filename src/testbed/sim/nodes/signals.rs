@@ -28,6 +28,9 @@ unsafe extern "C" {
 /// SIGKILL, the same on every Unix.
 pub const KILL: c_int = 9;
 
+/// SIGQUIT, the same on every Unix.
+const QUIT: c_int = 3;
+
 /// Signal numbers differ between Linux and macOS or the BSDs.
 const IS_LINUX: bool = cfg!(any(target_os = "linux", target_os = "android"));
 
@@ -254,7 +257,6 @@ impl Group {
     /// # Errors
     ///
     /// If waiting for the leader fails.
-    #[allow(dead_code)] // For the tests.
     pub fn exit_status(&mut self) -> io::Result<Option<ExitStatus>> {
         if self.status.is_none() {
             let mut groups = live_groups();
@@ -274,6 +276,14 @@ impl Group {
     /// Resumes the whole group. Does nothing if the leader was reaped.
     pub fn resume(&self) {
         self.send_signal(CONTINUE);
+    }
+
+    /// Sends SIGQUIT to a process that has just been seen in this group.
+    pub fn quit(&self, member: u32) {
+        if let (None, Ok(id @ 2..)) = (self.status, c_int::try_from(member)) {
+            // SAFETY: kill(2) does not access this process's memory.
+            unsafe { kill(id, QUIT) };
+        }
     }
 
     fn send_signal(&self, number: c_int) {

@@ -248,6 +248,14 @@ fn list_numeric_entries(dir: &str) -> Vec<u32> {
         .collect()
 }
 
+/// Lists each process and its group. Empty without `/proc`.
+pub fn list_processes() -> impl Iterator<Item = (u32, u32)> {
+    list_numeric_entries("/proc").into_iter().filter_map(|id| {
+        let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
+        Some((id, parse_group(&stat)?))
+    })
+}
+
 /// Extracts the process group from a `stat` file.
 fn parse_group(stat: &str) -> Option<u32> {
     // The name in parentheses may contain anything. State, parent and group follow it.
@@ -277,10 +285,8 @@ impl Threads {
     fn search(&mut self, groups: &[u32]) {
         let own = std::process::id();
         let mut found = OrdMap::new();
-        for process in list_numeric_entries("/proc") {
-            let stat = std::fs::read_to_string(format!("/proc/{process}/stat"));
-            let group = stat.ok().as_deref().and_then(parse_group);
-            let node = groups.iter().position(|&known| Some(known) == group);
+        for (process, group) in list_processes() {
+            let node = groups.iter().position(|&known| known == group);
             let threads = match node {
                 _ if process == own => vec![own],
                 Some(_) => list_numeric_entries(&format!("/proc/{process}/task")),

@@ -1,7 +1,7 @@
 //! Checks a failed run's output: the timeline backs up the headline, and both fit on one screen.
 
 use super::{Bug, Case, Fail, run_nodes};
-use crate::commands::challenges::Summary;
+use crate::commands::challenges::tests::show_as_challenge;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::run::options::Job;
@@ -20,6 +20,14 @@ pub fn check_headline(result: &ExplainedRun) {
         let missing = find_unsupported(cause, &timeline.text(usize::MAX));
         let text = timeline.text(200);
         assert!(missing.is_empty(), "{missing:?} of: {cause}\n{text}");
+        let rows = timeline.rows.iter().map(|row| &row.words);
+        let mut before_stale = rows.clone().take_while(|row| !row.contains("(stale: "));
+        let has_write =
+            before_stale.any(|row| row.contains("seq-kv  write") || row.contains("seq-kv  cas"));
+        assert!(
+            has_write || !text.contains("(stale: "),
+            "the missed write is not shown:\n{text}"
+        );
         assert!(has_correct_total(cause, &timeline.facts), "{cause}\n{text}");
     }
 }
@@ -67,7 +75,7 @@ fn find_unsupported(cause: &Cause, timeline: &str) -> Vec<String> {
         .collect()
 }
 
-/// Checks that each failure, shown as a challenge, leaves room for the scoreboard in 80x24.
+/// Checks that each failure, run as a challenge, has room for its whole timeline.
 pub fn check_fits_one_screen(cases: &'static [Case]) {
     for case in cases {
         let Bug::Program(start) = case.bug else {
@@ -76,11 +84,8 @@ pub fn check_fits_one_screen(cases: &'static [Case]) {
         for run in case.runs.iter().filter(|run| run.verdict == Fail) {
             let mut options = run.options(1);
             options.job = Job::Challenge("5b");
-            let summary = Summary::new(&run_nodes(&options, start), 76);
-            let text = summary.evidence + &summary.notes;
-            let is_narrow = |line: &str| line.len() <= 80 || line.starts_with("trace: ");
-            assert!(text.lines().count() <= 18, "{text}");
-            assert!(text.lines().all(is_narrow), "{text}");
+            let text = show_as_challenge("5b", &run_nodes(&options, start));
+            assert!(!text.contains("\n  ...\n"), "{text}");
         }
     }
 }

@@ -104,7 +104,7 @@ fn run_with_partitions(variant: Variant, seed: u64) -> (Verdict, u64) {
     let result = run_nodes(&options, move || Store::start(variant))
         .expect("a run")
         .result;
-    (result.verdict, result.counts.timeouts)
+    (result.verdict, result.counts.timeouts.len() as u64)
 }
 
 #[test]

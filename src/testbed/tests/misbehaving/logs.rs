@@ -31,6 +31,18 @@ const CASES: &[Case] = &[
         ],
     },
     Case {
+        behaviour: "uses timestamps as offsets",
+        bug: Sends(&["send_ok"], |reply| {
+            reply.deliver_with("offset", Json::Int(1_700_000_000_000 + reply.int("offset")))
+        }),
+        runs: &[maelstrom(
+            Fail,
+            ALL,
+            "workload kafka",
+            &["not decided: offset 17* is too large for Maelstrom"],
+        )],
+    },
+    Case {
         behaviour: "shows only the first three messages of each log",
         bug: Sends(&["poll_ok"], |reply| {
             let is_old = |entry: &Json<'_>| pair(entry).is_some_and(|[offset, _]| offset < Some(3));

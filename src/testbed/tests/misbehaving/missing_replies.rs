@@ -58,7 +58,7 @@ const CASES: &[Case] = &[
                 Pass,
                 "n1",
                 "workload broadcast --nemesis partition --time-limit 7 --rate 100",
-                &["Maelstrom would stop reading n1's output at "],
+                &["warning: requests to n1: Like Maelstrom, the testbed ignored n1's output from "],
             ),
             strict(
                 Fail,

@@ -36,6 +36,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::cli::{self, Command};
+use crate::commands::challenges::tests::show_as_challenge;
 use crate::explain::ExplainedRun;
 use crate::recording::writer::Recording;
 use crate::run::options::{self, Options};
@@ -138,14 +139,19 @@ fn run_nodes(
     start: impl Fn() -> Box<dyn Node> + 'static,
 ) -> Result<ExplainedRun, Failure> {
     let mut nodes = SansIoHost::new(options.nodes.count, start);
-    in_scratch_dir(|dir| {
+    let result = in_scratch_dir(|dir| {
         let recording = Recording::create(dir)?;
         let (result, _) = run(options, &mut nodes, recording, false)?;
         let result = ExplainedRun::new(result, dir);
         replay::check_recording(options, &result, dir);
         agreement::check_headline(&result);
         Ok(result)
-    })
+    });
+    if !result.as_ref().is_ok_and(|result| result.passes()) {
+        // 3d leaves the least room, with two runs and a row of limits.
+        show_as_challenge("3d", &result);
+    }
+    result
 }
 
 /// Returns the seeds from 1 to `$SEEDS`, or to `default` if that is not set.

@@ -27,6 +27,30 @@ const CASES: &[Case] = &[
         ],
     },
     Case {
+        behaviour: "reads objects instead of integers",
+        bug: Sends(&["txn_ok"], |reply| {
+            change_reads(reply, 2, Json::Object(Vec::new()))
+        }),
+        runs: &[maelstrom(
+            Pass,
+            ALL,
+            "workload txn-rw-register --rate 400 --consistency-models read-uncommitted",
+            &["this run fails: T* that is not an integer"],
+        )],
+    },
+    Case {
+        behaviour: "calls its reads appends",
+        bug: Sends(&["txn_ok"], |reply| {
+            change_reads(reply, 0, Json::String("append".into()))
+        }),
+        runs: &[maelstrom(
+            Pass,
+            ALL,
+            "workload txn-list-append",
+            &["this run fails: n* with different steps: *[\"append\",*,..]"],
+        )],
+    },
+    Case {
         behaviour: "stores nothing",
         bug: Sends(&["txn_ok"], |reply| {
             let mut steps = copy_steps(reply);
@@ -49,6 +73,19 @@ fn a_partly_visible_transaction_fails() {
 
 fn copy_steps(message: &Message<'_>) -> Vec<Json<'static>> {
     message.list("txn").iter().map(Json::to_static).collect()
+}
+
+/// Replaces one element of each read step.
+fn change_reads(reply: &Message<'_>, index: usize, value: Json<'static>) -> Effect {
+    let mut steps = copy_steps(reply);
+    for step in &mut steps {
+        if let Json::Array(step) = step
+            && step[0].as_str() == Some("r")
+        {
+            step[index] = value.clone();
+        }
+    }
+    reply.deliver_with("txn", Json::Array(steps))
 }
 
 struct Write {

@@ -2,6 +2,7 @@
 //!
 //! They only use faults that occur in the challenges: no kills, no duplicates, and no latency
 //! above 100 ms. Kafka's challenges have no partitions, so its stories have no faults at all.
+//! Each story leaves the nodes a second after `init` to warm up.
 
 use std::time::Duration;
 
@@ -66,7 +67,7 @@ impl BuiltIn {
         BuiltIn { name, parsed }
     }
 
-    /// The time from the first event to the final reads.
+    /// The time from the start to the final reads.
     pub fn duration(&self) -> Duration {
         self.parsed
             .actions
@@ -129,6 +130,7 @@ mod tests {
             for (index, story) in stories.iter().enumerate() {
                 assert_eq!(story.parsed.workload, workload);
                 assert!(story.parsed.expects_all);
+                assert_eq!(story.parsed.actions[0].0, Instant::from_millis(1000));
                 assert!(stories[..index].iter().all(|it| it.parsed != story.parsed));
                 assert!(story.parsed.text.lines().all(|line| line.len() <= 78));
                 assert!(story.without_latency().parsed.latency.is_zero());

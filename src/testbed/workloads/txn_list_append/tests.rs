@@ -40,7 +40,7 @@ fn run(view: impl Fn(&State, &State) -> State) -> Vec<String> {
                 lists.entry(*key).or_default().push(*element);
                 ("append", *key, Json::Int(*element))
             }
-            Step::Other(_) => panic!("requests have only integers"),
+            Step::Other(_) | Step::OtherAppend(_) => panic!("requests have only integers"),
         }));
         encode_body("txn_ok", |body| body.value("txn", &done))
     })

@@ -10,7 +10,7 @@ use hubcast::time::Instant;
 
 use super::{Spread, conclude};
 use crate::explain::causes::Explanation;
-use crate::explain::causes::text::shorten;
+use crate::explain::causes::timeline::{Focus, shorten_json};
 use crate::recording::reader::{Message, Party, content};
 use crate::support::words::{list, name_some, seconds, times};
 use crate::workloads::Mark;
@@ -33,7 +33,8 @@ type Finding = (Progress, Instant, Explanation);
 
 /// A message's payload, without its type and ids.
 fn payload(message: &Message<'_>) -> String {
-    shorten(&Json::Object(content(&message.body).cloned().collect()).to_string())
+    let fields = content(&message.body).cloned().collect();
+    shorten_json(&Json::Object(fields), &Focus::default())
 }
 
 impl<'a> Spread<'a> {

@@ -8,15 +8,12 @@ use hubcast::collections::OrdSet;
 impl Values<'_> {
     /// Whether messages of this type carry values.
     pub(super) fn has_values(&self, message: &Message<'_>) -> bool {
-        self.carriers
-            .fields
-            .iter()
-            .any(|field| field.split('.').next() == Some(message.kind()))
+        self.carriers.kinds.contains(message.kind())
     }
 
     /// Whether all values that the nodes returned arrived in recognised messages.
     pub(super) fn are_recognised(&self) -> bool {
-        !self.carriers.fields.is_empty() && self.carriers.unexplained == 0
+        !self.carriers.kinds.is_empty() && self.carriers.unexplained == 0
     }
 
     /// How many value-carrying messages were dropped, or `None` if any was retransmitted.

@@ -21,8 +21,7 @@ use super::replay::replay;
 use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::sim::world::network::DropReason;
-use crate::support::words::plural;
-use crate::support::words::{duration, seconds};
+use crate::support::words::{duration, plural, seconds};
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
 
@@ -341,7 +340,7 @@ impl<'a> Spread<'a> {
     /// Describes the dropped messages to nodes that lacked the value, with one sentence per reason.
     fn describe_drops(&self) -> Vec<Sentence> {
         let mut drops: OrdMap<String, Vec<(usize, usize, Instant, usize)>> = OrdMap::new();
-        for index in &self.carriers {
+        for index in &self.mentions {
             let message = &self.run.messages[*index];
             if let Some((src, dest)) = message.link()
                 && let Some((at, _)) = &message.dropped

@@ -346,8 +346,8 @@ fn unsuccessful_operations_are_counted_by_reason_node_and_partition() {
                 600 kill 1\n700 c1 n1 read ?\n800 start 1\n900 c0 n0 read [[6,6]]";
     assert_eq!(
         conclusion_of(text, "errors"),
-        "2 of 3 read requests to n0 timed out, all during the partition from 0.100 s to 0.500 s. \
-         1 of 1 read requests to n1 timed out because the testbed killed the node."
+        "2 of 3 read requests to n0 timed out, all sent during the partition from 0.100 s to \
+         0.500 s. 1 of 1 read requests to n1 timed out because the testbed killed the node."
     );
 }
 

@@ -45,38 +45,48 @@ pub fn mentions(value: &Json<'_>, words: &[String]) -> bool {
     }
 }
 
-/// The fields of a body as ` name=value`, with long values shortened.
+/// The fields of a body as ` name=value`, with long values shortened, and dots for the fields that
+/// do not fit.
 pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
-    let fields: String = content(body)
-        .take(MAX_FIELDS)
-        .map(|(name, value)| format!(" {name}={}", shorten(value, focus)))
-        .collect();
-    elide(&fields, MAX_FIELDS)
+    let mut fields = String::new();
+    for (name, value) in content(body) {
+        let field = format!(" {}={}", clip(name), shorten_json(value, focus));
+        if !fields.is_empty() && fields.len() + field.len() > MAX_FIELDS {
+            return fields + " ...";
+        }
+        fields += &field;
+    }
+    fields
 }
 
 /// Shortens a node-supplied name, such as a message type.
 pub fn clip(text: &str) -> String {
-    elide(text, MAX_VALUE)
-}
-
-/// Replaces the middle of a string with dots if it exceeds `limit` characters.
-fn elide(text: &str, limit: usize) -> String {
     let length = text.chars().count();
-    if length <= limit {
+    if length <= MAX_VALUE {
         return text.into();
     }
-    let head: String = text.chars().take(limit * 2 / 3).collect();
-    let tail: String = text.chars().skip(length + 3 - limit / 3).collect();
+    let head: String = text.chars().take(MAX_VALUE * 2 / 3).collect();
+    let tail: String = text.chars().skip(length + 3 - MAX_VALUE / 3).collect();
     format!("{head}...{tail}")
 }
 
-/// Shortens a long value, keeping the parts in focus and the first and last array elements.
-fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
+/// Shortens a long value, omitting only whole elements, so that its brackets still match.
+pub fn shorten_json(value: &Json<'_>, focus: &Focus<'_>) -> String {
+    let mut texts = (0..4).rev().map(|depth| shorten(value, focus, depth));
+    texts
+        .find(|text| text.len() <= MAX_FIELDS)
+        .unwrap_or("...".into())
+}
+
+/// Keeps the parts in focus and the first and last array elements, down to `depth` levels.
+fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
     let text = value.to_string();
     if text.chars().count() <= MAX_VALUE {
         return text;
     }
     match value {
+        Json::Array(_) if depth == 0 => "[...]".into(),
+        Json::Object(_) if depth == 0 => "{...}".into(),
         Json::Array(elements) => {
             let count = elements.len();
             let kept: OrdSet<usize> = (0..count)
@@ -85,7 +95,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
                 .chain([0, 1, count.saturating_sub(2), count - 1])
                 .collect();
             let is_complete = kept.range(..count).count() == count;
-            let parts = join(count, kept, |at| shorten(&elements[at], focus));
+            let parts = join(count, kept, |at| shorten(&elements[at], focus, depth - 1));
             let total = if is_complete {
                 String::new()
             } else {
@@ -103,7 +113,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
             }
             let parts = join(count, kept, |at| {
                 let (name, value) = &members[at];
-                format!("\"{name}\":{}", shorten(value, focus))
+                format!("\"{name}\":{}", shorten(value, focus, depth - 1))
             });
             format!("{{{parts}}}")
         }

@@ -5,7 +5,6 @@
 
 use hubcast::collections::OrdMap;
 use hubcast::json::Json;
-use hubcast::time::Instant;
 
 use super::Exchanges;
 use super::body::clip;
@@ -41,8 +40,8 @@ pub struct Ledger {
 /// The parts of a key's history needed for annotations. Values are JSON.
 #[derive(Default)]
 struct Register {
-    /// The current value, the write that stored it, and when the key first took that value.
-    latest: Option<(String, usize, Instant)>,
+    /// The current value, the last write that stored it, and the reply to the first that did.
+    latest: Option<(String, usize, usize)>,
     /// The values that each node has read, and when they reached it.
     read: OrdMap<Party, Vec<(String, Option<Mark>)>>,
     /// The value that each node wrote last.
@@ -77,10 +76,10 @@ impl Ledger {
             }
             let register = registers.entry(key).or_default();
             if reply.is_stale
-                && let Some((value, write, since)) = &register.latest
+                && let Some((value, _, first)) = &register.latest
             {
-                let text = format!("stale: {} since {}", clip(value), seconds(*since));
-                let write = Some(*write);
+                let (since, write) = (run.messages[*first].sent.time, exchanges.request(*first));
+                let text = format!("stale: {} since {}", clip(value), seconds(since));
                 ledger.stale.insert(index, Note { text, write });
             }
             let value = match reply.kind() {
@@ -101,12 +100,8 @@ impl Ledger {
                 _ => continue,
             };
             register.written.insert(node, value.clone());
-            let since = register
-                .latest
-                .take()
-                .filter(|(old, ..)| *old == value)
-                .map_or(reply.sent.time, |(.., since)| since);
-            register.latest = Some((value, call, since));
+            let same = register.latest.take().filter(|(old, ..)| *old == value);
+            register.latest = Some((value, call, same.map_or(index, |(.., first)| first)));
         }
         ledger
     }

@@ -21,6 +21,7 @@ use super::diagram::Sentence;
 use crate::recording::reader::{Operation, Outage, Outcome, Party, Recorded};
 use crate::support::terminal;
 use crate::support::words::{list, plural, seconds};
+pub use body::shorten_json;
 use exchanges::list_kinds;
 pub use exchanges::{Exchanges, count_kinds};
 pub use ledger::{Key, key_of};
@@ -78,8 +79,10 @@ impl<'a> Focus<'a> {
 pub struct Timeline {
     /// The messages and faults, in chronological order.
     pub rows: Vec<Sentence>,
-    /// Notes on omissions and whole-run totals, each a complete sentence.
+    /// Notes on the rows, then whole-run totals and omissions, each a complete sentence.
     pub facts: Vec<String>,
+    /// How many of the facts are about the rows.
+    pub specific_facts: usize,
 }
 
 impl Timeline {
@@ -142,11 +145,17 @@ impl Timeline {
             facts.push(STALE_READS.into());
         }
         facts.extend(describe_local_reply(exchanges, focus));
-        facts.extend(focus.facts.iter().chain(exchanges.totals()).cloned());
+        facts.extend_from_slice(&focus.facts);
+        let specific_facts = facts.len();
+        facts.extend_from_slice(exchanges.totals());
         if !hidden.is_empty() {
             facts.push(format!("Not shown: {} in this period.", list(hidden)));
         }
-        Timeline { rows, facts }
+        Timeline {
+            rows,
+            facts,
+            specific_facts,
+        }
     }
 
     /// The rows and the facts, indented and wrapped to `width` columns.

@@ -99,10 +99,12 @@ fn rows_for(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<u
             .into_iter()
             .chain(exchanges.reply(index).filter(is_informative)),
     );
-    if key_of(run, index).is_some_and(|key| is_followed(focus, &key)) {
-        let notes = rows.iter().filter_map(|row| exchanges.ledger().note(*row));
-        rows.extend(Vec::from_iter(notes.filter_map(|note| note.write)));
-    }
+    let is_followed = key_of(run, index).is_some_and(|key| is_followed(focus, &key));
+    let noted = rows
+        .iter()
+        .filter(|row| is_followed || run.messages[**row].is_stale);
+    let writes = noted.filter_map(|row| exchanges.ledger().note(*row)?.write);
+    rows.extend(Vec::from_iter(writes));
     rows
 }
 

@@ -92,32 +92,6 @@ pub fn error_hint(error: &io::Error) -> String {
     hint.to_owned()
 }
 
-/// Whether a line of stderr names the error that ended the program: `panic: ...` in Go, `TypeError:
-/// ...` in JavaScript and Python, `Exception in thread ...` in Java, and the like.
-pub fn is_error(line: &str) -> bool {
-    /// Prefixes used by languages that do not name an error type.
-    const PREFIXES: [&str; 6] = [
-        "panic: ",
-        "fatal error: ",
-        "Fatal error: ",
-        "terminate called ",
-        "Exception in thread ",
-        "** (",
-    ];
-    let line = line.trim_start();
-    let line = line.strip_prefix("Caused by: ").unwrap_or(line);
-    // A name such as `java.io.IOException` or `KeyError`, alone or before a colon.
-    let name = line.split(": ").next().unwrap_or(line);
-    let name = name.strip_prefix("Uncaught ").unwrap_or(name);
-    let is_name = name
-        .chars()
-        .all(|c| c.is_alphanumeric() || "._:".contains(c));
-    let is_ruby = line.ends_with("Error)");
-    let is_rust = line.starts_with("thread '") && line.contains(" panicked at ");
-    let is_named = is_name && (name.ends_with("Error") || name.ends_with("Exception"));
-    is_rust || is_ruby || is_named || PREFIXES.iter().any(|start| line.starts_with(start))
-}
-
 // From <errno.h>. All but the last are the same on Linux, macOS and the BSDs.
 const ENOENT: i32 = 2;
 const ENOEXEC: i32 = 8;
@@ -126,35 +100,3 @@ const EACCES: i32 = 13;
 const ENFILE: i32 = 23;
 const EMFILE: i32 = 24;
 const EAGAIN: i32 = if cfg!(target_os = "linux") { 11 } else { 35 };
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn recognises_crash_messages_in_many_languages() {
-        for line in [
-            "panic: assignment to entry in nil map",
-            "fatal error: all goroutines are asleep - deadlock!",
-            "TypeError: Cannot read properties of undefined (reading 'length')",
-            "KeyError: 'node_id'",
-            "json.decoder.JSONDecodeError: Expecting value: line 1 column 1 (char 0)",
-            "thread 'main' panicked at src/main.rs:3:5:",
-            "Exception in thread \"main\" java.lang.NullPointerException",
-            "Caused by: java.io.IOException: no such file",
-            "node.rb:3:in `block': undefined method `[]' for nil (NoMethodError)",
-            "** (RuntimeError) no such key",
-            "AssertionError",
-        ] {
-            assert!(is_error(line), "{line}");
-        }
-        for line in [
-            "got 5 from n1",
-            "    at Object.<anonymous> (/home/me/node.js:7:3)",
-            "no error: all is well",
-            "retrying after an Error of n1",
-        ] {
-            assert!(!is_error(line), "{line}");
-        }
-    }
-}

@@ -3,15 +3,13 @@
 use std::io::{self, ErrorKind, Read, Write};
 use std::sync::Mutex;
 
+use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::{NodeLog, locked};
 use crate::support::terminal::strip_controls;
 use hubcast::time::Instant;
 
 /// Bytes per read: the capacity of a Linux pipe.
 const READ_SIZE: usize = 64 << 10;
-
-/// How many trailing bytes of stderr to keep for error reports. A ten-line stack trace is 1 kB.
-pub const MAX_TAIL: usize = 16 << 10;
 
 /// Lines longer than this many bytes are split when forwarded to the testbed's stderr.
 const MAX_LINE: usize = 64 << 10;
@@ -25,9 +23,8 @@ pub struct Log {
 }
 
 impl Log {
-    /// Copies a node's stderr to the log until EOF, keeping the last [`MAX_TAIL`] bytes in
-    /// `stderr_tail`.
-    pub fn copy_from(&mut self, mut stderr: impl Read, stderr_tail: &Mutex<Vec<u8>>) {
+    /// Copies a node's stderr to the log until EOF, and passes it to `diagnosis`.
+    pub fn copy_from(&mut self, mut stderr: impl Read, diagnosis: &Mutex<Diagnosis>) {
         let mut chunk = vec![0; READ_SIZE];
         let mut starts_line = true;
         let mut forwarded = self.display_name.take().map(|name| Lines::new(&name));
@@ -46,10 +43,7 @@ impl Log {
                 let _ = io::stderr().write_all(&forwarded.add(text));
             }
             starts_line = text.ends_with(b"\n");
-            let mut last = locked(stderr_tail);
-            last.extend_from_slice(&text[count.saturating_sub(MAX_TAIL)..]);
-            let extra = last.len().saturating_sub(MAX_TAIL);
-            last.drain(..extra);
+            locked(diagnosis).read(text);
         }
         if let Some(forwarded) = &mut forwarded {
             let _ = io::stderr().write_all(&forwarded.end());
@@ -116,13 +110,14 @@ mod tests {
                 run_start: std::time::Instant::now(),
                 display_name: None,
             };
-            let flood = "many words\n".repeat(3 << 20) + "panic: the end\n";
+            let flood = format!("{}\n", "word".repeat(250)).repeat(1 << 15) + "panic: the end\n";
             let last = Mutex::default();
             log.copy_from(flood.as_bytes(), &last);
             let text = fs::read(log_path(dir, "n0")).expect("a log");
             assert!(text.len() <= 16 << 20);
-            let end = &flood.as_bytes()[flood.len() - MAX_TAIL..];
-            assert!(text.ends_with(end) && *locked(&last) == end);
+            assert!(text.ends_with(&flood.as_bytes()[flood.len() - READ_SIZE..]));
+            let quoted = locked(&last).describe_last_lines(true);
+            assert!(quoted.starts_with("; panic: the end\n"), "{quoted}");
         });
     }
 

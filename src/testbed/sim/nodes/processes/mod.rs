@@ -15,6 +15,7 @@
 //! Each node has its own process group, so Ctrl-C reaches only the testbed. If the testbed itself
 //! is killed, the nodes see EOF on stdin.
 
+mod go_programs;
 mod hints;
 mod log;
 mod process;
@@ -23,11 +24,12 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
+use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::thread;
 use std::time::Duration;
 
 use super::{Host, NodeLog, locked, log_path, log_warnings};
+use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::stalls::{Stall, Watch, describe_waits};
 use crate::sim::nodes::{is_reply, memory_limit, signals};
 use crate::support::failure::{Failure, FailureKind, describe_path};
@@ -51,6 +53,9 @@ const MAX_UNREAD: usize = 64 << 20;
 /// needs a few hundred milliseconds.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// How long Go programs may take to dump their goroutines. One that catches the signal never does.
+const DUMP_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// How many lines of output to keep after closing the nodes' stdin.
 const MAX_LATE_LINES: usize = 10_000;
 
@@ -64,6 +69,9 @@ const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// How often to check for signals while waiting.
 const SIGNAL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// The shortest backlog that is recorded.
+const MIN_BACKLOG: Duration = Duration::from_millis(100);
+
 /// hubcast's option for its journal directory.
 pub const DATA_DIR: &str = "--data-dir";
 
@@ -74,6 +82,10 @@ pub struct Processes {
     events: Receiver<Event>,
     started: std::time::Instant,
     watch: Watch,
+    /// When the engine last found no line waiting.
+    caught_up_at: Instant,
+    /// The periods in which it never did.
+    backlogs: Vec<Range<Instant>>,
     // The remaining fields are for restarting nodes.
     sender: SyncSender<Event>,
     program: PathBuf,
@@ -110,6 +122,8 @@ impl Processes {
             events,
             started,
             watch: Watch::start(started),
+            caught_up_at: Instant::ZERO,
+            backlogs: Vec::new(),
             sender,
             program: program.to_owned(),
             args: with_absolute_paths(args),
@@ -193,11 +207,10 @@ impl Host for Processes {
                 return Err(Failure::new(format!("interrupted by signal {number}")));
             }
             let time = (until - self.now()).min(SIGNAL_INTERVAL);
-            let event = match self.events.recv_timeout(time) {
-                Ok(event) => event,
-                Err(RecvTimeoutError::Timeout) if self.now() < until => continue,
-                // The channel never disconnects, because `self` holds a sender.
-                Err(_) => return Ok(None),
+            let event = match self.next_event(time) {
+                Some(event) => event,
+                None if self.now() < until => continue,
+                None => return Ok(None),
             };
             let node = event.node;
             // Lines from a killed process may still be in the channel.
@@ -227,7 +240,9 @@ impl Host for Processes {
     }
 
     fn start(&mut self, index: usize) -> Result<(), Failure> {
-        self.nodes[index] = self.start_one(index, self.nodes[index].incarnation + 1)?;
+        let node = self.start_one(index, self.nodes[index].incarnation + 1)?;
+        locked(&node.pipes.diagnosis).inherit(&locked(&self.nodes[index].pipes.diagnosis));
+        self.nodes[index] = node;
         Ok(())
     }
 
@@ -243,6 +258,19 @@ impl Host for Processes {
 
     fn stalls(&self) -> Vec<Stall> {
         self.watch.stalls()
+    }
+
+    fn backlogs(&self) -> Vec<Range<Instant>> {
+        self.backlogs.clone()
+    }
+
+    fn diagnoses(&self) -> Vec<Diagnosis> {
+        let copy = |node: &Process| locked(&node.pipes.diagnosis).clone();
+        self.nodes.iter().map(copy).collect()
+    }
+
+    fn dump_goroutines(&mut self) {
+        self.dump_goroutines_of(0..self.nodes.len());
     }
 
     fn partial_line(&self, index: usize) -> String {
@@ -286,7 +314,9 @@ impl Host for Processes {
             } else {
                 ", even after its stdin was closed"
             };
-            return format!("the process is still running{partial_line}{cause}{last_lines}");
+            self.dump_goroutines_of(index..index + 1);
+            let stuck = self.describe_goroutines(index);
+            return format!("the process is still running{partial_line}{cause}{last_lines}{stuck}");
         }
         let last_lines = node.last_log_lines(false);
         if owes_reply && node.pipes.is_stdout_open() {
@@ -295,14 +325,19 @@ impl Host for Processes {
             } else {
                 ""
             };
-            let log = self.log_hint(index);
-            return format!("the process is still running{reply}{partial_line}{last_lines}{log}");
+            self.dump_goroutines_of(index..index + 1);
+            let rest = last_lines + &self.log_hint(index) + &self.describe_goroutines(index);
+            return format!("the process is still running{reply}{partial_line}{rest}");
         }
         let (mut end, has_ended) = match self.nodes[index].end() {
             End::Exited(status) => (status, true),
             End::Killed => ("the process is still running".into(), false),
         };
         let mut hints = self.log_hint(index);
+        if !locked(&self.nodes[index].pipes.diagnosis).has_crash_site() {
+            // The runtime may have detected a deadlock.
+            hints += &self.describe_goroutines(index);
+        }
         if has_ended && !has_output {
             // Perhaps the node could not find a file.
             end += &script_hint(&self.program);
@@ -317,6 +352,41 @@ impl Host for Processes {
 }
 
 impl Processes {
+    /// Waits up to `time` for the next event, and keeps track of the backlog.
+    fn next_event(&mut self, time: Duration) -> Option<Event> {
+        let queued = self.events.try_recv().ok();
+        let (start, now) = (self.caught_up_at, self.now());
+        if queued.is_some() && now - start >= MIN_BACKLOG {
+            self.backlogs.pop_if(|last| last.start == start);
+            self.backlogs.push(start..now);
+        }
+        queued.or_else(|| {
+            let event = self.events.recv_timeout(time).ok();
+            self.caught_up_at = self.now();
+            event
+        })
+    }
+
+    /// Makes the Go programs among these nodes dump their goroutines, and waits until they have.
+    fn dump_goroutines_of(&mut self, nodes: Range<usize>) {
+        let nodes = &self.nodes[nodes];
+        let groups: Vec<u32> = nodes.iter().map(|node| node.group.id()).collect();
+        let mut dumping = Vec::new();
+        for (member, group) in go_programs::find_go_processes(&groups, &self.program) {
+            let node = nodes.iter().find(|node| node.group.id() == group);
+            dumping.extend(node.inspect(|node| node.group.quit(member)));
+        }
+        wait_for(DUMP_TIMEOUT, || {
+            !dumping.iter().any(|node| node.pipes.is_stderr_open())
+        });
+    }
+
+    /// Lists where a node's goroutines are stuck, on lines of their own.
+    fn describe_goroutines(&self, index: usize) -> String {
+        let lines = locked(&self.nodes[index].pipes.diagnosis).stuck_goroutines(self.nodes.len());
+        lines.iter().map(|line| format!("\n{line}")).collect()
+    }
+
     /// A suffix that points to the node's log, unless it is empty.
     fn log_hint(&self, index: usize) -> String {
         let log = &self.logs[index];

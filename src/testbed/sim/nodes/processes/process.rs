@@ -11,18 +11,13 @@ use std::sync::{Arc, Mutex, Weak};
 use std::thread;
 use std::time::Duration;
 
-use super::hints::is_error;
-use super::log::{Log, MAX_TAIL};
+use super::log::Log;
 use super::{EXIT_DELAY, EXIT_TIMEOUT, wait_for};
+use crate::sim::nodes::diagnosis::Diagnosis;
+use crate::sim::nodes::locked;
 use crate::sim::nodes::signals::{self, Group};
-use crate::sim::nodes::{is_echo, locked};
-use crate::support::terminal::strip_controls;
 use crate::support::threads;
-use hubcast::message::clip;
 use hubcast::stdio::{self, Line, Lines};
-
-/// How many trailing stderr lines to show for a failed node.
-const TAIL_LINES: usize = 10;
 
 /// How many bytes of an unterminated line are shown; enough to recognise it.
 const MAX_SHOWN: usize = 200;
@@ -60,8 +55,7 @@ pub struct Pipes {
     written: AtomicUsize,
     /// How many bytes are queued for stdin.
     pub unread: AtomicUsize,
-    /// The tail of stderr.
-    stderr_tail: Mutex<Vec<u8>>,
+    pub diagnosis: Mutex<Diagnosis>,
     /// The unfinished line on stdout; `None` if the node has written nothing at all.
     pub partial_line: Mutex<Option<PartialLine>>,
     /// Both outputs close when the node exits, unless a child process has inherited them.
@@ -74,7 +68,7 @@ impl Pipes {
         !self.is_stdout_closed.load(Ordering::Relaxed)
     }
 
-    fn is_stderr_open(&self) -> bool {
+    pub fn is_stderr_open(&self) -> bool {
         !self.is_stderr_closed.load(Ordering::Relaxed)
     }
 
@@ -154,7 +148,7 @@ impl Process {
         })?;
         let pipes = Arc::clone(&node.pipes);
         threads::spawn(move || {
-            log.copy_from(stderr, &pipes.stderr_tail);
+            log.copy_from(stderr, &pipes.diagnosis);
             pipes.is_stderr_closed.store(true, Ordering::Relaxed);
         })?;
         Ok(node)
@@ -191,43 +185,9 @@ impl Process {
             .is_some_and(|length| length > 0 && length == written())
     }
 
-    /// Formats the last lines of stderr for an error message. After a crash, the error comes first,
-    /// and the quoted lines are chosen to include it.
+    /// Formats the last lines of stderr for an error message.
     pub fn last_log_lines(&self, has_ended: bool) -> String {
-        let text = locked(&self.pipes.stderr_tail);
-        let is_partial = text.len() >= MAX_TAIL;
-        let text = strip_controls(&String::from_utf8_lossy(text.trim_ascii_end()));
-        if text.is_empty() {
-            return "; it wrote nothing to stderr".into();
-        }
-        // The buffer may begin in the middle of a long line.
-        let lines: Vec<String> = text
-            .lines()
-            .skip(usize::from(is_partial && text.contains('\n')))
-            .filter(|line| !is_echo(line))
-            .map(clip)
-            .collect();
-        if lines.is_empty() {
-            return "; its stderr ends with copies of messages only".into();
-        }
-        let last = lines.len().saturating_sub(TAIL_LINES);
-        let crash = lines.iter().rposition(|line| is_error(line));
-        match crash.filter(|_| has_ended) {
-            Some(crash) => {
-                let from = crash.min(last);
-                let shown = &lines[from..lines.len().min(from + TAIL_LINES)];
-                let mut error = lines[crash].trim().to_owned();
-                if let Some(next) = lines.get(crash + 1).filter(|_| error.ends_with(':')) {
-                    // Rust prints the location first, and the reason on the next line.
-                    error += &format!(" {}", next.trim());
-                }
-                format!("; {error}; from its stderr:\n  {}", shown.join("\n  "))
-            }
-            None => {
-                let shown = lines[last..].join("\n  ");
-                format!("; its last lines on stderr:\n  {shown}")
-            }
-        }
+        locked(&self.pipes.diagnosis).describe_last_lines(has_ended)
     }
 }
 

@@ -3,10 +3,10 @@
 workload broadcast
 nodes 5
 latency 0
-0 broadcast n2 11
-1000 cut n1
-1100 broadcast n0 12
-1100 broadcast n1 13
-21000 heal
-31000 end
+1000 broadcast n2 11
+2000 cut n1
+2100 broadcast n0 12
+2100 broadcast n1 13
+22000 heal
+32000 end
 expect all

@@ -2,10 +2,10 @@
 workload broadcast
 nodes 5
 latency 10
-0 broadcast n0 11
-0 broadcast n1 12
-0 broadcast n2 13
-0 broadcast n3 14
-0 broadcast n4 15
-10000 end
+1000 broadcast n0 11
+1000 broadcast n1 12
+1000 broadcast n2 13
+1000 broadcast n3 14
+1000 broadcast n4 15
+11000 end
 expect all

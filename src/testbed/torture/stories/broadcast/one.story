@@ -2,6 +2,6 @@
 workload broadcast
 nodes 9
 latency 100
-0 broadcast n1 11
-10000 end
+1000 broadcast n1 11
+11000 end
 expect all

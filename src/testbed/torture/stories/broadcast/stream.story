@@ -2,20 +2,20 @@
 workload broadcast
 nodes 5
 latency 10
-0 broadcast n0 11
-100 broadcast n1 12
-200 broadcast n2 13
-300 broadcast n3 14
-400 broadcast n4 15
-500 broadcast n0 16
-600 broadcast n1 17
-700 broadcast n2 18
-800 broadcast n3 19
-900 broadcast n4 20
-1000 broadcast n0 21
-1100 broadcast n1 22
-1200 broadcast n2 23
-1300 broadcast n3 24
-1400 broadcast n4 25
-11400 end
+1000 broadcast n0 11
+1100 broadcast n1 12
+1200 broadcast n2 13
+1300 broadcast n3 14
+1400 broadcast n4 15
+1500 broadcast n0 16
+1600 broadcast n1 17
+1700 broadcast n2 18
+1800 broadcast n3 19
+1900 broadcast n4 20
+2000 broadcast n0 21
+2100 broadcast n1 22
+2200 broadcast n2 23
+2300 broadcast n3 24
+2400 broadcast n4 25
+12400 end
 expect all

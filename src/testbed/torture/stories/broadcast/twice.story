@@ -2,7 +2,7 @@
 workload broadcast
 nodes 5
 latency 10
-0 broadcast n0 11
-0 broadcast n0 12
-10000 end
+1000 broadcast n0 11
+1000 broadcast n0 12
+11000 end
 expect all

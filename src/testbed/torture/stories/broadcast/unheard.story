@@ -1,21 +1,21 @@
-# n1 gets ten requests. From 0.7 s on, its messages are dropped for 2.5 s.
+# n1 gets ten requests. From 1.7 s on, its messages are dropped for 2.5 s.
 workload broadcast
 nodes 5
 latency 100
-0 broadcast n1 11
-100 broadcast n1 12
-200 broadcast n1 13
-300 broadcast n1 14
-400 broadcast n1 15
-500 broadcast n1 16
-600 broadcast n1 17
-700 cut n1 n0
-700 cut n1 n2
-700 cut n1 n3
-700 cut n1 n4
-700 broadcast n1 18
-800 broadcast n1 19
-900 broadcast n1 20
-3200 heal
-13200 end
+1000 broadcast n1 11
+1100 broadcast n1 12
+1200 broadcast n1 13
+1300 broadcast n1 14
+1400 broadcast n1 15
+1500 broadcast n1 16
+1600 broadcast n1 17
+1700 cut n1 n0
+1700 cut n1 n2
+1700 cut n1 n3
+1700 cut n1 n4
+1700 broadcast n1 18
+1800 broadcast n1 19
+1900 broadcast n1 20
+4200 heal
+14200 end
 expect all

@@ -2,14 +2,14 @@
 workload g-counter
 nodes 3
 latency 10
-0 add n0 1
-0 add n1 2
-0 add n2 4
-0 add n0 8
-0 add n1 16
-0 add n2 32
-2000 add n0 64
-2500 add n1 128
-3000 add n2 256
-13000 end
+1000 add n0 1
+1000 add n1 2
+1000 add n2 4
+1000 add n0 8
+1000 add n1 16
+1000 add n2 32
+3000 add n0 64
+3500 add n1 128
+4000 add n2 256
+14000 end
 expect all

@@ -3,10 +3,10 @@
 workload g-counter
 nodes 3
 latency 0
-0 add n2 1
-1000 cut n1
-1100 add n0 2
-1100 add n1 4
-21000 heal
-31000 end
+1000 add n2 1
+2000 cut n1
+2100 add n0 2
+2100 add n1 4
+22000 heal
+32000 end
 expect all

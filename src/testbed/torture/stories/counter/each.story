@@ -2,8 +2,8 @@
 workload g-counter
 nodes 3
 latency 10
-0 add n0 1
-0 add n1 2
-0 add n2 4
-10000 end
+1000 add n0 1
+1000 add n1 2
+1000 add n2 4
+11000 end
 expect all

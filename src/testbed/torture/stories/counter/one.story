@@ -2,6 +2,6 @@
 workload g-counter
 nodes 3
 latency 100
-0 add n1 1
-10000 end
+1000 add n1 1
+11000 end
 expect all

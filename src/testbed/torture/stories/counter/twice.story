@@ -2,7 +2,7 @@
 workload g-counter
 nodes 3
 latency 10
-0 add n0 1
-0 add n0 2
-10000 end
+1000 add n0 1
+1000 add n0 2
+11000 end
 expect all

@@ -2,11 +2,11 @@
 workload kafka
 nodes 2
 latency 10
-0 send n0 11
-0 send n1 12
-0 send n0 13
-0 send n1 14
-2000 send n0 15
-2500 send n1 16
-12500 end
+1000 send n0 11
+1000 send n1 12
+1000 send n0 13
+1000 send n1 14
+3000 send n0 15
+3500 send n1 16
+13500 end
 expect all

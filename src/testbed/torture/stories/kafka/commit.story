@@ -2,13 +2,13 @@
 workload kafka
 nodes 2
 latency 10
-0 send n1 11
-300 send n1 12
-600 send n1 13
-1000 commit n1 1
-2000 committed n1
-2500 commit n1 2
-3500 committed n1
-4500 committed n0
-14500 end
+1000 send n1 11
+1300 send n1 12
+1600 send n1 13
+2000 commit n1 1
+3000 committed n1
+3500 commit n1 2
+4500 committed n1
+5500 committed n0
+15500 end
 expect all

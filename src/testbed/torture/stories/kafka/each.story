@@ -2,7 +2,7 @@
 workload kafka
 nodes 2
 latency 10
-0 send n0 11
-0 send n1 12
-10000 end
+1000 send n0 11
+1000 send n1 12
+11000 end
 expect all

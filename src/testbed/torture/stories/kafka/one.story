@@ -2,6 +2,6 @@
 workload kafka
 nodes 2
 latency 100
-0 send n1 11
-10000 end
+1000 send n1 11
+11000 end
 expect all

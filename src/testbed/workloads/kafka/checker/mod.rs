@@ -54,6 +54,9 @@ use hubcast::collections::{OrdMap, Sort};
 use key::KeyLog;
 use order::{LastMessages, Order};
 
+/// From this offset on, Maelstrom's checker needs over 4 GB for the slots of a single key.
+const MAX_OFFSET: i64 = 1_000_000_000;
+
 /// An offset for each key: the first offset to poll, or the offset to commit.
 pub type Offsets = OrdMap<i64, i64>;
 
@@ -238,6 +241,16 @@ impl Log {
                 "polls returned no messages for {keys} {}, which would crash Maelstrom's checker; \
                  leave keys with no messages out of `msgs`",
                 name_some(&empty)
+            ));
+        }
+        let offsets = self
+            .keys
+            .values()
+            .filter_map(|log| log.entries().last_key_value());
+        if let Some(highest @ MAX_OFFSET..) = offsets.map(|(offset, _)| *offset).max() {
+            verdict.undecided.push(format!(
+                "offset {highest} is too large for Maelstrom, whose checker runs out of memory \
+                 because it needs a slot for every lower offset; count offsets up from 0"
             ));
         }
         verdict.lost.order();

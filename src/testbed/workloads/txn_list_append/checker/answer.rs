@@ -16,12 +16,17 @@ struct Expected {
 
 impl Lists {
     /// Reports anomalies in `node`'s reply to transaction `number`.
-    pub(super) fn check_reply(&mut self, node: &str, number: usize, steps: &[Step]) {
+    pub(super) fn check_reply<'a>(
+        &mut self,
+        node: &str,
+        number: usize,
+        steps: impl Iterator<Item = &'a Step>,
+    ) {
         let mut expected: OrdMap<i64, Expected> = OrdMap::new();
         let mut returned: OrdSet<(i64, i64)> = OrdSet::new();
         for step in steps {
             match step {
-                Step::Other(key) => {
+                Step::Other(key) | Step::OtherAppend(key) => {
                     let text = format!(
                         "T{number} at {node} has a value for key {key} that is not a list of \
                          integers"

@@ -53,6 +53,8 @@ pub enum Step {
     Append(i64, i64),
     /// A step whose value is neither an integer nor a list of integers. Only occurs in replies.
     Other(i64),
+    /// The same for an `append`, which may be a read whose function was changed.
+    OtherAppend(i64),
 }
 
 /// The checker. Operations must be reported in the order they happen.
@@ -119,7 +121,10 @@ impl Checker for Lists {
                 .map(Json::as_int)
                 .collect::<Option<Vec<i64>>>()
                 .map(|elements| Step::Read(key, elements)),
-            "append" => value.as_int().map(|element| Step::Append(key, element)),
+            "append" => {
+                let element = value.as_int();
+                Some(element.map_or(Step::OtherAppend(key), |it| Step::Append(key, it)))
+            }
             _ => return None,
         };
         Some(step.unwrap_or(Step::Other(key)))
@@ -204,7 +209,15 @@ impl Lists {
                 format_steps(steps)
             ));
         }
-        self.check_reply(node, number, steps);
+        // Maelstrom takes a read that comes back as an append for one, and has no objection.
+        let is_changed = |(at, step): &(usize, &Step)| {
+            matches!(
+                (requested.get(*at), step),
+                (Some(Step::Read(..)), Step::OtherAppend(_))
+            )
+        };
+        let checked = steps.iter().enumerate().filter(|each| !is_changed(each));
+        self.check_reply(node, number, checked.map(|(_, step)| step));
         let mut stored = Vec::with_capacity(steps.len());
         for step in steps {
             stored.push(match step {
@@ -212,7 +225,7 @@ impl Lists {
                     StoredStep::Read(*key, self.versions.insert(number, *key, elements))
                 }
                 Step::Append(key, element) => StoredStep::Append(*key, *element),
-                Step::Other(_) => continue,
+                Step::Other(_) | Step::OtherAppend(_) => continue,
             });
         }
         self.txns[number].steps = stored;
@@ -258,7 +271,7 @@ impl Describe<Reason> for Lists {
         let steps = format_steps(&steps.collect::<Vec<_>>());
         match &txn.outcome {
             Outcome::Done { node, .. } => format!("{steps} at {node}"),
-            _ => format!("{steps} with no reply"),
+            _ => format!("{steps}, which was not acknowledged"),
         }
     }
 }
@@ -280,7 +293,8 @@ fn format_steps(steps: &[Step]) -> String {
     let steps = steps.iter().map(|step| match step {
         Step::Read(key, elements) => format!("[\"r\",{key},{}]", format_list(elements)),
         Step::Append(key, element) => format!("[\"append\",{key},{element}]"),
-        Step::Other(key) => format!("[..,{key},..]"),
+        Step::Other(key) => format!("[\"r\",{key},..]"),
+        Step::OtherAppend(key) => format!("[\"append\",{key},..]"),
     });
     format!("[{}]", steps.collect::<Vec<_>>().join(","))
 }

@@ -420,14 +420,23 @@ impl<'a> HistoryAnalysis<'a> {
             .clone()
             .flat_map(|number| self.writes[number].keys().copied())
             .collect();
+        // To Elle, a value that is not an integer is a version like any other.
+        let overwrites_other = |number: usize| {
+            let steps = &self.txns[number].steps;
+            let is_overwritten = |key| self.writes[number].contains_key(key);
+            steps
+                .iter()
+                .any(|step| matches!(step, Step::Other(key) if is_overwritten(key)))
+        };
         let has_dependency = |number: usize| {
-            self.reads[number].iter().any(|(key, value)| match value {
-                None => written.contains(key),
-                Some(value) => {
-                    let writer = self.version(*key, *value).filter(is_done);
-                    writer.is_some() || self.writes[number].contains_key(key)
-                }
-            })
+            overwrites_other(number)
+                || self.reads[number].iter().any(|(key, value)| match value {
+                    None => written.contains(key),
+                    Some(value) => {
+                        let writer = self.version(*key, *value).filter(is_done);
+                        writer.is_some() || self.writes[number].contains_key(key)
+                    }
+                })
         };
         if done.clone().next().is_some() && !done.clone().any(has_dependency) {
             report_empty_graph(&mut self.problems);

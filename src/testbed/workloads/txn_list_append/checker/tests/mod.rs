@@ -236,7 +236,7 @@ fn each_anomaly_names_its_transactions() {
             "ax1 ay1? | rx1 ry | ry1",
             "read skew (G-single-item): T1 read T0's 1 from key 0, so T0 came before T1, but T1 \
              read key 1 without T0's 1, so T1 came before T0. T0 was \
-             [[\"append\",0,1],[\"append\",1,1]] with no reply. T1 was \
+             [[\"append\",0,1],[\"append\",1,1]], which was not acknowledged. T1 was \
              [[\"r\",0,[1]],[\"r\",1,[]]] at n1",
         ),
         (

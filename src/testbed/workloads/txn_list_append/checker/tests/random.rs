@@ -39,7 +39,7 @@ impl Node {
                         self.lists.entry(*key).or_default().push(*element);
                     }
                 }
-                Step::Other(_) => {}
+                Step::Other(_) | Step::OtherAppend(_) => {}
             }
         }
     }
@@ -124,7 +124,7 @@ fn has_order(remaining: &[SimpleTxn], lists: &OrdMap<i64, Vec<i64>>, in_real_tim
                         return false;
                     }
                 }
-                Step::Other(_) => {}
+                Step::Other(_) | Step::OtherAppend(_) => {}
             }
         }
         has_order(&remaining, &lists, in_real_time)

@@ -1,0 +1,76 @@
+//! Explains a run of Maelstrom that left no results.
+
+use std::path::Path;
+use std::process::ExitStatus;
+
+use hubcast::message::clip;
+
+use super::unread;
+use crate::run::options::Options;
+use crate::sim::nodes::diagnosis::Diagnosis;
+use crate::support::failure::Failure;
+
+/// The error if Maelstrom rejects the `kill` or `pause` nemesis.
+const NEMESIS_REJECTED: &str = "this version of Maelstrom can only inject partitions. `crash` and \
+--nemesis kill or pause need a version newer than 0.2.4, such as a build of its main branch. Add \
+--nemesis partition, or run on the built-in testbed: drop --maelstrom and unset MAELSTROM";
+
+/// How many lines of Maelstrom's output are quoted.
+const MAX_QUOTED: usize = 6;
+
+/// Describes the failure, given `what` Maelstrom did, its output, and the file that holds it.
+pub fn describe(
+    options: &Options,
+    what: &str,
+    status: ExitStatus,
+    log: &str,
+    path: &Path,
+) -> Failure {
+    // When Maelstrom rejects a nemesis, it lists the ones it supports.
+    if let Some(line) = log
+        .lines()
+        .find(|line| line.ends_with("Must be one of partition"))
+    {
+        return Failure::new(format!("{NEMESIS_REJECTED}\nMaelstrom said: {line}"));
+    }
+    let dir = path.parent().unwrap_or(path);
+    let mut failure = find_crashed_node(options, log, dir).unwrap_or_else(|| {
+        let mut lines: Vec<&str> = log.lines().collect();
+        lines.retain(|line| !line.starts_with("\tat ") && !line.trim().is_empty());
+        let reason = lines.iter().rposition(|line| line.ends_with("Here's why:"));
+        let from = reason.map_or(lines.len().saturating_sub(MAX_QUOTED), |at| at + 1);
+        let quoted = lines[from..].iter().take(MAX_QUOTED);
+        let quoted: String = quoted.map(|line| format!("\n  {}", clip(line))).collect();
+        let heading = if quoted.is_empty() {
+            ""
+        } else {
+            "\nfrom its output:"
+        };
+        Failure::new(format!("Maelstrom {what} ({status}){heading}{quoted}"))
+    });
+    for warning in unread::describe_unread_nodes(log) {
+        failure.text += &format!("\n{warning}");
+    }
+    failure.text += &format!("\nMaelstrom's log: {}", path.display());
+    failure
+}
+
+/// Reads Maelstrom's report of a node that has exited (`stop-node!` in process.clj).
+fn find_crashed_node(options: &Options, log: &str, dir: &Path) -> Option<Failure> {
+    let (before, report) = log.split_once(" crashed with exit status ")?;
+    let name = before.rsplit(' ').next()?;
+    let node = options.node_ids().iter().position(|id| id == name)?;
+    let (status, report) = report.split_once('.')?;
+    let (_, report) = report.split_once("And to STDERR:\n")?;
+    let (stderr, rest) = report.split_once("Full STDERR logs are available in ")?;
+    let file = rest.lines().next().unwrap_or_default();
+    // Maelstrom quotes only the last lines, which may all be stacks.
+    let mut diagnosis = Diagnosis::of_file(&dir.join(file));
+    if !dir.join(file).is_file() {
+        diagnosis.read(stderr.trim_start().as_bytes());
+    }
+    let last_lines = diagnosis.describe_last_lines(true);
+    let file = dir.join(file).display().to_string();
+    let text = format!("{name} crashed with exit status {status}{last_lines}\nfull log: {file}");
+    Some(Failure::of(node, text))
+}

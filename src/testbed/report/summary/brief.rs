@@ -1,0 +1,111 @@
+//! A failure in ranked parts, which a command then fits on [one screen](crate::support::screen).
+
+use super::Layout;
+use crate::explain::ExplainedRun;
+use crate::explain::causes::Cause;
+use crate::explain::causes::availability::ITEM as ERRORS;
+use crate::run::result::Outcome;
+use crate::support::failure::Failure;
+use crate::support::screen::{Part, Rank};
+use crate::support::terminal::Style;
+
+/// What to say about a run that did not pass.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Brief {
+    pub evidence: Vec<Part>,
+    /// The verdict, then other problems.
+    pub reasons: Vec<Part>,
+}
+
+impl Brief {
+    /// Splits the report of an aborted run into its first line, which is the reason, and the rest.
+    pub fn split_abort(failure: &Failure, layout: Layout) -> (&str, Vec<Part>) {
+        let mut lines = failure.text.lines();
+        let reason = lines.next().unwrap_or_default();
+        let lines: Vec<&str> = lines.collect();
+        // Indented lines quote the node's stderr.
+        let parts = lines
+            .chunk_by(|_, next| next.starts_with(' '))
+            .map(|lines| {
+                let rank = if lines.len() > 1 {
+                    Rank::Rows
+                } else {
+                    Rank::Cause
+                };
+                rank.of(layout.paragraph(2, 2, &lines.join("\n")))
+            });
+        (reason, parts.collect())
+    }
+}
+
+impl ExplainedRun {
+    /// The evidence, wrapped with `layout`, and the reasons, wrapped with `reason_layout`.
+    pub fn brief(&self, layout: Layout, reason_layout: Layout) -> Brief {
+        let (outcome, (summary, problems)) = (self.outcome(), self.reasons());
+        let label = |label, text: &str| reason_layout.labeled(outcome.style(), label, text);
+        let mut reasons = vec![Rank::Verdict.of(label(outcome.label(), &summary))];
+        // The first missed limit would otherwise come as a surprise once the run is valid.
+        let excesses = self.describe_excesses(Outcome::Fail);
+        reasons.extend(problems.iter().map(|problem| {
+            let is_limit = excesses.first() == Some(problem);
+            let rank = if is_limit { Rank::Cause } else { Rank::Detail };
+            rank.of(label("problem", problem))
+        }));
+        let mut evidence = Vec::new();
+        let causes = self.causes_to_show();
+        if let Some(first) = causes.first() {
+            // A count of unsuccessful operations says much the same as the reason.
+            let rank = if first.item == ERRORS {
+                Rank::Detail
+            } else {
+                Rank::Cause
+            };
+            let sentence = self.describe_cause(0, layout).map(|text| rank.of(text));
+            evidence = self.show_cause(first, sentence, layout);
+        }
+        evidence.extend(self.quote_stderr(layout));
+        evidence.extend(self.closing_paragraphs(layout));
+        let others = (1..causes.len()).filter_map(|index| self.describe_cause(index, layout));
+        evidence.extend(others.map(|text| Rank::Verbose.of(text)));
+        let warning = |text: String| layout.labeled(Style::Warning, "warning", &text);
+        let low_load = self
+            .describe_slow_clients()
+            .filter(|_| self.options.maelstrom && !self.fails());
+        evidence.extend(
+            self.stall_warning()
+                .or(low_load)
+                .map(|it| Rank::Cause.of(warning(it))),
+        );
+        evidence.extend(
+            self.describe_excess_messages()
+                .map(|it| Rank::Detail.of(warning(it))),
+        );
+        evidence.extend(self.trace_commands().take(1).map(|it| Rank::Detail.of(it)));
+        Brief { evidence, reasons }
+    }
+
+    /// A cause's rows, then its `sentence`, then its facts.
+    pub fn show_cause(&self, cause: &Cause, sentence: Option<Part>, layout: Layout) -> Vec<Part> {
+        let Some(timeline) = self.timeline_of(cause) else {
+            return Vec::from_iter(sentence);
+        };
+        let mut parts = vec![Rank::Rows.of(timeline.rows_text(layout.width))];
+        parts.extend(sentence);
+        let ranks = (0..timeline.facts.len()).map(|index| match timeline.specific_facts {
+            count if index < count => Rank::Detail,
+            _ => Rank::Verbose,
+        });
+        let facts = ranks.zip(timeline.fact_texts(layout.width));
+        parts.extend(facts.map(|(rank, text)| rank.of(text)));
+        parts
+    }
+
+    /// What the nodes' stderr says about the failure.
+    pub fn quote_stderr(&self, layout: Layout) -> Vec<Part> {
+        let race = self.describe_race();
+        let race = race.map(|text| layout.labeled(Style::Warning, "warning", &text));
+        let mut parts = self.findings_in_stderr(layout);
+        parts.extend(race.map(|text| Rank::Cause.of(text)));
+        parts
+    }
+}

@@ -1,0 +1,51 @@
+//! Recognises Go programs, which answer SIGQUIT with a dump of their goroutines. Other programs
+//! would dump core.
+
+use std::fs::File;
+use std::io::{BufReader, Read};
+use std::path::{Path, PathBuf};
+
+use hubcast::collections::OrdMap;
+
+use crate::sim::nodes::stalls::list_processes;
+
+/// The header of a Go binary's build information starts with 0xff and these bytes, followed by the
+/// pointer size. It is aligned to 16 bytes. See Go's `debug/buildinfo`.
+const BUILD_INFO: &[u8] = b" Go buildinf:";
+
+fn is_go_binary(path: &Path) -> bool {
+    let Ok(mut file) = File::open(path).map(BufReader::new) else {
+        return false;
+    };
+    let mut block = [0; 16];
+    while file.read_exact(&mut block).is_ok() {
+        if let [0xff, name @ .., 4 | 8, _] = block
+            && name == BUILD_INFO
+        {
+            return true;
+        }
+    }
+    false
+}
+
+/// Finds the Go processes in these groups, each with its group. On Linux, that includes the children
+/// of a script. Elsewhere only the leaders are known, which run `program`.
+pub fn find_go_processes(groups: &[u32], program: &Path) -> Vec<(u32, u32)> {
+    let mut processes: Vec<(u32, u32, PathBuf)> = list_processes()
+        .filter(|(_, group)| groups.contains(group))
+        .map(|(id, group)| (id, group, format!("/proc/{id}/exe").into()))
+        .collect();
+    if processes.is_empty() {
+        processes.extend(groups.iter().map(|&id| (id, id, program.into())));
+    }
+    let mut known = OrdMap::new();
+    processes.retain(|(.., path)| {
+        let binary = path.read_link().unwrap_or(path.clone());
+        // `go run` is a Go program too, but not the node.
+        !binary.ends_with("go/bin/go") && *known.entry(binary).or_insert_with(|| is_go_binary(path))
+    });
+    processes
+        .into_iter()
+        .map(|(id, group, _)| (id, group))
+        .collect()
+}

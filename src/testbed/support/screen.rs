@@ -1,0 +1,145 @@
+//! Fits a failure on one screen of 80 by 24.
+
+use super::terminal;
+
+/// The lines that a failure may use. The 24th is for the shell's prompt.
+pub const LINES: usize = 23;
+
+/// The lines that a timeline should aim for, to leave room for the verdict.
+pub const TIMELINE_LINES: usize = 12;
+
+/// The most lines that one [`Rank::Verdict`] or [`Rank::Cause`] part may use.
+const MAX_SENTENCE: usize = 7;
+
+/// A line with this indent continues a timeline's row.
+const CONTINUATION: &str = "             ";
+
+/// How much a part of the output matters, most important first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Rank {
+    /// Always shown.
+    Verdict,
+    /// Says what went wrong, and is shortened if need be.
+    Cause,
+    /// Messages or quoted output, shortened if need be.
+    Rows,
+    /// Shown if it fits.
+    Detail,
+    /// About something else, and shown if it still fits.
+    Aside,
+    /// Shown only with `--verbose`.
+    Verbose,
+}
+
+impl Rank {
+    pub const ALL: [Rank; 6] = [
+        Rank::Verdict,
+        Rank::Cause,
+        Rank::Rows,
+        Rank::Detail,
+        Rank::Aside,
+        Rank::Verbose,
+    ];
+
+    /// Gives this rank to wrapped text that ends with a newline.
+    pub fn of(self, text: impl Into<String>) -> Part {
+        Part {
+            rank: self,
+            text: text.into(),
+        }
+    }
+}
+
+/// Some lines of output.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Part {
+    pub rank: Rank,
+    pub text: String,
+}
+
+/// How many lines `text` takes up, once the terminal has wrapped it.
+pub fn height(text: &str) -> usize {
+    let rows = |line: &str| {
+        line.replace('\t', "        ")
+            .chars()
+            .count()
+            .div_ceil(terminal::width())
+    };
+    terminal::strip_controls(text)
+        .lines()
+        .map(|line| rows(line).max(1))
+        .sum()
+}
+
+/// Joins the parts, in order, so that they fit below the `used` lines that are already on the
+/// screen. `is_verbose` keeps everything.
+pub fn fit(parts: &[Part], used: usize, is_verbose: bool) -> String {
+    let mut texts: Vec<String> = parts.iter().map(|part| part.text.clone()).collect();
+    let mut room = LINES.saturating_sub(used);
+    for rank in Rank::ALL.into_iter().filter(|_| !is_verbose) {
+        for (text, _) in texts
+            .iter_mut()
+            .zip(parts)
+            .filter(|(_, part)| part.rank == rank)
+        {
+            *text = match rank {
+                Rank::Verdict => shorten(text, MAX_SENTENCE),
+                Rank::Cause => shorten(text, room.min(MAX_SENTENCE)),
+                Rank::Rows => shorten(text, room),
+                Rank::Detail | Rank::Aside if height(text) <= room => std::mem::take(text),
+                Rank::Detail | Rank::Aside | Rank::Verbose => String::new(),
+            };
+            room = room.saturating_sub(height(text));
+        }
+    }
+    texts.concat()
+}
+
+/// Replaces the middle rows of `text` with dots, so that it takes up at most `max` lines.
+fn shorten(text: &str, max: usize) -> String {
+    if height(text) <= max {
+        return text.into();
+    }
+    let lines: Vec<&str> = text.split_inclusive('\n').collect();
+    let mut rows: Vec<String> = lines
+        .chunk_by(|_, next| next.starts_with(CONTINUATION))
+        .map(<[&str]>::concat)
+        .collect();
+    if rows.len() == 1 {
+        rows = lines.into_iter().map(String::from).collect();
+    }
+    let mut gap = 0;
+    while !rows.is_empty() && height(&rows.concat()) >= max {
+        gap = rows.len() / 2;
+        rows.remove(gap);
+    }
+    if !rows.is_empty() {
+        rows.insert(gap, "  ...\n".into());
+    }
+    rows.concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_least_important_lines_make_room() {
+        let rows: String = (0..9)
+            .map(|row| format!("{row}\n{CONTINUATION}more\n"))
+            .collect();
+        let parts = [
+            Rank::Verbose.of("totals\n"),
+            Rank::Rows.of(rows),
+            Rank::Detail.of("one\ntwo\n"),
+            Rank::Cause.of("cause\n"),
+            Rank::Verdict.of("x".repeat(81) + "\n"),
+        ];
+        let text = fit(&parts, LINES - 9, false);
+        let expected = format!("0\n{CONTINUATION}more\n  ...\n8\n{CONTINUATION}more\ncause\nxx");
+        assert!(text.starts_with(&expected) && height(&text) == 8, "{text}");
+        let details = vec![Rank::Detail.of("one\ntwo\n"); 20];
+        assert_eq!(height(&fit(&details, 0, false)), 22);
+        assert_eq!(height(&fit(&parts, LINES, true)), 24);
+    }
+}

@@ -1,0 +1,160 @@
+//! A failure names the line in a Go program, quotes what the node has said, and does not blame the
+//! node for the machine.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use crate::processes::{dir, echo_node, empty_dir, require, shell_node, testbed, text};
+use crate::{read, run, wait_until, write_script};
+
+/// Builds `stuck.go` as a program called `bug`; `None` without Go.
+fn build(bug: &str, flags: &[&str]) -> Option<PathBuf> {
+    if !require("go", "the Go nodes") {
+        return None;
+    }
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/testbed_process/stuck.go");
+    let program = empty_dir(&format!("{bug}-bin")).join(bug);
+    let mut go = Command::new("go");
+    go.arg("build")
+        .args(flags)
+        .arg("-o")
+        .args([&program, &source]);
+    let output = go.env("GOCACHE", dir("go-cache")).output().unwrap();
+    assert!(output.status.success(), "{}", text(&output.stderr));
+    Some(program)
+}
+
+/// The place in `stuck.go` that has this comment.
+fn place(comment: &str) -> String {
+    let mut lines = include_str!("stuck.go").lines();
+    let index = lines.position(|line| line.ends_with(&format!("// {comment}")));
+    format!("at stuck.go:{}", index.unwrap() + 1)
+}
+
+/// Runs a command that must fail and name these waits, but no idle loop.
+fn expect_waits(name: &str, args: &str, waits: &[(&str, &str)]) -> String {
+    let (stdout, _) = run(1, name, args);
+    for (reason, comment) in waits {
+        let wait = format!(" in {reason} {}\n", place(comment));
+        assert!(stdout.contains(&wait), "no{wait}in {stdout}");
+    }
+    assert!(!stdout.contains(&place("idle")), "{stdout}");
+    assert!(
+        !stdout.contains(" -> "),
+        "the goroutines replace the rows: {stdout}"
+    );
+    stdout
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn test_names_both_lines_of_a_lock_order_deadlock() {
+    let Some(node) = build("lock-order", &[]) else {
+        return;
+    };
+    let options = "--node-count 1 --time-limit 6 --rate 20 --quiet 0 --strict";
+    let args = format!("test -w broadcast {options} --bin {}", node.display());
+    let waits = ["values, then peers", "peers, then values"].map(|it| ("Mutex.Lock", it));
+    expect_waits("lock-order", &args, &waits);
+    let log = read("lock-order/target/runs/test-broadcast/node-logs/n0.log");
+    assert!(
+        log.contains("SIGQUIT") && log.contains("main.main()"),
+        "{log}"
+    );
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_challenge_names_the_lock_that_is_never_released() {
+    let Some(node) = build("missing-unlock", &[]) else {
+        return;
+    };
+    let args = format!("challenges 3a --bin {}", node.display());
+    let stdout = expect_waits("missing-unlock", &args, &[("Mutex.Lock", "read locks")]);
+    assert!(stdout.lines().count() < 24, "{stdout}");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn torture_names_the_full_channel_behind_a_wrapper_script() {
+    let Some(node) = build("full-channel", &[]) else {
+        return;
+    };
+    let wrapper = write_script("wrapper", &format!("'{}'; exit", node.display()));
+    let waits = [
+        ("chan send", "nobody receives"),
+        ("Mutex.Lock", "read locks"),
+    ];
+    let stdout = expect_waits(
+        "full-channel",
+        &format!("torture -w broadcast --bin {wrapper}"),
+        &waits,
+    );
+    assert!(stdout.lines().count() < 24, "{stdout}");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_data_race_is_a_warning_in_a_run_that_passes() {
+    let Some(node) = build("race", &["-race"]) else {
+        return;
+    };
+    let options = "--node-count 1 --time-limit 2 --rate 20 --quiet 0 --strict";
+    let (stdout, _) = run(
+        0,
+        "race",
+        &format!("test -w broadcast {options} --bin {}", node.display()),
+    );
+    let stdout = stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in [
+        "warning: n0 reported a data race",
+        &place("first write"),
+        &place("second write"),
+    ] {
+        assert!(stdout.contains(part), "no {part} in {stdout}");
+    }
+}
+
+#[test]
+fn another_program_gets_no_sigquit_but_its_repeated_error_is_quoted() {
+    let hangs =
+        shell_node("*) for i in 1 2 3 4 5 6; do echo \"cannot encode $i\" >&2; done; continue ;;");
+    let node = write_script("not-go", &format!("trap 'echo SIGQUIT >&2' QUIT\n{hangs}"));
+    let args = format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}");
+    let (stdout, _) = run(1, "not-go", &args);
+    assert!(
+        stdout.contains("n0 logged 6 errors like this: cannot encode 1\n"),
+        "{stdout}"
+    );
+    assert!(!read("not-go/target/runs/test-echo/node-logs/n0.log").contains("SIGQUIT"));
+}
+
+/// The node replies at once, but after more output than the testbed can read in time.
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_starved_testbed_does_not_blame_the_node() {
+    let noise = r#"yes '{"src":"n0","dest":"n0","body":{"type":"noise"}}' | head -n 1000000"#;
+    let node = echo_node().replace(
+        "do\n",
+        &format!("do\ncase $line in *noise*) continue ;; *'\"echo\"'*) : >busy; {noise} ;; esac\n"),
+    );
+    let node = write_script("starved", &node);
+    let dir = empty_dir("starved");
+    let mut command = testbed(
+        &dir,
+        &format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}"),
+    );
+    let child = command.stdout(Stdio::piped()).spawn().unwrap();
+    wait_until(|| dir.join("target/runs/test-echo/busy").exists());
+    // Each stop is too short to count as a suspension, which would postpone the timeout.
+    let script = format!(
+        "for i in $(seq 16); do kill -STOP {0}; sleep 0.35; kill -CONT {0}; sleep 0.01; done",
+        child.id()
+    );
+    Command::new("sh").args(["-c", &script]).status().unwrap();
+    let stdout = text(&child.wait_with_output().unwrap().stdout);
+    assert!(
+        stdout.contains("\nINCONCLUSIVE: ") && !stdout.contains("FAIL"),
+        "{stdout}"
+    );
+}
