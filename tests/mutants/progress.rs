@@ -219,6 +219,12 @@ pub const LIVELOCKS: &[Patch] = &[
         wrong: "is_for_predecessor && false;",
     },
     Patch {
+        name: "a missed probe leaves a timer in the past",
+        file: "src/hubcast/gossip/yardstick.rs",
+        right: "            self.probe_at = now + PAUSE;",
+        wrong: "            self.probe_at = self.probe_at.min(now + PAUSE);",
+    },
+    Patch {
         name: "digests on backup links make the parent look dead",
         file: "src/hubcast/link/retransmission.rs",
         right: "self.congested_until.max(now + self.grace_period())",

@@ -512,6 +512,8 @@ impl<I: Item> Gossip<I> {
         if neighbours.note_unreachable(now, self.yardstick.is_measured()) {
             self.backup_hubs.update_soon(now);
         }
+        self.yardstick
+            .skip_missed_probe(now, neighbours, self.pulse.allowance());
         self.backup_hubs
             .update(now, neighbours, self.pulse.is_busy(), events);
         self.watch.update(now, neighbours, &self.suspects);

@@ -64,6 +64,21 @@ impl Yardstick {
         }
     }
 
+    /// Reschedules a probe that became overdue while the parent counted as unreachable.
+    pub(super) fn skip_missed_probe(
+        &mut self,
+        now: Instant,
+        neighbours: &Neighbours<impl Item>,
+        jitter: Duration,
+    ) {
+        if self
+            .poll_timeout(neighbours, jitter)
+            .is_some_and(|at| at <= now)
+        {
+            self.probe_at = now + PAUSE;
+        }
+    }
+
     /// Does what is due. Call this after handling the link's own timers.
     pub(super) fn handle_timeout(
         &mut self,

@@ -127,6 +127,14 @@ mod tests {
         }
     }
 
+    /// In this run, a node hears from its parent again before it has measured any round trip.
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn a_missed_probe_does_not_repeat_a_past_timer() {
+        let plan = Plan::draw_with_journal_faults(None, 8_305_574);
+        assert_eq!(run(&plan).map(|_| ()), Ok(()));
+    }
+
     /// With two voters, the first is normally a majority on its own. In this run it has lost its
     /// memory, and a round trip outlasts its timeouts.
     #[test]
