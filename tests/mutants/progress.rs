@@ -225,6 +225,12 @@ pub const LIVELOCKS: &[Patch] = &[
         wrong: "            self.probe_at = self.probe_at.min(now + PAUSE);",
     },
     Patch {
+        name: "a change of clusters leaves a timer in the past",
+        file: "src/hubcast/node/cluster.rs",
+        right: "                self.run_workload(now);\n",
+        wrong: "",
+    },
+    Patch {
         name: "digests on backup links make the parent look dead",
         file: "src/hubcast/link/retransmission.rs",
         right: "self.congested_until.max(now + self.grace_period())",

@@ -156,7 +156,10 @@ impl<W: Workload> Running<W> {
         let claim = self.claim().expect("only a node with an ID has conflicts");
         self.census.end_turn(now, &claim);
         match self.census.verdict() {
-            Verdict::Join(id) if self.core.config.data_dir.is_none() => self.join(now, id, None),
+            Verdict::Join(id) if self.core.config.data_dir.is_none() => {
+                self.join(now, id, None);
+                self.run_workload(now);
+            }
             Verdict::Join(_) => {}
             Verdict::Serve | Verdict::Stop { .. } => {
                 let conflict = self.conflict();

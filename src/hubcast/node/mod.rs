@@ -441,7 +441,8 @@ impl<W: Workload> Running<W> {
         }
     }
 
-    fn end_turn(&mut self, now: Instant) {
+    /// Runs the workload's timers, if any are due.
+    fn run_workload(&mut self, now: Instant) {
         if self
             .core
             .workload
@@ -457,6 +458,10 @@ impl<W: Workload> Running<W> {
             self.spread(now, items);
             self.report_changes();
         }
+    }
+
+    fn end_turn(&mut self, now: Instant) {
+        self.run_workload(now);
         self.end_cluster_turn(now);
         self.gossip.end_turn(now, &mut self.core.events);
         self.unfinished_turn = self.core.workload.has_backlog().then_some(now);

@@ -127,12 +127,15 @@ mod tests {
         }
     }
 
-    /// In this run, a node hears from its parent again before it has measured any round trip.
+    /// In the first run, a node hears from its parent again before it has measured any round trip.
+    /// In the second, a node without a journal changes clusters.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn a_missed_probe_does_not_repeat_a_past_timer() {
-        let plan = Plan::draw_with_journal_faults(None, 8_305_574);
-        assert_eq!(run(&plan).map(|_| ()), Ok(()));
+    fn a_node_does_not_repeat_a_past_timer() {
+        let with_journals = Plan::draw_with_journal_faults(None, 8_305_574);
+        for plan in [with_journals, Plan::draw(8_401_255)] {
+            assert_eq!(run(&plan).map(|_| ()), Ok(()));
+        }
     }
 
     /// With two voters, the first is normally a majority on its own. In this run it has lost its

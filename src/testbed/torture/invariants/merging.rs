@@ -122,7 +122,8 @@ pub struct MergeChecker<W> {
     clusters: Vec<Option<ClusterId>>,
     /// The first cluster ID seen in this run.
     first_id: Option<ClusterId>,
-    /// Whether journal losses have ever left a majority of voters without that ID.
+    /// Whether journal losses have ever left a majority of voters without that ID, or have hit a
+    /// voter before there was one.
     may_form_new_cluster: bool,
     /// The ID of an earlier cluster. Its nodes are not checked until they leave it.
     stale_id: Option<ClusterId>,
@@ -254,8 +255,9 @@ impl<W: Merging> MergeChecker<W> {
     fn lose_id(&mut self, node: usize) {
         self.clusters[node] = None;
         let voters = self.size.min(MAX_VOTERS);
-        self.may_form_new_cluster |=
-            is_majority(voters, |&voter| self.clusters[voter] != self.first_id);
+        // A vote that is forgotten before any ID exists may elect a second founder.
+        self.may_form_new_cluster |= self.first_id.is_none() && node < voters
+            || is_majority(voters, |&voter| self.clusters[voter] != self.first_id);
     }
 
     /// Checks a node's cluster ID. Returns whether the node belongs to the earlier cluster.

@@ -336,7 +336,16 @@ impl Voters {
     /// Whether a majority lacks any committed entry. It may then carry on without it, while cut off
     /// from the rest.
     fn is_any_at_risk(&self) -> bool {
+        // An entry that was compacted in the turn that committed it left only its state behind.
+        let last = self
+            .states
+            .last_key_value()
+            .map_or(0, |(commit, _)| *commit);
+        let is_short = |voter: &usize| self.logs.get(voter).map_or(0, VoterLog::end) < last;
         let mut entries = self.committed.iter();
-        entries.any(|(&at, entry)| is_majority(self.count, |&voter| !self.stores(voter, at, entry)))
+        is_majority(self.count, is_short)
+            || entries.any(|(&at, entry)| {
+                is_majority(self.count, |&voter| !self.stores(voter, at, entry))
+            })
     }
 }
