@@ -37,10 +37,10 @@ pub enum Catch {
 }
 
 /// The first failure, if any. An error means the tests were inconclusive.
-pub type Outcome = Result<Option<Catch>, String>;
+pub type TestResult = Result<Option<Catch>, String>;
 
 /// Runs the catchers on a patched copy: regular tests first, then the long ones.
-pub fn try_to_catch(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> Outcome {
+pub fn try_to_catch(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> TestResult {
     for is_long in [false, true] {
         for catcher in catchers {
             let catch = match *catcher {
@@ -60,7 +60,7 @@ pub fn try_to_catch(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> Outcom
 
 impl Catch {
     /// Reruns the test. It must pass without the mutant, or its failure proved nothing.
-    pub fn rerun(&self, copy: &Copy) -> Outcome {
+    pub fn rerun(&self, copy: &Copy) -> TestResult {
         match self {
             Catch::Test(target, Some(name)) => {
                 let binary = build(copy, target)?;
@@ -82,7 +82,7 @@ impl std::fmt::Display for Catch {
     }
 }
 
-fn run_torture_test(copy: &Copy, runs: u32) -> Outcome {
+fn run_torture_test(copy: &Copy, runs: u32) -> TestResult {
     let failure = copy.torture_test(&copy.testbed()?, runs);
     Ok(failure.map(|(run, reason)| Catch::Torture(run, reason)))
 }
@@ -98,7 +98,7 @@ fn run_tests(
     target: &'static [&'static str],
     filters: &[&str],
     is_long: bool,
-) -> Outcome {
+) -> TestResult {
     let binary = build(copy, target)?;
     let list = |options: &[&str]| -> Vec<String> {
         let output = copy
@@ -154,7 +154,7 @@ fn first_failure(
     target: &'static [&'static str],
     binary: &Path,
     names: &[&String],
-) -> Outcome {
+) -> TestResult {
     let mut command = copy.run(binary);
     command.args(["--include-ignored", "--exact"]).args(names);
     command

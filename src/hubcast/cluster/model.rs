@@ -28,7 +28,7 @@ struct State {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Step {
+enum CensusStep {
     /// The first node gets an ordinary message from the second.
     Contact(usize, usize),
     Deliver(usize),
@@ -61,27 +61,27 @@ impl Situation {
         })
     }
 
-    fn take(&self, state: &mut State, step: Step) -> Result<(), Violation> {
+    fn take(&self, state: &mut State, step: CensusStep) -> Result<(), Violation> {
         let mut timeout = None;
         let node = match step {
-            Step::Contact(node, from) => {
+            CensusStep::Contact(node, from) => {
                 state.contacts = state.contacts.saturating_sub(1);
                 let id = state.nodes[from].0.id;
                 state.nodes[node].1.handle_stranger(from, id);
                 state.nodes[node].1.tell(from);
                 node
             }
-            Step::Deliver(index) => {
+            CensusStep::Deliver(index) => {
                 let (from, to, inquiry, claim) = state.in_flight.remove(index);
                 let (own, census) = &mut state.nodes[to];
                 census.handle_inquiry(own.id, from, inquiry, claim);
                 to
             }
-            Step::Drop(index) => {
+            CensusStep::Drop(index) => {
                 state.in_flight.remove(index);
                 return Ok(());
             }
-            Step::Timeout(node) => {
+            CensusStep::Timeout(node) => {
                 state.timeouts = state.timeouts.saturating_sub(1);
                 timeout = state.nodes[node].1.poll_timeout();
                 node
@@ -111,24 +111,24 @@ impl Situation {
 
 impl State {
     /// The possible contacts between nodes in different clusters.
-    fn contacts(&self) -> impl Iterator<Item = Step> {
+    fn contacts(&self) -> impl Iterator<Item = CensusStep> {
         let nodes = self.nodes.len();
         (0..nodes)
             .flat_map(move |a| (0..nodes).map(move |b| (a, b)))
             .filter(|&(a, b)| self.nodes[a].0.id != self.nodes[b].0.id)
-            .map(|(a, b)| Step::Contact(a, b))
+            .map(|(a, b)| CensusStep::Contact(a, b))
     }
 
-    fn timeouts(&self) -> impl Iterator<Item = Step> {
+    fn timeouts(&self) -> impl Iterator<Item = CensusStep> {
         (0..self.nodes.len())
             .filter(|&node| self.nodes[node].1.poll_timeout().is_some())
-            .map(Step::Timeout)
+            .map(CensusStep::Timeout)
     }
 }
 
 impl Model for Situation {
     type State = State;
-    type Step = Step;
+    type Step = CensusStep;
 
     const MAX_ROUNDS: usize = 4;
 
@@ -141,15 +141,15 @@ impl Model for Situation {
         fingerprint(&(&state.nodes, state.timeouts, state.contacts, messages))
     }
 
-    fn steps(&self, state: &State) -> Vec<Step> {
+    fn steps(&self, state: &State) -> Vec<CensusStep> {
         (0..state.in_flight.len())
-            .flat_map(|index| [Step::Deliver(index), Step::Drop(index)])
+            .flat_map(|index| [CensusStep::Deliver(index), CensusStep::Drop(index)])
             .chain(state.contacts().filter(|_| state.contacts > 0))
             .chain(state.timeouts().filter(|_| state.timeouts > 0))
             .collect()
     }
 
-    fn after(&self, state: &State, step: Step) -> Result<Option<State>, Violation> {
+    fn after(&self, state: &State, step: CensusStep) -> Result<Option<State>, Violation> {
         let mut next = state.clone();
         self.take(&mut next, step)?;
         Ok((next.in_flight.len() <= MAX_IN_FLIGHT).then_some(next))
@@ -175,7 +175,7 @@ impl Model for Situation {
             self.take(&mut next, step)?;
         }
         while !next.in_flight.is_empty() {
-            self.take(&mut next, Step::Deliver(0))?;
+            self.take(&mut next, CensusStep::Deliver(0))?;
         }
         Ok(Some(next))
     }

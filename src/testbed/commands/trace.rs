@@ -22,7 +22,7 @@ use crate::explain::causes::ending::{
 };
 use crate::explain::causes::timeline::Exchanges;
 use crate::explain::transcript::{self, picture};
-use crate::recording::reader::{Files, Message, Operation, Outcome, Party, Recorded};
+use crate::recording::reader::{Completion, Files, Message, Operation, Party, Recorded};
 use crate::report::store::RunDir;
 use crate::report::store::listing::Listed;
 use crate::report::summary::Layout;
@@ -297,7 +297,7 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
             || run
                 .operations
                 .iter()
-                .any(|each| each.outcome != Outcome::Ok)
+                .any(|each| each.outcome != Completion::Ok)
     };
     if let Some(stall) = stall.filter(|_| !problems.is_empty() && may_be_late()) {
         let text = format!(

@@ -37,7 +37,7 @@ use crate::sim::world::network::DropReason;
 /// `Payload` is a JSON object that the recording passes through unchanged. It is raw text when
 /// writing, to preserve a message's exact bytes, and a parsed value when reading.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Event<'a, Payload> {
+pub enum RunEvent<'a, Payload> {
     /// A message was sent. Client messages arrive instantly, so this is their only event. In long
     /// replies, such as broadcast's `read_ok`, the values are replaced by their count.
     Send { id: u64, message: Payload },
@@ -70,7 +70,7 @@ pub enum Event<'a, Payload> {
     Begin,
     /// A node's values changed. Only recorded in stories.
     Values { node: usize, values: Vec<i64> },
-    /// From now on, [`Event::Values`] comes only from the story's own reads and the final reads.
+    /// From now on, [`RunEvent::Values`] comes only from the story's own reads and the final reads.
     Unpolled,
     /// The story ended. Later requests come from the checker.
     End,
@@ -78,7 +78,7 @@ pub enum Event<'a, Payload> {
     /// reply fields.
     Operation {
         client: usize,
-        step: Step,
+        step: Stage,
         details: Payload,
     },
     /// The file reached its size limit, and ends here.
@@ -105,7 +105,7 @@ pub enum Trigger {
 
 /// An operation's invocation or outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum Stage {
     Invoke,
     Ok,
     /// The reply was a definite error.
@@ -130,55 +130,55 @@ impl NodeChange {
     }
 }
 
-impl Step {
+impl Stage {
     fn name(self) -> &'static str {
         match self {
-            Step::Invoke => "invoke",
-            Step::Ok => "ok",
-            Step::Fail => "fail",
-            Step::Info | Step::Replaced => "info",
-            Step::Timeout => "timeout",
+            Stage::Invoke => "invoke",
+            Stage::Ok => "ok",
+            Stage::Fail => "fail",
+            Stage::Info | Stage::Replaced => "info",
+            Stage::Timeout => "timeout",
         }
     }
 }
 
-impl<Payload> Event<'_, Payload> {
+impl<Payload> RunEvent<'_, Payload> {
     fn name(&self) -> &'static str {
         match self {
-            Event::Send { .. } => "send",
-            Event::Receive { .. } => "recv",
-            Event::Stale { .. } => "stale",
-            Event::Drop { .. } => "drop",
-            Event::Cut { .. } => "cut",
-            Event::Heal => "heal",
-            Event::Nodes { change, .. } => change.name(),
-            Event::StopReading { .. } => "stop-reading",
-            Event::Stall(_) => "stall",
-            Event::InputEnd => "input-end",
-            Event::Begin => "begin",
-            Event::Values { .. } => "values",
-            Event::Unpolled => "unpolled",
-            Event::End => "end",
-            Event::Operation { step, .. } => step.name(),
-            Event::Truncated => "truncated",
+            RunEvent::Send { .. } => "send",
+            RunEvent::Receive { .. } => "recv",
+            RunEvent::Stale { .. } => "stale",
+            RunEvent::Drop { .. } => "drop",
+            RunEvent::Cut { .. } => "cut",
+            RunEvent::Heal => "heal",
+            RunEvent::Nodes { change, .. } => change.name(),
+            RunEvent::StopReading { .. } => "stop-reading",
+            RunEvent::Stall(_) => "stall",
+            RunEvent::InputEnd => "input-end",
+            RunEvent::Begin => "begin",
+            RunEvent::Values { .. } => "values",
+            RunEvent::Unpolled => "unpolled",
+            RunEvent::End => "end",
+            RunEvent::Operation { step, .. } => step.name(),
+            RunEvent::Truncated => "truncated",
         }
     }
 }
 
-impl Event<'_, &[u8]> {
+impl RunEvent<'_, &[u8]> {
     /// Appends the event's line, with its newline.
     pub fn encode(&self, time: Instant, out: &mut Vec<u8>) {
         json::object(out, |line| {
-            if !matches!(self, Event::Truncated) {
+            if !matches!(self, RunEvent::Truncated) {
                 line.int("t", time.as_micros() as i64);
             }
-            if let Event::Operation { client, .. } = self {
+            if let RunEvent::Operation { client, .. } = self {
                 line.text("client", &format!("c{client}"));
             }
             line.word("event", self.name());
             self.encode_fields(line);
         });
-        if let Event::Operation { details, .. } = self
+        if let RunEvent::Operation { details, .. } = self
             && let [b'{', members @ ..] = details
             && members != b"}"
         {
@@ -192,27 +192,27 @@ impl Event<'_, &[u8]> {
 
     fn encode_fields(&self, line: &mut Object<'_>) {
         match self {
-            Event::Send { id, message } => {
+            RunEvent::Send { id, message } => {
                 line.int("id", *id as i64);
                 line.field("message").extend_from_slice(message);
             }
-            Event::Receive { id } | Event::Stale { id } => line.int("id", *id as i64),
-            Event::Drop { id, why } => {
+            RunEvent::Receive { id } | RunEvent::Stale { id } => line.int("id", *id as i64),
+            RunEvent::Drop { id, why } => {
                 line.int("id", *id as i64);
                 line.word("why", why.name());
             }
-            Event::Cut { kind, directions } => {
+            RunEvent::Cut { kind, directions } => {
                 line.text("kind", kind);
                 line.list("src_dest", directions, |&(src, dest), out| {
                     json::list(out, [src as i64, dest as i64], json::encode_int);
                 });
             }
-            Event::Nodes { kind, nodes, .. } => {
+            RunEvent::Nodes { kind, nodes, .. } => {
                 line.text("kind", kind);
                 let nodes = nodes.iter().map(|&node| node as i64);
                 line.list("nodes", nodes, json::encode_int);
             }
-            Event::StopReading { node, trigger } => {
+            RunEvent::StopReading { node, trigger } => {
                 line.int("node", *node as i64);
                 match trigger {
                     Trigger::LateReply { id } => {
@@ -229,29 +229,29 @@ impl Event<'_, &[u8]> {
                     }
                 }
             }
-            Event::Stall(stall) => {
+            RunEvent::Stall(stall) => {
                 if let Some(node) = stall.node {
                     line.int("node", node as i64);
                 }
                 line.int("end", stall.end.as_micros() as i64);
                 line.int("length", stall.time.as_micros() as i64);
             }
-            Event::Values { node, values } => {
+            RunEvent::Values { node, values } => {
                 line.int("node", *node as i64);
                 line.list("values", values.iter().copied(), json::encode_int);
             }
-            Event::Heal
-            | Event::InputEnd
-            | Event::Begin
-            | Event::Unpolled
-            | Event::End
-            | Event::Operation { .. }
-            | Event::Truncated => {}
+            RunEvent::Heal
+            | RunEvent::InputEnd
+            | RunEvent::Begin
+            | RunEvent::Unpolled
+            | RunEvent::End
+            | RunEvent::Operation { .. }
+            | RunEvent::Truncated => {}
         }
     }
 }
 
-impl<'a> Event<'a, &'a Json<'a>> {
+impl<'a> RunEvent<'a, &'a Json<'a>> {
     /// Decodes the event on a line, or returns `None` if it is unknown or incomplete. For an
     /// operation, the whole line serves as its details.
     pub fn decode(line: &'a Json<'a>) -> Option<Self> {
@@ -262,31 +262,31 @@ impl<'a> Event<'a, &'a Json<'a>> {
         let node = || index(line.get("node")?);
         let kind = text("kind").unwrap_or_default();
         let nodes = |change| {
-            Some(Event::Nodes {
+            Some(RunEvent::Nodes {
                 change,
                 kind,
                 nodes: list("nodes")?.filter_map(index).collect(),
             })
         };
         let operation = |step| {
-            Some(Event::Operation {
+            Some(RunEvent::Operation {
                 client: client_number(text("client")?)?,
                 step,
                 details: line,
             })
         };
         Some(match text("event")? {
-            "send" => Event::Send {
+            "send" => RunEvent::Send {
                 id: count("id")?,
                 message: line.get("message")?,
             },
-            "recv" => Event::Receive { id: count("id")? },
-            "stale" => Event::Stale { id: count("id")? },
-            "drop" => Event::Drop {
+            "recv" => RunEvent::Receive { id: count("id")? },
+            "stale" => RunEvent::Stale { id: count("id")? },
+            "drop" => RunEvent::Drop {
                 id: count("id")?,
                 why: DropReason::from_name(text("why")?)?,
             },
-            "cut" => Event::Cut {
+            "cut" => RunEvent::Cut {
                 kind,
                 directions: list("src_dest")
                     .into_iter()
@@ -295,12 +295,12 @@ impl<'a> Event<'a, &'a Json<'a>> {
                     .map(|(src, dest)| (src as usize, dest as usize))
                     .collect(),
             },
-            "heal" => Event::Heal,
+            "heal" => RunEvent::Heal,
             "kill" => nodes(NodeChange::Kill)?,
             "start" => nodes(NodeChange::Start)?,
             "pause" => nodes(NodeChange::Pause)?,
             "resume" => nodes(NodeChange::Resume)?,
-            "stop-reading" => Event::StopReading {
+            "stop-reading" => RunEvent::StopReading {
                 node: node()?,
                 trigger: match text("why")? {
                     "late-reply" => Trigger::LateReply { id: count("id")? },
@@ -311,26 +311,26 @@ impl<'a> Event<'a, &'a Json<'a>> {
                     _ => return None,
                 },
             },
-            "stall" => Event::Stall(Stall {
+            "stall" => RunEvent::Stall(Stall {
                 node: node(),
                 end: Instant::from_micros(count("end")?),
                 time: Duration::from_micros(count("length")?),
             }),
-            "input-end" => Event::InputEnd,
-            "begin" => Event::Begin,
-            "values" => Event::Values {
+            "input-end" => RunEvent::InputEnd,
+            "begin" => RunEvent::Begin,
+            "values" => RunEvent::Values {
                 node: node()?,
                 values: list("values")?.filter_map(Json::as_int).collect(),
             },
-            "unpolled" => Event::Unpolled,
-            "end" => Event::End,
-            "invoke" => operation(Step::Invoke)?,
-            "ok" => operation(Step::Ok)?,
-            "fail" => operation(Step::Fail)?,
-            "info" if text("op") == Some("crash") => operation(Step::Replaced)?,
-            "info" => operation(Step::Info)?,
-            "timeout" => operation(Step::Timeout)?,
-            "truncated" => Event::Truncated,
+            "unpolled" => RunEvent::Unpolled,
+            "end" => RunEvent::End,
+            "invoke" => operation(Stage::Invoke)?,
+            "ok" => operation(Stage::Ok)?,
+            "fail" => operation(Stage::Fail)?,
+            "info" if text("op") == Some("crash") => operation(Stage::Replaced)?,
+            "info" => operation(Stage::Info)?,
+            "timeout" => operation(Stage::Timeout)?,
+            "truncated" => RunEvent::Truncated,
             _ => return None,
         })
     }

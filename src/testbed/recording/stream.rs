@@ -10,7 +10,7 @@ use std::path::Path;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-use super::event::Event;
+use super::event::RunEvent;
 
 /// The maximum nesting depth: Maelstrom's limit for a message, plus one for the event.
 const MAX_DEPTH: usize = 1001;
@@ -48,7 +48,7 @@ pub struct Entry<'a> {
     pub span: Span,
     /// The time since the run began.
     pub time: Instant,
-    pub event: Event<'a, &'a Json<'a>>,
+    pub event: RunEvent<'a, &'a Json<'a>>,
 }
 
 /// A position in a stream. Each reader has its own.
@@ -115,7 +115,7 @@ impl Stream {
         for (index, line) in (0..).zip(self.lines(0)) {
             let line = line?;
             if let Some(json) = line.parse()
-                && let Some(event) = Event::decode(&json)
+                && let Some(event) = RunEvent::decode(&json)
             {
                 handle(Entry {
                     index,

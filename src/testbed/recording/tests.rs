@@ -7,7 +7,7 @@ use std::time::Duration;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-use super::event::{Event, NodeChange, Step, Trigger};
+use super::event::{NodeChange, RunEvent, Stage, Trigger};
 use super::reader::Files;
 use super::stream::Stream;
 use crate::sim::nodes::stalls::Stall;
@@ -38,21 +38,21 @@ const INIT: &str = r#"{"t":0,"event":"send","id":1,"message":{"src":"c0","dest":
 "#;
 
 /// One event of each kind, in the order of [`LINES`].
-fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<Event<'static, Payload>> {
-    let stop = |trigger| Event::StopReading { node: 1, trigger };
+fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<RunEvent<'static, Payload>> {
+    let stop = |trigger| RunEvent::StopReading { node: 1, trigger };
     vec![
-        Event::Send { id: 7, message },
-        Event::Receive { id: 7 },
-        Event::Drop {
+        RunEvent::Send { id: 7, message },
+        RunEvent::Receive { id: 7 },
+        RunEvent::Drop {
             id: 7,
             why: DropReason::Partition,
         },
-        Event::Cut {
+        RunEvent::Cut {
             kind: "hub",
             directions: vec![(0, 1)],
         },
-        Event::Heal,
-        Event::Nodes {
+        RunEvent::Heal,
+        RunEvent::Nodes {
             change: NodeChange::Kill,
             kind: "one",
             nodes: vec![1],
@@ -62,25 +62,25 @@ fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<Event<'stati
             line: "\"hi".into(),
             problem: "not JSON".into(),
         }),
-        Event::Stall(Stall {
+        RunEvent::Stall(Stall {
             node: Some(1),
             end: Instant::from_micros(4),
             time: Duration::from_micros(3),
         }),
-        Event::InputEnd,
-        Event::Begin,
-        Event::Values {
+        RunEvent::InputEnd,
+        RunEvent::Begin,
+        RunEvent::Values {
             node: 1,
             values: vec![-2, 3],
         },
-        Event::Unpolled,
-        Event::End,
-        Event::Operation {
+        RunEvent::Unpolled,
+        RunEvent::End,
+        RunEvent::Operation {
             client: 2,
-            step: Step::Replaced,
+            step: Stage::Replaced,
             details,
         },
-        Event::Truncated,
+        RunEvent::Truncated,
     ]
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::event::{Event, NodeChange, Step};
+use super::event::{NodeChange, RunEvent, Stage};
 use super::shown::ReadEncoder;
 use super::{HISTORY, MESSAGES};
 use crate::support::failure::{Failure, with_path};
@@ -35,7 +35,7 @@ impl LineFile {
         })
     }
 
-    fn write(&mut self, now: Instant, event: &Event<'_, &[u8]>) -> io::Result<()> {
+    fn write(&mut self, now: Instant, event: &RunEvent<'_, &[u8]>) -> io::Result<()> {
         let Some(remaining) = self.remaining else {
             return Ok(());
         };
@@ -44,7 +44,7 @@ impl LineFile {
         self.remaining = remaining.checked_sub(line.len() as u64);
         if self.remaining.is_none() {
             line.clear();
-            Event::Truncated.encode(now, &mut line);
+            RunEvent::Truncated.encode(now, &mut line);
         }
         self.out.write_all(&line)
     }
@@ -88,9 +88,9 @@ impl Recording {
         })
     }
 
-    pub fn record(&mut self, now: Instant, event: Event<'_, &[u8]>) -> Result<(), Failure> {
+    pub fn record(&mut self, now: Instant, event: RunEvent<'_, &[u8]>) -> Result<(), Failure> {
         let file = match event {
-            Event::Operation { .. } => &mut self.history,
+            RunEvent::Operation { .. } => &mut self.history,
             _ => &mut self.messages,
         };
         file.write(now, &event).map_err(Failure::cannot_write)
@@ -98,7 +98,7 @@ impl Recording {
 
     /// Records a sent message. `message` is its JSON, without a newline.
     pub fn record_send(&mut self, now: Instant, id: u64, message: &[u8]) -> Result<(), Failure> {
-        self.record(now, Event::Send { id, message })
+        self.record(now, RunEvent::Send { id, message })
     }
 
     pub fn record_nodes(
@@ -110,7 +110,7 @@ impl Recording {
     ) -> Result<(), Failure> {
         // A restarted node's values are recorded again, even if unchanged.
         self.values.retain(|node, _| !nodes.contains(node));
-        let event = Event::Nodes {
+        let event = RunEvent::Nodes {
             change,
             kind,
             nodes: nodes.to_vec(),
@@ -129,14 +129,14 @@ impl Recording {
             return Ok(());
         }
         self.values.insert(node, values.clone());
-        self.record(now, Event::Values { node, values })
+        self.record(now, RunEvent::Values { node, values })
     }
 
     /// Records the start of the story, once all nodes are ready.
     pub fn record_begin(&mut self, now: Instant) -> Result<(), Failure> {
         self.has_begun.store(true, Ordering::Relaxed);
         if self.has_values {
-            self.record(now, Event::Begin)?;
+            self.record(now, RunEvent::Begin)?;
         }
         Ok(())
     }
@@ -144,7 +144,7 @@ impl Recording {
     /// Records the end of the story. Later requests come from the checker.
     pub fn record_end(&mut self, now: Instant) -> Result<(), Failure> {
         if self.has_values {
-            self.record(now, Event::End)?;
+            self.record(now, RunEvent::End)?;
         }
         Ok(())
     }
@@ -154,12 +154,12 @@ impl Recording {
         &mut self,
         now: Instant,
         client: usize,
-        step: Step,
+        step: Stage,
         fields: impl FnOnce(&mut Object<'_>),
     ) -> Result<(), Failure> {
         let mut details = Vec::new();
         json::object(&mut details, fields);
-        let event = Event::Operation {
+        let event = RunEvent::Operation {
             client,
             step,
             details: &details[..],
@@ -176,7 +176,7 @@ impl Recording {
         fields: impl FnOnce(&mut Object<'_>),
     ) -> Result<(), Failure> {
         let mut reads = std::mem::take(&mut self.reads);
-        let result = self.record_operation(now, client, Step::Ok, |line| {
+        let result = self.record_operation(now, client, Stage::Ok, |line| {
             fields(line);
             if let Some(values) = shown {
                 reads.encode(client, values, line);
@@ -218,7 +218,7 @@ mod tests {
             recording.messages.remaining = Some(30);
             for is_truncated in [false, true, true] {
                 recording
-                    .record(Instant::ZERO, Event::Heal)
+                    .record(Instant::ZERO, RunEvent::Heal)
                     .expect("a disk");
                 assert_eq!(recording.is_truncated(), is_truncated);
             }

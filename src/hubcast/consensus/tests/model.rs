@@ -64,7 +64,7 @@ struct State {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Step {
+enum Move {
     Deliver(usize),
     Duplicate(usize),
     Drop(usize),
@@ -79,32 +79,32 @@ enum Step {
 }
 
 impl State {
-    fn steps(&self) -> Vec<Step> {
+    fn steps(&self) -> Vec<Move> {
         let messages = 0..self.in_flight.len();
-        let mut steps: Vec<Step> = messages
+        let mut steps: Vec<Move> = messages
             .clone()
-            .map(Step::Deliver)
-            .chain(messages.clone().map(Step::Drop))
+            .map(Move::Deliver)
+            .chain(messages.clone().map(Move::Drop))
             .collect();
         if self.left.duplicates > 0 {
-            steps.extend(messages.clone().map(Step::Duplicate));
+            steps.extend(messages.clone().map(Move::Duplicate));
         }
         if self.left.transfers > 0 {
-            steps.extend(messages.map(Step::BeginTransfer));
+            steps.extend(messages.map(Move::BeginTransfer));
         }
         steps.extend(self.transfer_ends());
         for voter in 0..self.cluster.nodes.len() {
             let replica = &self.cluster.nodes[voter].replica;
             let possible = [
-                (self.left.commands[voter] > 0, Step::Client(voter)),
+                (self.left.commands[voter] > 0, Move::Client(voter)),
                 (
                     self.left.timeouts[voter] > 0 && replica.awaited().is_some(),
-                    Step::Timeout(voter),
+                    Move::Timeout(voter),
                 ),
-                (self.left.restarts > 0, Step::Restart(voter)),
-                (self.left.losses > 0, Step::Forget(voter)),
-                (self.left.rewinds[voter] > 0, Step::Rewind(voter)),
-                (self.left.snapshots > 0, Step::Compact(voter)),
+                (self.left.restarts > 0, Move::Restart(voter)),
+                (self.left.losses > 0, Move::Forget(voter)),
+                (self.left.rewinds[voter] > 0, Move::Rewind(voter)),
+                (self.left.snapshots > 0, Move::Compact(voter)),
             ];
             steps.extend(
                 possible
@@ -116,60 +116,60 @@ impl State {
     }
 
     /// The steps that finish a transfer in progress.
-    fn transfer_ends(&self) -> Vec<Step> {
+    fn transfer_ends(&self) -> Vec<Move> {
         let nodes = &self.cluster.nodes;
         (0..nodes.len())
             .flat_map(|from| (0..nodes.len()).map(move |to| (from, to)))
             .filter(|&(from, to)| nodes[from].replica.is_receiving(to))
-            .map(|(from, to)| Step::EndTransfer(from, to))
+            .map(|(from, to)| Move::EndTransfer(from, to))
             .collect()
     }
 
-    fn take(&mut self, step: Step) -> Result<(), Violation> {
+    fn take(&mut self, step: Move) -> Result<(), Violation> {
         let (voter, input) = match step {
-            Step::Drop(index) => {
+            Move::Drop(index) => {
                 self.in_flight.swap_remove(index);
                 return Ok(());
             }
-            Step::Deliver(index) => {
+            Move::Deliver(index) => {
                 let (_, envelope) = self.in_flight.swap_remove(index);
                 (envelope.to, Input::Message(Envelope::clone(&envelope)))
             }
-            Step::Duplicate(index) => {
+            Move::Duplicate(index) => {
                 self.left.duplicates -= 1;
                 let (_, envelope) = &self.in_flight[index];
                 (envelope.to, Input::Message(Envelope::clone(envelope)))
             }
-            Step::BeginTransfer(index) => {
+            Move::BeginTransfer(index) => {
                 self.left.transfers -= 1;
                 let (_, envelope) = &self.in_flight[index];
                 (envelope.from, Input::Delivering(envelope.to, true))
             }
-            Step::EndTransfer(from, to) => (from, Input::Delivering(to, false)),
-            Step::Client(voter) => {
+            Move::EndTransfer(from, to) => (from, Input::Delivering(to, false)),
+            Move::Client(voter) => {
                 self.left.commands[voter] -= 1;
                 let number = 10 * voter + usize::from(self.left.commands[voter]);
                 (voter, Input::Client(number as u32))
             }
-            Step::Timeout(voter) => {
+            Move::Timeout(voter) => {
                 self.left.timeouts[voter] = self.left.timeouts[voter].saturating_sub(1);
                 (voter, Input::Timeout)
             }
-            Step::Restart(voter) => {
+            Move::Restart(voter) => {
                 self.left.restarts -= 1;
                 self.cluster.nodes[voter].disk =
                     self.cluster.nodes[voter].replica.snapshot_records();
                 (voter, Input::Restart)
             }
-            Step::Forget(voter) => {
+            Move::Forget(voter) => {
                 self.left.losses -= 1;
                 (voter, Input::Forget)
             }
-            Step::Rewind(voter) => {
+            Move::Rewind(voter) => {
                 self.left.rewinds[voter] -= 1;
                 (voter, Input::Rewind)
             }
-            Step::Compact(voter) => {
+            Move::Compact(voter) => {
                 self.left.snapshots -= 1;
                 (voter, Input::Compact)
             }
@@ -193,7 +193,7 @@ impl State {
             if self.in_flight.is_empty() {
                 return Ok(());
             }
-            self.take(Step::Deliver(0))?;
+            self.take(Move::Deliver(0))?;
         }
         Err("the messages do not end".to_owned())
     }
@@ -236,7 +236,7 @@ impl Situation {
 
 impl Model for Situation {
     type State = State;
-    type Step = Step;
+    type Step = Move;
 
     const MAX_ROUNDS: usize = 23;
 
@@ -250,11 +250,11 @@ impl Model for Situation {
         fingerprint(&(&state.cluster, state.left, messages))
     }
 
-    fn steps(&self, state: &State) -> Vec<Step> {
+    fn steps(&self, state: &State) -> Vec<Move> {
         state.steps()
     }
 
-    fn after(&self, state: &State, step: Step) -> Result<Option<State>, Violation> {
+    fn after(&self, state: &State, step: Move) -> Result<Option<State>, Violation> {
         let mut next = state.clone();
         next.take(step)?;
         let is_within_bounds = next.in_flight.len() <= state.left.in_flight;
@@ -283,7 +283,7 @@ impl Model for Situation {
             next.take(step)?;
         }
         for voter in waiting {
-            next.take(Step::Timeout(voter))?;
+            next.take(Move::Timeout(voter))?;
         }
         next.deliver_all()?;
         Ok(Some(next))

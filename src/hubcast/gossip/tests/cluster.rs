@@ -54,7 +54,7 @@ pub struct Packet {
 
 /// What happens next in a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Event {
+pub enum Due {
     /// One of this node's timers fires.
     Timer(usize),
     /// The next message reaches this node.
@@ -124,7 +124,7 @@ impl GossipCluster {
         let end = self.now + time;
         let mut arrived = Vec::new();
         while let Some((_, event)) = self.next_event().filter(|(at, _)| *at <= end) {
-            if let Event::Arrival(_) = event {
+            if let Due::Arrival(_) = event {
                 arrived.extend(self.packets.front().cloned());
             }
             self.handle(event);
@@ -134,28 +134,28 @@ impl GossipCluster {
     }
 
     /// The next event and its time; `None` if the cluster is idle.
-    pub fn next_event(&self) -> Option<(Instant, Event)> {
+    pub fn next_event(&self) -> Option<(Instant, Due)> {
         let timers = self.live().filter_map(|(node, member)| {
             let at = member.gossip.poll_timeout()?;
-            Some((at.max(self.now), Event::Timer(node)))
+            Some((at.max(self.now), Due::Timer(node)))
         });
         let arrival = self
             .packets
             .front()
-            .map(|packet| (packet.arrives_at, Event::Arrival(packet.dest)));
+            .map(|packet| (packet.arrives_at, Due::Arrival(packet.dest)));
         // The first minimum wins, so timers fire before messages arrive, as in the testbed.
         timers.chain(arrival).min_by_key(|(at, _)| *at)
     }
 
     /// Applies the next event.
-    pub fn handle(&mut self, event: Event) {
+    pub fn handle(&mut self, event: Due) {
         match event {
-            Event::Timer(node) => {
+            Due::Timer(node) => {
                 let (at, _) = self.next_event().expect("this event");
                 self.now = at;
                 self.end_turn(node);
             }
-            Event::Arrival(node) => {
+            Due::Arrival(node) => {
                 let packet = self.take_packet();
                 if self.nodes[node].is_some() {
                     self.receive(packet);

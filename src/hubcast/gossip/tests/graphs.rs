@@ -6,7 +6,7 @@
 //! The search tries every graph, every node as the item's source, and a start with and without
 //! round-trip samples. All other nodes are idle, so they have no reason to notice the fault.
 
-use super::cluster::{Event, GossipCluster};
+use super::cluster::{Due, GossipCluster};
 use super::*;
 use crate::test_size::full_or_reduced;
 
@@ -56,7 +56,7 @@ fn spreads(
     cluster: &mut GossipCluster,
     (source, item): (usize, u32),
     limit: Duration,
-    mut branch: impl FnMut(&GossipCluster, Event),
+    mut branch: impl FnMut(&GossipCluster, Due),
 ) -> bool {
     let end = cluster.now + limit;
     while !has_spread(cluster, source, item) {
@@ -117,7 +117,7 @@ fn an_item_reaches_its_component_whichever_message_is_dropped() {
                 cluster.cut(&cuts);
                 cluster.broadcast(source, 1);
                 spreads(&mut cluster, (source, 1), LIMIT, |cluster, event| {
-                    if let Event::Arrival(_) = event {
+                    if let Due::Arrival(_) = event {
                         let mut other = cluster.clone();
                         let dropped = other.take_packet();
                         assert!(

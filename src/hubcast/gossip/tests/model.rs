@@ -13,7 +13,7 @@
 //! The nodes are guaranteed to survive up to **three faults**: if one is the hub's death, at least
 //! one of its three guards (see `watch.rs`) remains.
 
-use super::cluster::{Event, GossipCluster, Packet};
+use super::cluster::{Due, GossipCluster, Packet};
 use super::*;
 use crate::test_size::full_or_reduced;
 
@@ -113,14 +113,14 @@ impl Search {
                 self.violation = Some((faults, self.describe(&cluster)));
                 return;
             };
-            let (Event::Timer(node) | Event::Arrival(node)) = event;
+            let (Due::Timer(node) | Due::Arrival(node)) = event;
             if let Some(last_turn) = cluster.last_turn(node) {
                 if may_die && node < self.bounds.killable {
                     let mut other = cluster.clone();
                     other.kill(node);
                     self.explore_with(Fault::Death(last_turn, node), other, requests, at);
                 }
-                if may_drop && event == Event::Arrival(node) {
+                if may_drop && event == Due::Arrival(node) {
                     let mut other = cluster.clone();
                     let Packet { src, sent_at, .. } = other.take_packet();
                     self.explore_with(Fault::Loss(sent_at, src, node), other, requests, at);

@@ -13,7 +13,7 @@
 //! **Time** is not part of the state: any running timer may expire next, whatever its deadline.
 //! Wherever a link compares ages, the search tries every outcome. When a message arrives, none,
 //! some or all of the leading flights may be older than a round trip, as may the last probe
-//! ([`Step::Deliver`]).
+//! ([`LinkStep::Deliver`]).
 //!
 //! This only adds behaviours, so the results hold for every clock. States that differ only in
 //! counters, deadlines or measured times are the same state.
@@ -129,8 +129,8 @@ struct State {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Step {
-    At(usize, Event),
+enum LinkStep {
+    At(usize, Local),
     /// A message arrives at the other end, whose first `old` flights are older than a round trip.
     /// If `old` is nonzero, so is its last probe.
     Deliver {
@@ -149,7 +149,7 @@ enum Step {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Event {
+enum Local {
     /// A client sends an item.
     Push,
     /// The first item is sent ahead of its flush, and asks for an ack.
@@ -193,21 +193,21 @@ impl End {
         }
     }
 
-    fn handle_event(&mut self, event: Event, has_batches: bool) {
+    fn handle_event(&mut self, event: Local, has_batches: bool) {
         match event {
-            Event::Push => {
+            Local::Push => {
                 self.push();
                 if !has_batches {
                     self.link.release();
                 }
             }
-            Event::ElicitAck => self.link.elicit_ack(),
-            Event::Flush => self.link.release(),
-            Event::SendAck => self.link.ack.deadline = Some(NOW),
-            Event::ReportGaps => self.link.incoming.reset_reports(NOW),
-            Event::Timeout => self.link.retry_at = Some(NOW),
-            Event::Greet => self.greet(),
-            Event::Restart(kind) => self.restart(kind),
+            Local::ElicitAck => self.link.elicit_ack(),
+            Local::Flush => self.link.release(),
+            Local::SendAck => self.link.ack.deadline = Some(NOW),
+            Local::ReportGaps => self.link.incoming.reset_reports(NOW),
+            Local::Timeout => self.link.retry_at = Some(NOW),
+            Local::Greet => self.greet(),
+            Local::Restart(kind) => self.restart(kind),
         }
     }
 
@@ -356,15 +356,15 @@ impl End {
     }
 
     /// The pending timer events, in their usual order.
-    fn timers(&self) -> impl Iterator<Item = Event> {
+    fn timers(&self) -> impl Iterator<Item = Local> {
         let link = &self.link;
         let has_waiting_items = link.outgoing.released < link.outgoing.end();
         let timers = [
-            (has_waiting_items, Event::Flush),
-            (link.incoming.next_report().is_some(), Event::ReportGaps),
-            (link.ack.deadline.is_some(), Event::SendAck),
-            (self.is_greeting_due, Event::Greet),
-            (link.retry_at.is_some(), Event::Timeout),
+            (has_waiting_items, Local::Flush),
+            (link.incoming.next_report().is_some(), Local::ReportGaps),
+            (link.ack.deadline.is_some(), Local::SendAck),
+            (self.is_greeting_due, Local::Greet),
+            (link.retry_at.is_some(), Local::Timeout),
         ];
         timers
             .into_iter()
@@ -394,25 +394,25 @@ impl State {
         self.ends.iter().map(|end| end.outbox.len()).sum()
     }
 
-    fn after(&self, step: Step, bounds: Bounds) -> State {
+    fn after(&self, step: LinkStep, bounds: Bounds) -> State {
         let mut next = self.clone();
         match step {
-            Step::At(end, event) => {
-                if event == Event::Timeout && self.in_transit() > 0 {
+            LinkStep::At(end, event) => {
+                if event == Local::Timeout && self.in_transit() > 0 {
                     next.early_timeouts = next.early_timeouts.saturating_sub(1);
                 }
                 next.ends[end].handle_event(event, bounds.has_batches);
                 next.ends[end].end_turn();
             }
-            Step::Deliver { src, index, old } => {
+            LinkStep::Deliver { src, index, old } => {
                 let message = next.ends[src].outbox.remove(index);
                 next.deliver(1 - src, message, old);
             }
-            Step::Drop { src, index } => {
+            LinkStep::Drop { src, index } => {
                 next.ends[src].outbox.remove(index);
                 next.drops -= 1;
             }
-            Step::Duplicate { src, index } => {
+            LinkStep::Duplicate { src, index } => {
                 let copy = next.ends[src].outbox[index].clone();
                 next.ends[src].outbox.insert(index, copy);
                 next.duplicates -= 1;
@@ -429,23 +429,23 @@ impl State {
         self.rejection = self.rejection.or(rejection);
     }
 
-    fn steps(&self) -> Vec<Step> {
+    fn steps(&self) -> Vec<LinkStep> {
         let mut steps = Vec::new();
         let may_time_out = self.in_transit() == 0 || self.early_timeouts > 0;
         for (src, end) in self.ends.iter().enumerate() {
             let mut events = Vec::new();
             if end.items_left > 0 {
-                events.push(Event::Push);
+                events.push(Local::Push);
             }
             if end.link.outgoing.nxt() == 0 && end.link.unacked() == 1 {
-                events.push(Event::ElicitAck);
+                events.push(Local::ElicitAck);
             }
             let timers = end.timers();
-            events.extend(timers.filter(|event| may_time_out || *event != Event::Timeout));
+            events.extend(timers.filter(|event| may_time_out || *event != Local::Timeout));
             if end.restarts_left > 0 {
-                events.extend(end.restart_kinds.iter().map(|&kind| Event::Restart(kind)));
+                events.extend(end.restart_kinds.iter().map(|&kind| Local::Restart(kind)));
             }
-            steps.extend(events.into_iter().map(|event| Step::At(src, event)));
+            steps.extend(events.into_iter().map(|event| LinkStep::At(src, event)));
 
             for (index, message) in end.outbox.iter().enumerate() {
                 if end.outbox[..index].contains(message) {
@@ -453,12 +453,12 @@ impl State {
                     continue;
                 }
                 let old = 0..=self.ends[1 - src].max_old_flights();
-                steps.extend(old.map(|old| Step::Deliver { src, index, old }));
+                steps.extend(old.map(|old| LinkStep::Deliver { src, index, old }));
                 if self.drops > 0 {
-                    steps.push(Step::Drop { src, index });
+                    steps.push(LinkStep::Drop { src, index });
                 }
                 if self.duplicates > 0 {
-                    steps.push(Step::Duplicate { src, index });
+                    steps.push(LinkStep::Duplicate { src, index });
                 }
             }
         }
@@ -478,7 +478,7 @@ impl State {
                 .flat_map(|(end, at)| at.timers().map(move |event| (end, event)))
                 .collect();
             for &(end, event) in &timers {
-                next = next.after(Step::At(end, event), bounds);
+                next = next.after(LinkStep::At(end, event), bounds);
                 next.check()?;
             }
             return Ok((!timers.is_empty()).then_some(next));
@@ -534,7 +534,7 @@ impl State {
         }
         let mut next = self.clone();
         next.ends[end].items_left += 1;
-        Some(next.after(Step::At(end, Event::Push), bounds))
+        Some(next.after(LinkStep::At(end, Local::Push), bounds))
     }
 }
 
@@ -609,7 +609,7 @@ fn is_consistent(a: &End, (segment, digest): &Message) -> bool {
 
 impl Model for Bounds {
     type State = State;
-    type Step = Step;
+    type Step = LinkStep;
 
     const MAX_ROUNDS: usize = 200;
 
@@ -621,11 +621,11 @@ impl Model for Bounds {
         fingerprint(&(ends, faults))
     }
 
-    fn steps(&self, state: &State) -> Vec<Step> {
+    fn steps(&self, state: &State) -> Vec<LinkStep> {
         state.steps()
     }
 
-    fn after(&self, state: &State, step: Step) -> Result<Option<State>, Violation> {
+    fn after(&self, state: &State, step: LinkStep) -> Result<Option<State>, Violation> {
         let next = state.after(step, *self);
         Ok((next.in_transit() <= self.in_transit).then_some(next))
     }

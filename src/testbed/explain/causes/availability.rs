@@ -6,7 +6,7 @@ use hubcast::json::Json;
 use super::Explanation;
 use super::text::shorten_to;
 use super::timeline::{Exchanges, Focus};
-use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::support::words::{list, plural, seconds};
 
 /// The item name that selects these operations in `trace`.
@@ -35,7 +35,7 @@ pub(super) enum Reason {
 pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     let mut groups: OrdMap<Reason, Vec<&Operation<'_>>> = OrdMap::new();
     for (index, operation) in run.operations.iter().enumerate() {
-        if operation.outcome == Outcome::Ok || operation.ended.is_none() {
+        if operation.outcome == Completion::Ok || operation.ended.is_none() {
             continue;
         }
         let reason = match run.find_exchange(operation) {

@@ -7,7 +7,7 @@ use hubcast::workload::Name;
 use super::kafka;
 use super::replay::replay;
 use super::timeline::{Exchanges, Focus, shorten_json};
-use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::sim::story::{KEY, Story};
 use crate::support::words::{duration, list, plural, seconds};
 use crate::workloads::transactions::Consistency;
@@ -53,7 +53,7 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
         .operations
         .iter()
         .filter(is_from_story)
-        .filter(|each| each.outcome == Outcome::Ok)
+        .filter(|each| each.outcome == Completion::Ok)
         .count();
     let missing = find_missing(run);
     if writes == 0 {
@@ -98,7 +98,7 @@ fn find_hang(run: &Recorded<'_>) -> Option<String> {
         .iter()
         .filter(|_| !had_fault(run))
         .find(|each| {
-            each.outcome != Outcome::Ok && matches!(run.find_exchange(each), Some((_, None)))
+            each.outcome != Completion::Ok && matches!(run.find_exchange(each), Some((_, None)))
         })?;
     let (node, at) = (&run.nodes[hung.node?], seconds(hung.begun.time));
     let timeout = hung.duration()?.as_secs_f64();
@@ -203,7 +203,7 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
         let missing: Vec<i64> = run
             .operations
             .iter()
-            .filter(|each| each.kind == kind && each.outcome == Outcome::Ok)
+            .filter(|each| each.kind == kind && each.outcome == Completion::Ok)
             .filter_map(|each| each.request.get(field)?.as_int())
             .filter(|item| !is_shown(*item))
             .collect();
@@ -211,7 +211,7 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
     };
     // Only the final read counts: the node may have lost data since an earlier one.
     let last = run.operations.iter().rfind(|each| each.node == Some(node));
-    let succeeded = last.filter(|each| each.outcome == Outcome::Ok);
+    let succeeded = last.filter(|each| each.outcome == Completion::Ok);
     let failed = |read| Some(Defect::Failed(describe_failure(run, read)));
     match run.workload() {
         Some(Name::GCounter) => {
@@ -260,7 +260,7 @@ fn find_final_polls<'a>(
             "crash" => (shown, failure) = (Vec::new(), None),
             "poll" => {
                 shown.extend(read_messages(operation));
-                failure = failure.or((operation.outcome != Outcome::Ok).then_some(operation));
+                failure = failure.or((operation.outcome != Completion::Ok).then_some(operation));
             }
             _ => {}
         }

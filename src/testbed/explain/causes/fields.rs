@@ -184,11 +184,11 @@ struct Search<'a> {
     /// The items in each message.
     found: Vec<Box<[ItemRange]>>,
     /// Item events, in chronological order.
-    events: Vec<(u64, Event)>,
+    events: Vec<(u64, ItemEvent)>,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Event {
+enum ItemEvent {
     /// A client sends this item to this node.
     Given(usize, usize),
     Sent(usize),
@@ -202,7 +202,7 @@ impl<'a> Search<'a> {
         let mut events = Vec::new();
         for (index, item) in items.iter().enumerate() {
             let given = item.given.iter();
-            events.extend(given.map(|(at, node)| (at.index, Event::Given(index, *node))));
+            events.extend(given.map(|(at, node)| (at.index, ItemEvent::Given(index, *node))));
         }
         let numbers = || items.iter().map(|item| item.number);
         let mut search = Search {
@@ -225,11 +225,13 @@ impl<'a> Search<'a> {
                 Box::default()
             };
             if !found.is_empty() {
-                search.events.push((message.sent.index, Event::Sent(index)));
+                search
+                    .events
+                    .push((message.sent.index, ItemEvent::Sent(index)));
                 let arrived = message
                     .arrived
                     .iter()
-                    .map(|at| (at.index, Event::Arrived(index)));
+                    .map(|at| (at.index, ItemEvent::Arrived(index)));
                 search.events.extend(arrived);
             }
             search.found.push(found);
@@ -237,7 +239,7 @@ impl<'a> Search<'a> {
         let reads = reads
             .iter()
             .zip(0..)
-            .map(|(read, index)| (read.begun.index, Event::Read(index)));
+            .map(|(read, index)| (read.begun.index, ItemEvent::Read(index)));
         search.events.extend(reads);
         search.events.order_by_key(|(at, _)| *at);
         search
@@ -466,21 +468,21 @@ impl<'a> Search<'a> {
         let mut known = vec![vec![false; self.items.len()]; parties];
         for (_, event) in &self.events {
             match event {
-                Event::Given(item, node) => known[*node][*item] = true,
-                Event::Arrived(message) => {
+                ItemEvent::Given(item, node) => known[*node][*item] = true,
+                ItemEvent::Arrived(message) => {
                     let known = &mut known[self.party_index(self.run.messages[*message].dest)];
                     for (_, item) in self.candidate_items(*message) {
                         known[item] = true;
                     }
                 }
-                Event::Sent(message) => {
+                ItemEvent::Sent(message) => {
                     let known = &known[self.party_index(self.run.messages[*message].src)];
                     for found in &self.found[*message] {
                         let missing = known[found.items()].iter().filter(|known| !**known).count();
                         impossible[found.field()] += missing * found.times as usize;
                     }
                 }
-                Event::Read(_) => {}
+                ItemEvent::Read(_) => {}
             }
         }
         self.fields
@@ -555,9 +557,9 @@ impl<'a> Search<'a> {
         let mut new: Vec<OrdMap<usize, (u64, Vec<usize>)>> = vec![OrdMap::new(); known.len()];
         for (at, event) in &self.events {
             match event {
-                Event::Given(item, node) => known[*node][*item] = true,
-                Event::Sent(_) => {}
-                Event::Arrived(message) => {
+                ItemEvent::Given(item, node) => known[*node][*item] = true,
+                ItemEvent::Sent(_) => {}
+                ItemEvent::Arrived(message) => {
                     let Party::Node(node) = self.run.messages[*message].dest else {
                         continue;
                     };
@@ -576,7 +578,7 @@ impl<'a> Search<'a> {
                         }
                     }
                 }
-                Event::Read(read) => {
+                ItemEvent::Read(read) => {
                     let read = &self.reads[*read];
                     for (item, (_, fields)) in std::mem::take(&mut new[read.node]) {
                         let is_shown = read.shown.contains(self.items[item].number);

@@ -7,7 +7,7 @@ use super::Explanation;
 use super::replay::replay_until;
 use super::timeline::{Exchanges, Focus};
 use super::witness::{outcome, unquoted};
-use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::workloads::{CheckId, Mark};
 use hubcast::collections::Sort;
 
@@ -41,7 +41,7 @@ pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     let last = run.operations.get(number.checked_sub(1)?)?;
     let key = last.request.get("key");
     let earlier = run.operations.iter().filter(|each| {
-        each.outcome == Outcome::Ok && each.ended < last.ended && each.request.get("key") == key
+        each.outcome == Completion::Ok && each.ended < last.ended && each.request.get("key") == key
     });
     let role = |each: &Operation<'_>| (each.kind == last.kind).then_some(each.node == last.node);
     let mut operations: Vec<_> = [None, Some(false), Some(true)]

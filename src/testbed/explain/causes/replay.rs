@@ -10,7 +10,7 @@
 use hubcast::collections::{OrdMap, Sort};
 use hubcast::json::Json;
 
-use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, KeyDistribution, Kind, Load, Mark, OperationId, Verdict};
 
@@ -63,7 +63,7 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
             };
             load.handle_begin(&operation);
             open.insert(index, operation);
-        } else if recorded.outcome == Outcome::Unknown {
+        } else if recorded.outcome == Completion::Unknown {
             // The client crashed.
             load.handle_replacement(recorded.client);
         }
@@ -75,14 +75,14 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
 fn complete(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Operation) {
     let code = recorded.answer.get("code").and_then(Json::as_int);
     match (recorded.outcome, code) {
-        (Outcome::Ok, _) => {
+        (Completion::Ok, _) => {
             let body = rebuild_reply(load, operation.kind, recorded);
             load.next_request(&operation, &body);
             // The original run's checker already reported malformed replies.
             let _ = load.handle_ok(&operation, &body);
         }
-        (Outcome::Failed, Some(code)) => load.handle_rejection(&operation, code),
-        (Outcome::Unknown, _) if !operation.is_idempotent => {
+        (Completion::Failed, Some(code)) => load.handle_rejection(&operation, code),
+        (Completion::Unknown, _) if !operation.is_idempotent => {
             load.handle_replacement(recorded.client);
         }
         _ => {}

@@ -16,7 +16,7 @@ use super::availability::Reason;
 use super::diagram::Sentence;
 use super::timeline::{Exchanges, Focus, count_kinds};
 use crate::recording::event::Trigger;
-use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded, Unread};
+use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, Unread};
 use crate::support::words::{duration, plural, seconds};
 use crate::workloads::Mark;
 
@@ -189,7 +189,7 @@ impl<'a> Requests<'a> {
             .filter_map(|operation| {
                 let (message, reply) = run.find_exchange(operation)?;
                 let is_open = reply.is_none()
-                    && operation.outcome != Outcome::Ok
+                    && operation.outcome != Completion::Ok
                     && operation.ended.is_some()
                     && message.dropped.is_none()
                     && run.find_interference(operation).is_none();

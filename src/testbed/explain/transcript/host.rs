@@ -7,7 +7,7 @@ use hubcast::time::Instant;
 use super::packet::Packet;
 use super::{Cause, Tone, Tracer};
 use crate::sim::nodes::Host;
-use crate::sim::nodes::cluster::{self, Step};
+use crate::sim::nodes::cluster::{self, Next};
 use crate::sim::story::Action;
 use crate::sim::world::network::DropReason;
 use crate::support::failure::Failure;
@@ -30,16 +30,16 @@ impl Host for Tracer<'_> {
                 .simulation
                 .next(if can_advance { until } else { self.now() })
             {
-                Some(Step::Sent(node, line)) => {
+                Some(Next::Sent(node, line)) => {
                     self.describe_reply(node, &line);
                     return Ok(Some((node, line)));
                 }
-                Some(Step::Timer(node)) => {
+                Some(Next::Timer(node)) => {
                     (self.cause, self.last_event) = (Cause::Timer, self.now());
                     let events = self.simulation.take_events(node)?;
                     self.describe_events(node, events);
                 }
-                Some(Step::Event(never)) => match never {},
+                Some(Next::Event(never)) => match never {},
                 None => match self.arrivals.pop_front() {
                     Some((node, line)) => self.receive_line(node, &line)?,
                     None => return Ok(None),

@@ -11,8 +11,8 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::body::Body;
-use super::{Message, Operation, Outage, Outcome, Partition, Party, Recorded, Unread};
-use crate::recording::event::{Event, NodeChange, Step};
+use super::{Completion, Message, Operation, Outage, Partition, Party, Recorded, Unread};
+use crate::recording::event::{NodeChange, RunEvent, Stage};
 use crate::recording::shown::ReadDecoder;
 use crate::recording::stream::{Span, Stream};
 use crate::recording::{HISTORY, MESSAGES};
@@ -20,7 +20,7 @@ use crate::sim::nodes::stalls::Stall;
 use crate::support::failure::describe_path;
 use crate::workloads::Mark;
 
-/// Lines longer than this many bytes are skipped when searching for [`Event::Begin`].
+/// Lines longer than this many bytes are skipped when searching for [`RunEvent::Begin`].
 const MAX_BEGIN_LINE: usize = 40;
 
 /// A run's open files.
@@ -66,7 +66,7 @@ impl Files {
             .filter(|line| line.text.len() <= MAX_BEGIN_LINE)
             .find(|line| {
                 line.parse()
-                    .is_some_and(|json| Event::decode(&json) == Some(Event::Begin))
+                    .is_some_and(|json| RunEvent::decode(&json) == Some(RunEvent::Begin))
             })
             .and_then(|line| line.time())
             .unwrap_or(Instant::ZERO)
@@ -140,43 +140,43 @@ impl<'a> Recorded<'a> {
                 time: self.since_begin(entry.time),
             };
             match entry.event {
-                Event::Send { id, message } => {
+                RunEvent::Send { id, message } => {
                     let place = (stream, entry.span);
                     if let Some(message) = self.read_message(id, now, message, place, &mut kinds) {
                         by_id.insert(id, self.messages.len());
                         self.messages.push(message);
                     }
                 }
-                Event::Receive { id } => {
+                RunEvent::Receive { id } => {
                     if let Some(&message) = by_id.get(&id) {
                         self.messages[message].arrived.get_or_insert(now);
                     }
                 }
-                Event::Stale { id } => {
+                RunEvent::Stale { id } => {
                     if let Some(&message) = by_id.get(&id) {
                         self.messages[message].is_stale = true;
                     }
                 }
-                Event::Drop { id, why } => {
+                RunEvent::Drop { id, why } => {
                     if let Some(&message) = by_id.get(&id) {
                         self.messages[message].dropped = Some((now, why));
                     }
                 }
-                Event::Cut { .. } => self.partitions.push(Partition {
+                RunEvent::Cut { .. } => self.partitions.push(Partition {
                     start: now.time,
                     end: None,
                 }),
-                Event::Heal => {
+                RunEvent::Heal => {
                     if let Some(partition) = self.partitions.last_mut() {
                         partition.end = Some(now.time);
                     }
                 }
-                Event::Nodes { change, nodes, .. } => {
+                RunEvent::Nodes { change, nodes, .. } => {
                     for node in nodes {
                         self.change_node(now, node, change);
                     }
                 }
-                Event::StopReading { node, trigger } if node < self.nodes.len() => {
+                RunEvent::StopReading { node, trigger } if node < self.nodes.len() => {
                     self.unread.push(Unread {
                         node,
                         start: now,
@@ -184,12 +184,12 @@ impl<'a> Recorded<'a> {
                         trigger,
                     });
                 }
-                Event::Stall(stall) => self.stalls.push(Stall {
+                RunEvent::Stall(stall) => self.stalls.push(Stall {
                     end: self.since_begin(stall.end),
                     ..stall
                 }),
-                Event::InputEnd => self.input_ended = Some(now),
-                Event::Truncated => self.is_truncated = true,
+                RunEvent::InputEnd => self.input_ended = Some(now),
+                RunEvent::Truncated => self.is_truncated = true,
                 _ => {}
             }
             Ok(())
@@ -271,8 +271,8 @@ impl<'a> Recorded<'a> {
         let mut open = OrdMap::new();
         let mut reads = ReadDecoder::default();
         stream.for_each(|entry| {
-            self.is_truncated |= entry.event == Event::Truncated;
-            let Event::Operation {
+            self.is_truncated |= entry.event == RunEvent::Truncated;
+            let RunEvent::Operation {
                 client,
                 step,
                 details,
@@ -285,7 +285,7 @@ impl<'a> Recorded<'a> {
                 index: 0,
                 time: self.since_begin(entry.time),
             };
-            if step == Step::Invoke {
+            if step == Stage::Invoke {
                 open.insert(client, self.operations.len());
                 self.operations.push(Operation {
                     client,
@@ -293,7 +293,7 @@ impl<'a> Recorded<'a> {
                     node: None,
                     begun: now,
                     ended: None,
-                    outcome: Outcome::Unknown,
+                    outcome: Completion::Unknown,
                     request: copy_details(details),
                     answer: Json::Null,
                     shown: None,
@@ -304,10 +304,10 @@ impl<'a> Recorded<'a> {
                 operation.answer = copy_details(details);
                 operation.shown = reads.decode(client, details);
                 match step {
-                    Step::Ok => operation.outcome = Outcome::Ok,
-                    Step::Fail => operation.outcome = Outcome::Failed,
-                    Step::Replaced => self.replaced_clients.push(index),
-                    Step::Invoke | Step::Info | Step::Timeout => {}
+                    Stage::Ok => operation.outcome = Completion::Ok,
+                    Stage::Fail => operation.outcome = Completion::Failed,
+                    Stage::Replaced => self.replaced_clients.push(index),
+                    Stage::Invoke | Stage::Info | Stage::Timeout => {}
                 }
             }
             Ok(())

@@ -99,7 +99,7 @@ pub struct Operation<'a> {
     pub begun: Mark,
     /// When the client got the reply, or gave up; `None` if the recording ends first.
     pub ended: Option<Mark>,
-    pub outcome: Outcome,
+    pub outcome: Completion,
     /// The request details, from `history.jsonl`.
     pub request: Json<'a>,
     /// The reply details; `null` if there was no reply.
@@ -110,7 +110,7 @@ pub struct Operation<'a> {
 
 /// An operation's outcome, as its client saw it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum Completion {
     Ok,
     /// It had no effect.
     Failed,

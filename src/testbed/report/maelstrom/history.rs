@@ -17,7 +17,7 @@ use std::path::Path;
 
 use super::Edn;
 use crate::recording::HISTORY;
-use crate::recording::event::{Event, Step};
+use crate::recording::event::{RunEvent, Stage};
 use crate::recording::shown::{ReadDecoder, Shown};
 use crate::recording::stream::{Entry, Stream};
 use crate::workloads::errors::find_error;
@@ -52,7 +52,7 @@ pub fn write(
     let (mut text, mut edn) = (create("history.txt")?, create("history.edn")?);
     let (mut processes, mut index, mut length) = (Processes::new(clients), 0, 0);
     history.for_each(|entry| {
-        is_complete &= entry.event != Event::Truncated;
+        is_complete &= entry.event != RunEvent::Truncated;
         let Some((event, details)) = processes.event(&entry) else {
             return Ok(());
         };
@@ -153,7 +153,7 @@ impl Processes {
 
     /// The op for a recorded event, and the event's details. `None` for non-operation events.
     pub fn event<'a>(&mut self, entry: &Entry<'a>) -> Option<(Op, &'a Json<'a>)> {
-        let Event::Operation {
+        let RunEvent::Operation {
             client,
             step,
             details: line,
@@ -169,19 +169,19 @@ impl Processes {
             *operation = name.replace("list_committed_offsets", "assign");
             *value = operation_value(line);
         }
-        if step == Step::Invoke {
+        if step == Stage::Invoke {
             *begun = entry.time;
         }
         let shown = self.reads.decode(client, line);
         let is_read = matches!(operation.as_str(), "read" | "assign");
         let (kind, error) = match step {
-            Step::Invoke => ("invoke", None),
-            Step::Ok => ("ok", None),
-            Step::Fail => ("fail", Some(error(line))),
+            Stage::Invoke => ("invoke", None),
+            Stage::Ok => ("ok", None),
+            Stage::Fail => ("fail", Some(error(line))),
             // A timed-out read cannot have changed anything.
-            Step::Timeout if is_read => ("fail", Some(Edn::word(":net-timeout"))),
-            Step::Timeout => ("info", Some(Edn::word(":net-timeout"))),
-            Step::Info | Step::Replaced => ("info", line.get("code").map(|_| error(line))),
+            Stage::Timeout if is_read => ("fail", Some(Edn::word(":net-timeout"))),
+            Stage::Timeout => ("info", Some(Edn::word(":net-timeout"))),
+            Stage::Info | Stage::Replaced => ("info", line.get("code").map(|_| error(line))),
         };
         let event = Op {
             time: entry.time.as_micros() as i64,

@@ -31,7 +31,7 @@ use std::path::Path;
 
 use crate::explain::ExplainedRun;
 use crate::recording::MESSAGES;
-use crate::recording::event::Event;
+use crate::recording::event::RunEvent;
 use crate::recording::stream::Stream;
 use crate::report::style;
 use crate::run::options::Options;
@@ -86,7 +86,7 @@ pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result
     let nodes = options.node_ids();
     // The run's counts are gone, so recount from the recording.
     Stream::open(&dir.join(MESSAGES))?.for_each(|entry| {
-        let Event::Send { message, .. } = entry.event else {
+        let RunEvent::Send { message, .. } = entry.event else {
             return Ok(());
         };
         let is_client = |end| {

@@ -6,7 +6,7 @@ use crate::support::failure::Failure;
 use hubcast::time::Instant;
 
 #[derive(Debug)]
-pub enum Event {
+pub enum Queued {
     /// A packet reaches its destination.
     Deliver(Packet),
     /// A packet reaches the front of the node's inbox.
@@ -73,65 +73,65 @@ impl Engine<'_> {
 
     /// The next operation and fault are scheduled relative to `due` rather than the current time,
     /// so that a lagging machine does not reduce the load.
-    fn handle_event(&mut self, due: Instant, event: Event) -> Result<(), Failure> {
+    fn handle_event(&mut self, due: Instant, event: Queued) -> Result<(), Failure> {
         let now = self.host.now();
         match event {
-            Event::Deliver(packet) => {
+            Queued::Deliver(packet) => {
                 self.transport
                     .effects
                     .handle_arrival(packet.src, packet.dest);
                 self.deliver(now, packet)?;
             }
-            Event::LeaveInbox(packet) => self.leave_inbox(now, packet)?,
-            Event::WakeInbox(server) => self.wake_inbox(now, server)?,
-            Event::NextOperation => {
+            Queued::LeaveInbox(packet) => self.leave_inbox(now, packet)?,
+            Queued::WakeInbox(server) => self.wake_inbox(now, server)?,
+            Queued::NextOperation => {
                 if self.phase == Phase::Load {
                     self.clients.is_operation_due = true;
                     self.begin_due_operation(due)?;
                 }
             }
-            Event::ClientTimeout { client, msg_id } => {
+            Queued::ClientTimeout { client, msg_id } => {
                 self.handle_client_timeout(now, client, msg_id)?;
             }
-            Event::Nemesis => {
+            Queued::Nemesis => {
                 if self.phase == Phase::Load {
                     let pause = self.faults.nemesis.draw_pause();
-                    self.queue.schedule(due + pause, Event::Nemesis);
+                    self.queue.schedule(due + pause, Queued::Nemesis);
                     self.handle_fault_step(now)?;
                 }
             }
-            Event::StartOfStory => self.recording.record_begin(now)?,
-            Event::Step(action) => {
+            Queued::StartOfStory => self.recording.record_begin(now)?,
+            Queued::Step(action) => {
                 self.host.handle_step(&action);
                 let at = self
                     .load_time(due)
                     .saturating_sub(self.options.load.warm_up);
                 self.perform(now, at, action)?;
             }
-            Event::Poll => self.poll(now)?,
-            Event::ObserveRecovery { fault } | Event::ObserveSpread { fault }
+            Queued::Poll => self.poll(now)?,
+            Queued::ObserveRecovery { fault } | Queued::ObserveSpread { fault }
                 if !self.may_observe() =>
             {
                 self.observations.give_up(fault, &mut self.counts.faults);
             }
-            Event::ObserveRecovery { fault } => self.observe_recovery(now, fault)?,
-            Event::ObserveSpread { fault } => self.observe_spread(now, fault)?,
-            Event::Init { node, incarnation } => {
+            Queued::ObserveRecovery { fault } => self.observe_recovery(now, fault)?,
+            Queued::ObserveSpread { fault } => self.observe_spread(now, fault)?,
+            Queued::Init { node, incarnation } => {
                 self.send_init_after_restart(now, node, incarnation)?
             }
-            Event::InitTimeout { node, incarnation } => {
+            Queued::InitTimeout { node, incarnation } => {
                 self.handle_init_timeout(node, incarnation)?;
             }
-            Event::EndOfLoad if self.has_transcript => self.end_story()?,
-            Event::EndOfLoad => self.end_load(now)?,
-            Event::FinalRequests => self.begin_final_phase(now)?,
-            Event::NextFinalRequest(client) => {
+            Queued::EndOfLoad if self.has_transcript => self.end_story()?,
+            Queued::EndOfLoad => self.end_load(now)?,
+            Queued::FinalRequests => self.begin_final_phase(now)?,
+            Queued::NextFinalRequest(client) => {
                 self.clients.resume(client);
                 self.begin_final_request(client)?;
             }
-            Event::Progress => {
+            Queued::Progress => {
                 self.queue
-                    .schedule(now + PROGRESS_INTERVAL, Event::Progress);
+                    .schedule(now + PROGRESS_INTERVAL, Queued::Progress);
             }
         }
         Ok(())

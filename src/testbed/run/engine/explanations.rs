@@ -2,7 +2,7 @@
 
 use super::Engine;
 use super::faults::State;
-use crate::recording::event::Event;
+use crate::recording::event::RunEvent;
 use crate::run::result::RunResult;
 use crate::sim::nodes::is_reply;
 use crate::sim::world::services::describe_key;
@@ -106,7 +106,7 @@ impl Engine<'_> {
     pub(super) fn record_late_replies(&mut self) -> Result<(), Failure> {
         let lines = self.host.end_input();
         let now = self.host.now();
-        self.recording.record(now, Event::InputEnd)?;
+        self.recording.record(now, RunEvent::InputEnd)?;
         for (_, line) in lines {
             let message = Json::parse(&line).unwrap_or(Json::Null);
             let dest = message.get("dest").and_then(Json::as_str);

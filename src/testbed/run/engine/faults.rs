@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use super::events::{Event, Packet};
+use super::events::{Packet, Queued};
 use super::replies::unexpected;
 use super::requests::no_reply;
 use super::{Engine, INIT_TIMEOUT};
@@ -166,7 +166,7 @@ impl Engine<'_> {
         let (fault_type, kind) = (fault.fault_type(), fault.kind());
         let nodes = match fault {
             FaultStart::Partition(_, directions) => {
-                let cut = event::Event::Cut {
+                let cut = event::RunEvent::Cut {
                     kind,
                     directions: directions.clone(),
                 };
@@ -212,8 +212,10 @@ impl Engine<'_> {
         });
         let fault = self.counts.faults.len() - 1;
         self.observations.begin_spread(fault);
-        self.queue
-            .schedule(now + spread::DETECTION_TIME, Event::ObserveSpread { fault });
+        self.queue.schedule(
+            now + spread::DETECTION_TIME,
+            Queued::ObserveSpread { fault },
+        );
         Ok(())
     }
 
@@ -232,7 +234,7 @@ impl Engine<'_> {
         let (kind, nodes) = (fault.kind, fault.nodes.clone());
         match fault_type {
             FaultType::Partition => {
-                self.recording.record(now, event::Event::Heal)?;
+                self.recording.record(now, event::RunEvent::Heal)?;
                 self.transport.heal();
             }
             FaultType::Kill => {
@@ -260,7 +262,7 @@ impl Engine<'_> {
             self.observations
                 .begin_recovery(index, load.require_accepted());
             self.queue
-                .schedule(now, Event::ObserveRecovery { fault: index });
+                .schedule(now, Queued::ObserveRecovery { fault: index });
         } else {
             self.counts.faults[index].is_unobservable = true;
         }
@@ -277,7 +279,7 @@ impl Engine<'_> {
         }
         let delay = self.faults.draw_init_delay();
         self.queue
-            .schedule(now + delay, Event::Init { node, incarnation });
+            .schedule(now + delay, Queued::Init { node, incarnation });
         Ok(())
     }
 
@@ -298,8 +300,10 @@ impl Engine<'_> {
             body.int("msg_id", incarnation);
             cluster::write_names(body, node, &self.node_ids);
         });
-        self.queue
-            .schedule(now + INIT_TIMEOUT, Event::InitTimeout { node, incarnation });
+        self.queue.schedule(
+            now + INIT_TIMEOUT,
+            Queued::InitTimeout { node, incarnation },
+        );
         self.log_send(now, &line);
         self.write_to(node, &line)
     }
@@ -352,7 +356,8 @@ impl Engine<'_> {
         slot.early_requests += usize::from(is_early && slot.needs_init);
         if slot.state == State::Up || is_early {
             if let Some(id) = packet {
-                self.recording.record(now, event::Event::Receive { id })?;
+                self.recording
+                    .record(now, event::RunEvent::Receive { id })?;
             }
             return self.write_to(node, &line);
         }
@@ -373,7 +378,8 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         self.counts.server.dropped += 1;
         self.host.handle_drop(id, why);
-        self.recording.record(now, event::Event::Drop { id, why })
+        self.recording
+            .record(now, event::RunEvent::Drop { id, why })
     }
 
     pub(super) fn deliver(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
@@ -397,7 +403,7 @@ impl Engine<'_> {
         match self.transport.network.reserve_inbox_slot(now, packet.dest) {
             // The packet goes through the queue even if its turn is now. If the engine is running
             // late, other events may be due before it.
-            Some(turn) => self.queue.schedule(turn, Event::LeaveInbox(packet)),
+            Some(turn) => self.queue.schedule(turn, Queued::LeaveInbox(packet)),
             None => self.leave_inbox(now, packet)?,
         }
         Ok(())

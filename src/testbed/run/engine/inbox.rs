@@ -7,7 +7,7 @@
 //! With a busy hub at the challenges' latency, the median drops by tens of milliseconds.
 
 use super::Engine;
-use super::events::{Event, Packet};
+use super::events::{Packet, Queued};
 use crate::sim::nodes::queue::Queue;
 use crate::support::failure::Failure;
 use hubcast::time::Instant;
@@ -53,7 +53,7 @@ impl Engine<'_> {
                 continue;
             }
             self.transport.inboxes[server].next = Some(arrival);
-            self.queue.schedule(due.max(now), Event::WakeInbox(server));
+            self.queue.schedule(due.max(now), Queued::WakeInbox(server));
         }
         Ok(())
     }

@@ -3,9 +3,9 @@
 use std::sync::mpsc::{Receiver, Sender};
 use std::time::Duration;
 
-use super::events::Event as Queued;
+use super::events::Queued;
 use super::{Engine, Phase};
-use crate::recording::event::Event;
+use crate::recording::event::RunEvent;
 use crate::sim::story::Action;
 use crate::sim::world::network::DropReason;
 use crate::support::failure::{Failure, FailureKind};
@@ -93,7 +93,7 @@ impl Engine<'_> {
         };
         self.transport.release(&packet);
         let why = DropReason::Loss;
-        self.recording.record(now, Event::Drop { id, why })?;
+        self.recording.record(now, RunEvent::Drop { id, why })?;
         Ok(true)
     }
 }

@@ -9,7 +9,7 @@ use std::borrow::Cow;
 
 use super::replies::is_integer;
 use super::{Engine, Phase};
-use crate::recording::event::{Event, Trigger};
+use crate::recording::event::{RunEvent, Trigger};
 use crate::run::options::Job;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::words::seconds;
@@ -90,7 +90,7 @@ impl Engine<'_> {
         self.counts.unread_nodes.push(text.replace('\n', "; "));
         self.outputs.ignored.insert(node, text);
         self.recording
-            .record(now, Event::StopReading { node, trigger })
+            .record(now, RunEvent::StopReading { node, trigger })
     }
 
     fn read_line(&mut self, now: Instant, src: usize, line: &[u8]) -> Result<(), Failure> {

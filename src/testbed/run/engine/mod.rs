@@ -47,7 +47,7 @@ use crate::support::failure::Failure;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{AnomalyKind, Kind, Load};
 use clients::{Clients, Request};
-use events::Event;
+use events::Queued;
 use faults::Faults;
 use hubcast::time::Instant;
 use interactive_steps::InteractiveSteps;
@@ -87,7 +87,7 @@ pub struct Engine<'a> {
     host: &'a mut dyn Host,
     recording: Recording,
     node_ids: Vec<String>,
-    queue: Queue<Event>,
+    queue: Queue<Queued>,
     phase: Phase,
     load: Box<dyn Load>,
     load_start: Instant,
@@ -210,14 +210,14 @@ impl<'a> Engine<'a> {
             .retain(|stall| stall.end >= self.load_start);
         for &stall in &self.counts.stalls {
             self.recording
-                .record(self.host.now(), event::Event::Stall(stall))?;
+                .record(self.host.now(), event::RunEvent::Stall(stall))?;
         }
         Ok(())
     }
 
     fn run_phases(&mut self) -> Result<(), Failure> {
         if self.progress.is_shown {
-            self.queue.schedule(Instant::ZERO, Event::Progress);
+            self.queue.schedule(Instant::ZERO, Queued::Progress);
         }
         self.send_to_nodes(self.options.nodes.count, &Request::Init)?;
         while self.phase != Phase::Over {

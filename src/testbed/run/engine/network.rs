@@ -1,7 +1,7 @@
 //! Routes nodes' messages to other nodes, services and clients.
 
 use super::clients::Request;
-use super::events::{Event, Packet};
+use super::events::{Packet, Queued};
 use super::inbox::Arrival;
 use super::lines::malformed;
 use super::requests::{write_fields, write_members};
@@ -137,7 +137,7 @@ impl Engine<'_> {
                 self.put_in_inbox(now, dest, now + delay, Arrival::Packet(packet.clone()))?;
             } else {
                 self.queue
-                    .schedule(now + delay, Event::Deliver(packet.clone()));
+                    .schedule(now + delay, Queued::Deliver(packet.clone()));
             }
         }
         Ok(())
@@ -150,7 +150,7 @@ impl Engine<'_> {
         request: Packet,
     ) -> Result<(), Failure> {
         self.recording
-            .record(now, event::Event::Receive { id: request.id })?;
+            .record(now, event::RunEvent::Receive { id: request.id })?;
         self.log_recv(now, &request.line);
         if self.transport.is_service(request.src) {
             // A node put a service's name in `src`, so the reply would reach no node.
@@ -174,7 +174,7 @@ impl Engine<'_> {
         let id = self.transport.last_id() + 1;
         self.transmit(now, request.src, (request.dest, request.src), line)?;
         if is_stale {
-            self.recording.record(now, event::Event::Stale { id })?;
+            self.recording.record(now, event::RunEvent::Stale { id })?;
         }
         Ok(())
     }

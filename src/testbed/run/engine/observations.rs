@@ -1,7 +1,7 @@
 //! Sends the observer's reads during and after faults, and handles the replies.
 
 use super::Engine;
-use super::events::Event;
+use super::events::Queued;
 
 use super::requests::write_fields;
 use crate::run::observer::Observer;
@@ -90,7 +90,7 @@ impl Engine<'_> {
         }
         self.send_reads(now, |_| true)?;
         let next = self.observations.observer.next_time(now);
-        self.queue.schedule(next, Event::ObserveRecovery { fault });
+        self.queue.schedule(next, Queued::ObserveRecovery { fault });
         Ok(())
     }
 
@@ -117,7 +117,7 @@ impl Engine<'_> {
         self.observations.spread = Some(spread);
         let earliest = now + spread::MIN_PAUSE;
         let next = self.observations.observer.next_time(now).max(earliest);
-        self.queue.schedule(next, Event::ObserveSpread { fault });
+        self.queue.schedule(next, Queued::ObserveSpread { fault });
         Ok(())
     }
 

@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use super::clients::Request;
-use super::events::Event;
+use super::events::Queued;
 use super::{Engine, Phase};
 use crate::sim::story::Action;
 use crate::support::failure::Failure;
@@ -52,19 +52,19 @@ impl Engine<'_> {
             self.interactive_steps.is_some() && self.options.load.steps.iter().all(is_empty);
         if !self.waits_for_input {
             self.queue
-                .schedule(now + self.options.load.warm_up, Event::StartOfStory);
+                .schedule(now + self.options.load.warm_up, Queued::StartOfStory);
         }
         self.clients.next_crash = self.load.profile().crash_interval.map(|_| now);
         let pause = self.clients.draw_pause(self.options);
-        self.queue.schedule(now + pause, Event::NextOperation);
+        self.queue.schedule(now + pause, Queued::NextOperation);
         for (at, action) in &self.options.load.steps {
-            self.queue.schedule(now + *at, Event::Step(action.clone()));
+            self.queue.schedule(now + *at, Queued::Step(action.clone()));
         }
         self.queue
-            .schedule(now + self.options.load.time_limit, Event::EndOfLoad);
+            .schedule(now + self.options.load.time_limit, Queued::EndOfLoad);
         if !self.options.faults.types.is_empty() {
             // As in Maelstrom, the first fault begins with the load.
-            self.queue.schedule(now, Event::Nemesis);
+            self.queue.schedule(now, Queued::Nemesis);
         }
     }
 
@@ -76,13 +76,13 @@ impl Engine<'_> {
         self.end_faults(now)?;
         self.clients.final_start = now + self.quiet_time();
         self.queue
-            .schedule(self.clients.final_start, Event::FinalRequests);
+            .schedule(self.clients.final_start, Queued::FinalRequests);
         Ok(())
     }
 
     /// Whether the load has nothing left to do.
     pub(super) fn is_over(&self) -> bool {
-        let is_pending = |event: &Event| matches!(event, Event::Deliver(_) | Event::Step(_));
+        let is_pending = |event: &Queued| matches!(event, Queued::Deliver(_) | Queued::Step(_));
         self.phase == Phase::Load && self.host.is_idle() && !self.queue.iter().any(is_pending)
     }
 
@@ -111,7 +111,7 @@ impl Engine<'_> {
     pub(super) fn begin_final_phase(&mut self, now: Instant) -> Result<(), Failure> {
         if !self.clients.is_idle() {
             self.queue
-                .schedule(now + END_CHECK_INTERVAL, Event::FinalRequests);
+                .schedule(now + END_CHECK_INTERVAL, Queued::FinalRequests);
             return Ok(());
         }
         (self.phase, self.clients.final_start) = (Phase::Final, now);

@@ -3,7 +3,7 @@
 use super::clients::Request;
 use super::requests::write_fields;
 use super::{Engine, Phase};
-use crate::recording::event::{Step, Trigger};
+use crate::recording::event::{Stage, Trigger};
 use crate::run::result::Timeout;
 use crate::support::failure::Failure;
 use crate::workloads::errors::find_error;
@@ -373,7 +373,7 @@ impl Engine<'_> {
         counts.refused.get_or_insert_with(|| text.clone());
         self.counts.problems.add_unusable_reply(text);
         self.recording
-            .record_operation(now, operation.client, Step::Info, |_| ())
+            .record_operation(now, operation.client, Stage::Info, |_| ())
     }
 
     /// Handles an error, or a reply of the wrong type.
@@ -415,7 +415,7 @@ impl Engine<'_> {
                 .problems
                 .add_stricter(format!("{name} replied to its final {kind} with {body}"));
         }
-        let step = definite.map_or(Step::Info, |_| Step::Fail);
+        let step = definite.map_or(Stage::Info, |_| Stage::Fail);
         self.recording
             .record_operation(now, operation.client, step, |line| {
                 if let Some(code) = code {

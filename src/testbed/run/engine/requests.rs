@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use super::clients::Request;
-use super::events::Event;
+use super::events::Queued;
 use super::inbox::Arrival;
 use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
-use crate::recording::event::Step;
+use crate::recording::event::Stage;
 use crate::run::result::Timeout;
 use crate::sim::nodes::cluster;
 use crate::support::failure::{Failure, FailureKind};
@@ -49,7 +49,7 @@ impl Engine<'_> {
             };
         };
         if let Some(next) = self.clients.pause(request, &repetition, self.host.now()) {
-            self.queue.schedule(next, Event::NextFinalRequest(client));
+            self.queue.schedule(next, Queued::NextFinalRequest(client));
         }
         Ok(())
     }
@@ -64,16 +64,16 @@ impl Engine<'_> {
             Some(LocalEnd::Crash) => {
                 counts.outcomes.indeterminate += 1;
                 self.load.handle_replacement(client);
-                Step::Replaced
+                Stage::Replaced
             }
             _ => {
                 counts.outcomes.ok += 1;
                 counts.local += 1;
-                Step::Ok
+                Stage::Ok
             }
         };
         let kind = counts.name;
-        for step in [Step::Invoke, end] {
+        for step in [Stage::Invoke, end] {
             self.recording.record_operation(now, client, step, |line| {
                 line.word("op", kind);
                 write_fields(operation.recorded_fields(), line);
@@ -91,7 +91,7 @@ impl Engine<'_> {
             return Ok(());
         }
         let pause = self.clients.draw_pause(self.options);
-        self.queue.schedule(due + pause, Event::NextOperation);
+        self.queue.schedule(due + pause, Queued::NextOperation);
         let client = self.clients.choose(self.options.job, &*self.load);
         self.counts.last_op = Some(self.host.now());
         let operation = if self.clients.take_due_crash(&*self.load, self.host.now()) {
@@ -142,7 +142,7 @@ impl Engine<'_> {
             }
             Request::Operation(operation) => {
                 self.recording
-                    .record_operation(now, client, Step::Invoke, |line| {
+                    .record_operation(now, client, Stage::Invoke, |line| {
                         line.word("op", kind);
                         write_fields(operation.recorded_fields(), line);
                     })?;
@@ -158,7 +158,7 @@ impl Engine<'_> {
         };
         let msg_id = self.clients[client].last_msg_id + 1;
         self.queue
-            .schedule(now + timeout, Event::ClientTimeout { client, msg_id });
+            .schedule(now + timeout, Queued::ClientTimeout { client, msg_id });
         let line = cluster::line(&name, &self.node_ids[node], |body| {
             body.word("type", kind);
             body.int("msg_id", msg_id);
@@ -263,7 +263,7 @@ impl Engine<'_> {
             self.note_final_timeout(node, kind, &detail);
         }
         self.recording
-            .record_operation(now, client, Step::Timeout, |_| ())?;
+            .record_operation(now, client, Stage::Timeout, |_| ())?;
         if self.phase == Phase::Final {
             self.end_final_request(&operation, false)?;
         }

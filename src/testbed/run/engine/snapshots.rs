@@ -10,7 +10,7 @@
 
 use std::time::Duration;
 
-use super::events::Event;
+use super::events::Queued;
 use super::requests::write_members;
 use super::{CLIENT_TIMEOUT, Engine, Phase};
 use crate::recording::event;
@@ -30,7 +30,7 @@ impl Engine<'_> {
     /// Takes each node's first snapshot and, in `play`, starts polling.
     pub(super) fn begin_snapshots(&mut self) -> Result<(), Failure> {
         if self.interactive_steps.is_some() {
-            self.queue.schedule(self.host.now(), Event::Poll);
+            self.queue.schedule(self.host.now(), Queued::Poll);
         } else if self.is_story() && !self.options.virtual_time {
             self.stop_watching(self.host.now())?;
         }
@@ -40,7 +40,7 @@ impl Engine<'_> {
     /// Switches to recording only the story's own reads. The report says so, and infers the rest.
     fn stop_watching(&mut self, now: Instant) -> Result<(), Failure> {
         self.observations.is_unpolled = true;
-        self.recording.record(now, event::Event::Unpolled)
+        self.recording.record(now, event::RunEvent::Unpolled)
     }
 
     /// Whether the nodes are built in, and their values are still recorded after every message.
@@ -71,7 +71,7 @@ impl Engine<'_> {
 
     /// Polls each running node, unless its previous poll is still outstanding.
     pub(super) fn poll(&mut self, now: Instant) -> Result<(), Failure> {
-        self.queue.schedule(now + POLL_INTERVAL, Event::Poll);
+        self.queue.schedule(now + POLL_INTERVAL, Queued::Poll);
         for node in 0..self.node_ids.len() {
             let sent = self.observations.open_polls.get(&node);
             let is_due = sent.is_none_or(|&sent| {

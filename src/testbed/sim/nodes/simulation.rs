@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::cluster::{Cluster, Step};
+use super::cluster::{Cluster, Next};
 use super::{Host, NodeLog};
 use crate::support::failure::Failure;
 use hubcast::config::Config;
@@ -94,7 +94,7 @@ impl Simulation {
     }
 
     /// Advances the clock to the next step or to `until`, whichever comes first.
-    pub fn next(&mut self, until: Instant) -> Option<Step<Infallible>> {
+    pub fn next(&mut self, until: Instant) -> Option<Next<Infallible>> {
         let until = until + self.began;
         if self.cluster.due().is_some_and(|due| due <= until) {
             return self.cluster.next();
@@ -116,9 +116,9 @@ impl Host for Simulation {
     fn wait(&mut self, until: Instant) -> Result<Option<(usize, Vec<u8>)>, Failure> {
         while let Some(step) = self.next(until) {
             match step {
-                Step::Sent(node, line) => return Ok(Some((node, line))),
-                Step::Timer(node) => drop(self.take_events(node)?),
-                Step::Event(never) => match never {},
+                Next::Sent(node, line) => return Ok(Some((node, line))),
+                Next::Timer(node) => drop(self.take_events(node)?),
+                Next::Event(never) => match never {},
             }
         }
         Ok(None)

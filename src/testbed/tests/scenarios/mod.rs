@@ -27,7 +27,7 @@ use hubcast::message::Message;
 use hubcast::time::Instant;
 use hubcast::workload::broadcast::Broadcast;
 
-use crate::sim::nodes::cluster::{self, Cluster, Step};
+use crate::sim::nodes::cluster::{self, Cluster, Next};
 use crate::workloads::quantile;
 
 use crate::recording::writer::Recording;
@@ -187,19 +187,19 @@ impl Scenario {
             return;
         };
         let node = match step {
-            Step::Event(TestEvent::Value(node)) => {
+            Next::Event(TestEvent::Value(node)) => {
                 self.send_value(node);
                 node
             }
-            Step::Event(TestEvent::Line(src, dest, line)) => {
+            Next::Event(TestEvent::Line(src, dest, line)) => {
                 if !self.network.is_cut(src, dest) {
                     self.record_arrivals(dest, &line);
                     self.cluster.deliver(dest, &line);
                 }
                 dest
             }
-            Step::Timer(node) => node,
-            Step::Sent(node, line) => {
+            Next::Timer(node) => node,
+            Next::Sent(node, line) => {
                 self.send(node, line);
                 node
             }

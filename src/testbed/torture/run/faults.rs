@@ -1,6 +1,6 @@
 //! Starts and ends faults, and restarts killed nodes.
 
-use super::{Event, Run};
+use super::{Planned, Run};
 use crate::torture::plan::{FaultEffect, Kill};
 use crate::torture::statistics::Counter;
 
@@ -86,7 +86,7 @@ impl Run<'_> {
         self.kills[index] += 1;
         self.kill(index, &restart.kill);
         self.recovery_start = self.cluster.now() + restart.pause;
-        let event = Event::EndRestart(self.restarts);
+        let event = Planned::EndRestart(self.restarts);
         self.cluster.schedule(self.recovery_start, event);
         self.restarts += 1;
         true

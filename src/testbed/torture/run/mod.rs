@@ -14,7 +14,7 @@ use hubcast::time::Instant;
 use super::invariants::{Invariants, create_checker};
 use super::plan::{Call, MAX_DELAY, Plan};
 use super::statistics::{Counter, Statistics};
-use crate::sim::nodes::cluster::{self, Cluster, Step};
+use crate::sim::nodes::cluster::{self, Cluster, Next};
 use crate::sim::world::network::Network;
 use crate::support::rng::Rng;
 use clients::Clients;
@@ -56,7 +56,7 @@ struct Packet {
 }
 
 #[derive(Debug)]
-enum Event {
+enum Planned {
     /// A node receives requests with these values in one turn.
     Requests(usize, Vec<i64>),
     /// A node receives this many stream requests in one turn.
@@ -84,7 +84,7 @@ enum Event {
 
 struct Run<'a> {
     plan: &'a Plan,
-    cluster: Cluster<Event>,
+    cluster: Cluster<Planned>,
     limits: Limits,
     network: Network,
     wires: Wires,
@@ -164,28 +164,28 @@ impl<'a> Run<'a> {
             .chunk_by(|a, b| (a.time, a.node) == (b.time, b.node));
         for burst in bursts {
             let values = burst.iter().map(|request| request.value).collect();
-            cluster.schedule(burst[0].time, Event::Requests(burst[0].node, values));
+            cluster.schedule(burst[0].time, Planned::Requests(burst[0].node, values));
         }
         for stream in &plan.streams {
             let requests: Vec<_> = stream.requests(plan.nodes).collect();
             for batch in requests.chunk_by(PartialEq::eq) {
                 let (time, node) = batch[0];
-                cluster.schedule(time, Event::Calls(node, stream.call, batch.len()));
+                cluster.schedule(time, Planned::Calls(node, stream.call, batch.len()));
             }
         }
         for (index, fault) in plan.faults.iter().enumerate() {
-            cluster.schedule(fault.start, Event::BeginFault(index));
-            cluster.schedule(fault.end, Event::EndFault(index));
+            cluster.schedule(fault.start, Planned::BeginFault(index));
+            cluster.schedule(fault.end, Planned::EndFault(index));
             for (&node, &time) in fault.kill().into_iter().flat_map(|kill| &kill.copies) {
-                cluster.schedule(time, Event::CopyJournal(node, time));
+                cluster.schedule(time, Planned::CopyJournal(node, time));
             }
         }
         for (index, resize) in plan.resizes.iter().enumerate() {
-            cluster.schedule(resize.start(), Event::BeginResize(index));
+            cluster.schedule(resize.start(), Planned::BeginResize(index));
         }
-        cluster.schedule(plan.heal, Event::Heal);
+        cluster.schedule(plan.heal, Planned::Heal);
         if plan.has_large_state {
-            cluster.schedule(Instant::ZERO, Event::LargeState);
+            cluster.schedule(Instant::ZERO, Planned::LargeState);
         }
         Run {
             plan,
@@ -283,9 +283,9 @@ impl<'a> Run<'a> {
 
     fn take_step(&mut self) -> Result<(), String> {
         match self.cluster.next() {
-            Some(Step::Event(event)) => self.handle_event(event),
-            Some(Step::Timer(index)) => self.check_turn(index),
-            Some(Step::Sent(index, line)) => self.handle_line(index, &line),
+            Some(Next::Event(event)) => self.handle_event(event),
+            Some(Next::Timer(index)) => self.check_turn(index),
+            Some(Next::Sent(index, line)) => self.handle_line(index, &line),
             None => Ok(()),
         }
     }
@@ -311,45 +311,45 @@ impl<'a> Run<'a> {
         Ok(!requests.is_empty())
     }
 
-    fn handle_event(&mut self, event: Event) -> Result<(), String> {
+    fn handle_event(&mut self, event: Planned) -> Result<(), String> {
         match event {
-            Event::Requests(node, values) => self.send_requests(node, &values),
-            Event::Calls(node, call, count) => self.send_calls(node, call, count),
-            Event::LargeState => {
+            Planned::Requests(node, values) => self.send_requests(node, &values),
+            Planned::Calls(node, call, count) => self.send_calls(node, call, count),
+            Planned::LargeState => {
                 let lines = large_state::requests(self.plan.config.workload);
                 self.deliver_lines(0, &lines)
             }
-            Event::FollowUp(node, line) => self.deliver_lines(node, &[line]),
-            Event::Deliver(packet) => self.deliver(&packet),
-            Event::BeginFault(index) => {
+            Planned::FollowUp(node, line) => self.deliver_lines(node, &[line]),
+            Planned::Deliver(packet) => self.deliver(&packet),
+            Planned::BeginFault(index) => {
                 self.audit()?;
                 self.check_components()?;
                 self.begin_fault(index);
                 Ok(())
             }
-            Event::EndFault(index) => {
+            Planned::EndFault(index) => {
                 self.audit()?;
                 self.check_components()?;
                 self.end_fault(index)
             }
-            Event::CopyJournal(node, time) => {
+            Planned::CopyJournal(node, time) => {
                 let copy = self
                     .cluster
                     .copy_journal(node, self.plan.seed ^ node as u64);
                 self.copies.insert((node, time), copy);
                 Ok(())
             }
-            Event::EndRestart(index) => self.end_restart(index),
-            Event::BeginResize(index) => {
+            Planned::EndRestart(index) => self.end_restart(index),
+            Planned::BeginResize(index) => {
                 self.begin_resize(index);
                 Ok(())
             }
-            Event::Stop(node) => {
+            Planned::Stop(node) => {
                 self.stop(node);
                 Ok(())
             }
-            Event::Relist(node) => self.relist(node),
-            Event::Heal => {
+            Planned::Relist(node) => self.relist(node),
+            Planned::Heal => {
                 if self.plan.is_steady() {
                     let progress = Progress {
                         plan: self.plan,
@@ -459,7 +459,8 @@ impl<'a> Run<'a> {
         let sent = self.wires.transmit(now, src, packet.dest, line.len());
         if self.is_healed {
             let delay = self.plan.network.latency.min(MAX_DELAY);
-            self.cluster.schedule(sent + delay, Event::Deliver(packet));
+            self.cluster
+                .schedule(sent + delay, Planned::Deliver(packet));
             return Ok(());
         }
         let copies = self.network.send();
@@ -472,7 +473,7 @@ impl<'a> Run<'a> {
                 delay += MAX_DELAY.mul_f64(self.rng.fraction());
             }
             self.cluster
-                .schedule(sent + delay, Event::Deliver(packet.clone()));
+                .schedule(sent + delay, Planned::Deliver(packet.clone()));
         }
         Ok(())
     }
@@ -493,7 +494,7 @@ impl<'a> Run<'a> {
             if !self.traffic.handle_reply(now, &message)?
                 && let Some(line) = self.clients.handle_reply(now, message.body)?
             {
-                self.cluster.schedule(now, Event::FollowUp(src, line));
+                self.cluster.schedule(now, Planned::FollowUp(src, line));
             }
             return Ok(None);
         }

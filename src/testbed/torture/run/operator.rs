@@ -2,7 +2,7 @@
 
 use hubcast::consensus::MAX_VOTERS;
 
-use super::{Event, Run};
+use super::{Planned, Run};
 use crate::sim::nodes::cluster;
 use crate::torture::plan::{Kill, is_majority};
 use crate::torture::statistics::Counter;
@@ -44,8 +44,8 @@ impl Run<'_> {
         self.size = resize.nodes;
         self.invariants.handle_resize(self.size);
         for (node, [stop, restart]) in resize.outages.iter().enumerate() {
-            self.cluster.schedule(*stop, Event::Stop(node));
-            self.cluster.schedule(*restart, Event::Relist(node));
+            self.cluster.schedule(*stop, Planned::Stop(node));
+            self.cluster.schedule(*restart, Planned::Relist(node));
         }
     }
 

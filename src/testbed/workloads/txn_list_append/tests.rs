@@ -3,7 +3,7 @@
 use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
-use super::checker::{Lists, Step};
+use super::checker::{ListOp, Lists};
 use crate::workloads::tests::{encode_body, executed, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
@@ -27,7 +27,7 @@ fn run(view: impl Fn(&State, &State) -> State) -> Vec<String> {
             .expect("steps")
             .steps;
         let done = steps::encode(steps.iter().map(|step| match step {
-            Step::Read(key, _) => {
+            ListOp::Read(key, _) => {
                 let list = seen.get(key).cloned().unwrap_or_default();
                 (
                     "r",
@@ -35,12 +35,12 @@ fn run(view: impl Fn(&State, &State) -> State) -> Vec<String> {
                     Json::Array(list.into_iter().map(Json::Int).collect()),
                 )
             }
-            Step::Append(key, element) => {
+            ListOp::Append(key, element) => {
                 seen.entry(*key).or_default().push(*element);
                 lists.entry(*key).or_default().push(*element);
                 ("append", *key, Json::Int(*element))
             }
-            Step::Other(_) | Step::OtherAppend(_) => panic!("requests have only integers"),
+            ListOp::Other(_) | ListOp::OtherAppend(_) => panic!("requests have only integers"),
         }));
         encode_body("txn_ok", |body| body.value("txn", &done))
     })

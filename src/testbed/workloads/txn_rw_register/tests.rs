@@ -3,19 +3,19 @@
 use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
-use super::checker::{Registers, Step};
+use super::checker::{RegisterOp, Registers};
 use crate::support::rng::Rng;
 use crate::workloads::tests::{encode_body, executed, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
 use crate::workloads::{KeyDistribution, Load, Rule};
 
-fn encode_steps(steps: &[Step]) -> Json<'static> {
+fn encode_steps(steps: &[RegisterOp]) -> Json<'static> {
     let value = |value: Option<i64>| value.map_or(Json::Null, Json::Int);
     steps::encode(steps.iter().map(|step| match *step {
-        Step::Read(key, number) => ("r", key, value(number)),
-        Step::Write(key, number) => ("w", key, value(number)),
-        Step::Other(_) => unreachable!("all values in requests are integers"),
+        RegisterOp::Read(key, number) => ("r", key, value(number)),
+        RegisterOp::Write(key, number) => ("w", key, value(number)),
+        RegisterOp::Other(_) => unreachable!("all values in requests are integers"),
     }))
 }
 
@@ -41,14 +41,14 @@ fn run(
             count += 1;
             for step in &mut steps {
                 match step {
-                    Step::Read(key, value) => *value = seen.get(key).copied(),
-                    Step::Write(key, value) => {
+                    RegisterOp::Read(key, value) => *value = seen.get(key).copied(),
+                    RegisterOp::Write(key, value) => {
                         partial = state.clone();
                         let value = value.expect("requests write values");
                         seen.insert(*key, value);
                         state.insert(*key, value);
                     }
-                    Step::Other(_) => panic!("requests have only integers"),
+                    RegisterOp::Other(_) => panic!("requests have only integers"),
                 }
             }
             encode_body("txn_ok", |body| body.value("txn", &encode_steps(&steps)))

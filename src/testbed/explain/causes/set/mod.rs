@@ -19,7 +19,7 @@ use super::diagram::Sentence;
 use super::fields::{Carriers, Item, Read, find_carriers};
 use super::replay::replay;
 use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
-use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
+use crate::recording::reader::{Completion, Message, Operation, Party, Recorded};
 use crate::sim::world::network::DropReason;
 use crate::support::words::{duration, plural, seconds};
 use crate::workloads::Mark;
@@ -271,9 +271,9 @@ impl<'a> Spread<'a> {
     fn describe_request(&self) -> Sentence {
         let (client, origin) = (self.operation.client, self.name(self.origin));
         let status = match (self.operation.outcome, self.operation.duration()) {
-            (Outcome::Ok, Some(Duration::ZERO)) => "acknowledged immediately".into(),
-            (Outcome::Ok, Some(time)) => format!("acknowledged after {}", duration(time)),
-            (Outcome::Failed, _) => "rejected".into(),
+            (Completion::Ok, Some(Duration::ZERO)) => "acknowledged immediately".into(),
+            (Completion::Ok, Some(time)) => format!("acknowledged after {}", duration(time)),
+            (Completion::Failed, _) => "rejected".into(),
             _ => "never acknowledged".into(),
         };
         let words = format!("c{client} sends it to {origin}; {status}");
@@ -460,7 +460,7 @@ impl<'a> Spread<'a> {
     fn conclude(&self) -> Explanation {
         let missing = &self.missing;
         let is_shown = missing.len() < self.last_reads.len();
-        if !missing.is_empty() && (self.operation.outcome == Outcome::Ok || is_shown) {
+        if !missing.is_empty() && (self.operation.outcome == Completion::Ok || is_shown) {
             return self.find_cause();
         }
         let origin = self.name(self.origin);

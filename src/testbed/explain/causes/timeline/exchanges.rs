@@ -11,7 +11,7 @@ use hubcast::time::Instant;
 
 use super::body::clip;
 use super::ledger::Ledger;
-use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
+use crate::recording::reader::{Completion, Message, Operation, Party, Recorded};
 use crate::sim::world::services::NAMES;
 use crate::support::words::{list, plural};
 
@@ -91,7 +91,7 @@ impl<'a> Exchanges<'a> {
         else {
             return Vec::new();
         };
-        if operation.outcome == Outcome::Ok || self.run.messages[reply].kind() != "poll_ok" {
+        if operation.outcome == Completion::Ok || self.run.messages[reply].kind() != "poll_ok" {
             return Vec::new();
         }
         let client = Party::Client(operation.client);

@@ -18,7 +18,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::diagram::Sentence;
-use crate::recording::reader::{Operation, Outage, Outcome, Party, Recorded};
+use crate::recording::reader::{Completion, Operation, Outage, Party, Recorded};
 use crate::support::terminal;
 use crate::support::words::{list, plural, seconds};
 pub use body::shorten_json;
@@ -227,7 +227,7 @@ fn describe_message(
             notes.extend(name.map(String::from));
         }
         if reply == Some(index)
-            && operation.outcome == Outcome::Ok
+            && operation.outcome == Completion::Ok
             && content.get("count").is_some()
         {
             // The recording abbreviates long replies, but the history has them in full.
@@ -239,7 +239,7 @@ fn describe_message(
                 None => operation.answer.to_static(),
             };
         }
-        if request == Some(index) && reply.is_none() && operation.outcome != Outcome::Ok {
+        if request == Some(index) && reply.is_none() && operation.outcome != Completion::Ok {
             notes.push("no reply".into());
         }
         if reply.or(request) == Some(index) {

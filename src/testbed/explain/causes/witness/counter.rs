@@ -13,7 +13,7 @@ use hubcast::json::Json;
 use super::{Items, Witness, outcome};
 use crate::explain::causes::replay::find_operation;
 use crate::explain::causes::timeline::{Exchanges, Focus, Key, key_of};
-use crate::recording::reader::{Operation, Outcome, Party, Recorded, content};
+use crate::recording::reader::{Completion, Operation, Party, Recorded, content};
 use crate::support::words::duration;
 use crate::workloads::{Contradiction, Problems};
 
@@ -57,7 +57,7 @@ impl<'a> Increments<'a> {
         self.adds
             .iter()
             .copied()
-            .filter(|add| add.outcome == Outcome::Ok && delta(add) != 0)
+            .filter(|add| add.outcome == Completion::Ok && delta(add) != 0)
     }
 
     fn reads(&self, node: usize) -> impl DoubleEndedIterator<Item = &'a Operation<'a>> {
@@ -69,7 +69,9 @@ impl<'a> Increments<'a> {
 
     /// The node's last read, preferring one that succeeded.
     fn last_read(&self, node: usize) -> Option<&'a Operation<'a>> {
-        let succeeded = self.reads(node).rfind(|read| read.outcome == Outcome::Ok);
+        let succeeded = self
+            .reads(node)
+            .rfind(|read| read.outcome == Completion::Ok);
         succeeded.or_else(|| self.reads(node).next_back())
     }
 
@@ -155,7 +157,7 @@ impl<'a> Increments<'a> {
                     continue;
                 }
                 let add = match owners.get(&call).map(Vec::as_slice) {
-                    Some(&[add]) if add.outcome == Outcome::Ok && delta(add) != 0 => Some(add),
+                    Some(&[add]) if add.outcome == Completion::Ok && delta(add) != 0 => Some(add),
                     _ => None,
                 };
                 let (before, body) = (stored, messages[call].body.load());

@@ -2,7 +2,7 @@
 
 use super::{Items, Witness, unquoted};
 use crate::explain::causes::timeline::Exchanges;
-use crate::recording::reader::{Message, Operation, Outcome, Recorded};
+use crate::recording::reader::{Completion, Message, Operation, Recorded};
 use crate::support::words::times;
 use crate::workloads::Problems;
 use hubcast::collections::OrdMap;
@@ -19,7 +19,7 @@ pub struct Ids<'a> {
 
 fn id_of(operation: &Operation<'_>) -> Option<String> {
     let id = operation.answer.get("id")?;
-    (operation.outcome == Outcome::Ok).then(|| unquoted(id))
+    (operation.outcome == Completion::Ok).then(|| unquoted(id))
 }
 
 impl<'a> Ids<'a> {

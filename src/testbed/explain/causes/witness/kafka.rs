@@ -6,7 +6,7 @@ use hubcast::json::Json;
 use super::{Items, Witness, outcome, unquoted};
 use crate::explain::causes::timeline::Exchanges;
 use crate::recording::event::read_pair;
-use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::sim::story::KEY;
 use crate::support::words::{duration, plural};
 use crate::workloads::{AnomalyKind, Contradiction, Problems};
@@ -48,7 +48,7 @@ pub fn find_missed_commit<'a>(
 ) -> Option<(i64, [&'a Operation<'a>; 2])> {
     let successful = |kind| {
         let operations = run.operations.iter();
-        operations.filter(move |each| each.kind == kind && each.outcome == Outcome::Ok)
+        operations.filter(move |each| each.kind == kind && each.outcome == Completion::Ok)
     };
     let commits: Vec<_> = successful("commit_offsets").collect();
     successful("list_committed_offsets").find_map(|list| {
@@ -127,7 +127,7 @@ impl<'a> Logs<'a> {
             .run
             .operations
             .iter()
-            .filter(|each| each.kind == "poll" && each.outcome == Outcome::Ok);
+            .filter(|each| each.kind == "poll" && each.outcome == Completion::Ok);
         let entries = |poll| read_entries(poll).remove(key).unwrap_or_default();
         let first = polls.clone().find(|poll| {
             let mut entries = entries(poll).into_iter();

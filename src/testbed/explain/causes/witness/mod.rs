@@ -19,7 +19,7 @@ use hubcast::workload::Name;
 use super::replay::{find_operation, replay};
 use super::timeline::{Exchanges, Focus};
 use super::{Cause, CauseKind, Explainer, Explanation, MAX_CAUSES, MAX_ITEMS};
-use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{AnomalyKind, Contradiction, ProblemId};
 
@@ -173,9 +173,9 @@ impl Explainer for Witnesses<'_> {
 pub(super) fn outcome(run: &Recorded<'_>, operation: &Operation<'_>) -> String {
     let node = operation.node.map_or("its node", |node| &run.nodes[node]);
     match operation.outcome {
-        Outcome::Ok => format!("{node} acknowledged it"),
-        Outcome::Failed => format!("{node} rejected it"),
-        Outcome::Unknown => format!("{node} did not acknowledge it"),
+        Completion::Ok => format!("{node} acknowledged it"),
+        Completion::Failed => format!("{node} rejected it"),
+        Completion::Unknown => format!("{node} did not acknowledge it"),
     }
 }
 

@@ -5,7 +5,7 @@ use hubcast::json::Json;
 
 use super::{Items, Witness};
 use crate::explain::causes::timeline::Exchanges;
-use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::support::words::plural;
 use crate::workloads::Problems;
 
@@ -75,7 +75,7 @@ impl<'a> Items<'a> for Keys<'a> {
         shown.drain(..excess);
         if let Some(&last) = shown.last() {
             let updates = all.iter().copied().filter(|each| {
-                let is_update = each.outcome == Outcome::Ok && new_value(each).is_some();
+                let is_update = each.outcome == Completion::Ok && new_value(each).is_some();
                 is_update && each.ended < Some(last.begun)
             });
             witness.add_context(updates.max_by_key(|each| each.ended));

@@ -40,7 +40,7 @@ struct Lag {
 }
 
 #[derive(Debug, Default)]
-pub struct Log {
+pub struct KafkaStats {
     topics: OrdMap<Key, Topic>,
     processes: OrdMap<usize, Process>,
     worst_lag: Option<Lag>,
@@ -50,7 +50,7 @@ pub struct Log {
     last_reply: i64,
 }
 
-impl Log {
+impl KafkaStats {
     pub fn handle_event(&mut self, event: &Op, line: &Json<'_>) {
         let time = event.time * 1000;
         match (event.kind, event.operation.as_str()) {

@@ -35,7 +35,7 @@ pub enum Statistics {
     /// `lin-kv`: the keys.
     Registers(OrdSet<i64>),
     /// `kafka`.
-    Log(log::Log),
+    Log(log::KafkaStats),
     /// Workloads that need nothing from the history, and runs whose history is truncated.
     Other,
 }
@@ -46,7 +46,7 @@ impl Statistics {
             Name::Broadcast | Name::GSet => Statistics::Set(set::Stalest::new(verdict)),
             Name::UniqueIds => Statistics::Ids(None),
             Name::LinKv => Statistics::Registers(OrdSet::new()),
-            Name::Kafka => Statistics::Log(log::Log::default()),
+            Name::Kafka => Statistics::Log(log::KafkaStats::default()),
             _ => Statistics::Other,
         }
     }
@@ -137,7 +137,7 @@ fn error_type(kind: AnomalyKind) -> Option<&'static str> {
 }
 
 /// The `kafka` results, with the first cases of each error type.
-fn log_results(log: &log::Log, verdict: &Verdict) -> Pairs {
+fn log_results(log: &log::KafkaStats, verdict: &Verdict) -> Pairs {
     let mut errors: OrdMap<&str, Vec<&str>> = OrdMap::new();
     for found in verdict.problems.contradictions() {
         if let Some(key) = error_type(found.kind) {

@@ -43,7 +43,7 @@ const SECOND: u64 = 1_000_000;
 const MAX_OUTPUT: usize = 1 << 30;
 
 #[derive(Debug)]
-pub enum Step<E> {
+pub enum Next<E> {
     /// One of the owner's events is due.
     Event(E),
     /// This node's timer fired or its stall ended. The node has run a turn or, if it is stalled,
@@ -447,18 +447,18 @@ impl<E> Cluster<E> {
     }
 
     /// Moves the clock to the next step, and returns the step.
-    pub fn next(&mut self) -> Option<Step<E>> {
+    pub fn next(&mut self) -> Option<Next<E>> {
         if let Some((node, line)) = self.sent.pop_front() {
-            return Some(Step::Sent(node, line));
+            return Some(Next::Sent(node, line));
         }
         let due = self.due()?;
         self.advance_clock(due);
         match self.timers.first() {
             Some(&(at, node)) if at <= due => {
                 self.run_waiting(node);
-                Some(Step::Timer(node))
+                Some(Next::Timer(node))
             }
-            _ => Some(Step::Event(self.queue.pop()?.1)),
+            _ => Some(Next::Event(self.queue.pop()?.1)),
         }
     }
 

@@ -23,9 +23,9 @@ fn deliver_all(cluster: &mut Cluster<(usize, Vec<u8>)>) -> (usize, Instant, Stri
     let (mut sent, mut last, mut reply) = (0, Instant::ZERO, String::new());
     while let Some(step) = cluster.next() {
         match step {
-            Step::Event((node, line)) => cluster.deliver(node, &line),
-            Step::Timer(_) => {}
-            Step::Sent(_, line) => {
+            Next::Event((node, line)) => cluster.deliver(node, &line),
+            Next::Timer(_) => {}
+            Next::Sent(_, line) => {
                 let json = Json::parse(&line).expect("JSON");
                 match index(Message::read(&json).expect("a message").dest) {
                     Some(dest) => {
@@ -97,7 +97,7 @@ fn input_is_queued_until_a_stall_ends() {
     let (mut cluster, end) = cluster_with_a_stall();
     cluster.advance_clock(end);
     cluster.deliver(0, &broadcast(0, 9));
-    let Some(Step::Sent(0, line)) = cluster.next() else {
+    let Some(Next::Sent(0, line)) = cluster.next() else {
         panic!("one turn for all lines, in their order");
     };
     assert!(String::from_utf8_lossy(&line).contains("[7,8,9]"));
@@ -109,7 +109,7 @@ fn timers_are_deferred_until_a_stall_ends() {
     cluster.waiting.clear();
     cluster.set_timer(0, Some(cluster.now()));
     let begun = cluster.now();
-    assert!(matches!(cluster.next(), Some(Step::Timer(0))));
+    assert!(matches!(cluster.next(), Some(Next::Timer(0))));
     assert_eq!((cluster.now(), cluster.due()), (begun, Some(end)));
 }
 
@@ -140,12 +140,12 @@ fn a_pause_defers_input_and_timers() {
     assert_eq!(cluster.due(), None, "the batch is not sent");
     cluster.advance_clock(cluster.now() + Duration::from_millis(500));
     cluster.resume(0);
-    let Some(Step::Sent(0, line)) = cluster.next() else {
+    let Some(Next::Sent(0, line)) = cluster.next() else {
         panic!("one turn for all lines");
     };
     assert!(String::from_utf8_lossy(&line).contains("[1,2]"));
     assert!(
-        matches!(cluster.next(), Some(Step::Timer(0))),
+        matches!(cluster.next(), Some(Next::Timer(0))),
         "{cluster:?}"
     );
 }

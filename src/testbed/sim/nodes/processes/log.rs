@@ -15,14 +15,14 @@ const READ_SIZE: usize = 64 << 10;
 const MAX_LINE: usize = 64 << 10;
 
 #[derive(Debug)]
-pub struct Log {
+pub struct StderrSink {
     pub file: NodeLog,
     pub run_start: std::time::Instant,
     /// If set, lines also go to the testbed's stderr, prefixed with this name.
     pub display_name: Option<String>,
 }
 
-impl Log {
+impl StderrSink {
     /// Copies a node's stderr to the log until EOF, and passes it to `diagnosis`.
     pub fn copy_from(&mut self, mut stderr: impl Read, diagnosis: &Mutex<Diagnosis>) {
         let mut chunk = vec![0; READ_SIZE];
@@ -105,7 +105,7 @@ mod tests {
     fn the_tail_of_a_huge_log_is_kept_on_disk_and_in_memory() {
         in_scratch_dir(|dir| {
             fs::create_dir_all(dir.join("node-logs")).expect("a directory");
-            let mut log = Log {
+            let mut log = StderrSink {
                 file: NodeLog::open(dir, "n0").expect("a log"),
                 run_start: std::time::Instant::now(),
                 display_name: None,

@@ -39,8 +39,8 @@ use hints::{is_plain_script, script_hint};
 use hubcast::json::Json;
 use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
-use log::Log;
-use process::{End, Event, EventKind, PartialLine, Process};
+use log::StderrSink;
+use process::{End, EventKind, PartialLine, Process, StdoutEvent};
 
 /// How many lines may be queued for the engine, across all nodes.
 const MAX_EVENTS: usize = 256;
@@ -79,7 +79,7 @@ pub const DATA_DIR: &str = "--data-dir";
 #[derive(Debug)]
 pub struct Processes {
     nodes: Vec<Process>,
-    events: Receiver<Event>,
+    events: Receiver<StdoutEvent>,
     started: std::time::Instant,
     watch: Watch,
     /// When the engine last found no line waiting.
@@ -87,7 +87,7 @@ pub struct Processes {
     /// The periods in which it never did.
     backlogs: Vec<Range<Instant>>,
     // The remaining fields are for restarting nodes.
-    sender: SyncSender<Event>,
+    sender: SyncSender<StdoutEvent>,
     program: PathBuf,
     args: Vec<String>,
     /// The run's directory, which is the nodes' working directory.
@@ -145,7 +145,7 @@ impl Processes {
             let path = log_path(&self.dir, name);
             Failure::new(format!("{}: {error}", describe_path(&path)))
         })?;
-        let log = Log {
+        let log = StderrSink {
             file: log,
             run_start: self.started,
             display_name: self.log_stderr.then(|| name.clone()),
@@ -353,7 +353,7 @@ impl Host for Processes {
 
 impl Processes {
     /// Waits up to `time` for the next event, and keeps track of the backlog.
-    fn next_event(&mut self, time: Duration) -> Option<Event> {
+    fn next_event(&mut self, time: Duration) -> Option<StdoutEvent> {
         let queued = self.events.try_recv().ok();
         let (start, now) = (self.caught_up_at, self.now());
         if queued.is_some() && now - start >= MIN_BACKLOG {

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, Weak};
 use std::thread;
 use std::time::Duration;
 
-use super::log::Log;
+use super::log::StderrSink;
 use super::{EXIT_DELAY, EXIT_TIMEOUT, wait_for};
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::locked;
@@ -79,7 +79,7 @@ impl Pipes {
 
 /// An event on a node's stdout.
 #[derive(Debug)]
-pub struct Event {
+pub struct StdoutEvent {
     pub node: usize,
     pub incarnation: u64,
     pub kind: EventKind,
@@ -105,8 +105,8 @@ impl Process {
     pub fn start(
         (index, incarnation): (usize, u64),
         mut command: Command,
-        mut log: Log,
-        events: SyncSender<Event>,
+        mut log: StderrSink,
+        events: SyncSender<StdoutEvent>,
     ) -> io::Result<Process> {
         // From here on, any error drops the group, which kills the process.
         let mut group = Group::start(
@@ -134,7 +134,7 @@ impl Process {
         let pipes = Arc::clone(&node.pipes);
         threads::spawn(move || {
             let send = |kind| {
-                let event = Event {
+                let event = StdoutEvent {
                     node: index,
                     incarnation,
                     kind,

@@ -65,7 +65,7 @@ pub type Entries = OrdMap<i64, Vec<(i64, i64)>>;
 
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
-pub struct Log {
+pub struct KafkaChecker {
     keys: OrdMap<i64, KeyLog>,
     orders: OrdMap<i64, Order>,
     clients: OrdMap<usize, LastMessages>,
@@ -76,7 +76,7 @@ pub struct Log {
     problems: Problems,
 }
 
-impl Log {
+impl KafkaChecker {
     pub fn begin_send(&mut self, send: OperationId, key: i64, message: i64) {
         self.keys.entry(key).or_default().begin_send(send, message);
         let last = self.clients.entry(send.client).or_default();
@@ -173,7 +173,7 @@ impl Log {
         }
     }
 
-    /// Records a final poll. The caller must also pass it to [`Log::handle_poll_ok`].
+    /// Records a final poll. The caller must also pass it to [`KafkaChecker::handle_poll_ok`].
     pub fn handle_final_poll(&mut self, node: &str, returned: &Entries) {
         self.final_polls.add(node, returned);
     }

@@ -9,8 +9,8 @@ const NONE: [&str; 0] = [];
 
 /// A history in which [`SENDER`] sent messages to key 1. Message 10 + i was acknowledged at offset
 /// i, at 10 + i ms.
-fn acknowledged(messages: i64) -> Log {
-    let mut log = Log::default();
+fn acknowledged(messages: i64) -> KafkaChecker {
+    let mut log = KafkaChecker::default();
     for index in 0..messages {
         log.begin_send(send_of(SENDER), 1, 10 + index);
         log.handle_send_ok(Mark::at(10 + index as u64), SENDER, (1, 10 + index), index);
@@ -35,17 +35,17 @@ fn client(node: &str) -> usize {
 }
 
 /// A 1 ms poll of key 1 from offset `from`, starting at `at`.
-fn poll(log: &mut Log, at: u64, node: &str, from: i64, entries: &[(i64, i64)]) {
+fn poll(log: &mut KafkaChecker, at: u64, node: &str, from: i64, entries: &[(i64, i64)]) {
     let when = [at, at + 1].map(Mark::at);
     let requested = Offsets::from([(1, from)]);
     log.handle_poll_ok(when, (client(node), node), &requested, &key_1(entries));
 }
 
-fn problems(log: &Log) -> Vec<String> {
+fn problems(log: &KafkaChecker) -> Vec<String> {
     log.verdict().problems.all()
 }
 
-fn problems_by_rules(log: &Log) -> [Vec<String>; 2] {
+fn problems_by_rules(log: &KafkaChecker) -> [Vec<String>; 2] {
     let problems = log.verdict().problems;
     [
         problems.select(&[Rule::Maelstrom]),
@@ -89,7 +89,7 @@ fn an_acknowledged_message_skipped_by_polls_is_lost() {
 }
 
 /// Each contradiction's kind, with its operations' start times in milliseconds.
-fn contradictions(log: &Log) -> Vec<(AnomalyKind, Vec<u64>)> {
+fn contradictions(log: &KafkaChecker) -> Vec<(AnomalyKind, Vec<u64>)> {
     let problems = log.verdict().problems;
     problems
         .contradictions()
@@ -103,7 +103,7 @@ fn contradictions(log: &Log) -> Vec<(AnomalyKind, Vec<u64>)> {
 
 #[test]
 fn contradictions_name_the_conflicting_operations() {
-    let mut log = Log::default();
+    let mut log = KafkaChecker::default();
     for (at, message, offset) in [(1, 10, 0), (3, 11, 1), (5, 12, 1), (7, 13, 2)] {
         let send = OperationId {
             begun: Mark::at(at),
@@ -342,7 +342,7 @@ fn an_unrequested_key_fails_maelstrom_only_if_it_is_empty() {
 
 #[test]
 fn an_empty_requested_key_only_adds_a_note() {
-    let mut log = Log::default();
+    let mut log = KafkaChecker::default();
     poll(&mut log, 100, "n1", 0, &[]);
     let verdict = log.verdict();
     assert_eq!(verdict.problems.all(), NONE);
@@ -353,15 +353,15 @@ fn an_empty_requested_key_only_adds_a_note() {
 }
 
 /// Simulates listing key 1's committed offset at time `at`, with `offset` as the result.
-fn list(log: &mut Log, at: u64, node: &str, offset: Option<i64>) {
+fn list(log: &mut KafkaChecker, at: u64, node: &str, offset: Option<i64>) {
     let listed = offset.map(|offset| (1, offset)).into_iter().collect();
     let when = [at, at + 1].map(Mark::at);
     log.handle_list_ok(when, (node, false), [1].into_iter(), &listed);
 }
 
 /// A history in which n1 acknowledged a commit of `offset` for key 1 at 20 ms.
-fn committed(offset: i64) -> Log {
-    let mut log = Log::default();
+fn committed(offset: i64) -> KafkaChecker {
+    let mut log = KafkaChecker::default();
     let offsets = Offsets::from([(1, offset)]);
     log.begin_commit(&offsets);
     log.handle_commit_ok([19, 20].map(Mark::at), "n1", &offsets);

@@ -36,7 +36,7 @@ use hubcast::json::{Json, Object};
 use hubcast::message::clip;
 
 use crate::support::rng::Rng;
-use crate::workloads::kafka::checker::{Entries, Log, Offsets};
+use crate::workloads::kafka::checker::{Entries, KafkaChecker, Offsets};
 use crate::workloads::keys::Pool;
 use crate::workloads::{
     AnomalyKind, Fields, KeyDistribution, Kind, Load, LocalEnd, Operation, Profile, Recovery,
@@ -78,7 +78,7 @@ pub struct Kafka {
     /// A snapshot of `accepted` taken when a fault ends. A node with these entries also has all
     /// earlier ones.
     required: Offsets,
-    checker: Log,
+    checker: KafkaChecker,
 }
 
 #[derive(Debug, Default)]

@@ -78,7 +78,7 @@ pub struct Dependencies<R> {
 }
 
 /// A step in a cycle: (from, to, edge).
-type Step<R> = (usize, usize, Edge<R>);
+type Hop<R> = (usize, usize, Edge<R>);
 
 /// A search state: twice the transaction's number, plus 1 if a [`Kind::ReadWrite`] edge was
 /// followed. The extra bit only matters for [`Cycle::ReadSkew`] and [`Cycle::LongFork`], which
@@ -185,7 +185,7 @@ impl<R: Copy> Dependencies<R> {
         }
         let mut search = Search::new(self);
         let mut is_reported = vec![false; self.edges.len()];
-        let mut found: Vec<Vec<Step<R>>> = Vec::new();
+        let mut found: Vec<Vec<Hop<R>>> = Vec::new();
         for order in Order::ALL {
             for cycle in Cycle::ALL {
                 // Skip cycles that the search for a broader rule will find anyway.
@@ -280,7 +280,7 @@ impl<'a, R: Copy> Search<'a, R> {
     }
 
     /// Returns the shortest cycle found, or `None` if there is none or the budget ran out first.
-    fn shortest_cycle(&mut self, rule: Rule, component: &[State]) -> Option<Vec<Step<R>>> {
+    fn shortest_cycle(&mut self, rule: Rule, component: &[State]) -> Option<Vec<Hop<R>>> {
         let is_skew = rule.cycle == Cycle::ReadSkew;
         let mut starts: Vec<(Reverse<usize>, State)> = Vec::new();
         for &state in component {
@@ -301,7 +301,7 @@ impl<'a, R: Copy> Search<'a, R> {
         }
         starts.sort_unstable();
         starts.dedup();
-        let mut best: Option<Vec<Step<R>>> = None;
+        let mut best: Option<Vec<Hop<R>>> = None;
         for (_, start) in starts {
             let is_short = best.as_ref().is_some_and(|best| best.len() == 2);
             if is_short || best.is_some() && self.steps_left == 0 {
@@ -329,7 +329,7 @@ impl<'a, R: Copy> Search<'a, R> {
         start: State,
         target: State,
         max: usize,
-    ) -> Option<Vec<Step<R>>> {
+    ) -> Option<Vec<Hop<R>>> {
         let count = self.graph.edges.len();
         let mut queue = VecDeque::from([(start, 0)]);
         let mut touched = Vec::new();
@@ -380,7 +380,7 @@ impl<'a, R: Copy> Search<'a, R> {
 }
 
 /// Returns a cycle's kind and the weakest time order that forbids it.
-fn classify<R>(steps: &[Step<R>]) -> (Cycle, Order) {
+fn classify<R>(steps: &[Hop<R>]) -> (Cycle, Order) {
     let has = |kind| steps.iter().any(|(.., edge)| edge.kind == kind);
     let is_read_write = |index: usize| steps[index % steps.len()].2.kind == Kind::ReadWrite;
     let mut read_writes = (0..steps.len()).filter(|&index| is_read_write(index));
@@ -404,7 +404,7 @@ const MAX_EXPLAINED: usize = 4;
 
 /// Describes a cycle, ending with the step that goes furthest back. For a long cycle, only that
 /// step is explained.
-fn describe<R: Copy>(steps: &[Step<R>], history: &impl Describe<R>) -> Anomaly {
+fn describe<R: Copy>(steps: &[Hop<R>], history: &impl Describe<R>) -> Anomaly {
     let back = |&index: &usize| steps[index].0.saturating_sub(steps[index].1);
     let last = (0..steps.len()).max_by_key(back).unwrap_or(0);
     let mut steps = steps.to_vec();

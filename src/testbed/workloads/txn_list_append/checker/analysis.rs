@@ -2,7 +2,7 @@
 //! dependencies.
 
 use super::versions::VersionId;
-use super::{Lists, Outcome, StoredStep, Txn, format_list};
+use super::{ListTxnState, Lists, StoredStep, Txn, format_list};
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Kind, Span};
 use crate::workloads::transactions::report_empty_graph;
@@ -58,14 +58,14 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    fn outcome(&self, number: usize) -> &Outcome {
+    fn outcome(&self, number: usize) -> &ListTxnState {
         &self.history.txns[number].outcome
     }
 
     /// The transaction that appended this element, unless it was rejected.
     fn writer(&self, key: i64, element: i64) -> Option<usize> {
         let (number, _) = *self.writers.get(&(key, element))?;
-        (!matches!(self.outcome(number), Outcome::Rejected(_))).then_some(number)
+        (!matches!(self.outcome(number), ListTxnState::Rejected(_))).then_some(number)
     }
 
     /// Reports elements that no read should have returned.
@@ -84,7 +84,7 @@ impl<'a> Analysis<'a> {
             if !is_strict {
                 continue;
             }
-            if let Outcome::Rejected(code) = *self.outcome(writer) {
+            if let ListTxnState::Rejected(code) = *self.outcome(writer) {
                 let text = format!(
                     "T{reader} read {element} from key {key}, which T{writer} appended, \
                      although T{writer} failed with definite error {code}"
@@ -95,7 +95,7 @@ impl<'a> Analysis<'a> {
             }
             if let Some(before) = self.history.versions.last(version.before)
                 && let Some(&(rejected, _)) = self.writers.get(&(key, before))
-                && let Outcome::Rejected(code) = *self.outcome(rejected)
+                && let ListTxnState::Rejected(code) = *self.outcome(rejected)
             {
                 let text = format!(
                     "T{writer} appended {element} to key {key} after T{rejected}'s {before}, \
@@ -168,9 +168,9 @@ impl<'a> Analysis<'a> {
         let history = self.history;
         let spans = history.txns.iter().map(|txn| {
             let ended = match txn.outcome {
-                Outcome::Done { ended, .. } => Some(ended),
-                Outcome::Open => None,
-                Outcome::Rejected(_) | Outcome::FinalRead => return None,
+                ListTxnState::Done { ended, .. } => Some(ended),
+                ListTxnState::Open => None,
+                ListTxnState::Rejected(_) | ListTxnState::FinalRead => return None,
             };
             let client = txn.id.client;
             Some(Span { client, ended })
@@ -222,7 +222,7 @@ impl<'a> Analysis<'a> {
             }
         }
         let models = history.models;
-        let is_done = |txn: &Txn| matches!(txn.outcome, Outcome::Done { .. });
+        let is_done = |txn: &Txn| matches!(txn.outcome, ListTxnState::Done { .. });
         let has_done = history.txns.iter().any(is_done) && !history.has_other_keys;
         if has_done && dependencies.is_empty(models.order()) {
             report_empty_graph(&mut self.problems);
@@ -234,7 +234,7 @@ impl<'a> Analysis<'a> {
     pub fn check_updates(&mut self) {
         let mut first: OrdMap<(i64, Option<VersionId>), usize> = OrdMap::new();
         for (number, txn) in self.history.txns.iter().enumerate() {
-            if !matches!(txn.outcome, Outcome::Done { .. }) {
+            if !matches!(txn.outcome, ListTxnState::Done { .. }) {
                 continue;
             }
             let mut read: OrdMap<i64, Option<Option<VersionId>>> = OrdMap::new();
@@ -270,7 +270,7 @@ impl<'a> Analysis<'a> {
             let returned: OrdSet<i64> = elements.iter().copied().collect();
             let appends = self.writers.range((*key, i64::MIN)..=(*key, i64::MAX));
             for (&(_, element), &(number, _)) in appends {
-                let is_done = matches!(self.outcome(number), Outcome::Done { .. });
+                let is_done = matches!(self.outcome(number), ListTxnState::Done { .. });
                 if is_done && !returned.contains(&element) {
                     self.problems.add_stricter(format!(
                         "{node}'s final read of key {key} is missing {element}, which T{number} \

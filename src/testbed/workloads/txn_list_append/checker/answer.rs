@@ -4,7 +4,7 @@
 use crate::workloads::AnomalyKind;
 use hubcast::collections::{OrdMap, OrdSet};
 
-use super::{Lists, Step, format_list};
+use super::{ListOp, Lists, format_list};
 
 /// What a transaction must read from a key, given its own earlier steps.
 #[derive(Default)]
@@ -20,20 +20,20 @@ impl Lists {
         &mut self,
         node: &str,
         number: usize,
-        steps: impl Iterator<Item = &'a Step>,
+        steps: impl Iterator<Item = &'a ListOp>,
     ) {
         let mut expected: OrdMap<i64, Expected> = OrdMap::new();
         let mut returned: OrdSet<(i64, i64)> = OrdSet::new();
         for step in steps {
             match step {
-                Step::Other(key) | Step::OtherAppend(key) => {
+                ListOp::Other(key) | ListOp::OtherAppend(key) => {
                     let text = format!(
                         "T{number} at {node} has a value for key {key} that is not a list of \
                          integers"
                     );
                     self.anomalies.add(AnomalyKind::NotAList, &[number], text);
                 }
-                Step::Append(key, element) => {
+                ListOp::Append(key, element) => {
                     if self.models.forbids_dirty_reads() && returned.contains(&(*key, *element)) {
                         let text = format!(
                             "T{number} at {node} read {element} from key {key} before it \
@@ -44,7 +44,7 @@ impl Lists {
                     let expected = expected.entry(*key).or_default();
                     expected.elements.push(*element);
                 }
-                Step::Read(key, elements) => {
+                ListOp::Read(key, elements) => {
                     self.check_duplicates(node, number, *key, elements);
                     if let Some(expected) = expected.get(key) {
                         self.check_expected(node, number, *key, elements, expected);

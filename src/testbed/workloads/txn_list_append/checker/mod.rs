@@ -46,7 +46,7 @@ use versions::{VersionId, Versions};
 
 /// One step of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum ListOp {
     /// A key and the elements read from it.
     Read(i64, Vec<i64>),
     /// A key and the element to append.
@@ -63,7 +63,7 @@ pub struct Lists {
     models: Consistency,
     txns: Vec<Txn>,
     /// The requested steps for each transaction that is still awaiting a reply.
-    requested: OrdMap<usize, Vec<Step>>,
+    requested: OrdMap<usize, Vec<ListOp>>,
     versions: Versions,
     /// Each final read, as (node, key, elements).
     final_reads: Vec<(String, i64, Vec<i64>)>,
@@ -79,7 +79,7 @@ struct Txn {
     id: OperationId,
     /// The reply's steps, or the request's if there was no reply.
     steps: Vec<StoredStep>,
-    outcome: Outcome,
+    outcome: ListTxnState,
 }
 
 /// A step that refers to a list's version instead of storing its elements.
@@ -90,7 +90,7 @@ enum StoredStep {
 }
 
 #[derive(Debug, PartialEq)]
-enum Outcome {
+enum ListTxnState {
     /// The outcome is unknown, at least for now.
     Open,
     /// Acknowledged by `node`. `ended` is the number of transactions that had begun by then.
@@ -102,7 +102,7 @@ enum Outcome {
 }
 
 impl Checker for Lists {
-    type Step = Step;
+    type Step = ListOp;
     const WRITE: &'static str = "append";
     const MAX_FINAL_KEYS: usize = 100;
     const MAX_RECORDED: usize = usize::MAX;
@@ -114,32 +114,32 @@ impl Checker for Lists {
         }
     }
 
-    fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<Step> {
+    fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<ListOp> {
         let step = match kind {
             "r" => elements(value)?
                 .iter()
                 .map(Json::as_int)
                 .collect::<Option<Vec<i64>>>()
-                .map(|elements| Step::Read(key, elements)),
+                .map(|elements| ListOp::Read(key, elements)),
             "append" => {
                 let element = value.as_int();
-                Some(element.map_or(Step::OtherAppend(key), |it| Step::Append(key, it)))
+                Some(element.map_or(ListOp::OtherAppend(key), |it| ListOp::Append(key, it)))
             }
             _ => return None,
         };
-        Some(step.unwrap_or(Step::Other(key)))
+        Some(step.unwrap_or(ListOp::Other(key)))
     }
 
-    fn begin_txn(&mut self, client: usize, steps: Vec<Step>) -> usize {
+    fn begin_txn(&mut self, client: usize, steps: Vec<ListOp>) -> usize {
         let appends = steps.iter().filter_map(|step| match *step {
-            Step::Append(key, element) => Some(StoredStep::Append(key, element)),
+            ListOp::Append(key, element) => Some(StoredStep::Append(key, element)),
             _ => None,
         });
         let begun = Mark::default();
         self.txns.push(Txn {
             id: OperationId { begun, client },
             steps: appends.collect(),
-            outcome: Outcome::Open,
+            outcome: ListTxnState::Open,
         });
         let number = self.txns.len() - 1;
         self.requested.insert(number, steps);
@@ -154,7 +154,7 @@ impl Checker for Lists {
         self.has_other_keys = true;
     }
 
-    fn handle_ok(&mut self, operation: &Operation, steps: Vec<Step>) {
+    fn handle_ok(&mut self, operation: &Operation, steps: Vec<ListOp>) {
         let (node, number) = (&operation.node, operation.id as usize);
         if operation.is_final {
             self.handle_final_read(node, number, steps);
@@ -165,7 +165,7 @@ impl Checker for Lists {
 
     fn handle_rejection(&mut self, number: usize, code: i64) {
         self.requested.remove(&number);
-        self.txns[number].outcome = Outcome::Rejected(code);
+        self.txns[number].outcome = ListTxnState::Rejected(code);
     }
 
     fn verdict(&self) -> Verdict {
@@ -192,10 +192,10 @@ impl Checker for Lists {
 }
 
 impl Lists {
-    fn handle_txn_ok(&mut self, node: &str, number: usize, steps: &[Step]) {
+    fn handle_txn_ok(&mut self, node: &str, number: usize, steps: &[ListOp]) {
         let requested = self.requested.remove(&number).unwrap_or_default();
-        let is_same = |(requested, done): (&Step, &Step)| match (requested, done) {
-            (Step::Read(key, _), Step::Read(returned, _) | Step::Other(returned)) => {
+        let is_same = |(requested, done): (&ListOp, &ListOp)| match (requested, done) {
+            (ListOp::Read(key, _), ListOp::Read(returned, _) | ListOp::Other(returned)) => {
                 key == returned
             }
             (requested, done) => requested == done,
@@ -210,10 +210,10 @@ impl Lists {
             ));
         }
         // Maelstrom takes a read that comes back as an append for one, and has no objection.
-        let is_changed = |(at, step): &(usize, &Step)| {
+        let is_changed = |(at, step): &(usize, &ListOp)| {
             matches!(
                 (requested.get(*at), step),
-                (Some(Step::Read(..)), Step::OtherAppend(_))
+                (Some(ListOp::Read(..)), ListOp::OtherAppend(_))
             )
         };
         let checked = steps.iter().enumerate().filter(|each| !is_changed(each));
@@ -221,25 +221,25 @@ impl Lists {
         let mut stored = Vec::with_capacity(steps.len());
         for step in steps {
             stored.push(match step {
-                Step::Read(key, elements) => {
+                ListOp::Read(key, elements) => {
                     StoredStep::Read(*key, self.versions.insert(number, *key, elements))
                 }
-                Step::Append(key, element) => StoredStep::Append(*key, *element),
-                Step::Other(_) | Step::OtherAppend(_) => continue,
+                ListOp::Append(key, element) => StoredStep::Append(*key, *element),
+                ListOp::Other(_) | ListOp::OtherAppend(_) => continue,
             });
         }
         self.txns[number].steps = stored;
-        self.txns[number].outcome = Outcome::Done {
+        self.txns[number].outcome = ListTxnState::Done {
             node: node.to_owned(),
             ended: self.txns.len(),
         };
     }
 
-    fn handle_final_read(&mut self, node: &str, number: usize, steps: Vec<Step>) {
+    fn handle_final_read(&mut self, node: &str, number: usize, steps: Vec<ListOp>) {
         self.requested.remove(&number);
-        self.txns[number].outcome = Outcome::FinalRead;
+        self.txns[number].outcome = ListTxnState::FinalRead;
         for step in steps {
-            if let Step::Read(key, elements) = step {
+            if let ListOp::Read(key, elements) = step {
                 self.final_reads.push((node.to_owned(), key, elements));
             }
         }
@@ -265,12 +265,12 @@ impl Describe<Reason> for Lists {
     fn txn(&self, number: usize) -> String {
         let txn = &self.txns[number];
         let steps = txn.steps.iter().map(|step| match *step {
-            StoredStep::Read(key, version) => Step::Read(key, self.versions.elements(version)),
-            StoredStep::Append(key, element) => Step::Append(key, element),
+            StoredStep::Read(key, version) => ListOp::Read(key, self.versions.elements(version)),
+            StoredStep::Append(key, element) => ListOp::Append(key, element),
         });
         let steps = format_steps(&steps.collect::<Vec<_>>());
         match &txn.outcome {
-            Outcome::Done { node, .. } => format!("{steps} at {node}"),
+            ListTxnState::Done { node, .. } => format!("{steps} at {node}"),
             _ => format!("{steps}, which was not acknowledged"),
         }
     }
@@ -289,12 +289,12 @@ fn format_list(elements: &[i64]) -> String {
 }
 
 /// Formats steps as Maelstrom does: `[["r",1,[2,3]],["append",2,5]]`.
-fn format_steps(steps: &[Step]) -> String {
+fn format_steps(steps: &[ListOp]) -> String {
     let steps = steps.iter().map(|step| match step {
-        Step::Read(key, elements) => format!("[\"r\",{key},{}]", format_list(elements)),
-        Step::Append(key, element) => format!("[\"append\",{key},{element}]"),
-        Step::Other(key) => format!("[\"r\",{key},..]"),
-        Step::OtherAppend(key) => format!("[\"append\",{key},..]"),
+        ListOp::Read(key, elements) => format!("[\"r\",{key},{}]", format_list(elements)),
+        ListOp::Append(key, element) => format!("[\"append\",{key},{element}]"),
+        ListOp::Other(key) => format!("[\"r\",{key},..]"),
+        ListOp::OtherAppend(key) => format!("[\"append\",{key},..]"),
     });
     format!("[{}]", steps.collect::<Vec<_>>().join(","))
 }

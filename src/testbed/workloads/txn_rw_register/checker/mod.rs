@@ -92,7 +92,7 @@ use crate::workloads::{AnomalyKind, Mark, Operation, OperationId, Problems, Verd
 
 /// One step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum RegisterOp {
     /// A key and the value read from it, or `None` if the key was empty.
     Read(i64, Option<i64>),
     /// A key and the value to write. `None` only occurs in incorrect replies.
@@ -114,12 +114,12 @@ pub struct Registers {
 #[derive(Debug)]
 struct Txn {
     id: OperationId,
-    steps: Vec<Step>,
-    outcome: Outcome,
+    steps: Vec<RegisterOp>,
+    outcome: TxnState,
 }
 
 #[derive(Debug, PartialEq)]
-enum Outcome {
+enum TxnState {
     /// The outcome is unknown, at least for now.
     Open,
     Done(Reply),
@@ -140,7 +140,7 @@ struct Reply {
 }
 
 impl Checker for Registers {
-    type Step = Step;
+    type Step = RegisterOp;
     const WRITE: &'static str = "w";
     const MAX_FINAL_KEYS: usize = usize::MAX;
     const MAX_RECORDED: usize = 40;
@@ -152,25 +152,25 @@ impl Checker for Registers {
         }
     }
 
-    fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<Step> {
+    fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<RegisterOp> {
         let integer = match value {
             Json::Null => Some(None),
             value => value.as_int().map(Some),
         };
         match (kind, integer) {
-            ("r", Some(value)) => Some(Step::Read(key, value)),
-            ("w", Some(value)) => Some(Step::Write(key, value)),
-            ("r" | "w", None) => Some(Step::Other(key)),
+            ("r", Some(value)) => Some(RegisterOp::Read(key, value)),
+            ("w", Some(value)) => Some(RegisterOp::Write(key, value)),
+            ("r" | "w", None) => Some(RegisterOp::Other(key)),
             _ => None,
         }
     }
 
-    fn begin_txn(&mut self, client: usize, steps: Vec<Step>) -> usize {
+    fn begin_txn(&mut self, client: usize, steps: Vec<RegisterOp>) -> usize {
         let begun = Mark::default();
         self.txns.push(Txn {
             id: OperationId { begun, client },
             steps,
-            outcome: Outcome::Open,
+            outcome: TxnState::Open,
         });
         self.txns.len() - 1
     }
@@ -183,13 +183,13 @@ impl Checker for Registers {
         self.has_other_keys = true;
     }
 
-    fn handle_ok(&mut self, operation: &Operation, steps: Vec<Step>) {
+    fn handle_ok(&mut self, operation: &Operation, steps: Vec<RegisterOp>) {
         let (when, number) = ([operation.begun, operation.ended], operation.id as usize);
         self.handle_txn_ok(when, &operation.node, operation.is_final, number, steps);
     }
 
     fn handle_rejection(&mut self, number: usize, code: i64) {
-        self.txns[number].outcome = Outcome::Rejected(code);
+        self.txns[number].outcome = TxnState::Rejected(code);
     }
 
     fn verdict(&self) -> Verdict {
@@ -217,7 +217,7 @@ impl Checker for Registers {
         let mut verdict = analysis.verdict;
         verdict.problems = analysis.problems;
         let mut steps = self.txns.iter().flat_map(|txn| &txn.steps);
-        if !steps.any(|step| matches!(step, Step::Read(_, Some(_)))) {
+        if !steps.any(|step| matches!(step, RegisterOp::Read(_, Some(_)))) {
             verdict.warnings.push(NOTHING_READ.into());
         }
         verdict
@@ -233,14 +233,15 @@ impl Registers {
         node: &str,
         is_final: bool,
         number: usize,
-        steps: Vec<Step>,
+        steps: Vec<RegisterOp>,
     ) {
         let ended = self.txns.len();
         let txn = &mut self.txns[number];
-        let is_same = |(requested, done): (&Step, &Step)| match (requested, done) {
-            (Step::Read(key, _), Step::Read(returned, _) | Step::Other(returned)) => {
-                key == returned
-            }
+        let is_same = |(requested, done): (&RegisterOp, &RegisterOp)| match (requested, done) {
+            (
+                RegisterOp::Read(key, _),
+                RegisterOp::Read(returned, _) | RegisterOp::Other(returned),
+            ) => key == returned,
             (requested, done) => requested == done,
         };
         let steps_match =
@@ -253,7 +254,7 @@ impl Registers {
             ));
         }
         txn.steps = steps;
-        txn.outcome = Outcome::Done(Reply {
+        txn.outcome = TxnState::Done(Reply {
             node: node.to_owned(),
             when,
             ended,
@@ -267,9 +268,10 @@ impl Txn {
     fn reads(&self) -> OrdMap<i64, Option<i64>> {
         let (mut reads, mut touched) = (OrdMap::new(), OrdSet::new());
         for step in &self.steps {
-            let (Step::Read(key, _) | Step::Write(key, _) | Step::Other(key)) = *step;
+            let (RegisterOp::Read(key, _) | RegisterOp::Write(key, _) | RegisterOp::Other(key)) =
+                *step;
             if touched.insert(key)
-                && let Step::Read(_, value) = *step
+                && let RegisterOp::Read(_, value) = *step
             {
                 reads.insert(key, value);
             }
@@ -282,8 +284,8 @@ impl Txn {
         self.steps
             .iter()
             .filter_map(|step| match *step {
-                Step::Write(key, value) => Some((key, value)),
-                Step::Read(..) | Step::Other(_) => None,
+                RegisterOp::Write(key, value) => Some((key, value)),
+                RegisterOp::Read(..) | RegisterOp::Other(_) => None,
             })
             .collect()
     }
@@ -299,7 +301,7 @@ impl Txn {
     /// The acknowledgement, if there was one.
     fn done(&self) -> Option<&Reply> {
         match &self.outcome {
-            Outcome::Done(reply) => Some(reply),
+            TxnState::Done(reply) => Some(reply),
             _ => None,
         }
     }
@@ -339,7 +341,7 @@ impl<'a> HistoryAnalysis<'a> {
         let mut writer = OrdMap::new();
         for (number, txn) in txns.iter().enumerate() {
             for step in &txn.steps {
-                if let Step::Write(key, Some(value)) = *step {
+                if let RegisterOp::Write(key, Some(value)) = *step {
                     writer.insert((key, value), number);
                 }
             }
@@ -351,7 +353,7 @@ impl<'a> HistoryAnalysis<'a> {
         let mut committed: Vec<bool> = txns.iter().map(|txn| txn.done().is_some()).collect();
         for (&key, value) in reads.iter().flatten() {
             let from = value.and_then(|value| writer.get(&(key, value)));
-            if let Some(&from) = from.filter(|&&from| txns[from].outcome == Outcome::Open) {
+            if let Some(&from) = from.filter(|&&from| txns[from].outcome == TxnState::Open) {
                 committed[from] = true;
             }
         }
@@ -426,7 +428,7 @@ impl<'a> HistoryAnalysis<'a> {
             let is_overwritten = |key| self.writes[number].contains_key(key);
             steps
                 .iter()
-                .any(|step| matches!(step, Step::Other(key) if is_overwritten(key)))
+                .any(|step| matches!(step, RegisterOp::Other(key) if is_overwritten(key)))
         };
         let has_dependency = |number: usize| {
             overwrites_other(number)
@@ -450,12 +452,12 @@ fn format_value(value: Option<i64>) -> String {
 }
 
 /// Formats steps as Maelstrom does: `[["r",1,null],["w",2,5]]`.
-fn format_steps(steps: &[Step]) -> String {
+fn format_steps(steps: &[RegisterOp]) -> String {
     let json = |value: Option<i64>| value.map_or("null".into(), |value| value.to_string());
     let steps = steps.iter().map(|step| match *step {
-        Step::Read(key, value) => format!("[\"r\",{key},{}]", json(value)),
-        Step::Write(key, value) => format!("[\"w\",{key},{}]", json(value)),
-        Step::Other(key) => format!("[..,{key},..]"),
+        RegisterOp::Read(key, value) => format!("[\"r\",{key},{}]", json(value)),
+        RegisterOp::Write(key, value) => format!("[\"w\",{key},{}]", json(value)),
+        RegisterOp::Other(key) => format!("[..,{key},..]"),
     });
     format!("[{}]", steps.collect::<Vec<_>>().join(","))
 }

@@ -3,7 +3,7 @@
 use crate::workloads::AnomalyKind;
 use hubcast::collections::{OrdMap, OrdSet};
 
-use super::{HistoryAnalysis, Outcome, Reply, Step, format_value};
+use super::{HistoryAnalysis, RegisterOp, Reply, TxnState, format_value};
 
 impl HistoryAnalysis<'_> {
     /// Reports reads that contradict their own transaction's steps, or return a forbidden value.
@@ -16,17 +16,17 @@ impl HistoryAnalysis<'_> {
             let mut known: OrdMap<i64, (Option<i64>, bool)> = OrdMap::new();
             for step in &txn.steps {
                 let (key, value) = match *step {
-                    Step::Write(key, value) => {
+                    RegisterOp::Write(key, value) => {
                         known.insert(key, (value, true));
                         continue;
                     }
-                    Step::Other(key) => {
+                    RegisterOp::Other(key) => {
                         self.problems.add_stricter(format!(
                             "T{number} at {node} has a value for key {key} that is not an integer"
                         ));
                         continue;
                     }
-                    Step::Read(key, value) => (key, value),
+                    RegisterOp::Read(key, value) => (key, value),
                 };
                 let before = known.get(&key).copied();
                 known.entry(key).or_insert((value, false));
@@ -74,7 +74,7 @@ impl HistoryAnalysis<'_> {
             return None;
         }
         let read = format!("read {value} from key {key}, which T{writer}");
-        if let Outcome::Rejected(code) = self.txns[writer].outcome {
+        if let TxnState::Rejected(code) = self.txns[writer].outcome {
             let text =
                 format!("{read} wrote, although T{writer} failed with definite error {code} (G1a)");
             return Some((AnomalyKind::AbortedRead, writer, text));

@@ -4,7 +4,7 @@
 //! Like Maelstrom, the checker knows only part of the version order, so a run that passes may still
 //! have violated the model. `txn-list-append` catches more violations.
 
-use super::{HistoryAnalysis, Outcome, Step, format_steps, format_value};
+use super::{HistoryAnalysis, RegisterOp, TxnState, format_steps, format_value};
 use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Describe, Kind, Span};
@@ -61,8 +61,8 @@ impl HistoryAnalysis<'_> {
     fn time_order(&self) -> Dependencies<Reason> {
         let spans = self.txns.iter().map(|txn| {
             let ended = match &txn.outcome {
-                Outcome::Open => None,
-                Outcome::Done(reply) if !reply.is_final => Some(reply.ended),
+                TxnState::Open => None,
+                TxnState::Done(reply) if !reply.is_final => Some(reply.ended),
                 _ => return None,
             };
             let client = txn.id.client;
@@ -103,11 +103,11 @@ impl HistoryAnalysis<'_> {
             }
             let mut known: OrdMap<i64, Option<i64>> = OrdMap::new();
             for step in &txn.steps {
-                let (Step::Read(key, value) | Step::Write(key, value)) = *step else {
+                let (RegisterOp::Read(key, value) | RegisterOp::Write(key, value)) = *step else {
                     continue;
                 };
                 let before = known.insert(key, value).flatten();
-                let is_read = matches!(step, Step::Read(..));
+                let is_read = matches!(step, RegisterOp::Read(..));
                 if is_read && before.is_some() && before != value {
                     let text = format!(
                         "T{number} read {} from key {key}, but its own earlier steps require {}",
@@ -180,7 +180,7 @@ mod tests {
     use crate::workloads::transactions::load::Checker;
 
     /// Groups of concurrent transactions, run one group after another.
-    type History<'a> = &'a [&'a [&'a [Step]]];
+    type History<'a> = &'a [&'a [&'a [RegisterOp]]];
 
     fn problems(model: &str, history: History<'_>) -> Vec<String> {
         let mut registers = Registers::new(Consistency::parse(model).expect("a name"));

@@ -3,22 +3,22 @@ use crate::workloads::Rule;
 
 const NONE: [&str; 0] = [];
 
-pub fn r(key: i64, value: i64) -> Step {
-    Step::Read(key, Some(value))
+pub fn r(key: i64, value: i64) -> RegisterOp {
+    RegisterOp::Read(key, Some(value))
 }
 
 /// A read of an empty key.
-pub fn nil(key: i64) -> Step {
-    Step::Read(key, None)
+pub fn nil(key: i64) -> RegisterOp {
+    RegisterOp::Read(key, None)
 }
 
-pub fn w(key: i64, value: i64) -> Step {
-    Step::Write(key, Some(value))
+pub fn w(key: i64, value: i64) -> RegisterOp {
+    RegisterOp::Write(key, Some(value))
 }
 
 /// Builds a history of transactions that start 10 ms apart, each at a different node. Final reads
 /// at two nodes then return `last`.
-fn history(txns: &[&[Step]], last: &[Step]) -> Registers {
+fn history(txns: &[&[RegisterOp]], last: &[RegisterOp]) -> Registers {
     let mut registers = Registers::new(Consistency::READ_COMMITTED);
     for (index, steps) in txns.iter().enumerate() {
         let at = 10 * index as u64;
@@ -36,22 +36,22 @@ fn history(txns: &[&[Step]], last: &[Step]) -> Registers {
     registers
 }
 
-fn run(registers: &mut Registers, at: [u64; 2], node: &str, is_final: bool, steps: &[Step]) {
+fn run(registers: &mut Registers, at: [u64; 2], node: &str, is_final: bool, steps: &[RegisterOp]) {
     let requested = steps.iter().map(|step| match *step {
-        Step::Read(key, _) => Step::Read(key, None),
+        RegisterOp::Read(key, _) => RegisterOp::Read(key, None),
         write => write,
     });
     let number = registers.begin_txn(0, requested.collect());
     registers.handle_txn_ok(at.map(Mark::at), node, is_final, number, steps.to_vec());
 }
 
-fn problems(txns: &[&[Step]], last: &[Step]) -> Vec<String> {
+fn problems(txns: &[&[RegisterOp]], last: &[RegisterOp]) -> Vec<String> {
     history(txns, last).verdict().problems.all()
 }
 
 #[test]
 fn a_serial_history_is_valid() {
-    let txns: [&[Step]; 4] = [
+    let txns: [&[RegisterOp]; 4] = [
         &[nil(1), w(1, 1), r(1, 1), w(2, 1)],
         &[r(1, 1), r(2, 1), w(2, 2)],
         &[w(2, 3), w(2, 4), nil(3), nil(3)],
@@ -66,7 +66,7 @@ fn a_serial_history_is_valid() {
 #[test]
 fn stale_reads_and_concurrent_blind_writes_are_valid() {
     // The two nodes start out knowing nothing of each other's writes.
-    let txns: [&[Step]; 4] = [
+    let txns: [&[RegisterOp]; 4] = [
         &[w(1, 1), nil(2)],
         &[w(2, 1), nil(1)],
         &[nil(1), nil(2)],
@@ -125,7 +125,7 @@ fn a_rejected_write_must_not_be_read() {
 
 #[test]
 fn a_timed_out_transaction_may_or_may_not_have_happened() {
-    let with = |steps: &[Step]| {
+    let with = |steps: &[RegisterOp]| {
         let mut registers = history(&[&[w(3, 1)]], &[r(3, 1)]);
         registers.begin_txn(0, vec![w(1, 1), w(2, 1)]);
         run(&mut registers, [2000, 2001], "n1", true, steps);
@@ -150,7 +150,7 @@ fn other_transactions_must_not_read_an_intermediate_value() {
 
 #[test]
 fn mutual_overwrites_are_a_dirty_write() {
-    let txns: [&[Step]; 2] = [&[w(1, 1), r(2, 2), w(2, 1)], &[r(1, 1), w(1, 2), w(2, 2)]];
+    let txns: [&[RegisterOp]; 2] = [&[w(1, 1), r(2, 2), w(2, 1)], &[r(1, 1), w(1, 2), w(2, 2)]];
     assert_eq!(
         problems(&txns, &[r(1, 2), r(2, 1)]),
         [
@@ -188,7 +188,7 @@ fn reading_each_others_writes_is_circular_information_flow() {
 
 #[test]
 fn a_cycle_of_three_transactions_is_reported_once() {
-    let txns: [&[Step]; 3] = [
+    let txns: [&[RegisterOp]; 3] = [
         &[r(3, 1), w(1, 1)],
         &[r(1, 1), w(2, 1)],
         &[r(2, 1), w(3, 1)],
@@ -205,7 +205,7 @@ fn a_cycle_of_three_transactions_is_reported_once() {
 #[test]
 fn read_committed_allows_cycles_with_antidependencies() {
     // Write skew: each transaction read a version that the other one overwrote.
-    let txns: [&[Step]; 2] = [&[nil(2), w(1, 1)], &[nil(1), w(2, 1)]];
+    let txns: [&[RegisterOp]; 2] = [&[nil(2), w(1, 1)], &[nil(1), w(2, 1)]];
     assert_eq!(problems(&txns, &[r(1, 1), r(2, 1)]), NONE);
 }
 
@@ -225,7 +225,7 @@ fn a_read_that_sees_one_of_two_writes_is_torn() {
 
 #[test]
 fn writes_follow_reads_order_can_reveal_a_torn_read() {
-    let txns: [&[Step]; 4] = [
+    let txns: [&[RegisterOp]; 4] = [
         &[w(2, 1)],
         &[r(2, 1), w(2, 2)],
         &[r(2, 2), w(1, 1), w(2, 3)],
@@ -242,7 +242,7 @@ fn writes_follow_reads_order_can_reveal_a_torn_read() {
 
 #[test]
 fn final_reads_can_prove_that_a_read_is_torn() {
-    let txns: [&[Step]; 3] = [&[w(2, 1)], &[w(1, 1), w(2, 2)], &[r(1, 1), r(2, 1)]];
+    let txns: [&[RegisterOp]; 3] = [&[w(2, 1)], &[w(1, 1), w(2, 2)], &[r(1, 1), r(2, 1)]];
     assert_eq!(
         problems(&txns, &[r(1, 1), r(2, 2)]),
         [
@@ -254,24 +254,24 @@ fn final_reads_can_prove_that_a_read_is_torn() {
 
 #[test]
 fn read_uncommitted_forbids_only_dirty_writes() {
-    let check = |txns: &[&[Step]], last: &[Step]| {
+    let check = |txns: &[&[RegisterOp]], last: &[RegisterOp]| {
         let mut registers = history(txns, last);
         registers.model = Consistency::parse("read-uncommitted").expect("a name");
         registers.verdict().problems.all()
     };
-    let torn: [&[Step]; 2] = [&[w(1, 1), w(2, 1)], &[r(1, 1), nil(2), r(2, 1)]];
+    let torn: [&[RegisterOp]; 2] = [&[w(1, 1), w(2, 1)], &[r(1, 1), nil(2), r(2, 1)]];
     assert_eq!(check(&torn, &[r(1, 1), r(2, 1)]), NONE);
-    let intermediate: [&[Step]; 2] = [&[w(1, 1), w(1, 2)], &[r(1, 1)]];
+    let intermediate: [&[RegisterOp]; 2] = [&[w(1, 1), w(1, 2)], &[r(1, 1)]];
     assert_eq!(check(&intermediate, &[r(1, 2)]), NONE);
-    let circular: [&[Step]; 2] = [&[r(2, 1), w(1, 1)], &[r(1, 1), w(2, 1)]];
+    let circular: [&[RegisterOp]; 2] = [&[r(2, 1), w(1, 1)], &[r(1, 1), w(2, 1)]];
     assert_eq!(check(&circular, &[r(1, 1), r(2, 1)]), NONE);
-    let dirty: [&[Step]; 2] = [&[w(1, 1), w(2, 1)], &[w(1, 2), w(2, 2)]];
+    let dirty: [&[RegisterOp]; 2] = [&[w(1, 1), w(2, 1)], &[w(1, 2), w(2, 2)]];
     assert_eq!(check(&dirty, &[r(1, 2), r(2, 1)]).len(), 1);
 }
 
 #[test]
 fn a_read_of_a_possibly_newer_version_is_not_torn() {
-    let txns: [&[Step]; 4] = [
+    let txns: [&[RegisterOp]; 4] = [
         &[w(1, 1), w(2, 1)],
         &[w(2, 2)],
         &[r(1, 1), r(2, 2)],
@@ -356,7 +356,7 @@ fn a_history_without_final_reads_is_valid() {
 
 #[test]
 fn stable_latency_ends_when_the_last_stale_read_starts() {
-    let txns: [&[Step]; 6] = [
+    let txns: [&[RegisterOp]; 6] = [
         &[w(1, 1)],          // known at 1 ms
         &[nil(1)],           // begun at 10 ms
         &[r(1, 1), w(1, 2)], // known at 21 ms
@@ -382,7 +382,7 @@ enum End {
 }
 
 /// Sequential transactions.
-type History<'a> = &'a [(End, &'a [Step])];
+type History<'a> = &'a [(End, &'a [RegisterOp])];
 
 /// Whether Maelstrom accepts the history under read uncommitted and under read committed.
 fn is_valid(txns: History<'_>) -> [bool; 2] {

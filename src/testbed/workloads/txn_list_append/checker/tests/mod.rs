@@ -7,15 +7,15 @@ const NONE: [&str; 0] = [];
 
 /// Parses shorthand for steps: `ax1` appends 1 to key x, and `rx12` reads [1, 2] from it. The keys
 /// x, y and z are 0, 1 and 2.
-fn steps(text: &str) -> Vec<Step> {
+fn steps(text: &str) -> Vec<ListOp> {
     let step = |word: &str| {
         let mut bytes = word.bytes();
         let kind = bytes.next();
         let key = i64::from(bytes.next().expect("a key") - b'x');
         let elements: Vec<i64> = bytes.map(|digit| i64::from(digit - b'0')).collect();
         match kind {
-            Some(b'r') => Step::Read(key, elements),
-            _ => Step::Append(key, elements[0]),
+            Some(b'r') => ListOp::Read(key, elements),
+            _ => ListOp::Append(key, elements[0]),
         }
     };
     text.split_whitespace().map(step).collect()

@@ -9,7 +9,7 @@ use crate::support::rng::Rng;
 /// A transaction, as the brute-force search sees it.
 #[derive(Clone, Debug)]
 struct SimpleTxn {
-    steps: Vec<Step>,
+    steps: Vec<ListOp>,
     /// How many transactions had begun when this one started, and when it ended.
     span: [usize; 2],
     is_done: bool,
@@ -25,21 +25,21 @@ struct Node {
 
 impl Node {
     /// Executes a transaction, and fills in the lists that it reads.
-    fn execute(&mut self, steps: &mut [Step]) {
+    fn execute(&mut self, steps: &mut [ListOp]) {
         for step in steps {
             match step {
-                Step::Read(key, elements) => {
+                ListOp::Read(key, elements) => {
                     *elements = self.lists.get(key).cloned().unwrap_or_default();
                     if self.rng.chance(self.bug_rate) && !elements.is_empty() {
                         elements.truncate(self.rng.below(elements.len() as u64) as usize);
                     }
                 }
-                Step::Append(key, element) => {
+                ListOp::Append(key, element) => {
                     if !self.rng.chance(self.bug_rate) {
                         self.lists.entry(*key).or_default().push(*element);
                     }
                 }
-                Step::Other(_) | Step::OtherAppend(_) => {}
+                ListOp::Other(_) | ListOp::OtherAppend(_) => {}
             }
         }
     }
@@ -56,14 +56,14 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<SimpleTxn>) {
         let begins = open.is_empty() || open.len() < 3 && node.rng.chance(0.5);
         if begins && all.len() < count {
             let length = 1 + node.rng.below(3);
-            let steps: Vec<Step> = (0..length)
+            let steps: Vec<ListOp> = (0..length)
                 .map(|_| {
                     let key = node.rng.below(2) as i64;
                     appended += 1;
                     if node.rng.chance(0.5) {
-                        Step::Read(key, Vec::new())
+                        ListOp::Read(key, Vec::new())
                     } else {
-                        Step::Append(key, appended)
+                        ListOp::Append(key, appended)
                     }
                 })
                 .collect();
@@ -117,14 +117,14 @@ fn has_order(remaining: &[SimpleTxn], lists: &OrdMap<i64, Vec<i64>>, in_real_tim
         let mut lists = lists.clone();
         for step in &next.steps {
             match step {
-                Step::Append(key, element) => lists.entry(*key).or_default().push(*element),
-                Step::Read(key, returned) => {
+                ListOp::Append(key, element) => lists.entry(*key).or_default().push(*element),
+                ListOp::Read(key, returned) => {
                     let list = lists.get(key).map_or(&[][..], Vec::as_slice);
                     if next.is_done && list != returned {
                         return false;
                     }
                 }
-                Step::Other(_) | Step::OtherAppend(_) => {}
+                ListOp::Other(_) | ListOp::OtherAppend(_) => {}
             }
         }
         has_order(&remaining, &lists, in_real_time)
