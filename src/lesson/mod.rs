@@ -44,6 +44,8 @@ pages! {
     "../docs/protocol.md" => protocol
     "../docs/workloads.md" => workloads
     "../docs/options.md" => options
+    "../docs/journals.md" => journals
+    "../docs/architecture.md" => architecture
     "../docs/maelstrom.md" => maelstrom
     "../docs/measurements.md" => measurements
     "../docs/mechanisms.md" => mechanisms
