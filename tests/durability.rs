@@ -31,12 +31,16 @@ const INIT: &str = r#""type":"init","msg_id":1,"node_id":"n0","node_ids":["n0","
 /// Starts a node and restores its state from the journal in `memory`.
 fn start_node(config: Config, memory: &MemoryDisk) -> Node<Broadcast> {
     let mut node = Node::new(config);
-    assert_eq!(node.wants_journal(), None, "it has no name yet");
+    assert_eq!(
+        node.wants_journal(),
+        None,
+        "a node should want no journal before init"
+    );
     send(&mut node, "c0", INIT);
     assert_eq!(node.wants_journal(), Some("n0"));
     let Ok((_, state)) = Journal::open(Box::new(memory.clone()), "n0", MIN_COMPACTION_LENGTH)
     else {
-        panic!("a journal");
+        panic!("the node should want a journal");
     };
     node.restore(Instant::ZERO, state);
     assert_eq!(node.wants_journal(), None);
@@ -47,7 +51,7 @@ fn start_node(config: Config, memory: &MemoryDisk) -> Node<Broadcast> {
 fn take_records(node: &mut Node<Broadcast>) -> String {
     let mut out = Vec::new();
     while node.poll_persist(&mut out) {}
-    let text = String::from_utf8(out).expect("UTF-8");
+    let text = String::from_utf8(out).unwrap();
     text.lines()
         .map(|line| &line[9..])
         .collect::<Vec<_>>()
@@ -59,7 +63,7 @@ fn take_messages(node: &mut Node<Broadcast>) -> String {
     let mut out = Vec::new();
     node.end_turn(Instant::ZERO);
     while node.poll_transmit(&mut out) {}
-    String::from_utf8(out).expect("UTF-8")
+    String::from_utf8(out).unwrap()
 }
 
 #[test]
@@ -81,9 +85,13 @@ fn startup_persists_the_epoch_and_each_turn_writes_one_record() {
     );
     send(&mut node, "c0", r#""type":"read","msg_id":4"#);
     assert_eq!(take_records(&mut node), r#"{"items":[7,8]}"#);
-    assert_eq!(take_records(&mut node), "", "once");
+    assert_eq!(
+        take_records(&mut node),
+        "",
+        "records should be written only once"
+    );
     send(&mut node, "c0", r#""type":"read","msg_id":5"#);
-    assert_eq!(take_records(&mut node), "", "a read costs no write");
+    assert_eq!(take_records(&mut node), "", "a read should cause no write");
 }
 
 #[test]
@@ -115,7 +123,7 @@ fn epochs_always_increase_and_never_lag_the_clock() {
         };
         let mut node = start_node(config, &memory);
         while node.poll_persist(&mut memory.file.borrow_mut()) {}
-        epochs.insert(node.links().next().expect("a neighbour").1.epochs().0);
+        epochs.insert(node.links().next().unwrap().1.epochs().0);
     }
     assert_eq!(epochs, BTreeSet::from([1000, 1001, 3000]));
 }

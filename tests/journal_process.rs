@@ -7,7 +7,10 @@ use std::process::{Command, Output};
 
 #[path = "support/processes.rs"]
 mod processes;
+#[path = "support/text.rs"]
+mod text;
 use processes::{RunningNode, empty_dir, hubcast, init, request, run_with_input, text};
+use text::Text;
 
 fn broadcast(value: i64) -> String {
     request(value, &format!(r#""type":"broadcast","message":{value}"#))
@@ -38,11 +41,11 @@ impl DataDir {
     }
 
     fn read_journal(&self) -> Vec<u8> {
-        std::fs::read(self.journal()).expect("a journal")
+        std::fs::read(self.journal()).unwrap()
     }
 
     fn write_journal(&self, bytes: &[u8]) {
-        std::fs::write(self.journal(), bytes).expect("a journal");
+        std::fs::write(self.journal(), bytes).unwrap();
     }
 
     /// Restarts the node, and returns the values it holds and its log.
@@ -50,7 +53,7 @@ impl DataDir {
         let output = self.run_node(&request(9, r#""type":"read""#));
         let (stdout, log) = (text(&output.stdout), text(&output.stderr));
         assert_eq!(output.status.code(), Some(0), "{log}");
-        let values = stdout.split("\"messages\":").nth(1).expect("a read_ok");
+        let values = stdout.split("\"messages\":").nth(1).unwrap();
         (values.trim_end_matches("}}\n").to_owned(), log)
     }
 
@@ -65,7 +68,10 @@ impl DataDir {
             .to_owned();
         let (again, log) = self.restart_node();
         assert_eq!(again, values);
-        assert!(!log.contains("event=torn"), "the warning appears once");
+        assert!(
+            !log.contains("event=torn"),
+            "the warning should not be repeated"
+        );
         (values, warning)
     }
 
@@ -74,18 +80,18 @@ impl DataDir {
         let output = run_with_input(&mut self.node(), init(node).as_bytes());
         let log = text(&output.stderr);
         assert_eq!(output.status.code(), Some(1), "{log}");
-        assert_eq!(text(&output.stdout), "", "nothing is answered");
+        assert_eq!(text(&output.stdout), "", "the node should not reply");
         log.lines()
             .find(|line| line.contains("event=exit"))
-            .expect("a reason")
+            .unwrap()
             .to_owned()
     }
 }
 
 /// Extracts the epoch from a node's log.
 fn parse_epoch(log: &str) -> u64 {
-    let restored = log.split("event=restored ").nth(1).expect("a start");
-    let epoch = restored.split("epoch=").nth(1).expect("an epoch");
+    let restored = log.split("event=restored ").nth(1).unwrap();
+    let epoch = restored.split("epoch=").nth(1).unwrap();
     epoch.split_whitespace().next().unwrap().parse().unwrap()
 }
 
@@ -95,7 +101,7 @@ fn acknowledged_values_survive_a_kill_and_the_epoch_increases() {
     let mut node = RunningNode::start(&mut dir.node());
     for value in [3, 4, 5, 8] {
         node.send(broadcast(value).as_bytes());
-        assert!(node.next_reply().contains("broadcast_ok"));
+        node.next_reply().assert_contains("broadcast_ok");
     }
     node.child.kill().unwrap();
     node.child.wait().unwrap();
@@ -117,7 +123,7 @@ fn an_unacknowledged_value_is_stored_before_a_read_or_an_exit() {
     let mut node = RunningNode::start(&mut dir.node());
     node.send(broadcast_without_reply(3).as_bytes());
     node.send(request(2, r#""type":"read""#).as_bytes());
-    assert!(node.next_reply().contains("[3]"));
+    node.next_reply().assert_contains("[3]");
     node.child.kill().unwrap();
     node.child.wait().unwrap();
     assert_eq!(dir.restart_node().0, "[3]");
@@ -133,12 +139,19 @@ fn each_turn_writes_one_record_and_long_journals_are_compacted() {
     let output = dir.run_node(&values);
     assert_eq!(text(&output.stdout).lines().count(), 100_001);
     let journal = text(&dir.read_journal());
-    assert!(journal.len() < 100_000, "{} bytes", journal.len());
-    assert!(journal.contains(r#"{"holds":[[0,"#), "a snapshot");
+    assert!(
+        journal.len() < 100_000,
+        "the journal should be compacted, but has {} bytes",
+        journal.len()
+    );
+    assert!(
+        journal.contains(r#"{"holds":[[0,"#),
+        "the journal should hold a snapshot"
+    );
     assert!(!dir.0.join("n1.journal.new").exists());
     let (values, log) = dir.restart_node();
     assert_eq!(values.split(',').count(), 100_000);
-    assert!(log.contains("event=restored items=100000 "), "{log}");
+    log.assert_contains("event=restored items=100000 ");
 }
 
 /// The size of a disk page, in bytes.
@@ -177,10 +190,7 @@ fn an_incomplete_last_record_is_dropped_with_a_warning() {
     let zeros = [&synced[..], &[0; 3 * PAGE]].concat();
     let (values, warning) = dir.repair_journal(&zeros);
     assert_eq!(values, "[3]");
-    assert!(
-        warning.contains("line 5: it does not end in a newline; the last 12288 bytes"),
-        "{warning}"
-    );
+    warning.assert_contains("line 5: it does not end in a newline; the last 12288 bytes");
 }
 
 #[test]
@@ -197,7 +207,7 @@ fn tolerates_losing_any_page_written_after_the_last_sync() {
         let is_first_complete = start >= synced.len() + turn.len();
         let expected = if is_first_complete { 2001 } else { 1 };
         assert_eq!(values.split(',').count(), expected);
-        assert!(warning.contains("it contains NUL bytes"), "{warning}");
+        warning.assert_contains("it contains NUL bytes");
     }
 }
 
@@ -222,8 +232,11 @@ fn tolerates_any_data_loss_before_a_journals_first_sync() {
     ] {
         let (values, warning) = dir.repair_journal(&on_disk);
         assert_eq!(values, "[]");
-        assert!(warning.contains("level=warn"), "{warning}");
-        assert!(dir.read_journal().starts_with(head), "a new journal");
+        warning.assert_contains("level=warn");
+        assert!(
+            dir.read_journal().starts_with(head),
+            "expected a new journal"
+        );
     }
 }
 
@@ -237,8 +250,8 @@ fn damage_before_a_sync_marker_is_always_rejected() {
         dir.write_journal(&on_disk);
         let reason = dir.expect_rejection("n1");
         let text = "n1.journal, line 3: it contains NUL bytes, but the sync marker at byte ";
-        assert!(reason.contains(text), "{reason}");
-        assert_eq!(dir.read_journal(), on_disk, "the file is unchanged");
+        reason.assert_contains(text);
+        assert_eq!(dir.read_journal(), on_disk, "the file should be unchanged");
     }
 }
 
@@ -252,15 +265,12 @@ fn a_flipped_bit_is_reported_with_its_file_and_line() {
     bytes[offset] ^= 1;
     dir.write_journal(&bytes);
     let reason = dir.expect_rejection("n1");
-    assert!(
-        reason.contains(
-            "n1.journal, line 3: its checksum does not match, but the sync marker at \
-                         byte"
-        ),
-        "{reason}"
+    reason.assert_contains(
+        "n1.journal, line 3: its checksum does not match, but the sync marker at \
+                         byte",
     );
-    assert!(reason.contains("move the file away"), "{reason}");
-    assert_eq!(dir.read_journal(), bytes, "the file is unchanged");
+    reason.assert_contains("move the file away");
+    assert_eq!(dir.read_journal(), bytes, "the file should be unchanged");
 }
 
 #[test]
@@ -272,19 +282,13 @@ fn a_format_1_journal_is_read_and_upgraded() {
                   14c29a32 {\"items\":[3,5,8]}\n";
     let (values, warning) = dir.repair_journal(&[format_1, "14c2"].concat().into_bytes());
     assert_eq!(values, "[3,5,8]");
-    assert!(
-        warning.contains("line 4: it does not end in a newline"),
-        "{warning}"
-    );
+    warning.assert_contains("line 4: it does not end in a newline");
     let journal = text(&dir.read_journal());
-    assert!(journal.contains("{\"journal\":6,"), "{journal}");
+    journal.assert_contains("{\"journal\":6,");
     let damaged = format_1.replace("17", "18");
     dir.write_journal(damaged.as_bytes());
     let reason = dir.expect_rejection("n1");
-    assert!(
-        reason.contains("line 2: its checksum does not match."),
-        "{reason}"
-    );
+    reason.assert_contains("line 2: its checksum does not match.");
 }
 
 #[test]
@@ -293,12 +297,9 @@ fn rejects_a_journal_from_another_node() {
     dir.run_node("");
     std::fs::rename(dir.journal(), dir.0.join("n2.journal")).unwrap();
     let reason = dir.expect_rejection("n2");
-    assert!(
-        reason.contains("line 1: this journal belongs to n1, but this node is n2"),
-        "{reason}"
-    );
+    reason.assert_contains("line 1: this journal belongs to n1, but this node is n2");
     let reason = dir.expect_rejection("../n1");
-    assert!(reason.contains("must be a valid file name"), "{reason}");
+    reason.assert_contains("must be a valid file name");
 }
 
 #[test]
@@ -307,11 +308,11 @@ fn rejects_a_journal_from_another_workload_and_names_both() {
     let mut first = hubcast(&["--workload", "unique-ids", "--data-dir"]);
     let requests = init("n1") + &request(1, r#""type":"generate""#);
     let output = run_with_input(first.arg(&dir.0), requests.as_bytes());
-    assert!(text(&output.stdout).contains("generate_ok"));
+    text(&output.stdout).assert_contains("generate_ok");
     let reason = dir.expect_rejection("n1");
     let expected = "n1.journal, line 1: this journal is for the unique-ids workload, but the node \
                     is running broadcast. Use a separate directory for each workload\"";
-    assert!(reason.ends_with(expected), "{reason}");
+    reason.assert_ends_with(expected);
 }
 
 /// Tampers with a running node's directory, checks that it exits without acknowledging another
@@ -320,10 +321,10 @@ fn tamper_with_node(test: &str, change: impl Fn(&DataDir)) -> String {
     let dir = DataDir::new(test);
     let mut node = RunningNode::start(&mut dir.node());
     node.send(broadcast(3).as_bytes());
-    assert!(node.next_reply().contains("broadcast_ok"));
+    node.next_reply().assert_contains("broadcast_ok");
     change(&dir);
     node.send(broadcast(4).as_bytes());
-    assert!(node.replies.next().is_none(), "no reply");
+    assert!(node.replies.next().is_none(), "the node should not reply");
     let output = node.child.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(1));
     text(&output.stderr).lines().last().unwrap().to_owned()
@@ -333,12 +334,12 @@ fn tamper_with_node(test: &str, change: impl Fn(&DataDir)) -> String {
 fn a_node_exits_if_its_directory_is_removed() {
     let remove = |dir: &DataDir| std::fs::remove_dir_all(&dir.0).unwrap();
     let reason = tamper_with_node("folder-removed", remove);
-    assert!(reason.contains("nodes/data was removed"), "{reason}");
+    reason.assert_contains("nodes/data was removed");
     let reason = tamper_with_node("folder-empty", |dir| {
         remove(dir);
         std::fs::create_dir(&dir.0).unwrap();
     });
-    assert!(reason.contains("n1.journal was removed"), "{reason}");
+    reason.assert_contains("n1.journal was removed");
 }
 
 #[test]
@@ -347,13 +348,13 @@ fn a_node_exits_if_its_journal_or_lock_is_removed_or_replaced() {
         let reason = tamper_with_node("file-removed", |dir| {
             std::fs::remove_file(dir.0.join(name)).unwrap();
         });
-        assert!(reason.contains(&format!("{name} was removed")), "{reason}");
+        reason.assert_contains(&format!("{name} was removed"));
         let reason = tamper_with_node("file-replaced", |dir| {
             let (path, copy) = (dir.0.join(name), dir.0.join("copy"));
             std::fs::copy(&path, &copy).unwrap();
             std::fs::rename(&copy, &path).unwrap();
         });
-        assert!(reason.contains(&format!("{name} was replaced")), "{reason}");
+        reason.assert_contains(&format!("{name} was replaced"));
     }
 }
 
@@ -362,16 +363,16 @@ fn a_node_exits_if_compaction_finds_its_directory_gone() {
     let dir = DataDir::new("compaction-removed");
     let mut node = RunningNode::start(&mut dir.node());
     node.send(broadcast(3).as_bytes());
-    assert!(node.next_reply().contains("broadcast_ok"));
+    node.next_reply().assert_contains("broadcast_ok");
     std::fs::remove_dir_all(&dir.0).unwrap();
     // This many sparse values make the journal long enough to compact.
     let values: String = (0..20_000).map(|value| broadcast(value * 1000)).collect();
     let _ = node.stdin.write_all(values.as_bytes());
-    assert!(node.replies.next().is_none(), "no reply");
+    assert!(node.replies.next().is_none(), "the node should not reply");
     let output = node.child.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(1));
     let log = text(&output.stderr);
-    assert!(log.contains("nodes/data was removed"), "{log}");
+    log.assert_contains("nodes/data was removed");
 }
 
 #[test]
@@ -379,7 +380,7 @@ fn a_second_process_cannot_open_the_same_journal() {
     let dir = DataDir::new("two");
     let mut first = RunningNode::start(&mut dir.node());
     let reason = dir.expect_rejection("n1");
-    assert!(reason.contains("another process has locked"), "{reason}");
+    reason.assert_contains("another process has locked");
     drop(first.stdin);
     assert_eq!(first.child.wait().unwrap().code(), Some(0));
     dir.restart_node();
@@ -391,7 +392,7 @@ fn rejects_a_data_directory_that_is_a_file() {
     std::fs::create_dir(dir.0.parent().unwrap()).unwrap();
     std::fs::write(&dir.0, "a file").unwrap();
     let reason = dir.expect_rejection("n1");
-    assert!(reason.contains("cannot create the directory"), "{reason}");
+    reason.assert_contains("cannot create the directory");
 }
 
 #[test]
@@ -412,19 +413,19 @@ fn a_full_disk_stops_the_node_before_it_acknowledges() {
         .is_ok()
         && let Some(Ok(reply)) = node.replies.next()
     {
-        assert!(reply.contains("broadcast_ok"));
+        reply.assert_contains("broadcast_ok");
         acknowledged += 1;
     }
     let output = node.child.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(1));
     let log = text(&output.stderr);
-    assert!(log.contains("cannot write"), "{log}");
+    log.assert_contains("cannot write");
     assert!(acknowledged > 100, "{acknowledged}");
     let (values, _) = dir.restart_node();
     let stored = values.split(',').count() as i64;
     assert!(
         (acknowledged..=acknowledged + 1).contains(&stored),
-        "{stored} stored, {acknowledged} acknowledged"
+        "{acknowledged} values were acknowledged, but {stored} are stored"
     );
 }
 
@@ -436,7 +437,7 @@ fn broadcast_with_gaps(values: Range<i64>, node: &mut RunningNode) {
     for batch in values.chunks(100) {
         node.send(batch.concat().as_bytes());
         for _ in batch {
-            assert!(node.next_reply().contains("broadcast_ok"));
+            node.next_reply().assert_contains("broadcast_ok");
         }
     }
 }
@@ -450,13 +451,16 @@ fn compaction_on_a_full_disk_warns_once_and_retries_later() {
     let new = dir.0.join("n1.journal.new");
     std::os::unix::fs::symlink("/dev/full", &new).unwrap();
     broadcast_with_gaps(0..9000, &mut node);
-    assert!(std::fs::symlink_metadata(&new).is_err(), "it is removed");
+    assert!(
+        std::fs::symlink_metadata(&new).is_err(),
+        "the temporary file should be removed"
+    );
     let length = dir.read_journal().len();
     assert!(length > 64 << 10 && !text(&dir.read_journal()).contains("holds"));
     broadcast_with_gaps(9000..18_000, &mut node);
     assert!(
         text(&dir.read_journal()).contains("holds"),
-        "a snapshot, as there is room now"
+        "with enough room, the journal should hold a snapshot"
     );
     drop(node.stdin);
     let output = node.child.wait_with_output().unwrap();
@@ -467,16 +471,10 @@ fn compaction_on_a_full_disk_warns_once_and_retries_later() {
         .filter(|line| line.contains("level=warn"))
         .collect();
     let [warning] = warnings[..] else {
-        panic!("one warning: {log}");
+        panic!("expected one warning: {log}");
     };
-    assert!(
-        warning.contains("event=not-rewritten reason=\"cannot write "),
-        "{warning}"
-    );
-    assert!(
-        warning.contains("n1.journal.new: No space left"),
-        "{warning}"
-    );
+    warning.assert_contains("event=not-rewritten reason=\"cannot write ");
+    warning.assert_contains("n1.journal.new: No space left");
     let (values, _) = dir.restart_node();
     assert_eq!(values.split(',').count(), 18_000);
 }
@@ -490,10 +488,13 @@ fn starting_on_a_full_disk_fails_and_loses_nothing() {
     let new = dir.0.join("n1.journal.new");
     std::os::unix::fs::symlink("/dev/full", &new).unwrap();
     let reason = dir.expect_rejection("n1");
-    assert!(reason.contains("n1.journal.new: No space left"), "{reason}");
-    assert!(reason.contains("The old file is unchanged"), "{reason}");
+    reason.assert_contains("n1.journal.new: No space left");
+    reason.assert_contains("The old file is unchanged");
     assert_eq!(dir.read_journal(), journal);
-    assert!(std::fs::symlink_metadata(&new).is_err(), "it is removed");
+    assert!(
+        std::fs::symlink_metadata(&new).is_err(),
+        "the temporary file should be removed"
+    );
     assert_eq!(dir.restart_node().0, "[3]");
 }
 

@@ -6,9 +6,12 @@ use std::time::Duration;
 
 #[path = "support/processes.rs"]
 mod processes;
+#[path = "support/text.rs"]
+mod text;
 use processes::{
     INIT_OK, RunningNode, empty_dir, hubcast, init, request, run_with_input, spawn_with_pipes, text,
 };
+use text::Text;
 
 fn broadcast(id: i64, value: i64) -> String {
     request(id, &format!(r#""type":"broadcast","message":{value}"#))
@@ -53,7 +56,7 @@ fn many_messages_may_arrive_in_one_write() {
     for (line, id) in replies[1..].iter().zip(2..) {
         assert!(
             line.ends_with(&format!(r#""in_reply_to":{id}}}}}"#)),
-            "in order: {line}"
+            "the replies should be in order: {line}"
         );
     }
 }
@@ -83,12 +86,14 @@ fn a_closed_stdout_is_an_error_not_a_panic() {
     }
     drop(node.stdin);
     let output = node.child.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(1), "lost replies are an error");
-    let stderr = text(&output.stderr);
-    assert!(
-        stderr.contains("event=exit") && !stderr.contains("panicked"),
-        "{stderr}"
+    assert_eq!(
+        output.status.code(),
+        Some(1),
+        "lost replies should be an error"
     );
+    let stderr = text(&output.stderr);
+    stderr.assert_contains("event=exit");
+    stderr.assert_lacks("panicked");
 }
 
 /// Runs a shell script without input, with the node binary as `$0`.
@@ -97,7 +102,7 @@ fn run_script(script: &str) -> Output {
         .args(["-c", script, env!("CARGO_BIN_EXE_hubcast")])
         .stdin(Stdio::null())
         .output()
-        .expect("sh runs")
+        .unwrap()
 }
 
 #[test]
@@ -138,25 +143,25 @@ fn drops_log_records_instead_of_blocking_on_an_unread_stderr() {
         stdin.write_all(input.as_bytes()).unwrap();
         stdin
     });
-    let (line, _stdout) = reply
-        .recv_timeout(Duration::from_secs(60))
-        .expect("a reply");
+    let (line, _stdout) = reply.recv_timeout(Duration::from_secs(60)).unwrap();
     assert_eq!(line.trim_end(), INIT_OK);
     // Once stderr is drained, the node reports the dropped records without needing more input.
     let mut log = BufReader::new(stderr).lines().map(Result::unwrap);
     let mut rejected = 0;
     let dropped: usize = loop {
-        let line = log.next().expect("a record that counts the dropped ones");
+        let line = log
+            .next()
+            .expect("the log should count the dropped records");
         if let Some(records) = line.strip_prefix("level=warn event=dropped records=") {
             break records.parse().unwrap();
         }
-        assert!(line.starts_with("level=warn event=refused "), "{line}");
+        line.assert_starts_with("level=warn event=refused ");
         rejected += 1;
     };
     assert_eq!(
         rejected + dropped,
         MALFORMED + 1,
-        "{dropped} dropped; the additional record is that of init"
+        "every record should be logged or among the {dropped} dropped"
     );
     drop(writer.join().unwrap());
     assert_eq!(log.next(), None);
@@ -222,7 +227,7 @@ fn measure_forwarding(within_ms: u64) -> Option<u64> {
     for _ in 1..499 * 6 {
         line.clear();
         stdout.read_line(&mut line).unwrap();
-        assert!(line.contains("delta"), "{line}");
+        line.assert_contains("delta");
     }
     let added = peak_memory(&child) - before;
     drop(writer.join().unwrap());
@@ -238,8 +243,11 @@ fn a_500_node_hub_forwards_8000_values_in_under_16_mib() {
     let added = [3_000, 12_000, 48_000, 192_000]
         .into_iter()
         .find_map(measure_forwarding)
-        .expect("three minutes are enough for 8000 values");
-    assert!(added < 16 << 10, "{added} KiB more than the values");
+        .expect("8000 values should arrive within three minutes");
+    assert!(
+        added < 16 << 10,
+        "the node uses {added} KiB more than its values need"
+    );
 }
 
 /// Writes many keys to a node with a journal, then restarts it. `body` builds the request for a
@@ -266,7 +274,7 @@ fn measure_bytes_per_key(workload: &str, body: impl Fn(i64) -> String) -> [u64; 
         node.send(requests.collect::<String>().as_bytes());
         for _ in 0..TURN {
             let reply = node.next_reply();
-            assert!(reply.contains("_ok"), "{reply}");
+            reply.assert_contains("_ok");
         }
     }
     [end(node), end(start())].map(|peak| (peak - before) * 1024 / KEYS as u64)
@@ -295,7 +303,7 @@ fn keys_use_at_most_about_twice_the_memory_of_a_plain_map() {
         .all(|([loaded, restarted], limit)| *loaded < limit && *restarted < limit + 150);
     assert!(
         is_within_limits,
-        "{bytes:?} bytes, and not less than {limits:?}"
+        "bytes per key {bytes:?} exceed {limits:?} (+150 after a restart)"
     );
 }
 
@@ -320,10 +328,8 @@ fn a_slow_reader_gets_all_replies_as_complete_lines() {
             .all(|line| line.starts_with("{\"src\":\"n1\"") && line.ends_with("}}"))
     );
     let last = stdout.lines().last().unwrap();
-    assert!(
-        last.contains("\"messages\":[2,3,4,") && last.contains(",1000,1001]"),
-        "{last}"
-    );
+    last.assert_contains("\"messages\":[2,3,4,");
+    last.assert_contains(",1000,1001]");
 }
 
 #[test]
@@ -350,7 +356,7 @@ fn malformed_lines_are_logged_and_valid_ones_still_get_replies() {
     assert_eq!(
         stdout.lines().count(),
         1 + malformed.len(),
-        "no other replies: {stdout}"
+        "expected one reply per request: {stdout}"
     );
     let stderr = text(&output.stderr);
     assert_eq!(
@@ -358,7 +364,10 @@ fn malformed_lines_are_logged_and_valid_ones_still_get_replies() {
         malformed.len(),
         "{stderr}"
     );
-    assert!(stderr.len() < 5000, "only a part of a long line is logged");
+    assert!(
+        stderr.len() < 5000,
+        "a long line should be clipped in the log"
+    );
 }
 
 #[test]
@@ -368,7 +377,7 @@ fn an_overlong_line_is_dropped_and_the_next_gets_a_reply() {
     input.extend_from_slice(format!("\n{}", echo(2)).as_bytes());
     let output = run_with_input(&mut hubcast(&[]), &input);
     assert_eq!(text(&output.stdout).lines().count(), 2);
-    assert!(text(&output.stderr).contains("a line may have at most 16777216 bytes"));
+    text(&output.stderr).assert_contains("a line may have at most 16777216 bytes");
 }
 
 #[test]
@@ -399,7 +408,7 @@ fn rejects_a_non_utf_8_argument() {
     let output = run_with_input(hubcast(&["--data-dir"]).arg(directory), b"");
     assert_eq!(output.status.code(), Some(2));
     let stderr = text(&output.stderr);
-    assert!(stderr.contains(r#"a\xFF" is not valid UTF-8"#), "{stderr}");
+    stderr.assert_contains(r#"a\xFF" is not valid UTF-8"#);
 }
 
 #[test]

@@ -8,11 +8,14 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use hubcast::json::Json;
+use text::Text;
 
 #[path = "support/processes.rs"]
 mod processes;
 #[path = "support/random.rs"]
 mod random;
+#[path = "support/text.rs"]
+mod text;
 use processes::{empty_dir, shell_node, testbed, text, wait_for_exit, write_script};
 
 /// How long to wait for the processes.
@@ -31,12 +34,12 @@ impl Session {
     }
 
     fn spawn(mut command: Command) -> Session {
-        let dir = command.get_current_dir().expect("a directory").to_owned();
-        let mut server = command.stdout(Stdio::piped()).spawn().expect("a server");
+        let dir = command.get_current_dir().unwrap().to_owned();
+        let mut server = command.stdout(Stdio::piped()).spawn().unwrap();
         let mut first = String::new();
-        let mut stdout = BufReader::new(server.stdout.take().expect("a pipe"));
-        stdout.read_line(&mut first).expect("a line");
-        let address = first.split('/').nth(2).expect("an address").to_owned();
+        let mut stdout = BufReader::new(server.stdout.take().unwrap());
+        stdout.read_line(&mut first).unwrap();
+        let address = first.split('/').nth(2).unwrap().to_owned();
         assert!(address.starts_with("127.0.0.1:"), "{first}");
         Session {
             server,
@@ -47,14 +50,14 @@ impl Session {
 
     /// Sends a request, and returns the whole response.
     fn send(&self, first: &str, fields: &str, body: &str) -> String {
-        let mut stream = TcpStream::connect(&self.address).expect("a connection");
+        let mut stream = TcpStream::connect(&self.address).unwrap();
         // The server only reads the body of a POST.
         let body = if first.starts_with("POST") { body } else { "" };
         let length = body.len();
         let request = format!("{first} HTTP/1.1\r\n{fields}Content-Length: {length}\r\n\r\n{body}");
-        stream.write_all(request.as_bytes()).expect("a request");
+        stream.write_all(request.as_bytes()).unwrap();
         let mut response = String::new();
-        stream.read_to_string(&mut response).expect("a reply");
+        stream.read_to_string(&mut response).unwrap();
         response
     }
 
@@ -62,9 +65,9 @@ impl Session {
     fn request_json(&self, first: &str, body: &str) -> Json<'static> {
         let host = format!("Host: {0}\r\nOrigin: http://{0}\r\n", self.address);
         let response = self.send(first, &host, body);
-        let (head, body) = response.split_once("\r\n\r\n").expect("a head");
+        let (head, body) = response.split_once("\r\n\r\n").unwrap();
         assert!(head.starts_with("HTTP/1.1 200 OK"), "{first}: {response}");
-        Json::parse(body.as_bytes()).expect("JSON").to_static()
+        Json::parse(body.as_bytes()).unwrap().to_static()
     }
 
     /// Adds a step at `time`. Returns the new story and the recording, or the error.
@@ -81,9 +84,9 @@ impl Session {
 
     /// Replays a story with `trace`, and returns its output and exit status.
     fn trace(&self, story: &str, args: &str) -> (String, Option<i32>) {
-        std::fs::write(self.dir.join("my.story"), story).expect("a file");
+        std::fs::write(self.dir.join("my.story"), story).unwrap();
         let mut command = testbed(&self.dir, &format!("trace my.story {args}"));
-        let output = command.output().expect("an output");
+        let output = command.output().unwrap();
         let shown = text(&output.stdout) + &text(&output.stderr);
         (shown, output.status.code())
     }
@@ -138,27 +141,27 @@ impl FinalState {
     fn new(run: &Json<'_>) -> FinalState {
         let mut shown = FinalState::default();
         let (mut requests, mut begin) = (Vec::new(), 0);
-        let lines = run.get("lines").and_then(Json::as_array).expect("lines");
+        let lines = run.get("lines").and_then(Json::as_array).unwrap();
         for line in lines {
-            let at = int_field(line, "t").expect("a time") - begin;
+            let at = int_field(line, "t").unwrap() - begin;
             let node = |name: &str| line.get(name).and_then(Json::as_count).unwrap_or(0) as usize;
             match str_field(line, "event") {
                 "begin" => begin += at,
                 "values" => {
-                    let values = line.get("values").and_then(Json::as_array).expect("values");
+                    let values = line.get("values").and_then(Json::as_array).unwrap();
                     shown.values[node("node")] = values.iter().filter_map(Json::as_int).collect();
                 }
                 event @ ("kill" | "start") => {
-                    for node in line.get("nodes").and_then(Json::as_array).expect("nodes") {
-                        let node = node.as_count().expect("a node") as usize;
+                    for node in line.get("nodes").and_then(Json::as_array).unwrap() {
+                        let node = node.as_count().unwrap() as usize;
                         shown.is_down[node] = event == "kill";
                         shown.values[node].clear();
                     }
                 }
                 "send" => {
-                    let message = line.get("message").expect("a message");
+                    let message = line.get("message").unwrap();
                     let (src, dest) = (str_field(message, "src"), str_field(message, "dest"));
-                    let body = message.get("body").expect("a body");
+                    let body = message.get("body").unwrap();
                     let value = ["message", "msg", "delta"]
                         .iter()
                         .find_map(|name| int_field(body, name));
@@ -166,17 +169,17 @@ impl FinalState {
                         "broadcast" | "send" | "add" if src.starts_with('c') => requests.push((
                             src.to_owned(),
                             int_field(body, "msg_id"),
-                            value.expect("a value"),
+                            value.unwrap(),
                         )),
                         "broadcast_ok" | "send_ok" | "add_ok" if dest.starts_with('c') => {
                             let id = int_field(body, "in_reply_to");
                             let is_match =
                                 |each: &(String, Option<i64>, i64)| each.0 == dest && each.1 == id;
-                            let request = requests.iter().rposition(is_match).expect("a request");
+                            let request = requests.iter().rposition(is_match).unwrap();
                             shown.accepted.push(requests.remove(request).2);
                         }
                         _ if src.starts_with('n') && dest.starts_with('n') => {
-                            let id = int_field(line, "id").expect("an id");
+                            let id = int_field(line, "id").unwrap();
                             shown.flights.push((id, at, i64::MAX));
                         }
                         _ => {}
@@ -295,11 +298,11 @@ fn play_random_sessions(args: &str, step: &str, session_count: u64) -> (u32, u32
             // Some steps are invalid, such as starting a running node.
             if let Ok((next, run)) = session.act(&time.to_string(), &step, &story) {
                 if let Some(id) = step.strip_prefix("lose ") {
-                    let id = id.parse().expect("an id");
+                    let id = id.parse().unwrap();
                     let before = shown.flights.iter().find(|each| each.0 == id);
                     let after = FinalState::new(&run);
                     let lost = after.flights.iter().find(|each| each.0 == id);
-                    let (sent, lost) = (before.expect("a message").1, lost.expect("a message"));
+                    let (sent, lost) = (before.unwrap().1, lost.unwrap());
                     dropped += 1;
                     assert_eq!((lost.1, lost.2), (sent, sent), "{step}:\n{next}");
                 }
@@ -324,7 +327,7 @@ fn play_random_sessions(args: &str, step: &str, session_count: u64) -> (u32, u32
 #[test]
 fn the_playground_and_trace_agree_on_random_sessions() {
     // GAMES=100 plays more.
-    let session_count = std::env::var("GAMES").map_or(20, |count| count.parse().expect("a number"));
+    let session_count = std::env::var("GAMES").map_or(20, |count| count.parse().unwrap());
     let kinds = [
         ("", "broadcast"),
         ("--bin star", "broadcast"),
@@ -336,7 +339,7 @@ fn the_playground_and_trace_agree_on_random_sessions() {
     let results = std::thread::scope(|scope| {
         kinds
             .map(|kind| scope.spawn(play(kind)))
-            .map(|thread| thread.join().expect("a game"))
+            .map(|thread| thread.join().unwrap())
     });
     let has = |count: fn(&(u32, u32)) -> u32| results.iter().any(|result| count(result) > 0);
     assert!(
@@ -366,12 +369,12 @@ fn a_transcript_shows_what_reads_and_transactions_returned() {
             r#"n2 -> c2  txn_ok txn=[["r",1,6]]"#,
         ),
     ] {
-        std::fs::write(dir.join("my.story"), story).expect("a file");
+        std::fs::write(dir.join("my.story"), story).unwrap();
         let output = testbed(&dir, "trace my.story").output();
-        let output = text(&output.expect("an output").stdout);
+        let output = text(&output.unwrap().stdout);
         assert!(output.contains(expected), "{story}\n{output}");
         let page = dir.join("target/runs/trace/report.html");
-        let page = std::fs::read_to_string(page).expect("a page");
+        let page = std::fs::read_to_string(page).unwrap();
         assert!(page.contains("\"whys\":{\""), "{story}");
     }
 }
@@ -392,7 +395,7 @@ fn the_playground_explains_why_a_node_is_missing_a_value() {
 #[test]
 fn rejects_requests_from_other_sites_or_with_other_methods() {
     let session = Session::start("guards", "");
-    let port = session.address.rsplit(':').next().expect("a port");
+    let port = session.address.rsplit(':').next().unwrap();
     let step = "0 broadcast n1 11\nnodes 5";
     for (first, fields, status) in [
         ("POST /step", format!("Host: {}\r\n", session.address), 200),
@@ -435,7 +438,7 @@ fn a_story_cannot_inject_markup() {
     let dir = empty_dir("markup-file");
     let file = dir.join("markup.story");
     let sentence = "0 say </script><script>alert(1)</script>";
-    std::fs::write(&file, sentence).expect("a file");
+    std::fs::write(&file, sentence).unwrap();
     let session = Session::start("markup", &format!("--story {}", file.display()));
     let page = session.send("GET /", &format!("Host: {}\r\n", session.address), "");
     assert!(page.contains("0 say \\u003c/script>") && !page.contains("<script>alert"));
@@ -469,12 +472,12 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     let dir = empty_dir("own-node");
     let (node, file) = (dir.join("node.sh"), dir.join("begin.story"));
     write_node(&node, 13);
-    std::fs::write(&file, "nodes 3\nlatency 1000\n").expect("a file");
+    std::fs::write(&file, "nodes 3\nlatency 1000\n").unwrap();
     let args = format!("--bin {} --story {}", node.display(), file.display());
     let session = Session::start("own-node-game", &args);
     let begin = "nodes 3\nlatency 1000\n";
     session.wait(|state| state.contains("topology_ok") || state.contains("\"run\":1"));
-    let act = |step: &str, story: &str| session.act("now", step, story).expect("a step").0;
+    let act = |step: &str, story: &str| session.act("now", step, story).unwrap().0;
     let story = act("broadcast n0 11", begin);
     assert_eq!(story, "nodes 3\nlatency 1000\n0 broadcast n0 11\n");
 
@@ -484,12 +487,12 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
             .is_some_and(|each| str_field(each, "src") == "n0" && str_field(each, "dest") == "n2")
     };
     let state = session.wait(|state| state.contains(r#""src":"n0","dest":"n2""#));
-    let state = Json::parse(state.as_bytes()).expect("JSON");
-    let lines = state.get("lines").and_then(Json::as_array).expect("lines");
-    let message = lines.iter().find(is_message).expect("a message");
-    let id = int_field(message, "id").expect("an id");
+    let state = Json::parse(state.as_bytes()).unwrap();
+    let lines = state.get("lines").and_then(Json::as_array).unwrap();
+    let message = lines.iter().find(is_message).unwrap();
+    let id = int_field(message, "id").unwrap();
     let story = act(&format!("lose {id}"), &story);
-    assert!(story.contains("\n0 lose n0 n2\n"), "{story}");
+    story.assert_contains("\n0 lose n0 n2\n");
     let again = session.act("now", &format!("lose {id}"), &story);
     assert!(again.is_err_and(|error| error.contains("already arrived")));
     session.wait(|state| state.contains(r#""event":"values","node":1,"values":[11]"#));
@@ -497,21 +500,21 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     assert!(why.contains("n2") && why.contains("dropped"), "{why}");
     let bin = format!("--bin {}", node.display());
     let (output, status) = session.trace(&format!("{story}expect all\n"), &bin);
-    assert!(output.contains("FAIL: n2 is missing 11\n"), "{output}");
-    assert!(output.contains("The nodes sent 2 messages.\n"), "{output}");
+    output.assert_contains("FAIL: n2 is missing 11\n");
+    output.assert_contains("The nodes sent 2 messages.\n");
     assert_eq!(status, Some(1));
 
     // The playground shows why a node died, then reruns the story with the fixed program.
     let story = act("broadcast n1 13", &story);
     let state = session.wait(|state| !state.contains(r#""failure":"""#));
-    assert!(state.contains("13 is too much"), "{state}");
-    assert!(state.contains(r#"\"message\":13"#), "{state}");
+    state.assert_contains("13 is too much");
+    state.assert_contains(r#"\"message\":13"#);
     write_node(&node, 14);
     session.request_json("POST /story", &story);
     session.wait(|state| state.contains(r#""event":"values","node":0,"values":[11,13]"#));
 
     drop(session);
-    let pids = std::fs::read_to_string(dir.join("pids")).expect("a list");
+    let pids = std::fs::read_to_string(dir.join("pids")).unwrap();
     assert!(pids.lines().count() >= 6, "{pids}");
     pids.lines().for_each(wait_for_exit);
 }
@@ -522,7 +525,7 @@ fn unresponsive_node_command(name: &str, story: &str) -> Command {
     let dir = empty_dir(name);
     let cases = r#"*'"topology"'*) body='"type":"topology_ok"' ;; *) continue ;;"#;
     write_script(&dir.join("node.sh"), &(shell_node(cases) + "\nsleep 5"));
-    std::fs::write(dir.join("my.story"), story).expect("a file");
+    std::fs::write(dir.join("my.story"), story).unwrap();
     testbed(&dir, "play --bin ./node.sh --story my.story")
 }
 
@@ -538,8 +541,8 @@ fn every_request_is_sent_or_rejected_with_a_reason() {
             let step = format!("broadcast n1 {value}");
             session.act("now", &step, &story).err()
         })
-        .expect("an error");
-    assert!(rejected.contains("waiting for n1 to reply"), "{rejected}");
+        .unwrap();
+    rejected.assert_contains("waiting for n1 to reply");
 }
 
 #[test]
@@ -560,9 +563,9 @@ fn ctrl_c_ends_a_session_quietly_even_if_the_nodes_linger() {
     command.stderr(Stdio::piped());
     let mut session = Session::spawn(command);
     session.wait(|state| state.contains(r#""message":11"#));
-    let mut stderr = session.server.stderr.take().expect("a pipe");
+    let mut stderr = session.server.stderr.take().unwrap();
     drop(session);
-    assert_eq!(std::io::read_to_string(&mut stderr).expect("text"), "");
+    assert_eq!(std::io::read_to_string(&mut stderr).unwrap(), "");
 }
 
 #[test]
@@ -572,7 +575,7 @@ fn lose_either_drops_one_message_in_either_direction() {
         let story = format!("nodes 2\nexpect all\n0 lose n0 n1 either\n0 broadcast {node} 11\n");
         let (output, _) = session.trace(&story, "--bin flood");
         let verdict = format!("FAIL: {missing} is missing 11\n");
-        assert!(output.contains(&verdict), "{output}");
+        output.assert_contains(&verdict);
         let (output, status) = session.trace(&story, "");
         assert_eq!(status, Some(0), "{output}");
     }
@@ -587,15 +590,15 @@ fn every_example_is_a_valid_story_for_its_workload() {
         let args = format!("--bin {} -w {workload}", node.display());
         let session = Session::start("examples", &args);
         let page = session.send("GET /", &format!("Host: {}\r\n", session.address), "");
-        let (_, data) = page.split_once("application/json\">").expect("data");
-        let (data, _) = data.split_once("</script>").expect("an end");
-        let data = Json::parse(data.as_bytes()).expect("JSON");
+        let (_, data) = page.split_once("application/json\">").unwrap();
+        let (data, _) = data.split_once("</script>").unwrap();
+        let data = Json::parse(data.as_bytes()).unwrap();
         let examples = data.get("examples").and_then(Json::as_array);
         assert!(examples.is_some_and(|all| all.len() >= 3), "{workload}");
         for example in examples.unwrap_or_default() {
             let story = example.as_array().and_then(|pair| pair[1].as_str());
-            let response = parser.request_json("POST /story", story.expect("a story"));
-            let parsed = response.get("parsed").expect("a valid story");
+            let response = parser.request_json("POST /story", story.unwrap());
+            let parsed = response.get("parsed").unwrap();
             assert_eq!(str_field(parsed, "workload"), workload);
             assert_ne!(str_field(parsed, "about"), "", "{example}");
         }

@@ -8,13 +8,16 @@ use std::time::{Duration, UNIX_EPOCH};
 
 #[path = "support/processes.rs"]
 mod processes;
+#[path = "support/text.rs"]
+mod text;
 use processes::{empty_dir, text, write_program};
+use text::Text;
 
 const PROGRAMS: &str = "--bin hubcast --bin flood --bin testbed";
 
 fn root() -> PathBuf {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    root.canonicalize().expect("the sources")
+    root.canonicalize().unwrap()
 }
 
 /// Creates a `PATH` directory with every tool the script needs except cargo.
@@ -26,7 +29,7 @@ fn make_tools_dir(name: &str) -> PathBuf {
             .into_iter()
             .find(|path| path.exists())
             .expect(tool);
-        symlink(found, tools.join(tool)).expect("a link");
+        symlink(found, tools.join(tool)).unwrap();
     }
     tools
 }
@@ -51,7 +54,7 @@ fn command_with_cargo(name: &str, script: &Path, args: &[&str], stub: &str) -> C
 }
 
 fn run(mut command: Command) -> Output {
-    command.output().expect("sh runs")
+    command.output().unwrap()
 }
 
 /// Whether the stub printed anything. Its lines start with a path.
@@ -79,9 +82,9 @@ fn run_sh_starts_the_testbed_through_cargo() {
 #[test]
 fn run_sh_finds_its_sources_through_two_symbolic_links() {
     let links = empty_dir("links");
-    std::fs::create_dir(links.join("a folder")).expect("a directory");
-    symlink(root().join("run.sh"), links.join("a folder/absolute")).expect("a link");
-    symlink("a folder/absolute", links.join("relative")).expect("a link");
+    std::fs::create_dir(links.join("a folder")).unwrap();
+    symlink(root().join("run.sh"), links.join("a folder/absolute")).unwrap();
+    symlink("a folder/absolute", links.join("relative")).unwrap();
     let output = run(command("linked", &links.join("relative"), &["trace"]));
     assert_eq!(
         text(&output.stdout),
@@ -95,12 +98,12 @@ fn run_sh_finds_its_sources_through_two_symbolic_links() {
 fn run_sh_ignores_cdpath() {
     let elsewhere = empty_dir("cdpath");
     let root = root();
-    let name = root.file_name().expect("a name");
-    std::fs::create_dir(elsewhere.join(name)).expect("a directory");
+    let name = root.file_name().unwrap();
+    std::fs::create_dir(elsewhere.join(name)).unwrap();
     let script = Path::new(name).join("run.sh");
     let mut command = command("cdpath", &script, &["trace"]);
     command
-        .current_dir(root.parent().expect("a parent"))
+        .current_dir(root.parent().unwrap())
         .env("CDPATH", elsewhere);
     assert_eq!(text(&run(command).stdout), calls_for_trace());
 }
@@ -339,15 +342,12 @@ fn a_real_run_that_fails_unoptimised_is_repeated_optimised() {
     );
     for args in [aborts, loses] {
         let first = output("first", args);
-        assert!(
-            first.ends_with(&format!("again: release {args}\n")),
-            "{first}"
-        );
-        assert!(!first.contains("FAIL"), "{first}");
+        first.assert_ends_with(&format!("again: release {args}\n"));
+        first.assert_lacks("FAIL");
         assert!(output("release", args).contains("FAIL"), "{args}");
     }
     // Virtual time does not depend on the build's speed.
-    assert!(output("first", &format!("{loses} --virtual")).contains("FAIL"));
+    output("first", &format!("{loses} --virtual")).assert_contains("FAIL");
 }
 
 #[test]
@@ -355,7 +355,7 @@ fn test_commands_go_straight_to_cargo() {
     let tree = Tree::new("tests");
     assert_eq!(tree.calls("test --lib"), ["test --profile quick --lib"]);
     assert_eq!(tree.calls("test --profile dev"), ["test --profile dev"]);
-    assert!(tree.calls("mutants")[0].contains("test --quiet --target-dir target --test mutants"));
+    tree.calls("mutants")[0].assert_contains("test --quiet --target-dir target --test mutants");
 }
 
 #[test]
@@ -363,11 +363,8 @@ fn test_long_skips_only_tests_that_have_their_own_command() {
     let output = run(command("long", &root().join("run.sh"), &["test-long"]));
     let stdout = text(&output.stdout);
     let mut parts = stdout.trim_end().split(" --skip ");
-    let call = parts.next().expect("a call of cargo");
-    assert!(
-        call.ends_with(" --tests --no-fail-fast -- --ignored"),
-        "{call}"
-    );
+    let call = parts.next().unwrap();
+    call.assert_ends_with(" --tests --no-fail-fast -- --ignored");
     let sources = [
         include_str!("mutants/main.rs"),
         include_str!("ablation/main.rs"),
@@ -418,7 +415,7 @@ fn command_help_needs_no_build_and_names_the_script_as_typed() {
         assert!(!has_called_cargo(&stdout), "{args:?}: {stdout}");
     }
     let list = text(&run(command("as-called", &script, &[])).stdout);
-    assert!(list.contains(&format!("Usage: {} <command>", script.display())));
+    list.assert_contains(&format!("Usage: {} <command>", script.display()));
 }
 
 #[test]

@@ -5,24 +5,25 @@ use std::process::Command;
 
 #[path = "support/processes.rs"]
 mod processes;
+#[path = "support/text.rs"]
+mod text;
 use processes::{empty_dir, hubcast, init, run_with_input, testbed, text};
+use text::Text;
 
 const STORY: &str = "nodes 3\nwarm\n0 broadcast n1 11\n5 say Hé, all\n";
 
 /// Runs `testbed trace` on a file with these bytes, and returns stdout and stderr.
 fn trace(name: &str, story: &[u8]) -> [String; 2] {
     let dir = empty_dir(name);
-    std::fs::write(dir.join("my.story"), story).expect("a file");
-    let output = testbed(&dir, "trace my.story")
-        .output()
-        .expect("the testbed starts");
+    std::fs::write(dir.join("my.story"), story).unwrap();
+    let output = testbed(&dir, "trace my.story").output().unwrap();
     [output.stdout, output.stderr].map(|bytes| text(&bytes))
 }
 
 #[test]
 fn a_story_is_read_in_any_common_encoding() {
     let [expected, _] = trace("plain", STORY.as_bytes());
-    assert!(expected.contains("Hé, all"), "{expected}");
+    expected.assert_contains("Hé, all");
     let utf16 = format!("\u{feff}{STORY}").replace('\n', "\r\n");
     let utf16 = utf16.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for (variant, bytes) in [
@@ -101,7 +102,7 @@ fn a_node_explains_why_it_cannot_parse_a_line() {
         assert!(replies.is_empty(), "{replies}");
         let lines = log.lines().filter(|line| line.contains("event=refused"));
         for line in lines.clone() {
-            assert!(line.contains(cause), "{line}");
+            line.assert_contains(cause);
         }
         assert!(lines.count() > 0, "{cause}: {log}");
     }
@@ -127,9 +128,9 @@ fn git_for_windows_preserves_line_endings_in_run_sh() {
         ]);
         git.args(args).current_dir(&dir).output()
     };
-    git(&["init", "--quiet", "."]).expect("git starts");
+    git(&["init", "--quiet", "."]).expect("git should be installed");
     for name in [".gitattributes", "run.sh"] {
-        std::fs::copy(root.join(name), dir.join(name)).expect("a copy");
+        std::fs::copy(root.join(name), dir.join(name)).unwrap();
     }
     for args in [
         &["add", "."][..],
@@ -137,9 +138,9 @@ fn git_for_windows_preserves_line_endings_in_run_sh() {
         &["rm", "--quiet", "run.sh"],
         &["checkout", "--quiet", "HEAD", "--", "run.sh"],
     ] {
-        let output = git(args).expect("git starts");
+        let output = git(args).expect("git should be installed");
         assert!(output.status.success(), "{args:?}: {output:?}");
     }
-    let script = std::fs::read(dir.join("run.sh")).expect("the script");
+    let script = std::fs::read(dir.join("run.sh")).unwrap();
     assert!(!script.contains(&b'\r'));
 }

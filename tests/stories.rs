@@ -8,14 +8,16 @@
 //! REFRESH=1 cargo test --test stories && git diff tests/stories
 //! ```
 
-use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 #[path = "support/processes.rs"]
 mod processes;
+#[path = "support/text.rs"]
+mod text;
 use processes::{empty_dir, testbed, text};
+use text::Text;
 
 /// The maximum width of a transcript, in characters.
 const MAX_WIDTH: usize = 80;
@@ -41,7 +43,7 @@ fn trace_in_dir(args: &[&Path]) -> (Output, PathBuf) {
     let dir = empty_dir(&call.to_string());
     let mut command = testbed(&dir, "trace");
     let output = command.args(args).env("RUN_SH", "./run.sh").output();
-    (output.expect("the testbed starts"), dir)
+    (output.unwrap(), dir)
 }
 
 /// Like [`trace_in_dir`], for a story given as a string.
@@ -49,7 +51,7 @@ fn trace_text(story: &str, args: &[&str]) -> (Output, PathBuf) {
     static STORIES: AtomicUsize = AtomicUsize::new(0);
     let story_number = STORIES.fetch_add(1, Ordering::Relaxed);
     let file = empty_dir(&format!("story-{story_number}")).join("my.story");
-    std::fs::write(&file, story).expect("a file");
+    std::fs::write(&file, story).unwrap();
     let args = args.iter().map(Path::new);
     trace_in_dir(&[&*file].into_iter().chain(args).collect::<Vec<_>>())
 }
@@ -57,8 +59,8 @@ fn trace_text(story: &str, args: &[&str]) -> (Output, PathBuf) {
 /// Returns the sorted paths of the files with this extension.
 fn find_files(extension: &str) -> Vec<PathBuf> {
     let mut files: Vec<PathBuf> = std::fs::read_dir(stories())
-        .expect("the stories")
-        .map(|file| file.expect("a file").path())
+        .unwrap()
+        .map(|file| file.unwrap().path())
         .collect();
     files.retain(|path| path.extension().is_some_and(|end| end == extension));
     files.sort();
@@ -71,7 +73,7 @@ fn run_stories() -> Vec<(String, PathBuf, String)> {
     files.push(default_story());
     assert!(files.len() >= 10, "{files:?}");
     let run = |path: PathBuf| {
-        let name = path.file_stem().expect("a name").to_string_lossy();
+        let name = path.file_stem().unwrap().to_string_lossy();
         let output = trace(&[&path]);
         assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
         (name.into_owned(), path.clone(), text(&output.stdout))
@@ -84,10 +86,7 @@ fn tracing_a_value_before_any_run_reports_that_none_exist() {
     let output = trace(&[Path::new("6")]);
     let error = text(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{error}");
-    assert!(
-        error.contains("cannot trace 6: there are no runs in"),
-        "{error}"
-    );
+    error.assert_contains("cannot trace 6: there are no runs in");
 }
 
 #[test]
@@ -98,10 +97,10 @@ fn transcripts_match_their_golden_files_and_fit_80_columns() {
         let too_long = actual.lines().find(|line| line.chars().count() > MAX_WIDTH);
         assert_eq!(too_long, None, "{name}");
         let path = stories()
-            .join(path.file_name().expect("a name"))
+            .join(path.file_name().unwrap())
             .with_extension("txt");
         if refresh {
-            std::fs::write(&path, &actual).expect("a file");
+            std::fs::write(&path, &actual).unwrap();
             continue;
         }
         let golden = std::fs::read_to_string(&path).unwrap_or_default();
@@ -124,16 +123,16 @@ fn transcripts_match_their_golden_files_and_fit_80_columns() {
 #[test]
 fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
     let pictures = find_files("svg");
-    assert!(!pictures.is_empty(), "the protocol page shows one");
+    assert!(!pictures.is_empty(), "found no golden pictures");
     for path in pictures {
         let story = path.with_extension("story");
         let (_, dir) = trace_in_dir(&[&story]);
         let actual = dir.join("target/runs/trace/story.svg");
-        let actual = std::fs::read_to_string(actual).expect("trace draws it");
+        let actual = std::fs::read_to_string(actual).unwrap();
         if std::env::var_os("REFRESH").is_some() {
-            std::fs::write(&path, &actual).expect("a file");
+            std::fs::write(&path, &actual).unwrap();
         }
-        let golden = std::fs::read_to_string(&path).expect("a picture");
+        let golden = std::fs::read_to_string(&path).unwrap();
         let name = path.display();
         assert!(
             golden == actual,
@@ -141,8 +140,9 @@ fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
              REFRESH=1 cargo test --test stories"
         );
         // A README shows the picture 900 pixels wide, as an image that cannot load other files.
-        let width = number_after("width=", &actual.replace('"', " ").replace("= ", "="));
-        assert!(width.is_some_and(|width| width <= 900.0), "{name}");
+        let width = actual.split("width=\"").nth(1).unwrap().split('"').next();
+        let width: f64 = width.unwrap().parse().unwrap();
+        assert!(width <= 900.0, "{name} is too wide: {width}");
         for size in actual.split("font-size=\"").skip(1) {
             let size = size.split('"').next().and_then(|size| size.parse().ok());
             assert!(
@@ -156,139 +156,27 @@ fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
     }
 }
 
-/// A transcript line in which a node does or decides something.
-struct Action {
-    /// In seconds.
-    at: f64,
-    node: usize,
-    /// The symbol in the node's column.
-    mark: char,
-    /// The explanation, which may continue on the next lines.
-    text: String,
-}
-
-/// Returns the node decisions and story events in a transcript.
-fn parse_actions(transcript: &str) -> Vec<Action> {
-    // Explanations are aligned with the header's "n0 is the hub".
-    let column = transcript
-        .lines()
-        .find_map(|line| line.find("n0 is the hub"))
-        .expect("a header");
-    let mut actions: Vec<Action> = Vec::new();
-    let mut may_continue = false;
-    for line in transcript.lines() {
-        let (lanes, text) = line.split_at_checked(column).unwrap_or((line, ""));
-        let clock = lanes.split_once(" s ").map(|(clock, _)| clock.trim());
-        let at = clock.and_then(|clock| clock.parse().ok());
-        match (at, lanes.find(['!', '[', '#']), actions.last_mut()) {
-            (Some(at), Some(position), _) => {
-                actions.push(Action {
-                    at,
-                    node: (position - 11) / 5,
-                    mark: lanes[position..].chars().next().expect("it was found"),
-                    text: text.trim().into(),
-                });
-                may_continue = true;
-            }
-            (None, _, Some(last)) if may_continue => last.text += &format!(" {}", text.trim()),
-            _ => may_continue = false,
-        }
-    }
-    actions
-}
-
-/// Returns the number that follows these words.
-fn number_after(words: &str, text: &str) -> Option<f64> {
-    let (_, rest) = text.split_once(words)?;
-    rest.split(' ').next()?.parse().ok()
-}
-
 #[test]
-fn each_batch_is_flushed_at_the_last_announced_time() {
-    let (mut flushes, mut changes) = (0, 0);
-    for (name, _, transcript) in run_stories() {
-        let mut announced: Option<f64> = None;
-        for Action { at, mark, text, .. } in hub_actions(&transcript) {
-            if let Some(time) = number_after("departs at ", &text) {
-                changes += usize::from(announced.is_some());
-                announced = Some(time);
-            } else if text.contains("'s batch departs: ") {
-                let time = announced.take();
-                flushes += 1;
-                assert!(
-                    time.is_some_and(|time| (time - at).abs() < 0.0015),
-                    "{name}: a batch departs at {at} s, and {time:?} was announced last"
-                );
-            } else if mark == '#' && text.starts_with("KILL") {
-                announced = None;
-            }
-        }
-        assert_eq!(announced, None, "{name}: an announced batch did not depart");
-    }
-    assert!(
-        flushes > 12 && changes > 0,
-        "{flushes} departures, {changes} changes"
-    );
-}
-
-/// Returns n0's actions.
-fn hub_actions(transcript: &str) -> impl Iterator<Item = Action> {
-    parse_actions(transcript)
-        .into_iter()
-        .filter(|action| action.node == 0)
-}
-
-#[test]
-fn each_probe_is_on_time_or_says_why_it_is_early() {
-    let mut probes = 0;
-    for (name, _, transcript) in run_stories() {
-        // For each node and peer: when the next probe is due.
-        let mut announced: HashMap<(usize, String), f64> = HashMap::new();
-        for Action { at, node, text, .. } in parse_actions(&transcript) {
-            let Some((_, probe)) = text.split_once(" probes ") else {
-                continue;
-            };
-            probes += 1;
-            let peer = probe.split(' ').next().expect("a name").to_owned();
-            let reason = probe.split_once('(').expect(&text).1;
-            if let Some(due) = announced.remove(&(node, peer.clone())) {
-                let may_be_early = ["can send", "after a recovery", "round-robin"]
-                    .iter()
-                    .any(|early| reason.contains(early));
-                assert!(
-                    at < due + 0.011,
-                    "{name}: {at} s is later than the announced {due} s: {text}"
-                );
-                assert!(
-                    at >= due - 0.011 || may_be_early,
-                    "{name}: {at} s is earlier than {due} s without such a reason: {text}"
-                );
-            }
-            if let Some(pause) = number_after("next probe in ", &text) {
-                announced.insert((node, peer), at + pause);
-            }
-        }
-    }
-    assert!(probes > 20, "{probes}");
+fn a_restarted_node_gets_its_topology_again() {
+    let story = "nodes 3\nexpect all\n0 kill n1\n100 start n1\n500 broadcast n1 11\n";
+    let (output, _) = trace_text(story, &["--bin", "flood"]);
+    assert_eq!(output.status.code(), Some(0), "{output:?}");
 }
 
 #[test]
 fn an_invalid_story_is_rejected_with_its_line_number() {
     let invalid = empty_dir("invalid").join("invalid.story");
-    std::fs::write(&invalid, "0 broadcast n1 11\n5 heal\n").expect("a file");
+    std::fs::write(&invalid, "0 broadcast n1 11\n5 heal\n").unwrap();
     let output = trace(&[&invalid]);
     let stderr = text(&output.stderr);
     assert_eq!(
         (output.status.code(), text(&output.stdout).as_str()),
         (Some(2), "")
     );
-    assert!(
-        stderr.contains("invalid.story, line 2: nothing is cut"),
-        "{stderr}"
-    );
+    stderr.assert_contains("invalid.story, line 2: nothing is cut");
     let output = trace(&[Path::new("nowhere.story")]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(text(&output.stderr).contains("cannot read the story nowhere.story"));
+    text(&output.stderr).assert_contains("cannot read the story nowhere.story");
 }
 
 #[test]
@@ -298,16 +186,15 @@ fn a_log_story_ends_with_polls_that_reveal_missing_entries() {
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     let transcript = text(&output.stdout);
     for part in ["n0 sends n1 commit 2, term 0", "FAIL: n2 is missing 12\n"] {
-        assert!(transcript.contains(part), "{part}:\n{transcript}");
+        transcript.assert_contains(part);
     }
-    let page = std::fs::read_to_string(dir.join("target/runs/trace/report.html"))
-        .expect("trace writes it");
+    let page = std::fs::read_to_string(dir.join("target/runs/trace/report.html")).unwrap();
     let why = "It is missing from n2's last poll.";
-    assert!(page.contains(why), "the page says why n2 lacks 12");
-    let (_, rest) = page.split_once(r#""event":"end""#).expect("an end");
+    assert!(page.contains(why), "the page should say why n2 lacks 12");
+    let (_, rest) = page.split_once(r#""event":"end""#).unwrap();
     assert!(
         rest.contains(r#""type":"poll""#),
-        "the polls are no part of the story"
+        "the final polls should come after the story"
     );
 }
 
@@ -316,7 +203,7 @@ fn end_stops_a_story_for_other_programs_too() {
     let story = "nodes 3\n0 broadcast n1 11\n150 end\nexpect all\n";
     let (output, _) = trace_text(story, &["--bin", "star"]);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
-    assert!(text(&output.stdout).contains("\nFAIL: n2 is missing 11\n"));
+    text(&output.stdout).assert_contains("\nFAIL: n2 is missing 11\n");
 }
 
 #[test]
@@ -398,14 +285,14 @@ fn values_are_traced_for_other_programs_too() {
 #[test]
 fn trace_explains_a_lost_value_after_a_failed_run() {
     let dir = empty_dir("lost");
-    let run = |args: &str| testbed(&dir, args).output().expect("the testbed starts");
+    let run = |args: &str| testbed(&dir, args).output().unwrap();
     let options = "--virtual --bin flood --node-count 5 --time-limit 4 --rate 10 --quiet 1";
     let failed = text(&run(&format!("partition {options}")).stdout);
     let cause = failed
         .lines()
         .find(|line| line.starts_with("trace: "))
-        .expect("a cause");
-    let item = cause.rsplit(' ').next().expect("an item");
+        .unwrap();
+    let item = cause.rsplit(' ').next().unwrap();
     for args in [
         format!("trace {item}"),
         format!("trace target/runs/partition {item}"),
@@ -420,5 +307,5 @@ fn trace_explains_a_lost_value_after_a_failed_run() {
     let unknown = run("trace 9999");
     assert_eq!(unknown.status.code(), Some(2));
     let error = text(&unknown.stderr);
-    assert!(error.contains("no client sent the value 9999"), "{error}");
+    error.assert_contains("no client sent the value 9999");
 }

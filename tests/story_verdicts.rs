@@ -4,7 +4,10 @@ use std::path::{Path, PathBuf};
 
 #[path = "support/processes.rs"]
 mod processes;
+#[path = "support/text.rs"]
+mod text;
 use processes::{empty_dir, shell_node, testbed, text, write_script};
+use text::Text;
 
 /// The exit status of `trace`, its output as one line, and its working directory.
 struct TraceResult {
@@ -16,13 +19,13 @@ struct TraceResult {
 impl TraceResult {
     #[track_caller]
     fn assert(&self, status: i32, words: &str) {
-        assert!(self.output.contains(words), "{}", self.output);
+        self.output.assert_contains(words);
         assert_eq!(self.status, Some(status), "{}", self.output);
     }
 
     /// The types of the requests that a shell node received after `init`.
     fn requests(&self, node: &str) -> Vec<String> {
-        let log = std::fs::read_to_string(self.dir.join(node)).expect("the node's log");
+        let log = std::fs::read_to_string(self.dir.join(node)).unwrap();
         let kind = |line: &str| Some(line.split_once(r#""type":""#)?.1.split('"').next()?.into());
         log.lines().filter_map(kind).collect()
     }
@@ -31,13 +34,13 @@ impl TraceResult {
 /// Traces a story on hubcast, or on a shell node with these `case` branches.
 fn trace(name: &str, story: &str, cases: Option<&str>) -> TraceResult {
     let dir = empty_dir(name);
-    std::fs::write(dir.join("my.story"), story).expect("a story");
+    std::fs::write(dir.join("my.story"), story).unwrap();
     let mut command = testbed(&dir, "trace my.story");
     if let Some(cases) = cases {
         write_node(&dir, cases);
         command.args(["--bin", "./node"]);
     }
-    let output = command.output().expect("the testbed starts");
+    let output = command.output().unwrap();
     let printed = text(&output.stdout) + &text(&output.stderr);
     TraceResult {
         status: output.status.code(),
@@ -206,25 +209,25 @@ fn hubcast_passes_without_warnings_when_the_faults_take_effect() {
     ] {
         let traced = trace("sound", &format!("expect all\n{story}"), None);
         traced.assert(0, "PASS");
-        assert!(!traced.output.contains("warning"), "{}", traced.output);
+        traced.output.assert_lacks("warning");
     }
 }
 
 #[test]
 fn the_run_uses_the_seed_from_the_story() {
     let traced = trace("seed", "seed 77\n0 add n1 1", None);
-    let page = traced.output.rsplit("report: ").next().expect("a page");
+    let page = traced.output.rsplit("report: ").next().unwrap();
     let results = traced.dir.join(page).with_file_name("results.json");
-    let results = std::fs::read_to_string(results).expect("the results");
-    assert!(results.contains(r#""seed":77"#), "{results}");
+    let results = std::fs::read_to_string(results).unwrap();
+    results.assert_contains(r#""seed":77"#);
 }
 
 #[test]
 fn a_story_with_25_nodes_fits_in_80_columns() {
     let dir = empty_dir("wide");
-    std::fs::write(dir.join("my.story"), "nodes 25\n0 broadcast n24 11").expect("a story");
+    std::fs::write(dir.join("my.story"), "nodes 25\n0 broadcast n24 11").unwrap();
     let output = testbed(&dir, "trace my.story").output();
-    let printed = text(&output.expect("the testbed starts").stdout);
-    assert!(printed.contains("all nodes have 11"), "{printed}");
+    let printed = text(&output.unwrap().stdout);
+    printed.assert_contains("all nodes have 11");
     assert!(printed.lines().all(|line| line.len() <= 80), "{printed}");
 }

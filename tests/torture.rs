@@ -2,6 +2,8 @@
 
 #[path = "support/processes.rs"]
 mod processes;
+#[path = "support/text.rs"]
+mod text;
 
 use std::fs;
 use std::path::Path;
@@ -9,6 +11,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use processes::{empty_dir, shell_node, testbed, text, write_script};
+use text::Text;
 
 /// Runs the testbed in `dir`, checks its exit status, and returns stdout followed by stderr.
 fn run(status: i32, dir: &Path, args: &str) -> String {
@@ -43,7 +46,7 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
     ] {
         assert!(
             verbose.contains(part) && !output.contains(part),
-            "{part} in {verbose}"
+            "only --verbose should show {part}: {verbose}"
         );
     }
     assert!(
@@ -52,8 +55,8 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
             .all(|line| line.chars().count() <= 80 || line.contains(" --bin "))
     );
     let trace = "trace target/runs/torture/broadcast/away.story --bin flood";
-    assert!(output.contains(trace), "{output}");
-    assert!(run(1, &dir, trace).contains("\nFAIL: "));
+    output.assert_contains(trace);
+    run(1, &dir, trace).assert_contains("\nFAIL: ");
 }
 
 #[test]
@@ -95,10 +98,7 @@ fn a_correct_but_delayed_node_is_reported_as_late() {
     let sends_hello = r#"echo '{"src":"n1","dest":"n0","body":{"type":"hello"}}'"#;
     let hides_for_30_s = "[ $(($(date +%s) - born)) -ge 30 ] || from=99";
     let verdict = torture_log("late", sends_hello, hides_for_30_s);
-    assert!(
-        verdict.starts_with("LATE: in 'one' (no fault), "),
-        "{verdict}"
-    );
+    verdict.assert_starts_with("LATE: in 'one' (no fault), ");
 }
 
 #[test]
@@ -111,10 +111,7 @@ fn timeouts_too_short_for_the_latency_are_reported_as_slow() {
         done
         [ $(($(date +%s) - began)) -lt 2 ] || body='"type":"error","code":0'"#;
     let verdict = torture_log("slow", short_timeout, ":");
-    assert!(
-        verdict.starts_with("SLOW: in 'one' (no fault), "),
-        "{verdict}"
-    );
+    verdict.assert_starts_with("SLOW: in 'one' (no fault), ");
 }
 
 #[test]
@@ -132,9 +129,9 @@ fn a_crash_fails_the_simplest_story_and_prints_quoted_commands() {
         verdict(&stdout).starts_with("FAIL: in 'one' (no fault), n1 aborted"),
         "{stdout}"
     );
-    assert!(stdout.contains("oops"), "{stdout}");
-    assert!(stdout.contains("failed (aborted by a node)\n"), "{stdout}");
-    assert!(stdout.contains("one.story --bin './my node'\n"), "{stdout}");
+    stdout.assert_contains("oops");
+    stdout.assert_contains("failed (aborted by a node)\n");
+    stdout.assert_contains("one.story --bin './my node'\n");
 }
 
 #[test]
@@ -177,7 +174,7 @@ fn a_node_that_never_replies_to_init_is_inconclusive() {
     let dir = empty_dir("mute");
     write_script(&dir.join("node"), "exec sleep 100");
     let output = run(1, &dir, "torture -w kafka --bin ./node");
-    assert!(output.contains("did not reply to init"), "{output}");
+    output.assert_contains("did not reply to init");
     assert!(verdict(&output).starts_with("INCONCLUSIVE: "), "{output}");
 }
 
@@ -222,6 +219,6 @@ fn ctrl_c_leaves_no_processes_behind() {
     assert!(kill.unwrap().success());
     let output = child.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(1));
-    assert!(text(&output.stderr).contains("interrupted by signal 2"));
+    text(&output.stderr).assert_contains("interrupted by signal 2");
     nodes().lines().for_each(processes::wait_for_exit);
 }

@@ -238,6 +238,7 @@ pub fn parse_integer(option: &str, value: &str, min: u64, max: u64) -> Result<u6
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
 
     fn parse_line(line: &str) -> Result<Command, UsageError> {
         let args: Vec<String> = line.split_whitespace().map(String::from).collect();
@@ -280,14 +281,14 @@ mod tests {
             usage_error("--hubs"),
             "--hubs needs a value; see `hubcast help node`"
         );
-        assert!(usage_error("--data-dir=").contains("needs a value, but got an empty string"));
-        assert!(usage_error("--data-dir=~/journals").contains("use $HOME"));
-        assert!(usage_error("--data-dir --log debug").contains("but is followed by --log"));
-        assert!(usage_error("--hubs 0").contains("from 1 to 100000, not '0'"));
-        assert!(usage_error("--within-ms -1").contains("from 0 to 3600000, not '-1'"));
-        assert!(usage_error("--within-ms 1.5").contains("not '1.5'"));
-        assert!(usage_error("--within-ms 3600001").contains("not '3600001'"));
-        assert!(usage_error("--workload sing").contains("not 'sing'"));
-        assert!(usage_error("--log loud").contains("one of error, warn, info, debug, not 'loud'"));
+        usage_error("--data-dir=").assert_contains("needs a value, but got an empty string");
+        usage_error("--data-dir=~/journals").assert_contains("use $HOME");
+        usage_error("--data-dir --log debug").assert_contains("but is followed by --log");
+        usage_error("--hubs 0").assert_contains("from 1 to 100000, not '0'");
+        usage_error("--within-ms -1").assert_contains("from 0 to 3600000, not '-1'");
+        usage_error("--within-ms 1.5").assert_contains("not '1.5'");
+        usage_error("--within-ms 3600001").assert_contains("not '3600001'");
+        usage_error("--workload sing").assert_contains("not 'sing'");
+        usage_error("--log loud").assert_contains("one of error, warn, info, debug, not 'loud'");
     }
 }

@@ -291,6 +291,7 @@ impl Events {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
 
     #[test]
     fn events_are_formatted_as_one_line_of_logfmt() {
@@ -310,7 +311,7 @@ mod tests {
         );
         let long = rejected(&"é".repeat(1000));
         assert!(long.ends_with("éé...") && long.chars().count() < 250);
-        assert!(rejected("").ends_with(r#" line="""#));
+        rejected("").assert_ends_with(r#" line="""#);
     }
 
     #[test]

@@ -105,7 +105,7 @@ pub fn check_all_states<M: Model>(model: &M, initial: M::State) -> usize {
             threads
                 .into_iter()
                 .map(|thread| thread.join())
-                .map(|part| part.expect("no panic"))
+                .map(|part| part.unwrap())
                 .collect()
         });
         frontier.clear();

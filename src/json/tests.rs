@@ -50,8 +50,16 @@ fn i64_is_exact_and_other_numbers_keep_their_text() {
         "0e-400",
     ] {
         assert_eq!(value(text), Json::Number(text.into()));
-        assert_eq!(value(text).as_int(), None, "{text} is not an integer");
-        assert_eq!(value(text).to_string(), text, "the text is unchanged");
+        assert_eq!(
+            value(text).as_int(),
+            None,
+            "{text} should not count as an integer"
+        );
+        assert_eq!(
+            value(text).to_string(),
+            text,
+            "the text should be unchanged"
+        );
     }
 }
 
@@ -110,7 +118,7 @@ fn invalid_utf8_is_rejected_at_the_first_bad_byte() {
     assert_eq!((error.at, error.expected), (3, "UTF-8"));
     assert!(
         Json::parse(b"\xef\xbb\xbf1").is_err(),
-        "a byte order mark is not white space"
+        "a byte order mark should be rejected"
     );
 }
 
@@ -137,7 +145,7 @@ fn arrays_may_be_nested_up_to_the_limit() {
     assert_eq!(rejection(&nested(MAX_DEPTH + 1)).0, MAX_DEPTH);
     assert!(
         parse(&"[".repeat(1_000_000)).is_err(),
-        "the stack does not overflow"
+        "deep nesting should be an error"
     );
     assert!(parse(&"{\"a\":".repeat(1_000_000)).is_err());
 }

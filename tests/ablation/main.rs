@@ -64,11 +64,7 @@ impl Group {
             let seed = seed.to_string();
             args.splice(1..1, ["--virtual", "--seed", &seed]);
             let mut command = Command::new(testbed);
-            command
-                .args(args)
-                .current_dir(&copy.dir)
-                .output()
-                .expect("the testbed runs");
+            command.args(args).current_dir(&copy.dir).output().unwrap();
             let text = std::fs::read(&results).unwrap_or_default();
             let json = Json::parse(&text).unwrap_or(Json::Null);
             is_invalid |= json.get("valid") != Some(&Json::Bool(true));
@@ -117,7 +113,7 @@ fn measure_the_runs_without_each_mechanism() {
             })
             .into_iter()
             .map(|worker| worker.join());
-        rows.flat_map(|rows| rows.expect("a worker")).collect()
+        rows.flat_map(|rows| rows.unwrap()).collect()
     });
     rows.sort_by_key(|(index, _)| *index);
     let rows: Vec<Row> = rows.into_iter().map(|(_, row)| row).collect();

@@ -246,7 +246,10 @@ fn every_truncation_of_valid_json_is_rejected() {
     let text = br#"{"a":[1,-2.5e3,"x\u00e9\ud83d\ude00\n"],"b":{"c":null,"d":[true,false]}}"#;
     assert!(Json::parse(text).is_ok());
     for end in 0..text.len() {
-        assert!(Json::parse(&text[..end]).is_err(), "its first {end} bytes");
+        assert!(
+            Json::parse(&text[..end]).is_err(),
+            "a prefix of {end} bytes should be rejected"
+        );
     }
 }
 

@@ -38,7 +38,7 @@ fn no_command_ends_in_a_comment() {
             }
         }
     }
-    assert!(commands > 60, "only {commands} commands");
+    assert!(commands > 60, "found only {commands} commands in the pages");
     let files = ["README.md", "run.sh"].map(String::from);
     let paths = find_files("src").into_iter().chain(files);
     for path in paths.filter(|path| !path.ends_with(".png")) {

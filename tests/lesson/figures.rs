@@ -17,10 +17,10 @@ pub fn find_figures(text: &str) -> Vec<Figure<'_>> {
         if rest.starts_with(' ') {
             continue;
         }
-        let (marker, _) = rest.split_once("-->").expect("the end of a mark");
+        let (marker, _) = rest.split_once("-->").expect("a marker should be closed");
         let before = &text[..marker_start];
         let last_digit = before.rfind(|c: char| c.is_ascii_digit());
-        let end = last_digit.expect("a figure before its mark") + 1;
+        let end = last_digit.expect("a marker should follow a figure") + 1;
         let is_number_char = |c: char| c.is_ascii_digit() || c == '.';
         let start = text[..end]
             .rfind(|c| !is_number_char(c))
@@ -44,7 +44,10 @@ pub struct Mismatch {
 /// Checks a figure against `printed`, the output of all the page's commands.
 pub fn check_figure(figure: &Figure<'_>, printed: &str) -> Option<Mismatch> {
     let Some(formula) = figure.marker.strip_prefix('=') else {
-        assert_eq!(figure.marker, "out", "a mark is out or a formula");
+        assert_eq!(
+            figure.marker, "out",
+            "a marker should be \"out\" or a formula"
+        );
         return (!has_number(printed, figure.number)).then(|| Mismatch {
             reason: "is not printed".into(),
             correct_number: None,
@@ -127,7 +130,7 @@ impl Formula<'_> {
     fn factor(&mut self) -> Result<f64, String> {
         if self.skip('(') {
             let sum = self.sum()?;
-            assert!(self.skip(')'), "no ')' before '{}'", self.rest);
+            assert!(self.skip(')'), "expected ')' before '{}'", self.rest);
             return Ok(sum);
         }
         let must_be_printed = self.skip('{');
@@ -136,7 +139,7 @@ impl Formula<'_> {
         let (number, rest) = self.rest.split_at(end.unwrap_or(self.rest.len()));
         self.rest = rest;
         if must_be_printed {
-            assert!(self.skip('}'), "no '}}' before '{}'", self.rest);
+            assert!(self.skip('}'), "expected '}}' before '{}'", self.rest);
             if !has_number(self.printed, number) {
                 return Err(format!("needs {number}, which is not printed"));
             }

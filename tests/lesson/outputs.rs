@@ -77,7 +77,7 @@ pub fn run(command: &str) -> Vec<String> {
         .current_dir(root())
         .env("NO_COLOR", "1")
         .output()
-        .expect("a shell");
+        .unwrap();
     let printed = [output.stdout, output.stderr].concat();
     let printed = String::from_utf8_lossy(&printed);
     printed
@@ -162,6 +162,9 @@ fn documented_outputs_and_figures_match_the_commands() {
         "{} outputs compared, {} lines, {} figures in sentences, {} differences",
         all.examples, all.lines, all.figures, all.differences
     );
-    assert!(all.examples > 0 && all.figures > 0, "the pages are empty");
+    assert!(
+        all.examples > 0 && all.figures > 0,
+        "found no examples or no figures in the pages"
+    );
     assert_eq!(all.differences, 0, "the pages differ from the outputs");
 }

@@ -72,8 +72,8 @@ pub fn resolve(page: &str, target: &str) -> String {
 /// Lists the files in a directory, recursively.
 pub fn find_files(dir: &str) -> Vec<String> {
     std::fs::read_dir(root().join(dir))
-        .expect("a directory")
-        .map(|entry| entry.expect("an entry").file_name())
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name())
         .map(|name| format!("{dir}/{}", name.to_string_lossy()))
         .flat_map(|path| {
             if root().join(&path).is_dir() {
@@ -125,7 +125,7 @@ pub fn code_blocks(text: &str) -> Vec<CodeBlock<'_>> {
                 line_above = "";
             }
         } else if is_in_code {
-            blocks.last_mut().expect("an open block").lines.push(line);
+            blocks.last_mut().unwrap().lines.push(line);
         } else if !line.is_empty() {
             line_above = line;
         }

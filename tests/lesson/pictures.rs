@@ -20,11 +20,14 @@ fn the_animation_matches_its_runs() {
     for command in COMMANDS {
         run(&format!("./run.sh {command}"));
     }
-    let drawn = std::fs::read(root().join("target/picture.svg")).expect("a picture");
+    let drawn = std::fs::read(root().join("target/picture.svg")).unwrap();
     let path = root().join(PICTURE);
     if may_refresh() {
-        std::fs::write(&path, &drawn).expect("a directory");
+        std::fs::write(&path, &drawn).unwrap();
     }
-    let is_same = std::fs::read(&path).expect("a picture") == drawn;
-    assert!(is_same, "REFRESH=1 ./run.sh lesson draws {PICTURE} again");
+    let is_same = std::fs::read(&path).unwrap() == drawn;
+    assert!(
+        is_same,
+        "{PICTURE} is out of date; REFRESH=1 ./run.sh lesson redraws it"
+    );
 }

@@ -65,7 +65,7 @@ fn blocks() -> Vec<Block> {
             let location = format!("{page}:{}", block.start);
             assert!(
                 marker.is_some() || !needs_marker,
-                "{location}: no mark above it"
+                "{location}: the code block has no marker above it"
             );
             blocks.extend(marker.map(|marker| Block {
                 page: page.clone(),
@@ -85,7 +85,7 @@ fn each_listing_matches_the_tested_file() {
     let mut differences = Vec::new();
     for block in blocks() {
         let [kind, words @ ..] = &block.marker[..] else {
-            panic!("{}: an empty mark", block.page);
+            panic!("{}: the marker is empty", block.page);
         };
         for word in words {
             files.remove(&format!("{PROGRAMS}/{word}"));
@@ -135,12 +135,12 @@ fn the_contents_list_only_challenges_each_chapter_passes() {
         .skip_while(|line| !line.starts_with('|'))
         .take_while(|line| line.starts_with('|'))
         .map(|row| Vec::from_iter(row.split('|').map(str::trim)));
-    let header = rows.next().expect("a table of contents");
+    let header = rows.next().unwrap();
     let is_solves_column = |title: &&str| title.to_lowercase().contains("solves");
     let column = header
         .iter()
         .position(is_solves_column)
-        .expect("a solves column");
+        .expect("the contents should have a solves column");
     let mut count = 0;
     for row in rows {
         let Ok(number) = row[1].parse::<usize>() else {
@@ -160,12 +160,15 @@ fn the_contents_list_only_challenges_each_chapter_passes() {
             };
             for part in parts {
                 let is_passed = passed.contains(&format!("{id}{part}"));
-                assert!(is_passed, "chapter {number} does not pass {id}{part}");
+                assert!(
+                    is_passed,
+                    "chapter {number} should show challenge {id}{part} passing"
+                );
                 count += 1;
             }
         }
     }
-    assert!(count >= 10, "only {count} challenges in the contents");
+    assert!(count >= 10, "found only {count} challenges in the contents");
 }
 
 /// Returns the path to a runnable program, building it first if it is written in Go.
@@ -179,7 +182,7 @@ fn prepare(program: &str) -> PathBuf {
     let mut go = Command::new("go");
     go.args(["build", "-o"]).args([&built, &path]);
     go.env("GOCACHE", dir.join("go")).env("GOPROXY", "off");
-    let status = go.status().expect("go starts");
+    let status = go.status().expect("go should be installed");
     assert!(status.success(), "{program} does not compile");
     built
 }
@@ -205,7 +208,7 @@ fn search_path() -> &'static OsStr {
         let dirs = dirs
             .map(Path::to_owned)
             .chain(std::env::split_paths(&inherited));
-        std::env::join_paths(dirs).expect("no colon in a path")
+        std::env::join_paths(dirs).unwrap()
     })
 }
 
@@ -240,11 +243,11 @@ impl Run<'_> {
     /// the page.
     fn check(&self, dir: &Path) -> Result<(), String> {
         let _ = std::fs::remove_dir_all(dir);
-        std::fs::create_dir_all(dir).expect("a directory");
+        std::fs::create_dir_all(dir).unwrap();
         let marker = &self.block.marker;
         if marker[0] == "break" {
             let program = root().join(PROGRAMS).join(&marker[2]);
-            std::fs::copy(program, dir.join("node.py")).expect("a program");
+            std::fs::copy(program, dir.join("node.py")).unwrap();
         }
         let mut printed = execute(dir, &self.command);
         if marker[0] == "log" {
@@ -265,17 +268,17 @@ fn find_failures<'a>(dir: &Path, runs: &[&'a Run<'a>], jobs: usize) -> Vec<(&'a 
         for _ in 0..jobs.min(runs.len()) {
             scope.spawn(|| {
                 loop {
-                    let Some((index, run)) = next.lock().expect("no panic").next() else {
+                    let Some((index, run)) = next.lock().unwrap().next() else {
                         return;
                     };
                     if let Err(printed) = run.check(&dir.join(index.to_string())) {
-                        failures.lock().expect("no panic").push((*run, printed));
+                        failures.lock().unwrap().push((*run, printed));
                     }
                 }
             });
         }
     });
-    failures.into_inner().expect("no panic")
+    failures.into_inner().unwrap()
 }
 
 /// Expands a lesson file's name to its path, and leaves other arguments alone.
@@ -328,7 +331,7 @@ fn check_all(name: &str, runs: &[Run<'_>], jobs: usize) {
     println!("{} outputs compared, {count} differ", runs.len());
     assert_eq!(
         count, 0,
-        "REFRESH=1 writes the printed lines into the pages"
+        "the pages differ from the outputs; REFRESH=1 updates them"
     );
 }
 
@@ -351,10 +354,10 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
             _ => continue,
         };
         for program in programs {
-            let (_, actual) = program.rsplit_once('.').expect("an extension");
+            let (_, actual) = program.rsplit_once('.').unwrap();
             assert!(
                 ["py", "js", "go"].contains(&actual),
-                "no test plays {program}"
+                "{program} has an unsupported extension"
             );
             if actual != extension {
                 continue;
@@ -369,7 +372,11 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
             });
         }
     }
-    assert!(runs.len() >= min_runs, "only {} runs", runs.len());
+    assert!(
+        runs.len() >= min_runs,
+        "found only {} runs in the pages",
+        runs.len()
+    );
     check_all(&format!("stories-{extension}"), &runs, JOBS);
 }
 

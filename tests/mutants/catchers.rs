@@ -101,12 +101,7 @@ fn run_tests(
 ) -> TestResult {
     let binary = build(copy, target)?;
     let list = |options: &[&str]| -> Vec<String> {
-        let output = copy
-            .run(&binary)
-            .args(options)
-            .output()
-            .expect("the test binary starts")
-            .stdout;
+        let output = copy.run(&binary).args(options).output().unwrap().stdout;
         let output = String::from_utf8_lossy(&output);
         output
             .lines()
@@ -161,8 +156,8 @@ fn first_failure(
         .env("REDUCED", "1")
         .env_remove("RUST_TEST_NOCAPTURE");
     command.stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut child = command.spawn().expect("the test binary starts");
-    let stdout = BufReader::new(child.stdout.take().expect("a pipe"));
+    let mut child = command.spawn().unwrap();
+    let stdout = BufReader::new(child.stdout.take().unwrap());
     let (sender, lines) = mpsc::channel();
     std::thread::spawn(move || {
         let mut lines = stdout.lines().map_while(Result::ok);
@@ -177,7 +172,7 @@ fn first_failure(
             Ok(_) => {}
             Err(RecvTimeoutError::Timeout) => break Err("the tests hang".to_owned()),
             Err(RecvTimeoutError::Disconnected) => {
-                let has_passed = child.wait().expect("an exit status").success();
+                let has_passed = child.wait().unwrap().success();
                 return Ok((!has_passed).then_some(Catch::Test(target, None)));
             }
         }

@@ -14,7 +14,7 @@ pub struct Example {
 
 pub fn examples() -> Vec<Example> {
     let page = patched::root().join("src/docs/mechanisms.md");
-    let page = std::fs::read_to_string(page).expect("the page of mechanisms");
+    let page = std::fs::read_to_string(page).unwrap();
     page.lines()
         .filter_map(|line| {
             let row = line.strip_prefix("| `./run.sh ")?.strip_suffix(" |")?;
@@ -31,11 +31,11 @@ pub fn examples() -> Vec<Example> {
 /// mutant's name.
 pub fn names_in_lesson() -> Vec<String> {
     let text: String = std::fs::read_dir(patched::root().join("src/lesson"))
-        .expect("a lesson")
-        .map(|file| file.expect("a file").path())
+        .unwrap()
+        .map(|file| file.unwrap().path())
         .filter(|path| path.is_file())
         .chain([patched::root().join("src/docs/mechanisms.md")])
-        .map(|path| std::fs::read_to_string(path).expect("a page"))
+        .map(|path| std::fs::read_to_string(path).unwrap())
         .collect();
     text.split("./run.sh mutants \"")
         .skip(1)
@@ -57,12 +57,12 @@ pub fn print_comparison(copy: &Copy, mutant: &Patch) {
         return;
     }
     let run_all = |copy: &Copy| -> Vec<String> {
-        let testbed = copy.testbed().expect("the testbed compiles");
+        let testbed = copy.testbed().expect("the testbed should compile");
         let run = |command: &String| {
             let mut testbed = Command::new(&testbed);
             let args = command.split_whitespace();
             let output = testbed.args(args).current_dir(&copy.dir).output();
-            String::from_utf8_lossy(&output.expect("the testbed runs").stdout).into_owned()
+            String::from_utf8_lossy(&output.unwrap().stdout).into_owned()
         };
         commands.iter().map(run).collect()
     };

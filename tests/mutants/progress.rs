@@ -17,9 +17,9 @@ pub const PROGRESS: &[Patch] = &[
         wrong: "self.0.get(&to)?.relays.as_deref().filter(|_| false)",
     },
     Patch {
-        name: "pings are never flooded",
+        name: "no ping goes via all voters",
         file: ROUTES,
-        right: "return Some(Reach::Flood);",
+        right: "return Some(Reach::AllVoters);",
         wrong: "return Some(Reach::Direct);",
     },
     Patch {

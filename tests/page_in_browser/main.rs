@@ -42,7 +42,7 @@ fn start_browser() -> (MutexGuard<'static, bool>, Page) {
     let mut is_cleared = BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
     if !*is_cleared {
         let _ = fs::remove_dir_all(DIR);
-        fs::create_dir_all(DIR).expect("a directory for pages and screenshots");
+        fs::create_dir_all(DIR).unwrap();
     }
     *is_cleared = true;
     (is_cleared, Page::start())

@@ -69,7 +69,7 @@ pub fn check_pages(page: &mut Page) {
         if workload != "txn-rw-register" {
             story += &"300 read n1\n".repeat(12);
         }
-        fs::write(format!("{DIR}/malformed.story"), story).expect("a file");
+        fs::write(format!("{DIR}/malformed.story"), story).unwrap();
         let session = open_session(page, &format!("--bin {node} --story malformed.story"));
         page.eval("until(() => run.requests.length >= 24 && liveNow() > 1000)");
         check_page(page, &format!("play, {workload}"), STORY_TOUR);
@@ -82,7 +82,7 @@ pub fn check_pages(page: &mut Page) {
             .current_dir(DIR)
             .env_remove("RUN_SH")
             .output()
-            .expect("a run");
+            .unwrap();
         assert_eq!(output.status.code(), Some(1), "{output:?}");
         open_file(page, &format!("store/{workload}/latest/report.html"));
         check_page(page, &format!("report, {workload}"), REPORT_TOUR);

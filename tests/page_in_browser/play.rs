@@ -42,19 +42,19 @@ fn testbed(args: &str) -> Command {
 /// Writes an executable into the screenshot directory, and returns its path.
 pub fn write_node(name: &str, source: &str) -> String {
     let path = format!("{DIR}/{name}");
-    fs::write(&path, source).expect("a file");
-    fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("an executable");
+    fs::write(&path, source).unwrap();
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
     path
 }
 
 /// Starts `play` and opens the playground.
 pub fn open_session(page: &mut Page, args: &str) -> Session {
     let mut command = testbed(&format!("play {args}"));
-    let mut server = command.stdout(Stdio::piped()).spawn().expect("a server");
-    let mut stdout = BufReader::new(server.stdout.take().expect("a pipe"));
+    let mut server = command.stdout(Stdio::piped()).spawn().unwrap();
+    let mut stdout = BufReader::new(server.stdout.take().unwrap());
     let mut first = String::new();
-    stdout.read_line(&mut first).expect("a line");
-    let address = first.split_whitespace().nth(1).expect("an address");
+    stdout.read_line(&mut first).unwrap();
+    let address = first.split_whitespace().nth(1).unwrap();
     page.call("Page.navigate", &format!(r#"{{"url":"{address}"}}"#));
     page.eval("until(() => $('node-0'))");
     Session(server)
@@ -63,10 +63,10 @@ pub fn open_session(page: &mut Page, args: &str) -> Session {
 /// Checks that `trace` reaches this verdict on the playground's story.
 fn check_saved_story(page: &mut Page, name: &str, args: &str, verdict: &str) {
     let story = page.eval("$('story').value");
-    let story = story.as_str().expect("a story").to_owned() + "expect all\n";
-    fs::write(format!("{DIR}/{name}.story"), &story).expect("a file");
+    let story = story.as_str().unwrap().to_owned() + "expect all\n";
+    fs::write(format!("{DIR}/{name}.story"), &story).unwrap();
     let output = testbed(&format!("trace {name}.story {args}")).output();
-    let output = String::from_utf8_lossy(&output.expect("an output").stdout).into_owned();
+    let output = String::from_utf8_lossy(&output.unwrap().stdout).into_owned();
     let what = format!("{name}: trace runs the saved story with the same result");
     let passed = output.contains(verdict);
     let detail = if passed { "" } else { &output };
@@ -268,7 +268,7 @@ pub fn check_play_with_user_node(page: &mut Page) {
     let node = write_node("forgetful.py", NODE);
     // Slow enough for this test to click messages on a busy machine.
     let story = format!("{DIR}/slow.story");
-    fs::write(&story, "nodes 5\nlatency 2000\n").expect("a file");
+    fs::write(&story, "nodes 5\nlatency 2000\n").unwrap();
     let session = open_session(page, &format!("--bin {node} --story {story}"));
     page.click("node-2");
     drop_message(page, 2, 0);
@@ -309,7 +309,7 @@ pub fn check_play_with_user_node(page: &mut Page) {
            .then(text => /ValueError: 13/.test(text) && /\"message\":13/.test(text) || text)",
     );
     page.save_viewport("play-crash");
-    fs::write(&node, NODE.replace("== 13", "== 99")).expect("a file");
+    fs::write(&node, NODE.replace("== 13", "== 99")).unwrap();
     page.click("again");
     page.check(
         "play: the same story runs with the changed program",
@@ -328,7 +328,7 @@ pub fn check_play_with_user_node(page: &mut Page) {
 pub fn check_play_with_user_counter(page: &mut Page) {
     let node = write_node("counter.py", COUNTER);
     let story = format!("{DIR}/counter.story");
-    fs::write(&story, "workload g-counter\nnodes 3\nlatency 2000\n").expect("a file");
+    fs::write(&story, "workload g-counter\nnodes 3\nlatency 2000\n").unwrap();
     let session = open_session(page, &format!("--bin {node} --story {story}"));
     page.click("node-2");
     drop_message(page, 2, 0);
@@ -354,7 +354,7 @@ pub fn check_play_with_user_counter(page: &mut Page) {
     );
     let saved = page.eval("post('/page', $('story').value).then(({page}) => page)");
     let path = format!("{DIR}/saved-game.html");
-    fs::write(&path, saved.as_str().expect("a page")).expect("a file");
+    fs::write(&path, saved.as_str().unwrap()).unwrap();
     page.call("Page.navigate", &format!(r#"{{"url":"file://{path}"}}"#));
     page.eval("until(() => location.protocol === 'file:' && $('node-0'))");
     drop(session);

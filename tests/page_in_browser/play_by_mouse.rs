@@ -90,6 +90,22 @@ pub fn check_layout(page: &mut Page) {
         ));
         page.check_none(&format!("{nodes} nodes: nothing covers a link"), OVERLAPS);
     }
+    for nodes in [8, 12, 25] {
+        page.eval(&format!(
+            "submit('nodes {nodes}\\n0 broadcast n1 11').then(drawn)"
+        ));
+        let covered = format!("{OVERLAPS}.filter(id => /^(kill|cut)-0$/.test(id))");
+        page.check_none(
+            &format!("{nodes} nodes: the hub's buttons cover no link"),
+            &covered,
+        );
+    }
+    page.save_viewport("play-ring");
+    page.check(
+        "each message is listed once, with the reason for it",
+        "submit('nodes 3\\n0 lose n1 n0\\n0 broadcast n1 11').then(() => run.sentences.map(each => each.words).join('|'))
+           .then(text => !/its digest|from offset/.test(text) && text.includes('n1 sends a digest to n0 (n0 requested it)') || text)",
+    );
 
     page.check_none(
         "the newest of many values is in view",

@@ -23,8 +23,8 @@ pub enum Relay {
 impl Relay {
     /// Starts relaying to `server`, and returns the URL of the front page.
     fn start(self, server: &Server) -> String {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let address = listener.local_addr().expect("an address");
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
         let upstream = server.address.clone();
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
@@ -73,11 +73,11 @@ struct Server {
 impl Server {
     fn start(command: &str) -> Server {
         let mut command = hubcast(&format!("{command} -p 0"));
-        let mut child = command.stdout(Stdio::piped()).spawn().expect("a server");
+        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
         let mut line = String::new();
-        let mut stdout = BufReader::new(child.stdout.as_mut().expect("a pipe"));
-        stdout.read_line(&mut line).expect("a line");
-        let address = line.split('/').nth(2).expect("a URL").to_owned();
+        let mut stdout = BufReader::new(child.stdout.as_mut().unwrap());
+        stdout.read_line(&mut line).unwrap();
+        let address = line.split('/').nth(2).unwrap().to_owned();
         Server { child, address }
     }
 }
@@ -94,7 +94,7 @@ fn directory() -> PathBuf {
 }
 
 fn hubcast(args: &str) -> Command {
-    fs::create_dir_all(directory()).expect("a directory");
+    fs::create_dir_all(directory()).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_hubcast"));
     command
         .args(args.split_whitespace())
@@ -113,7 +113,7 @@ fn follow(page: &mut Page, text: &str, title: &str) {
     let url = page.eval(&format!(
         "all('a').find(a => a.textContent === '{text}').href"
     ));
-    visit(page, url.as_str().expect("a URL"));
+    visit(page, url.as_str().unwrap());
     let has_title = format!("document.title.includes('{title}') || location.href");
     page.check(&format!("'{text}' leads to '{title}'"), &has_title);
 }
@@ -183,13 +183,11 @@ pub fn check_play(page: &mut Page, relays: &[Relay]) {
 
 /// Posts an empty story with these extra headers to the page at `url`, and returns the status line.
 fn post_story(url: &str, headers: &str) -> String {
-    let (host, path) = url["http://".len()..].split_once('/').expect("a path");
-    let mut stream = TcpStream::connect(host).expect("the relay");
+    let (host, path) = url["http://".len()..].split_once('/').unwrap();
+    let mut stream = TcpStream::connect(host).unwrap();
     let request = format!("POST /{path}story HTTP/1.1\r\nHost: {host}\r\n{headers}\r\n\r\n");
-    stream.write_all(request.as_bytes()).expect("a request");
+    stream.write_all(request.as_bytes()).unwrap();
     let mut status = String::new();
-    BufReader::new(stream)
-        .read_line(&mut status)
-        .expect("a reply");
+    BufReader::new(stream).read_line(&mut status).unwrap();
     status
 }

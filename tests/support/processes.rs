@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 pub fn dir(name: &str) -> PathBuf {
     let dirs = Path::new(env!("CARGO_TARGET_TMPDIR"))
         .canonicalize()
-        .expect("cargo has made this directory");
+        .unwrap();
     dirs.join(env!("CARGO_CRATE_NAME")).join(name)
 }
 
@@ -20,7 +20,7 @@ pub fn dir(name: &str) -> PathBuf {
 pub fn empty_dir(name: &str) -> PathBuf {
     let dir = dir(name);
     let _ = std::fs::remove_dir_all(&dir);
-    std::fs::create_dir_all(&dir).expect("a directory");
+    std::fs::create_dir_all(&dir).unwrap();
     dir
 }
 
@@ -53,11 +53,11 @@ pub fn write_program(path: &Path, text: &str) {
         .arg(path)
         .stdin(Stdio::piped())
         .spawn()
-        .expect("a shell");
-    let mut stdin = shell.stdin.take().expect("a pipe");
-    stdin.write_all(text.as_bytes()).expect("the shell reads");
+        .unwrap();
+    let mut stdin = shell.stdin.take().unwrap();
+    stdin.write_all(text.as_bytes()).unwrap();
     drop(stdin);
-    assert!(shell.wait().expect("a status").success());
+    assert!(shell.wait().unwrap().success());
 }
 
 pub fn write_script(path: &Path, text: &str) {
@@ -96,7 +96,7 @@ pub fn echo_node() -> String {
 
 /// Decodes a process's output, which must be UTF-8.
 pub fn text(bytes: &[u8]) -> String {
-    String::from_utf8(bytes.to_vec()).expect("UTF-8")
+    String::from_utf8(bytes.to_vec()).unwrap()
 }
 
 /// Returns the command `testbed ARGS`, with no stdin and `MAELSTROM` unset.
@@ -125,19 +125,19 @@ pub fn spawn_with_pipes(command: &mut Command) -> Child {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .expect("the process starts")
+        .unwrap()
 }
 
 /// Runs a process with this input until it exits.
 pub fn run_with_input(command: &mut Command, input: &[u8]) -> Output {
     let mut child = spawn_with_pipes(command);
-    let mut stdin = child.stdin.take().expect("a pipe");
+    let mut stdin = child.stdin.take().unwrap();
     let input = input.to_vec();
     // Write from a thread, because the process may stop reading until its output is drained. The
     // write fails if the process exits early.
     let writer = std::thread::spawn(move || drop(stdin.write_all(&input)));
-    let output = child.wait_with_output().expect("its output");
-    writer.join().expect("the writer ends");
+    let output = child.wait_with_output().unwrap();
+    writer.join().unwrap();
     output
 }
 
@@ -167,8 +167,8 @@ pub struct RunningNode {
 impl RunningNode {
     pub fn start(command: &mut Command) -> RunningNode {
         let mut child = spawn_with_pipes(command);
-        let stdin = child.stdin.take().expect("a pipe");
-        let replies = BufReader::new(child.stdout.take().expect("a pipe")).lines();
+        let stdin = child.stdin.take().unwrap();
+        let replies = BufReader::new(child.stdout.take().unwrap()).lines();
         let mut node = RunningNode {
             child,
             stdin,
@@ -181,11 +181,11 @@ impl RunningNode {
 
     /// Writes raw input, which may end mid-line.
     pub fn send(&mut self, input: &[u8]) {
-        self.stdin.write_all(input).expect("the node reads");
+        self.stdin.write_all(input).unwrap();
     }
 
     pub fn next_reply(&mut self) -> String {
-        self.replies.next().expect("a reply").expect("UTF-8")
+        self.replies.next().unwrap().unwrap()
     }
 }
 
@@ -194,7 +194,7 @@ impl RunningNode {
 pub fn wait_for_exit(pid: &str) {
     let deadline = Instant::now() + Duration::from_secs(20);
     let probe = || Command::new("kill").args(["-0", pid]).output();
-    while probe().expect("kill runs").status.success() {
+    while probe().unwrap().status.success() {
         assert!(Instant::now() < deadline, "process {pid} is still running");
         std::thread::sleep(Duration::from_millis(20));
     }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use crate::processes::{dir, echo_node, empty_dir, require, shell_node, testbed, text};
+use crate::text::Text;
 use crate::{read, run, wait_until, write_script};
 
 /// Builds `stuck.go` as a program called `bug`; `None` without Go.
@@ -19,6 +20,8 @@ fn build(bug: &str, flags: &[&str]) -> Option<PathBuf> {
         .args(flags)
         .arg("-o")
         .args([&program, &source]);
+    // `-race` needs cgo, which some builds of Go disable because they expect another compiler.
+    go.env("CGO_ENABLED", "1").env("CC", "cc");
     let output = go.env("GOCACHE", dir("go-cache")).output().unwrap();
     assert!(output.status.success(), "{}", text(&output.stderr));
     Some(program)
@@ -36,12 +39,12 @@ fn expect_waits(name: &str, args: &str, waits: &[(&str, &str)]) -> String {
     let (stdout, _) = run(1, name, args);
     for (reason, comment) in waits {
         let wait = format!(" in {reason} {}\n", place(comment));
-        assert!(stdout.contains(&wait), "no{wait}in {stdout}");
+        assert!(stdout.contains(&wait), "expected {wait:?} in {stdout}");
     }
-    assert!(!stdout.contains(&place("idle")), "{stdout}");
+    stdout.assert_lacks(&place("idle"));
     assert!(
         !stdout.contains(" -> "),
-        "the goroutines replace the rows: {stdout}"
+        "expected goroutines instead of message rows: {stdout}"
     );
     stdout
 }
@@ -57,10 +60,8 @@ fn test_names_both_lines_of_a_lock_order_deadlock() {
     let waits = ["values, then peers", "peers, then values"].map(|it| ("Mutex.Lock", it));
     expect_waits("lock-order", &args, &waits);
     let log = read("lock-order/target/runs/test-broadcast/node-logs/n0.log");
-    assert!(
-        log.contains("SIGQUIT") && log.contains("main.main()"),
-        "{log}"
-    );
+    log.assert_contains("SIGQUIT");
+    log.assert_contains("main.main()");
 }
 
 #[test]
@@ -106,13 +107,11 @@ fn a_data_race_is_a_warning_in_a_run_that_passes() {
         &format!("test -w broadcast {options} --bin {}", node.display()),
     );
     let stdout = stdout.split_whitespace().collect::<Vec<_>>().join(" ");
-    for part in [
+    stdout.assert_contains_all(&[
         "warning: n0 reported a data race",
         &place("first write"),
         &place("second write"),
-    ] {
-        assert!(stdout.contains(part), "no {part} in {stdout}");
-    }
+    ]);
 }
 
 #[test]
@@ -122,11 +121,8 @@ fn another_program_gets_no_sigquit_but_its_repeated_error_is_quoted() {
     let node = write_script("not-go", &format!("trap 'echo SIGQUIT >&2' QUIT\n{hangs}"));
     let args = format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}");
     let (stdout, _) = run(1, "not-go", &args);
-    assert!(
-        stdout.contains("n0 logged 6 errors like this: cannot encode 1\n"),
-        "{stdout}"
-    );
-    assert!(!read("not-go/target/runs/test-echo/node-logs/n0.log").contains("SIGQUIT"));
+    stdout.assert_contains("n0 logged 6 errors like this: cannot encode 1\n");
+    read("not-go/target/runs/test-echo/node-logs/n0.log").assert_lacks("SIGQUIT");
 }
 
 /// The node replies at once, but after more output than the testbed can read in time.
@@ -153,8 +149,6 @@ fn a_starved_testbed_does_not_blame_the_node() {
     );
     Command::new("sh").args(["-c", &script]).status().unwrap();
     let stdout = text(&child.wait_with_output().unwrap().stdout);
-    assert!(
-        stdout.contains("\nINCONCLUSIVE: ") && !stdout.contains("FAIL"),
-        "{stdout}"
-    );
+    stdout.assert_contains("\nINCONCLUSIVE: ");
+    stdout.assert_lacks("FAIL");
 }

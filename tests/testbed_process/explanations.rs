@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use crate::processes::{empty_dir, testbed, text, write_program};
+use crate::text::Text;
 
 /// Runs a shell script as the node, expects the run to fail, and returns stderr.
 fn fail_with_script(dir: &Path, script: &str, args: &str) -> String {
@@ -12,7 +13,7 @@ fn fail_with_script(dir: &Path, script: &str, args: &str) -> String {
 /// Like [`fail_with_script`], given the file's full contents.
 fn fail_with_file(dir: &Path, contents: &str, args: &str) -> String {
     write_program(&dir.join("my.sh"), contents);
-    let output = testbed(dir, args).output().expect("the testbed starts");
+    let output = testbed(dir, args).output().unwrap();
     assert!(!output.status.success(), "{args}");
     text(&output.stderr)
 }
@@ -24,7 +25,7 @@ fn suggests_flushing_when_a_node_buffers_its_output() {
     let text = fail_with_script(&empty_dir("flush"), "cat >rest; echo '{}'", ECHO);
     let cause = "it wrote nothing to stdout until its stdin was closed: read line by line, and \
                  flush each line";
-    assert!(text.contains(cause), "{text}");
+    text.assert_contains(cause);
 }
 
 #[test]
@@ -32,14 +33,14 @@ fn nodes_resolve_relative_paths_against_the_run_directory() {
     let dir = empty_dir("log");
     fail_with_script(&dir, "echo hello >my.log; echo oops", ECHO);
     let log = dir.join("target/runs/workload-echo/my.log");
-    assert_eq!(std::fs::read_to_string(log).expect("a log"), "hello\n");
+    assert_eq!(std::fs::read_to_string(log).unwrap(), "hello\n");
 }
 
 #[test]
 fn a_missing_file_is_reported_with_the_working_directory() {
     let text = fail_with_script(&empty_dir("paths"), "exec ./other.sh", ECHO);
     let cause = "target/runs/workload-echo\n";
-    assert!(text.contains(cause), "{text}");
+    text.assert_contains(cause);
 }
 
 #[test]
@@ -48,7 +49,7 @@ fn virtual_time_is_rejected_for_a_users_program() {
         let args = format!("{command} --virtual --bin my.sh");
         let text = fail_with_script(&empty_dir("virtual"), "", &args);
         let cause = "leave --virtual out to test the program of --bin";
-        assert!(text.contains(cause), "{text}");
+        text.assert_contains(cause);
     }
 }
 

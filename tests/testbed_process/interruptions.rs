@@ -9,6 +9,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use crate::processes::{empty_dir, shell_node, testbed, text, wait_for_exit};
+use crate::text::Text;
 use crate::{run_command, wait_until, write_script};
 
 fn start(command: &mut Command) -> Child {
@@ -60,10 +61,8 @@ fn a_missing_value_after_a_suspension_is_inconclusive() {
     );
     let (status, stdout) = trace_with_suspension("suspended-loss", &node);
     assert_eq!(status, Some(1), "{stdout}");
-    assert!(
-        stdout.contains("\nINCONCLUSIVE: ") && stdout.contains("suspended"),
-        "{stdout}"
-    );
+    stdout.assert_contains("\nINCONCLUSIVE: ");
+    stdout.assert_contains("suspended");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::process::{Command, Stdio};
 
 use crate::processes::{dir, empty_dir, testbed, text, wait_for_exit};
+use crate::text::Text;
 use crate::{read, run, run_command, wait_until, write_script};
 
 /// A Maelstrom stub that records its arguments and writes some results.
@@ -29,12 +30,11 @@ fn the_maelstrom_verdict_appears_in_the_usual_table() {
     let (stdout, _) = run_command(0, command);
     assert!(
         stdout.contains("for 20 s (on Maelstrom)\n") && !stdout.contains("seed"),
-        "Maelstrom has no seed: {stdout}"
+        "a run on Maelstrom should show no seed: {stdout}"
     );
-    assert!(
-        stdout.contains("1.72") && stdout.contains("268 ms") && stdout.contains("371 ms"),
-        "{stdout}"
-    );
+    stdout.assert_contains("1.72");
+    stdout.assert_contains("268 ms");
+    stdout.assert_contains("371 ms");
     let arguments = read("maelstrom/target/runs/maelstrom/arguments");
     assert!(arguments.contains("test -w broadcast") && arguments.contains("--latency 100"));
 }
@@ -45,15 +45,13 @@ fn challenges_pass_options_to_maelstrom_and_show_its_metrics() {
     let mut command = testbed_with_maelstrom(name, "challenges --maelstrom", MAELSTROM);
     let stdout = text(&command.output().unwrap().stdout);
     let row = "PASS          3c fault-tolerant broadcast       1.72     268 ms     371 ms\n";
-    assert!(stdout.contains(row), "{stdout}");
+    stdout.assert_contains(row);
     let arguments = read(&format!("{name}/target/runs/challenges/3c/arguments"));
-    for part in [
+    arguments.assert_contains_all(&[
         "test -w broadcast --bin",
         "--node-count 5 --time-limit 20 --rate 10 --latency 0",
         "--nemesis partition --nemesis-interval 10",
-    ] {
-        assert!(arguments.contains(part), "{arguments}");
-    }
+    ]);
 }
 
 #[test]
@@ -61,22 +59,16 @@ fn reports_a_crashed_or_missing_maelstrom() {
     let script = "echo 'No such workload'; exit 255";
     let command = testbed_with_maelstrom("no-results", "efficient", script);
     let (_, stderr) = run_command(1, command);
-    assert!(
-        stderr.contains("produced no results (exit status: 255)")
-            && stderr.contains("No such workload"),
-        "{stderr}"
-    );
+    stderr.assert_contains("produced no results (exit status: 255)");
+    stderr.assert_contains("No such workload");
     let mut command = testbed(&empty_dir("no-results"), "efficient");
     command.env("MAELSTROM", "maelstrom/maelstrom");
     let stderr = text(&command.output().unwrap().stderr);
-    assert!(
-        stderr.contains("cannot use MAELSTROM=maelstrom/maelstrom ("),
-        "{stderr}"
-    );
+    stderr.assert_contains("cannot use MAELSTROM=maelstrom/maelstrom (");
     let mut command = testbed(&empty_dir("no-results"), "efficient --maelstrom");
     command.env("PATH", "/nowhere");
     let (_, stderr) = run_command(1, command);
-    assert!(stderr.contains("Maelstrom was not found: unpack"));
+    stderr.assert_contains("Maelstrom was not found: unpack");
 }
 
 #[test]
@@ -86,9 +78,7 @@ fn explains_when_maelstrom_rejects_kill_and_pause() {
     let command = testbed_with_maelstrom("old-maelstrom", "crash --maelstrom", &script);
     let (_, stderr) = run_command(1, command);
     let stderr = stderr.split_whitespace().collect::<Vec<_>>().join(" ");
-    for part in ["newer than 0.2.4", "Add --nemesis partition", error] {
-        assert!(stderr.contains(part), "{stderr}");
-    }
+    stderr.assert_contains_all(&["newer than 0.2.4", "Add --nemesis partition", error]);
 }
 
 #[test]
@@ -109,10 +99,7 @@ fn options_unsupported_by_maelstrom_are_rejected_up_front() {
         let command = testbed_with_maelstrom(name, &format!("{command} {option}"), MAELSTROM);
         let (stdout, stderr) = run_command(2, command);
         let flag = option.split(' ').next().unwrap();
-        assert!(
-            stderr.contains(&format!("Maelstrom has no {flag}")),
-            "{stderr}"
-        );
+        stderr.assert_contains(&format!("Maelstrom has no {flag}"));
         assert_eq!(stdout, "");
         assert!(!dir(&format!("{name}/target/runs")).exists());
     }
@@ -151,10 +138,7 @@ printf '\377\n'"#;
         let command = testbed_with_maelstrom("maelstrom-unread", "crash", &script);
         let (stdout, stderr) = run_command(status, command);
         let output = stdout + &stderr;
-        assert!(
-            output.contains("Maelstrom stopped reading n3 after a reply"),
-            "{output}"
-        );
+        output.assert_contains("Maelstrom stopped reading n3 after a reply");
     }
 }
 
@@ -164,7 +148,7 @@ fn nodes_without_a_client_are_initialised_but_get_no_operations() {
         let args = "--virtual --node-count 3 --concurrency 2 --latency 10 --time-limit 9";
         run(0, "few-clients", &format!("test -w {workload} {args}"));
         let file = |name| read(&format!("few-clients/target/runs/test-{workload}/{name}"));
-        assert!(file("messages.jsonl").contains(r#""node_id":"n2""#));
+        file("messages.jsonl").assert_contains(r#""node_id":"n2""#);
         let history = file("history.jsonl");
         let has_client = |name| history.contains(&format!(r#""client":"{name}""#));
         assert_eq!(["c0", "c1", "c2"].map(has_client), [true, true, false]);
@@ -177,9 +161,9 @@ fn custom_node_names_are_used_for_nodes_and_their_logs() {
         let args = format!("test -wbroadcast --nodes a,c,db-1 --time-limit 1 --rate 20 {time}");
         run(0, "names", &args);
         let file = |name: &str| read(&format!("names/target/runs/test-broadcast/{name}"));
-        assert!(file("messages.jsonl").contains(r#""node_id":"c","node_ids":["a","c","db-1"]"#));
+        file("messages.jsonl").assert_contains(r#""node_id":"c","node_ids":["a","c","db-1"]"#);
         let log = file("node-logs/db-1.log");
-        assert!(log.contains("db-1"), "{log}");
+        log.assert_contains("db-1");
     }
 }
 
@@ -192,39 +176,33 @@ fn the_maelstrom_variable_may_point_to_hubcast_itself() {
         let mut command = testbed(&empty_dir("itself"), args);
         command.env("MAELSTROM", hubcast_path);
         let (stdout, _) = run_command(0, command);
-        assert!(!stdout.contains("on Maelstrom"), "{stdout}");
+        stdout.assert_lacks("on Maelstrom");
     }
     let mut command = testbed(&empty_dir("itself"), &format!("{real_time} --maelstrom"));
     command.env("MAELSTROM", hubcast_path);
     let (_, stderr) = run_command(1, command);
-    assert!(stderr.contains("is hubcast itself"), "{stderr}");
+    stderr.assert_contains("is hubcast itself");
 }
 
 #[test]
 fn writes_maelstrom_files_when_symlinked_as_maelstrom() {
     let dir = empty_dir("link");
     let link = dir.join("maelstrom");
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_hubcast"), &link).expect("a link");
+    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_hubcast"), &link).unwrap();
     let mut command = Command::new(&link);
     let args = "test -w broadcast --virtual --node-count 5 --rate 10 --time-limit 2";
     command.args(args.split(' ')).current_dir(&dir);
     command.env_remove("MAELSTROM");
     let (stdout, _) = run_command(0, command);
-    assert!(
-        stdout.ends_with("Everything looks good! ヽ(‘ー`)ノ\n"),
-        "{stdout}"
-    );
+    stdout.assert_ends_with("Everything looks good! ヽ(‘ー`)ノ\n");
     let results = read("link/store/latest/results.edn");
-    assert!(
-        stdout.contains(&format!("\n{results}\n\nEverything")),
-        "{stdout}"
-    );
+    stdout.assert_contains(&format!("\n{results}\n\nEverything"));
     for run in ["latest", "current", "broadcast/latest"] {
         let file = |name: &str| read(&format!("link/store/{run}/{name}"));
-        assert!(file("results.edn").ends_with("\n :valid? true}\n"));
-        assert!(file("jepsen.log").ends_with("\n\n\nEverything looks good! ヽ(‘ー`)ノ\n"));
-        assert!(file("history.txt").contains("\t:invoke\t:broadcast\t0\n"));
-        assert!(file("history.edn").starts_with("{:index 0, :time "));
+        file("results.edn").assert_ends_with("\n :valid? true}\n");
+        file("jepsen.log").assert_ends_with("\n\n\nEverything looks good! ヽ(‘ー`)ノ\n");
+        file("history.txt").assert_contains("\t:invoke\t:broadcast\t0\n");
+        file("history.edn").assert_starts_with("{:index 0, :time ");
     }
 }
 
@@ -245,13 +223,11 @@ fn a_crashed_node_or_checker_on_maelstrom_is_named() {
 printf '\nAnd to STDERR:\n\nKeyError: oops\n\nFull STDERR logs are available in n0.log\n'
 for i in $(seq 45); do printf '\tat jepsen.core.invoke(core.clj:1)\n'; done; exit 255";
     let (stdout, stderr) = run_command(1, testbed_with_maelstrom("jvm-crash", "efficient", crash));
-    assert!(stdout.contains("FAIL: n0 aborted the run"), "{stdout}");
-    for part in [
+    stdout.assert_contains("FAIL: n0 aborted the run");
+    stderr.assert_contains_all(&[
         "n0 crashed with exit status 1; KeyError: oops\n",
         "runs/maelstrom/maelstrom.log",
-    ] {
-        assert!(stderr.contains(part), "no {part} in {stderr}");
-    }
+    ]);
     let threw = MAELSTROM
         .replace(
             ":workload {",
@@ -259,10 +235,7 @@ for i in $(seq 45); do printf '\tat jepsen.core.invoke(core.clj:1)\n'; done; exi
         )
         .replace("\n :valid? true", "\n :valid? :unknown");
     let (stdout, _) = run_command(1, testbed_with_maelstrom("jvm-threw", "efficient", &threw));
-    assert!(
-        stdout.contains("checker threw java.lang.OutOfMemoryError"),
-        "{stdout}"
-    );
+    stdout.assert_contains("checker threw java.lang.OutOfMemoryError");
 }
 
 #[test]
@@ -276,7 +249,7 @@ fn a_missed_limit_is_inconclusive_if_maelstrom_fell_short_of_the_load() {
             status,
             testbed_with_maelstrom("jvm-busy", "efficient", &script),
         );
-        assert!(stdout.contains(verdict), "{stdout}");
+        stdout.assert_contains(verdict);
     }
 }
 

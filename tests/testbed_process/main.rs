@@ -2,6 +2,8 @@
 
 #[path = "../support/size.rs"]
 mod test_size;
+#[path = "../support/text.rs"]
+mod text;
 
 mod blame;
 mod explanations;
@@ -35,7 +37,7 @@ pub fn run(status: i32, name: &str, args: &str) -> (String, String) {
 }
 
 pub fn run_command(status: i32, mut command: Command) -> (String, String) {
-    let output = command.output().expect("the testbed starts");
+    let output = command.output().unwrap();
     let (stdout, stderr) = (text(&output.stdout), text(&output.stderr));
     assert_eq!(
         output.status.code(),
@@ -57,7 +59,7 @@ pub fn wait_until(mut is_done: impl FnMut() -> bool) {
     while !is_done() {
         assert!(
             started.elapsed() < Duration::from_secs(60),
-            "not done after a minute"
+            "the run should end within a minute"
         );
         std::thread::sleep(Duration::from_millis(20));
     }

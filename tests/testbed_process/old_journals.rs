@@ -11,7 +11,7 @@ fn warns_about_old_journals_before_a_run_and_after_a_failure() {
     let dir = empty_dir("old-journals");
     let args = "test -w g-counter --node-count 1 --time-limit 1 --rate 30 --quiet 1 --test-count 2 \
                 -- --data-dir=d";
-    let output = testbed(&dir, args).output().expect("the testbed runs");
+    let output = testbed(&dir, args).output().unwrap();
     let stdout = text(&output.stdout);
     let (first, second) = stdout.split_once("run 2 of 2").expect(&stdout);
     let (before, after) = second.split_once("FAIL").expect(&stdout);
@@ -31,15 +31,15 @@ fn a_wipe_keeps_the_old_journal_under_another_name() {
             "test -w lin-kv --node-count 3 --concurrency 2n --time-limit 2 --rate 20 -- --data-dir \
              {directory}"
         );
-        testbed(&dir, &args).output().expect("the testbed runs");
+        testbed(&dir, &args).output().unwrap();
     };
     run("old");
     run("new");
-    fs::copy(dir.join("old/n2.journal"), dir.join("new/n2.journal")).expect("a journal");
+    fs::copy(dir.join("old/n2.journal"), dir.join("new/n2.journal")).unwrap();
     run("new");
     let id = |path: &str| {
         let journal = fs::read_to_string(dir.join(path)).expect(path);
-        journal.split("{\"cluster\":\"").nth(1).expect("an ID")[..12].to_owned()
+        journal.split("{\"cluster\":\"").nth(1).unwrap()[..12].to_owned()
     };
     let (old, new) = (id("old/n2.journal"), id("new/n0.journal"));
     assert_ne!(old, new);

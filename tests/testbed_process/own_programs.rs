@@ -17,9 +17,9 @@ fn a_users_file_takes_precedence_over_a_built_in_node() {
     ] {
         let dir = empty_dir("own-program");
         let path = dir.join(bin);
-        fs::create_dir_all(path.parent().expect("a directory")).expect("a directory");
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
         write_program(&path, "#!/bin/sh\necho \"mine: [$*]\" >&2; exit 1\n");
-        fs::write(dir.join("a.story"), STORY).expect("a story");
+        fs::write(dir.join("a.story"), STORY).unwrap();
         for (command, expected) in [
             ("trace a.story", "mine: []"),
             ("test -w broadcast --time-limit 1", "mine: []"),
@@ -27,7 +27,7 @@ fn a_users_file_takes_precedence_over_a_built_in_node() {
             ("challenges 3a --virtual", "leave --virtual out"),
         ] {
             let args = format!("{command} --bin {bin}");
-            let output = testbed(&dir, &args).output().expect("a testbed");
+            let output = testbed(&dir, &args).output().unwrap();
             let all = text(&output.stdout) + &text(&output.stderr);
             assert!(!output.status.success(), "{args}: {all}");
             assert!(all.contains(expected), "{args}: {all}");
@@ -38,17 +38,17 @@ fn a_users_file_takes_precedence_over_a_built_in_node() {
 #[test]
 fn only_documented_names_fall_back_to_a_built_in_node() {
     let dir = empty_dir("missing-program");
-    fs::write(dir.join("a.story"), STORY).expect("a story");
+    fs::write(dir.join("a.story"), STORY).unwrap();
     let passes = |bin: &str| {
         testbed(&dir, &format!("trace a.story --bin {bin}"))
             .output()
-            .expect("a testbed")
+            .unwrap()
             .status
             .success()
     };
     assert!(passes("star") && passes("target/release/star"));
     assert!(!passes("./star") && !passes("nowhere/star"));
-    fs::write(dir.join("Cargo.toml"), "[package]\nname = \"star\"\n").expect("a project");
+    fs::write(dir.join("Cargo.toml"), "[package]\nname = \"star\"\n").unwrap();
     assert!(!passes("target/release/star"));
 }
 

@@ -4,10 +4,11 @@ use std::fs;
 use std::os::unix::process::CommandExt;
 
 use crate::processes::{empty_dir, shell_node, testbed};
+use crate::text::Text;
 use crate::{run, run_command, write_script};
 
 fn assert_plain(text: &str, expected: &str) {
-    assert!(text.contains(expected), "{text}");
+    text.assert_contains(expected);
     assert!(
         !text.contains(['\x1b', '\x07']) && !text.contains("[31m"),
         "{text:?}"
@@ -19,7 +20,7 @@ fn say_is_printed_in_full_and_without_control_codes() {
     let story = "nodes 2\n0 say \x1b[31mChallenge\x07 #3b # comment\n0 broadcast n1 11\n";
     for (extra_step, option) in [("", ""), ("900 read n0", ""), ("", "--bin star")] {
         let dir = empty_dir("say");
-        fs::write(dir.join("my.story"), story.to_owned() + extra_step).expect("a file");
+        fs::write(dir.join("my.story"), story.to_owned() + extra_step).unwrap();
         let (stdout, _) = run_command(0, testbed(&dir, &format!("trace my.story {option}")));
         assert_plain(&stdout, "Challenge #3b\n");
         let has_picture = extra_step.is_empty() && option.is_empty();
@@ -28,7 +29,7 @@ fn say_is_printed_in_full_and_without_control_codes() {
             .chain(has_picture.then_some("story.svg"))
         {
             let text = fs::read_to_string(dir.join("target/runs/trace").join(file));
-            assert_plain(&text.expect("a file"), "Challenge #3b");
+            assert_plain(&text.unwrap(), "Challenge #3b");
         }
     }
 }
@@ -61,7 +62,7 @@ fn file_names_and_stderr_are_never_rewritten() {
     };
     for name in ["./run.sh", "old/target/release/star"] {
         let stderr = run(2, &format!("test -w echo --bin {name}"));
-        assert!(stderr.contains(&format!("program at {name}")), "{stderr}");
+        stderr.assert_contains(&format!("program at {name}"));
     }
     let script = "echo \"no ./run.sh or target/release/flood in $(pwd -P)\" >&2; exit 3";
     let node = write_script("verbatim", script);
@@ -71,7 +72,7 @@ fn file_names_and_stderr_are_never_rewritten() {
         "no ./run.sh or target/release/flood in {}",
         directory.display()
     );
-    assert!(stderr.contains(&line), "{stderr}");
-    assert!(stderr.contains("report: store/latest/"), "{stderr}");
-    assert!(run(2, "jump").contains("; hubcast help lists"));
+    stderr.assert_contains(&line);
+    stderr.assert_contains("report: store/latest/");
+    run(2, "jump").assert_contains("; hubcast help lists");
 }

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::processes::{empty_dir, testbed, write_program};
+use crate::text::Text;
 use crate::{read, run, run_command};
 
 /// A `g-set` node that runs the shell command `BUG` before it acknowledges its first `add`.
@@ -34,25 +35,19 @@ fn stop_reading(name: &str, bug: &str) -> (String, String) {
 #[test]
 fn records_the_line_that_got_a_node_ignored() {
     let (event, trace) = stop_reading("unread-malformed", "echo oops");
-    assert!(
-        event.contains(r#""node":0,"why":"malformed","line":"oops""#),
-        "{event}"
-    );
-    assert!(trace.contains("the testbed ignored n0's output"), "{trace}");
-    assert!(
-        trace.contains("because n0 wrote a malformed line"),
-        "{trace}"
-    );
-    assert!(trace.contains("the line was: oops"), "{trace}");
+    event.assert_contains(r#""node":0,"why":"malformed","line":"oops""#);
+    trace.assert_contains("the testbed ignored n0's output");
+    trace.assert_contains("because n0 wrote a malformed line");
+    trace.assert_contains("the line was: oops");
 }
 
 #[test]
 fn records_the_late_reply_that_got_a_node_ignored() {
     let (event, trace) = stop_reading("unread-late", "sleep 5.5");
-    assert!(event.contains(r#""node":0,"why":"late-reply""#), "{event}");
-    assert!(trace.contains("the testbed ignored n0's output"), "{trace}");
-    assert!(trace.contains("because n0 replied to c0's add "), "{trace}");
-    assert!(trace.contains("when the client had given up"), "{trace}");
+    event.assert_contains(r#""node":0,"why":"late-reply""#);
+    trace.assert_contains("the testbed ignored n0's output");
+    trace.assert_contains("because n0 replied to c0's add ");
+    trace.assert_contains("when the client had given up");
 }
 
 #[test]
@@ -66,10 +61,7 @@ fn a_kafka_trace_counts_replaced_clients() {
     let count = history.matches(r#""event":"info","op":"crash""#).count();
     let dir = crate::processes::dir("replaced");
     let (trace, _) = run_command(0, testbed(&dir, "trace target/runs/test-kafka"));
-    assert!(
-        trace.contains(&format!("replaced {count} client")),
-        "{trace}"
-    );
+    trace.assert_contains(&format!("replaced {count} client"));
 }
 
 /// Writes a run in which n0 gets `count` values and gossips its full state to n1 after each one.
@@ -107,8 +99,8 @@ fn write_full_state_run(dir: &Path, count: usize) {
             );
         }
     }
-    std::fs::write(dir.join("messages.jsonl"), messages).expect("a disk");
-    std::fs::write(dir.join("history.jsonl"), history).expect("a disk");
+    std::fs::write(dir.join("messages.jsonl"), messages).unwrap();
+    std::fs::write(dir.join("history.jsonl"), history).unwrap();
 }
 
 #[test]
@@ -125,5 +117,5 @@ fn tracing_full_state_gossip_uses_under_8_bytes_per_value() {
     ]);
     command.current_dir(&dir);
     let (trace, _) = run_command(0, command);
-    assert!(trace.contains("n1 receives it from n0"), "{trace}");
+    trace.assert_contains("n1 receives it from n0");
 }

@@ -1,5 +1,6 @@
 //! Each command's verdicts, tables and files.
 
+use crate::text::Text;
 use crate::{SHORT, read, run, write_script};
 
 #[test]
@@ -11,16 +12,16 @@ fn a_small_run_passes_and_writes_its_files() {
     let last = stdout.lines().next_back();
     assert_eq!(last, Some("report: target/runs/efficient/report.html"));
     let read = |name: &str| read(&format!("small/target/runs/efficient/{name}"));
-    assert!(read("results.json").starts_with(r#"{"valid":true,"command":"efficient","seed":1,"#));
-    assert!(read("messages.jsonl").contains(r#""type":"delta""#));
-    assert!(read("history.jsonl").contains(r#""event":"invoke","op":"broadcast","value":0"#));
-    assert!(read("node-logs/n4.log").contains("event=init node=n4"));
+    read("results.json").assert_starts_with(r#"{"valid":true,"command":"efficient","seed":1,"#);
+    read("messages.jsonl").assert_contains(r#""type":"delta""#);
+    read("history.jsonl").assert_contains(r#""event":"invoke","op":"broadcast","value":0"#);
+    read("node-logs/n4.log").assert_contains("event=init node=n4");
 }
 
 /// Returns the first integer with this name in a `results.json`.
 fn number(results: &str, name: &str) -> u64 {
     let (_, after) = results.split_once(&format!("\"{name}\":")).expect(name);
-    let end = after.find(|c: char| !c.is_ascii_digit()).expect("an end");
+    let end = after.find(|c: char| !c.is_ascii_digit()).unwrap();
     after[..end].parse().expect(name)
 }
 
@@ -30,7 +31,7 @@ fn flooding_five_nodes_costs_four_messages_per_value() {
     for time in ["", "--virtual"] {
         let args = format!("efficient --node-count 5 {SHORT} {time} --bin {flood} --topology line");
         let (stdout, _) = run(0, "flood", &args);
-        assert!(stdout.contains("\nPASS: "), "{stdout}");
+        stdout.assert_contains("\nPASS: ");
         let results = read("flood/target/runs/efficient/results.json");
         // In a line topology, each of the other four nodes receives each value once.
         let messages = 4 * number(&results, "broadcasts");
@@ -44,7 +45,7 @@ fn star_needs_under_two_messages_per_value() {
     for time in ["", "--virtual"] {
         let args = format!("efficient --node-count 5 {SHORT} {time} --bin {star}");
         let (stdout, _) = run(0, "star", &args);
-        assert!(stdout.contains("\nPASS: "), "{stdout}");
+        stdout.assert_contains("\nPASS: ");
         let results = read("star/target/runs/efficient/results.json");
         let messages = 2 * number(&results, "broadcasts");
         assert!(number(&results, "total") < messages, "{results}");
@@ -56,10 +57,10 @@ fn star_needs_under_two_messages_per_value() {
 fn star_solves_challenges_3a_to_3e() {
     let args = "challenges --only 3a,3b,3c,3d,3e --virtual --bin star";
     let (stdout, _) = run(0, "star-challenges", args);
-    assert!(stdout.contains("\nPASS: 5 of 5 passed"), "{stdout}");
+    stdout.assert_contains("\nPASS: 5 of 5 passed");
     let args = "challenges --only 1 --virtual --bin star";
     let (_, stderr) = run(2, "star-challenges", args);
-    assert!(stderr.contains("The exception is broadcast"), "{stderr}");
+    stderr.assert_contains("The exception is broadcast");
 }
 
 #[test]
@@ -69,8 +70,8 @@ fn star_loses_no_values_to_partitions_or_packet_loss() {
         for seed in 1..=3 {
             let args = format!("{args} --virtual --bin star --seed {seed}");
             let (stdout, _) = run(0, "star-faults", &args);
-            assert!(stdout.contains("\nPASS: no values lost"), "{stdout}");
-            assert!(!stdout.contains("never read"), "{stdout}");
+            stdout.assert_contains("\nPASS: no values lost");
+            stdout.assert_lacks("never read");
         }
     }
 }
@@ -97,7 +98,7 @@ fn reports_the_latency_target_on_slow_nodes_and_networks() {
             "promise",
             &format!("efficient --verbose --virtual {args}"),
         );
-        let (_, shown) = stdout.split_once("\nlatency target").expect("a row");
+        let (_, shown) = stdout.split_once("\nlatency target").unwrap();
         assert!(shown.trim_start().starts_with(row.trim_start()), "{stdout}");
     }
 }
@@ -126,7 +127,7 @@ fn partition_shows_recovery_per_fault_kind_and_the_median() {
         .skip(1)
         .take_while(|line| !line.is_empty())
         .collect();
-    let (median, rows) = rows.split_last().expect("a table");
+    let (median, rows) = rows.split_last().unwrap();
     assert!(
         median.starts_with("median ") && median.ends_with(" ms"),
         "{stdout}"
@@ -149,24 +150,21 @@ fn counts_values_that_spread_within_a_long_partition() {
     let cells: Vec<&str> = stdout
         .lines()
         .find(|line| line.starts_with("one  "))
-        .expect("a fault")
+        .unwrap()
         .split_whitespace()
         .collect();
     let [.., reached, took, "ms"] = cells[..] else {
         panic!("{stdout}");
     };
-    let numbers = |text: &str| -> Vec<u64> {
-        text.split('/')
-            .map(|part| part.parse().expect("a number"))
-            .collect()
-    };
+    let numbers =
+        |text: &str| -> Vec<u64> { text.split('/').map(|part| part.parse().unwrap()).collect() };
     let (counts, times) = (numbers(reached), numbers(took));
-    assert_eq!(counts[0], counts[1], "all reached: {stdout}");
-    assert!(times[0] <= times[1] && times[1] < 500, "{stdout}");
-    assert!(
-        stdout.contains("from 2 s after its start to 2.5 s before its end"),
-        "{stdout}"
+    assert_eq!(
+        counts[0], counts[1],
+        "every node should be reached: {stdout}"
     );
+    assert!(times[0] <= times[1] && times[1] < 500, "{stdout}");
+    stdout.assert_contains("from 2 s after its start to 2.5 s before its end");
     let results = read("spread/target/runs/partition/results.json");
     let fields = format!(
         r#""given":{},"reached":{},"spread_median_ms":{}."#,
@@ -179,15 +177,15 @@ fn counts_values_that_spread_within_a_long_partition() {
 #[ignore = "slow: ./run.sh test-long"]
 fn crash_loses_values_only_without_journals() {
     let (stdout, _) = run(0, "crash", "crash --virtual");
-    assert!(stdout.contains("\nPASS: no values lost"), "{stdout}");
+    stdout.assert_contains("\nPASS: no values lost");
     for fault in ["\nkill ", "\npause ", "\npartition "] {
         assert!(stdout.matches(fault).count() > 1, "{fault}: {stdout}");
     }
     let results = read("crash/target/runs/crash/results.json");
     let row = r#"{"fault":"kill","nodes":["#;
-    assert!(results.contains(row), "{results}");
+    results.assert_contains(row);
     let (stdout, _) = run(1, "volatile", "crash --virtual --volatile --seed 2");
-    assert!(stdout.contains("values were lost: "), "{stdout}");
+    stdout.assert_contains("values were lost: ");
 }
 
 #[test]
@@ -201,7 +199,10 @@ fn real_nodes_survive_kills_and_pauses() {
         .map(|node| read(&format!("node-logs/n{node}.log")))
         .map(|log| log.matches("event=restored").count())
         .sum();
-    assert!(starts > 3, "the log is appended to: {starts}");
+    assert!(
+        starts > 3,
+        "expected over 3 starts in the logs, got {starts}"
+    );
     let messages = read("messages.jsonl");
     for event in ["kill", "start", "pause", "resume"] {
         let event = format!(r#""event":"{event}""#);
@@ -213,7 +214,7 @@ fn real_nodes_survive_kills_and_pauses() {
 fn recovery_is_not_measured_if_replies_cannot_reveal_it() {
     let args = "workload echo --virtual --nemesis partition --nemesis-interval 2";
     let (stdout, _) = run(0, "unjudged", args);
-    assert!(stdout.contains("  not measured\n"), "{stdout}");
+    stdout.assert_contains("  not measured\n");
 }
 
 #[test]
@@ -257,7 +258,7 @@ report: target/runs/efficient/report.html
 "
     );
     let (stdout, _) = run(0, "short", "efficient --virtual --verbose");
-    let (details, _) = stdout.split_once("\nPASS: ").expect("a verdict");
+    let (details, _) = stdout.split_once("\nPASS: ").unwrap();
     for part in ["link counters: ", "median reply", " star "] {
         assert!(details.contains(part), "{part}: {stdout}");
     }
@@ -287,7 +288,7 @@ fn challenges_prints_a_row_and_writes_files_per_challenge() {
     let (only, ids) = crate::test_size::full_or_reduced(("", &all[..]), (" --only 3", &all[2..7]));
     let (stdout, _) = run(0, "challenges", &format!("challenges --virtual{only}"));
     let verdict = format!("\nPASS: {0} of {0} passed\n", ids.len());
-    assert!(stdout.contains(&verdict), "{stdout}");
+    stdout.assert_contains(&verdict);
     for id in ids {
         assert!(
             stdout.contains(&format!("\nPASS          {id} ")),
@@ -295,15 +296,15 @@ fn challenges_prints_a_row_and_writes_files_per_challenge() {
         );
     }
     let efficient = "\nPASS          3e-partition (validity only) ";
-    assert!(stdout.contains(efficient), "{stdout}");
+    stdout.assert_contains(efficient);
     let read = |name: &str| read(&format!("challenges/target/runs/challenges/{name}"));
     let results = read("3d/results.json");
-    assert!(results.contains(r#""limits":{"3d":true}"#), "{results}");
+    results.assert_contains(r#""limits":{"3d":true}"#);
     let page = read("3c/report.html");
     let command = "testbed challenges --only 3c --virtual --seed 1";
     assert!(
         page.contains(command),
-        "the command that runs only this challenge"
+        "the page should show the command for this challenge"
     );
 }
 
@@ -312,7 +313,7 @@ fn test_prints_a_verdict_and_the_maelstrom_footer_after_a_crash() {
     let node = write_script("aborted", "read line; exit 7");
     let args = format!("test -w echo --node-count 1 --bin {node}");
     let (stdout, _) = run(1, "aborted", &args);
-    assert!(stdout.contains("\nFAIL: n0 "), "{stdout}");
+    stdout.assert_contains("\nFAIL: n0 ");
     let last = stdout.lines().next_back().unwrap_or_default();
     assert!(last.starts_with("Analysis invalid!"), "{stdout}");
 }

@@ -6,6 +6,7 @@ use crate::processes::{
     empty_dir, init, request, require, run_with_input, testbed, text, write_program,
 };
 use crate::run_command;
+use crate::text::Text;
 
 #[test]
 fn python_star_loses_no_values_in_a_partition() {
@@ -15,8 +16,11 @@ fn python_star_loses_no_values_in_a_partition() {
         let args = "test -w broadcast --node-count 4 --rate 20 --time-limit 4 --latency 10 \
                     --nemesis partition --nemesis-interval 1 --bin ./star.py";
         let (stdout, _) = run_command(0, testbed(&dir, args));
-        assert!(stdout.contains("\nPASS: no values lost"), "{stdout}");
-        assert!(stdout.contains(" dropped"), "nothing was cut: {stdout}");
+        stdout.assert_contains("\nPASS: no values lost");
+        assert!(
+            stdout.contains(" dropped"),
+            "the partition should drop messages: {stdout}"
+        );
     }
 }
 
@@ -34,7 +38,7 @@ fn python_star_survives_odd_requests() {
         let output = run_with_input(&mut python, input.as_bytes());
         let stdout = text(&output.stdout);
         let error = r#""in_reply_to": 2, "type": "error", "code": 10"#;
-        assert!(stdout.contains(error), "{stdout}");
-        assert!(stdout.contains(r#""messages": [7]"#), "{stdout}");
+        stdout.assert_contains(error);
+        stdout.assert_contains(r#""messages": [7]"#);
     }
 }

@@ -23,7 +23,7 @@ fn an_evicted_run_leaves_nothing_behind() {
         run("trace");
     }
     for name in ["store/broadcast", "store/trace"] {
-        let entries = fs::read_dir(dir.join(name)).expect("a directory");
+        let entries = fs::read_dir(dir.join(name)).unwrap();
         // Ten runs and `latest`.
         assert_eq!(entries.count(), 11, "{name}");
     }
@@ -34,7 +34,7 @@ fn reusing_a_directory_preserves_the_story_being_played() {
     let dir = empty_dir("story-in-run");
     let story = dir.join("target/runs/trace/my.story");
     run_command(0, testbed(&dir, "trace"));
-    fs::write(&story, "0 broadcast n1 11").expect("a file");
+    fs::write(&story, "0 broadcast n1 11").unwrap();
     run_command(0, testbed(&dir, "trace target/runs/trace/my.story"));
     assert!(story.exists());
 }

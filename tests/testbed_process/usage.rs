@@ -3,6 +3,7 @@
 use std::process::Stdio;
 
 use crate::processes::{dir, empty_dir, testbed, write_program};
+use crate::text::Text;
 use crate::{read, run, run_command, wait_until};
 
 #[test]
@@ -23,7 +24,7 @@ fn bad_usage_exits_with_status_2_and_lists_the_valid_values() {
         assert!(stderr.contains(part), "{args}: {stderr}");
     }
     let (stdout, _) = run(0, "usage", "");
-    assert!(stdout.contains("Usage: testbed <command>"));
+    stdout.assert_contains("Usage: testbed <command>");
     let (command_help, _) = run(0, "usage", "help efficient");
     assert_eq!(command_help, run(0, "usage", "efficient --help").0);
 }
@@ -31,12 +32,9 @@ fn bad_usage_exits_with_status_2_and_lists_the_valid_values() {
 #[test]
 fn a_missing_program_is_reported_by_name() {
     let (_, stderr) = run(2, "missing", "efficient --bin /nowhere/node");
-    assert!(stderr.contains("no node program at /nowhere/node"));
+    stderr.assert_contains("no node program at /nowhere/node");
     let (_, stderr) = run(2, "missing", "efficient --bin sh");
-    assert!(
-        stderr.contains("; --bin needs a path, such as /"),
-        "{stderr}"
-    );
+    stderr.assert_contains("; --bin needs a path, such as /");
 }
 
 #[test]
@@ -48,13 +46,13 @@ fn a_mistyped_program_is_rejected_and_the_last_report_is_kept() {
         "no node program at ./nodee (relative to {}): ",
         dir.display()
     );
-    assert!(stderr.contains(&message), "{stderr}");
+    stderr.assert_contains(&message);
     let (stdout, _) = run_command(2, testbed(&dir, "challenges --bin ./nodee"));
-    assert_eq!(stdout, "", "no table");
+    assert_eq!(stdout, "", "no table should be printed");
     read("mistyped/target/runs/efficient/report.html");
     let (_, stderr) = run_command(2, testbed(&dir, "trace no.story"));
     let message = format!("the story no.story (relative to {}): ", dir.display());
-    assert!(stderr.contains(&message), "{stderr}");
+    stderr.assert_contains(&message);
 }
 
 #[test]
@@ -110,10 +108,7 @@ fn a_concurrent_run_is_rejected_and_a_killed_run_leaves_no_lock() {
     let log = dir.join("target/runs/efficient/node-logs/n2.log");
     wait_until(|| log.exists());
     let (_, stderr) = run_command(1, testbed(&dir, "efficient --virtual"));
-    assert!(
-        stderr.contains("'efficient' is already running here"),
-        "{stderr}"
-    );
+    stderr.assert_contains("'efficient' is already running here");
     // A different command has its own files.
     run_command(0, testbed(&dir, "partition --virtual --time-limit 1"));
     first.kill().unwrap();
@@ -125,8 +120,5 @@ fn a_concurrent_run_is_rejected_and_a_killed_run_leaves_no_lock() {
 fn suggests_moving_a_node_option_after_the_command() {
     let command = crate::processes::hubcast(&["--data-dir", "test", "efficient", "--virtual"]);
     let (_, stderr) = crate::run_command(2, command);
-    assert!(
-        stderr.ends_with(": hubcast efficient --virtual --data-dir test\n"),
-        "{stderr}"
-    );
+    stderr.assert_ends_with(": hubcast efficient --virtual --data-dir test\n");
 }

@@ -97,7 +97,7 @@ fn the_crash_preset_fails_if_no_node_was_killed() {
     let args = "crash --virtual --node-count 3 --time-limit 1 --nemesis-interval 100 --seed";
     let reports = (1..=6).map(|seed| {
         let mut command = testbed(&empty_dir("no-kill"), &format!("{args} {seed}"));
-        crate::processes::text(&command.output().expect("a testbed").stdout)
+        crate::processes::text(&command.output().unwrap().stdout)
     });
     let (passed, failed): (Vec<_>, Vec<_>) = reports.partition(|text| text.contains("\nPASS"));
     assert!(

@@ -1,27 +1,28 @@
 //! Workloads other than `broadcast`.
 
 use crate::processes::{empty_dir, shell_node, testbed, text};
+use crate::text::Text;
 use crate::{read, run, write_script};
 
 #[test]
 fn a_workload_uses_its_own_directory_and_spreads_out_clients() {
     let args = "workload echo --node-count 3 --concurrency 2n --time-limit 1 --quiet 0";
     let (stdout, _) = run(0, "echo", args);
-    assert!(stdout.starts_with("echo: 3 nodes, "), "{stdout}");
+    stdout.assert_starts_with("echo: 3 nodes, ");
     assert!(
         stdout.contains("PASS: every echo matched its request\n"),
-        "no limits: {stdout}"
+        "expected a plain PASS line: {stdout}"
     );
-    assert!(stdout.contains(" echoes, "), "{stdout}");
+    stdout.assert_contains(" echoes, ");
     let read = |name: &str| read(&format!("echo/target/runs/workload-echo/{name}"));
-    assert!(read("results.json").contains(r#""workload":"echo""#));
+    read("results.json").assert_contains(r#""workload":"echo""#);
     let messages = read("messages.jsonl");
     for request in [r#""src":"c0","dest":"n0""#, r#""src":"c5","dest":"n2""#] {
         assert!(messages.contains(request), "{request}");
     }
     assert!(
         !messages.contains("topology"),
-        "only broadcast has a topology"
+        "only broadcast should get a topology"
     );
 }
 
@@ -37,15 +38,12 @@ fn ids_from_another_program_are_valid_unless_duplicated() {
     let args = "workload unique-ids --node-count 1 --time-limit 1 --rate 20 --quiet 0 --bin";
     let unique = write_id_node("ids", "[$id]");
     let (stdout, _) = run(0, "ids", &format!("{args} {unique}"));
-    assert!(stdout.contains(" generates, "), "{stdout}");
+    stdout.assert_contains(" generates, ");
     let repeated = write_id_node("same-id", "7");
     // With two clients, the node gets two requests however slow it is.
     let (stdout, _) = run(1, "same-id", &format!("{args} {repeated} --concurrency 2n"));
-    assert!(stdout.contains(" generate_ok id=7\n"), "{stdout}");
-    assert!(
-        stdout.contains("\nFAIL: n0 returned the id 7 twice"),
-        "{stdout}"
-    );
+    stdout.assert_contains(" generate_ok id=7\n");
+    stdout.assert_contains("\nFAIL: n0 returned the id 7 twice");
 }
 
 #[test]
@@ -68,7 +66,7 @@ fn every_workload_passes_with_partitions_kills_and_pauses() {
         let results = read(&format!(
             "every/target/runs/workload-{workload}/results.json"
         ));
-        assert!(results.contains(r#"{"fault":"kill","#), "{results}");
+        results.assert_contains(r#"{"fault":"kill","#);
     }
 }
 
@@ -84,12 +82,10 @@ fn a_late_reply_after_a_pause_silences_a_node_in_quirks_mode() {
         stdout.split_whitespace().collect::<Vec<_>>().join(" ")
     };
     let silenced = output("pause", "--accidents yes");
-    assert!(silenced.contains("'s output"), "{silenced}");
+    silenced.assert_contains("'s output");
     for stdout in [output("pause", ""), output("kill", "--accidents yes")] {
-        assert!(
-            stdout.contains("PASS") && !stdout.contains("'s output"),
-            "{stdout}"
-        );
+        stdout.assert_contains("PASS");
+        stdout.assert_lacks("'s output");
     }
 }
 
@@ -98,7 +94,7 @@ fn real_nodes_restart_from_their_journals_in_other_workloads() {
     let args = "workload g-set --node-count 3 --time-limit 3 --latency 10 --quiet 4 \
                 --nemesis kill --nemesis-interval 0.4";
     let (stdout, _) = run(0, "killed-set", args);
-    assert!(stdout.contains("\nPASS: no values lost"), "{stdout}");
+    stdout.assert_contains("\nPASS: no values lost");
     read("killed-set/target/runs/workload-g-set/data/n2.journal");
 }
 
@@ -108,13 +104,13 @@ fn test_count_repeats_the_run_with_new_seeds_until_one_fails() {
     let (stdout, _) = run(0, "test-count", &format!("test -w echo {args}"));
     for seed in 1..=3 {
         let head = format!("run {seed} of 3\necho: 5 nodes, ");
-        assert!(stdout.contains(&head), "{stdout}");
-        assert!(stdout.contains(&format!(", seed {seed})\n")), "{stdout}");
+        stdout.assert_contains(&head);
+        stdout.assert_contains(&format!(", seed {seed})\n"));
     }
     assert_eq!(stdout.matches("\nPASS: ").count(), 3, "{stdout}");
     // This fails, because no value is sent and so none becomes stable.
     let args = format!("test -w broadcast --rate 0 {args}");
     let (stdout, _) = run(1, "test-count", &args);
-    assert!(stdout.contains("run 1 of 3\n"), "{stdout}");
-    assert!(!stdout.contains("run 2 of 3\n"), "{stdout}");
+    stdout.assert_contains("run 1 of 3\n");
+    stdout.assert_lacks("run 2 of 3\n");
 }

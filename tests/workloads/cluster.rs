@@ -79,7 +79,9 @@ impl<W: Workload> LocalCluster<W> {
                 ..disk.clone()
             });
             let journal = AnyNode::open_journal(node, Instant::ZERO, disk, 1 << 20);
-            cluster.journals.push(journal.expect("an intact journal"));
+            cluster
+                .journals
+                .push(journal.expect("the journal should be intact"));
         }
         cluster
     }
@@ -119,7 +121,7 @@ impl<W: Workload> LocalCluster<W> {
         self.send(node, body);
         self.replies[count..]
             .last()
-            .expect("a reply in the same turn")
+            .expect("the reply should come in the same turn")
             .clone()
     }
 
@@ -136,14 +138,14 @@ impl<W: Workload> LocalCluster<W> {
             && core.poll_persist(&mut records)
         {
             let warning = journal.store(&records, || core.short_form());
-            assert!(warning.expect("stored").is_none());
+            assert!(warning.unwrap().is_none());
         }
         let mut out = Vec::new();
         while core.poll_transmit(&mut out) {}
         let events = std::iter::from_fn(|| core.poll_event());
         self.faults
             .extend(events.filter(|event| matches!(event, Event::Refused(..) | Event::Torn(..))));
-        for line in String::from_utf8(out).expect("UTF-8").lines() {
+        for line in String::from_utf8(out).unwrap().lines() {
             self.longest_line = self.longest_line.max(line.len());
             let json = Json::parse(line.as_bytes()).expect(line);
             let message = Message::read(&json).expect(line);

@@ -1,5 +1,6 @@
 //! The `g-set`, `g-counter` and `pn-counter` workloads.
 
+use crate::text::Text;
 use hubcast::workload::broadcast::GSet;
 use hubcast::workload::counter::{GCounter, PnCounter};
 
@@ -15,7 +16,7 @@ fn every_g_set_node_sees_every_element() {
     cluster.run_ms(1000);
     for node in 0..3 {
         let read = cluster.request(node, READ);
-        assert!(read.contains(r#""value":[3,5]"#), "{read}");
+        read.assert_contains(r#""value":[3,5]"#);
     }
 }
 
@@ -23,7 +24,7 @@ fn every_g_set_node_sees_every_element() {
 fn a_g_set_rejects_broadcasts_as_unsupported() {
     let mut cluster = LocalCluster::<GSet>::new(3);
     let rejection = cluster.request(0, r#""type":"broadcast","message":3"#);
-    assert!(rejection.contains(r#""code":10"#), "{rejection}");
+    rejection.assert_contains(r#""code":10"#);
 }
 
 #[test]
@@ -37,7 +38,7 @@ fn increments_before_and_after_a_volatile_restart_are_counted() {
     cluster.run_ms(4000);
     for node in 0..3 {
         let read = cluster.request(node, READ);
-        assert!(read.contains(r#""value":7"#), "{read}");
+        read.assert_contains(r#""value":7"#);
     }
 }
 
@@ -63,10 +64,10 @@ fn increments_count_once_across_an_epoch_change() {
 fn a_g_counter_rejects_negative_deltas_and_overflow() {
     let mut cluster = LocalCluster::<GCounter>::new(1);
     let rejection = cluster.request(0, r#""type":"add","delta":-1"#);
-    assert!(rejection.contains(r#""code":12"#), "{rejection}");
-    assert!(rejection.contains("grow-only"), "{rejection}");
+    rejection.assert_contains(r#""code":12"#);
+    rejection.assert_contains("grow-only");
     let rejection = cluster.request(0, r#""type":"add","delta":9223372036854775807"#);
-    assert!(rejection.contains("too large"), "{rejection}");
+    rejection.assert_contains("too large");
     let read = cluster.request(0, READ);
-    assert!(read.contains(r#""value":0"#), "{read}");
+    read.assert_contains(r#""value":0"#);
 }

@@ -15,7 +15,7 @@ use crate::LocalCluster;
 /// The table's rows, each with its limit as a plain number.
 fn documented_limits() -> Vec<(&'static str, usize)> {
     let page = include_str!("../../src/docs/workloads.md");
-    let (_, section) = page.split_once("## Limits").expect("a section");
+    let (_, section) = page.split_once("## Limits").unwrap();
     section
         .lines()
         .filter(|line| line.starts_with("| "))
@@ -39,7 +39,7 @@ fn number_in_error<W: Workload>(body: &str, words: &str) -> usize {
     let mut cluster = LocalCluster::<W>::new(1);
     cluster.send(0, body);
     cluster.run_ms(1);
-    let reply = cluster.take_replies().pop().expect("a reply");
+    let reply = cluster.take_replies().pop().unwrap();
     assert!(reply.contains(r#""code":12"#), "{reply:.200}");
     let (_, rest) = reply.split_once(words).expect(&reply);
     rest.split(|c: char| !c.is_ascii_digit())

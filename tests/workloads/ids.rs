@@ -60,7 +60,7 @@ fn ids_continue_to_increase_when_the_epoch_is_raised() {
         ids.push(generate(&mut cluster, 1));
         cluster.run_ms(1);
     }
-    let (_, link) = cluster.nodes[1].links().next().expect("its hub");
-    assert!(link.epochs().0 > CLOCK, "the epoch was raised");
+    let (_, link) = cluster.nodes[1].links().next().unwrap();
+    assert!(link.epochs().0 > CLOCK, "the epoch should have been raised");
     assert!(ids.is_sorted_by(|a, b| a < b));
 }

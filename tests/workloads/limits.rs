@@ -69,13 +69,17 @@ fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String)
     // Every line stays well below the length that a reader accepts.
     assert!(
         cluster.longest_line < MAX_LINE / 4,
-        "{} bytes",
+        "a line of {} bytes is too long",
         cluster.longest_line
     );
     assert!(cluster.faults.is_empty(), "{:?}", cluster.faults);
     for disk in &disks {
         for line in disk.file.borrow().split_inclusive(|&byte| byte == b'\n') {
-            assert!(line.len() < MAX_LINE / 4, "{} bytes", line.len());
+            assert!(
+                line.len() < MAX_LINE / 4,
+                "a line of {} bytes is too long",
+                line.len()
+            );
             assert!(line.get(9..).is_none_or(|text| Json::parse(text).is_ok()));
         }
     }

@@ -1,5 +1,6 @@
 //! The `kafka` workload: one log per key.
 
+use crate::text::Text;
 use hubcast::workload::log::Log;
 
 use crate::{CLOCK, EARLIER_CLOCK, LocalCluster};
@@ -28,7 +29,10 @@ fn a_majority_assigns_offsets_and_all_nodes_agree() {
     for (node, message, offset) in [(0, "1", r#""offset":0"#), (2, "[2,null]", r#""offset":1"#)] {
         cluster.take_replies();
         cluster.send(node, &send(message));
-        assert!(cluster.take_replies().is_empty(), "no majority has it yet");
+        assert!(
+            cluster.take_replies().is_empty(),
+            "the reply should wait for a majority"
+        );
         cluster.run_ms(50);
         let replies = cluster.take_replies();
         assert!(replies[0].contains(offset), "{replies:?}");
@@ -37,7 +41,7 @@ fn a_majority_assigns_offsets_and_all_nodes_agree() {
     check_polls(&mut cluster, &["[[0,1],[1,[2,null]]]"]);
     let polled = cluster.request(1, r#""type":"poll","offsets":{"k":1,"other":5}"#);
     let rest = r#""msgs":{"k":[[1,[2,null]]]}"#;
-    assert!(polled.contains(rest), "{polled}");
+    polled.assert_contains(rest);
 }
 
 #[test]
@@ -45,16 +49,16 @@ fn a_lower_commit_is_ignored_and_a_negative_one_is_rejected() {
     let mut cluster = LocalCluster::<Log>::new(2);
     let commit = |offset: i64| format!(r#""type":"commit_offsets","offsets":{{"k":{offset}}}"#);
     let reply = cluster.request(1, &commit(9));
-    assert!(reply.contains("commit_offsets_ok"), "{reply}");
+    reply.assert_contains("commit_offsets_ok");
     cluster.run_ms(1000);
     cluster.send(0, &commit(4));
     for node in 0..2 {
         let list = r#""type":"list_committed_offsets","keys":["k","x"]"#;
         let list = cluster.request(node, list);
-        assert!(list.contains(r#""offsets":{"k":9}"#), "{list}");
+        list.assert_contains(r#""offsets":{"k":9}"#);
     }
     let rejection = cluster.request(0, &commit(-1));
-    assert!(rejection.contains(r#""code":12"#), "{rejection}");
+    rejection.assert_contains(r#""code":12"#);
 }
 
 #[test]
@@ -67,9 +71,9 @@ fn a_send_to_a_cut_off_node_times_out_but_is_later_stored_once() {
     cluster.run_ms(8000);
     let replies = cluster.take_replies();
     let [error] = &replies[..] else {
-        panic!("one reply: {replies:?}");
+        panic!("expected one reply: {replies:?}");
     };
-    assert!(error.contains(r#""type":"error""#), "{error}");
+    error.assert_contains(r#""type":"error""#);
     cluster.cut_off.clear();
     cluster.run_ms(6000);
     check_polls(&mut cluster, &["[[0,5]]"]);
@@ -115,7 +119,7 @@ fn a_voter_that_lost_its_state_does_not_count_towards_a_majority() {
     let polled = cluster.request(0, POLL);
     assert!(
         !polled.contains("new"),
-        "n1 may have more messages: {polled}"
+        "a poll should not skip what n1 may still have: {polled}"
     );
     cluster.cut_off.clear();
     cluster.run_ms(4000);

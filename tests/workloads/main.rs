@@ -15,6 +15,8 @@ mod refused_requests;
 mod test_random;
 #[path = "../support/size.rs"]
 mod test_size;
+#[path = "../support/text.rs"]
+mod text;
 mod transactions;
 
 use cluster::LocalCluster;

@@ -1,5 +1,6 @@
 //! The `lin-kv`, `txn-list-append` and `txn-rw-register` workloads.
 
+use crate::text::Text;
 use hubcast::workload::lin_kv::LinKv;
 use hubcast::workload::list_append::TxnListAppend;
 use hubcast::workload::txn::Txn;
@@ -58,11 +59,11 @@ fn a_transaction_reads_its_own_writes_and_publishes_only_the_last() {
     let reply = cluster.request(0, &txn(operations));
     let expected =
         r#""txn":[["r",1,null],["w",1,"a"],["r",1,"a"],["w",1,"b"],["w",[2],{"c":1.50}]]"#;
-    assert!(reply.contains(expected), "{reply}");
+    reply.assert_contains(expected);
     cluster.run_ms(1000);
     let reply = cluster.request(1, &txn(r#"["r",[2],null],["r",1,null]"#));
     let expected = r#""txn":[["r",[2],{"c":1.50}],["r",1,"b"]]"#;
-    assert!(reply.contains(expected), "{reply}");
+    reply.assert_contains(expected);
 }
 
 #[test]
@@ -70,9 +71,9 @@ fn one_invalid_operation_fails_the_whole_transaction() {
     let mut cluster = LocalCluster::<Txn>::new(2);
     cluster.send(0, &txn(r#"["w",1,"b"]"#));
     let rejection = cluster.request(0, &txn(r#"["w",1,5],["append",1,2]"#));
-    assert!(rejection.contains(r#""code":12"#), "{rejection}");
+    rejection.assert_contains(r#""code":12"#);
     let reply = cluster.request(0, &txn(r#"["r",1,null]"#));
-    assert!(reply.contains(r#"["r",1,"b"]"#), "{reply}");
+    reply.assert_contains(r#"["r",1,"b"]"#);
 }
 
 #[test]
@@ -84,12 +85,12 @@ fn the_highest_node_id_wins_among_concurrent_writes() {
     cluster.run_ms(1000);
     for node in 0..3 {
         let reply = cluster.request(node, &txn(r#"["r","k",null]"#));
-        assert!(reply.contains(r#"["r","k",2]"#), "{reply}");
+        reply.assert_contains(r#"["r","k",2]"#);
     }
     cluster.send(1, &txn(r#"["r","k",null],["w","k","later"]"#));
     cluster.run_ms(1000);
     let reply = cluster.request(2, &txn(r#"["r","k",null]"#));
-    assert!(reply.contains("later"), "{reply}");
+    reply.assert_contains("later");
 }
 
 #[test]
@@ -104,7 +105,7 @@ fn a_transaction_with_an_oversized_reply_writes_nothing() {
         assert!(reply.contains("reads too much: 16000000 bytes"), "{key}");
     }
     let reply = cluster.request(0, &txn(r#"["r",2,null]"#));
-    assert!(reply.contains(r#"["r",2,null]"#));
+    reply.assert_contains(r#"["r",2,null]"#);
     // The limit applies to the value at the time of the read.
     let reply = cluster.request(0, &txn(&format!(r#"["w",1,5],{}"#, reads(1))));
     assert_eq!(reply.matches(r#"["r",1,5]"#).count(), 160);

@@ -295,10 +295,10 @@ mod tests {
         let rejected = |_: &File| Err(io::Error::from_raw_os_error(45));
         let failed = |_: &File| Err(io::Error::from_raw_os_error(5));
         let error_of = |path: &Path, sync: fn(&File) -> io::Result<()>| {
-            let file = File::open(path).expect("a file");
+            let file = File::open(path).unwrap();
             sync_with_fallback(&file, sync).err()?.raw_os_error()
         };
-        let file = std::env::current_exe().expect("a path");
+        let file = std::env::current_exe().unwrap();
         assert_eq!(error_of(&file, rejected), None);
         assert_eq!(error_of(&file, failed), Some(5));
         // The EINVAL from this file system proves that `fsync` was called.
@@ -308,10 +308,13 @@ mod tests {
     #[test]
     fn unsupported_directory_sync_is_not_an_error() {
         // As on some network shares, directories in /proc cannot be synced.
-        let error = sync_dir(Path::new("/proc")).expect("no error");
+        let error = sync_dir(Path::new("/proc")).unwrap();
         assert!(error.is_some_and(|error| error.kind() == ErrorKind::InvalidInput));
         assert!(sync_dir(Path::new("/none")).is_err());
         let other = io::Error::from_raw_os_error(5);
-        assert!(!is_unsupported(&other), "an error of the disk itself");
+        assert!(
+            !is_unsupported(&other),
+            "a disk error should not count as missing support"
+        );
     }
 }

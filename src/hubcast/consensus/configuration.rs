@@ -74,7 +74,7 @@ pub(super) fn voters_in_term(term: u64) -> Option<usize> {
 pub(super) fn first_term(term: u64, voters: usize) -> u64 {
     (term / TERMS + 1..)
         .find(|number| number % 10 == voters as u64)
-        .expect("one of ten numbers")
+        .expect("the number of voters is a single digit")
         * TERMS
 }
 

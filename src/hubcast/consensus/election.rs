@@ -148,7 +148,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let is_admitted = self.durable.is_admitted(self.own);
         if is_admitted {
             let term = (self.durable.term + 1..).find(|term| self.leader_of(*term) == self.own);
-            self.begin_term(term.expect("the voters lead in turn"));
+            self.begin_term(term.expect("each voter leads one of the next terms"));
         }
         is_admitted
     }

@@ -147,7 +147,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     fn with_peers(voters: usize, own: usize, peer: fn() -> Peer<C, S>) -> Replica<C, S> {
         assert!(
             own < voters && voters <= MAX_VOTERS,
-            "voter {own} of {voters}"
+            "there is no voter {own} among {voters}"
         );
         Replica {
             own,

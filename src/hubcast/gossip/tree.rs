@@ -34,10 +34,9 @@
 
 /// The largest cluster that uses a single hub.
 ///
-/// With the default latency target, the hub of a 2000-node cluster handles about 11 000 messages a
-/// second (`./run.sh scale`), and can manage over a million simple ones (`./run.sh bench`). A
-/// message costs the same with 2000 neighbours as with 25. With several hubs and 100 ms latency, no
-/// time would be left for batching, and the cluster would send nine times as many messages.
+/// Such a hub still uses a small part of one core: compare `./run.sh scale` with `./run.sh bench`.
+/// A message costs the same with 2000 neighbours as with 25. With several hubs and 100 ms latency,
+/// no time would be left for batching, and the cluster would send many times more messages.
 pub const ONE_HUB_LIMIT: usize = 2000;
 
 /// A node's place in the tree.
@@ -67,7 +66,10 @@ pub fn default_hubs(nodes: usize) -> usize {
 ///
 /// If `index` is not below `nodes`.
 pub fn place(nodes: usize, hubs: usize, index: usize) -> Place {
-    assert!(index < nodes, "node {index} of a cluster of {nodes}");
+    assert!(
+        index < nodes,
+        "there is no node {index} in a cluster of {nodes}"
+    );
     let hubs = hubs.clamp(1, nodes);
     if index >= hubs {
         return Place {
@@ -100,7 +102,7 @@ mod tests {
             for hubs in hub_counts(nodes) {
                 let places: Vec<Place> = (0..nodes).map(|i| place(nodes, hubs, i)).collect();
                 let case = format!("{nodes} nodes, {hubs} hubs");
-                assert_eq!(places[0].parent, None, "{case}: node 0 is the root");
+                assert_eq!(places[0].parent, None, "{case}: node 0 should be the root");
                 let mut edges = 0;
                 for (index, here) in places.iter().enumerate() {
                     edges += here.children.len();
@@ -114,7 +116,7 @@ mod tests {
                         let grandparent = places[parent].parent;
                         assert!(
                             grandparent.is_none_or(|root| root == 0),
-                            "{case}: two levels"
+                            "{case}: the tree should have at most two levels"
                         );
                     }
                 }
@@ -136,7 +138,7 @@ mod tests {
                 let (min, max) = (leaves.iter().min(), leaves.iter().max());
                 assert!(
                     max.unwrap() - min.unwrap() <= 1,
-                    "{nodes} nodes, {hubs} hubs"
+                    "{hubs} hubs should share {nodes} nodes evenly"
                 );
             }
         }
@@ -163,7 +165,7 @@ mod tests {
         assert_eq!(
             root.children.len(),
             9 + 9,
-            "nine hubs and its own nine leaves"
+            "expected nine hubs and nine leaves"
         );
         assert_eq!(
             place(100, 10, 3).children,

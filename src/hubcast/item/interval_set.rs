@@ -9,8 +9,8 @@
 //! let mut set = IntervalSet::new();
 //! assert!(set.insert(1) && set.insert(3));
 //! assert_eq!(set.ranges().count(), 2);
-//! assert!(set.insert(2), "2 is new, and joins the two ranges");
-//! assert!(!set.insert(2), "2 is in the set already");
+//! assert!(set.insert(2), "2 should count as new");
+//! assert!(!set.insert(2), "2 should not count as new twice");
 //! assert_eq!(set.ranges().collect::<Vec<_>>(), [(1, 3)]);
 //! ```
 
@@ -230,7 +230,7 @@ mod tests {
         for (first, last) in set.ranges().chain(set.ranges()).skip(99) {
             shuffled.insert_range(first, last);
         }
-        assert_eq!(shuffled, set, "the order and repetition do not matter");
+        assert_eq!(shuffled, set, "order and repetition should not matter");
     }
 
     #[test]
@@ -340,7 +340,7 @@ mod tests {
             let ranges: Vec<_> = set.ranges().collect();
             assert!(
                 ranges.windows(2).all(|pair| pair[0].1 + 1 < pair[1].0),
-                "seed {seed}: ranges that touch must be one: {ranges:?}"
+                "seed {seed}: adjacent ranges should be merged: {ranges:?}"
             );
         }
     }

@@ -84,6 +84,7 @@ pub fn list<const N: usize>(texts: [&str; N], out: &mut Vec<u8>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
 
     fn from_client(text: &str) -> Result<Verbatim, Refusal> {
         let json = Json::parse(text.as_bytes()).expect(text);
@@ -100,7 +101,7 @@ mod tests {
             "[1, {\"a\": []}]",
         ] {
             let copy = from_client(text).expect(text);
-            let copy = Json::parse(copy.text().as_bytes()).expect("JSON");
+            let copy = Json::parse(copy.text().as_bytes()).unwrap();
             assert_eq!(copy, Json::parse(text.as_bytes()).expect(text));
         }
     }
@@ -110,10 +111,10 @@ mod tests {
         let deep = |levels: usize| "[".repeat(levels) + &"]".repeat(levels);
         assert!(from_client(&deep(MAX_DEPTH)).is_ok());
         assert!(from_client(&format!("\"{}\"", "[".repeat(500))).is_ok());
-        let refusal = from_client(&deep(MAX_DEPTH + 1)).expect_err("too deep");
-        assert!(refusal.text.contains("100 levels"), "{refusal:?}");
+        let refusal = from_client(&deep(MAX_DEPTH + 1)).unwrap_err();
+        refusal.text.assert_contains("100 levels");
         let long = format!("\"{}\"", "x".repeat(MAX_LENGTH));
-        let refusal = from_client(&long).expect_err("too long");
-        assert!(refusal.text.contains("limit is 1048576"), "{refusal:?}");
+        let refusal = from_client(&long).unwrap_err();
+        refusal.text.assert_contains("limit is 1048576");
     }
 }

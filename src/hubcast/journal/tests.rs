@@ -7,6 +7,7 @@ use super::records::{
 use super::*;
 use crate::item::Name;
 use crate::json;
+use crate::test_text::Text;
 use crate::workload::broadcast::Broadcast;
 
 fn header(node: &str) -> Header<'_> {
@@ -24,13 +25,13 @@ fn open(disk: MemoryDisk, node: &str, min: u64) -> io::Result<Opened<MemoryDisk,
 /// `node`'s journal after starting as incarnation 17 and storing `turns`.
 fn journal(node: &str, turns: &[&[i64]]) -> Vec<u8> {
     let disk = MemoryDisk::default();
-    let (mut journal, _) = open(disk, node, MIN_COMPACTION_LENGTH).expect("a new journal");
+    let (mut journal, _) = open(disk, node, MIN_COMPACTION_LENGTH).unwrap();
     let mut start = Vec::new();
     header(node).write(&mut start);
     write_epoch(&mut start, 17);
-    store(&mut journal, &start).expect("stored");
+    store(&mut journal, &start).unwrap();
     for items in turns {
-        store(&mut journal, &items_record(items)).expect("stored");
+        store(&mut journal, &items_record(items)).unwrap();
     }
     journal.disk.file.take()
 }
@@ -67,14 +68,14 @@ fn read_in_parts(
             assert_eq!(*journal.disk.file.borrow(), bytes);
             Ok(state)
         }
-        Err(error) => Err(error.downcast().expect("no other error")),
+        Err(error) => Err(error.downcast().unwrap()),
     }
 }
 
 /// The offset of the last line.
 fn last_line(bytes: &[u8]) -> usize {
     let length = bytes.iter().rev().skip(1).position(|&byte| byte == b'\n');
-    bytes.len() - 1 - length.expect("a line before it")
+    bytes.len() - 1 - length.unwrap()
 }
 
 fn values(state: &RecoveredState<Broadcast>) -> Vec<i64> {
@@ -82,7 +83,7 @@ fn values(state: &RecoveredState<Broadcast>) -> Vec<i64> {
 }
 
 fn rejection(bytes: &[u8]) -> String {
-    read(bytes).expect_err("rejected").to_string()
+    read(bytes).unwrap_err().to_string()
 }
 
 #[test]
@@ -94,7 +95,7 @@ fn the_checksum_is_crc_32() {
 #[test]
 fn written_records_restore_the_state() {
     let bytes = journal("n3", &[&[3, 5, 8], &[4]]);
-    let state = read(&bytes).expect("a journal");
+    let state = read(&bytes).unwrap();
     assert_eq!(values(&state), [3, 4, 5, 8]);
     assert_eq!((state.epoch, state.length), (17, bytes.len() as u64));
     assert_eq!(state.torn, None);
@@ -117,7 +118,7 @@ fn doc_examples_match_what_the_node_writes() {
 
 #[test]
 fn an_empty_file_is_a_new_journal() {
-    let state = read(b"").expect("a journal");
+    let state = read(b"").unwrap();
     assert_eq!((state.epoch, state.length, state.torn), (0, 0, None));
 }
 
@@ -144,7 +145,7 @@ fn unsynced_tail_is_dropped_from_the_first_damaged_record() {
     let turn = [items_record(&[4, 5]), items_record(&[6])].concat();
     let whole = [&synced[..], &turn].concat();
     for file in torn(&whole, synced.len()) {
-        let state = read(&file).expect("torn, not corrupt");
+        let state = read(&file).expect("the journal should count as torn, not corrupt");
         let intact = whole.iter().zip(&file).take_while(|(a, b)| a == b).count();
         let last_break = whole[..intact].iter().rposition(|&byte| byte == b'\n');
         assert_eq!(state.length, last_break.map_or(0, |at| at as u64 + 1));
@@ -160,16 +161,16 @@ fn a_torn_first_write_is_dropped() {
     write_epoch(&mut whole, 17);
     whole.extend(items_record(&[3]));
     for file in torn(&whole, 0) {
-        let state = read(&file).expect("torn, not corrupt");
+        let state = read(&file).expect("the journal should count as torn, not corrupt");
         assert!(whole.starts_with(&file[..state.length as usize]));
     }
     let mut page = vec![0; 4096];
     page.extend(b"67,68]}\n");
     page.extend(items_record(&[3]));
-    let state = read(&page).expect("the first page was not written");
+    let state = read(&page).unwrap();
     assert_eq!((state.length, values(&state)), (0, vec![]));
     assert_eq!(
-        state.torn.expect("a warning").to_string(),
+        state.torn.unwrap().to_string(),
         "line 1: it contains NUL bytes; the last 4127 bytes were discarded because no sync marker \
          covers them"
     );
@@ -182,9 +183,19 @@ fn bit_flips_are_rejected_except_in_the_last_marker() {
         let mut bytes = whole.clone();
         bytes[bit / 8] ^= 1 << (bit % 8);
         if let Ok(state) = read(&bytes) {
-            assert!(bit / 8 >= last_line(&whole), "bit {bit}");
-            assert!(state.torn.is_some(), "bit {bit}");
-            assert_eq!(values(&state), [3, 4, 5], "bit {bit}");
+            assert!(
+                bit / 8 >= last_line(&whole),
+                "flipping bit {bit} should be detected as corruption"
+            );
+            assert!(
+                state.torn.is_some(),
+                "flipping bit {bit} should look like a torn write"
+            );
+            assert_eq!(
+                values(&state),
+                [3, 4, 5],
+                "flipping bit {bit} should keep earlier values"
+            );
         }
     }
 }
@@ -198,7 +209,7 @@ fn zeros_in_synced_records_are_rejected() {
             let mut bytes = whole.clone();
             bytes[start..end].fill(0);
             let text = rejection(&bytes);
-            assert!(text.ends_with(" shows that it was synced"), "{text}");
+            text.assert_ends_with(" shows that it was synced");
         }
     }
     let mut bytes = whole.clone();
@@ -217,8 +228,8 @@ fn finds_a_marker_after_damage_despite_partial_reads() {
     bytes[start..marker].fill(0);
     // Disks always return the header in one piece.
     let header = bytes.iter().position(|&byte| byte == b'\n');
-    for max_read in header.expect("a line") + 1..3 * MAX_MARKER_LENGTH {
-        let rejected = read_in_parts(&bytes, Some(max_read)).expect_err("rejected");
+    for max_read in header.unwrap() + 1..3 * MAX_MARKER_LENGTH {
+        let rejected = read_in_parts(&bytes, Some(max_read)).unwrap_err();
         assert_eq!(rejected.line, 4, "{rejected}");
     }
 }
@@ -257,16 +268,16 @@ fn without_markers(bytes: &[u8]) -> Vec<u8> {
 #[test]
 fn without_markers_only_the_last_line_may_be_torn() {
     let old = without_markers(&journal("n3", &[&[3], &[4, 5]]));
-    let state = read(&old).expect("a journal");
+    let state = read(&old).unwrap();
     assert_eq!((state.epoch, values(&state)), (17, vec![3, 4, 5]));
     let last = last_line(&old);
     for length in last + 1..old.len() {
-        let state = read(&old[..length]).expect("torn, not corrupt");
+        let state = read(&old[..length]).expect("the journal should count as torn, not corrupt");
         assert_eq!(values(&state), [3]);
     }
     let mut zeros = old.clone();
     zeros[last..last + 3].fill(0);
-    assert_eq!(values(&read(&zeros).expect("torn")), [3]);
+    assert_eq!(values(&read(&zeros).unwrap()), [3]);
     let mut flipped_bit = old.clone();
     flipped_bit[last + 20] ^= 1;
     assert_eq!(
@@ -286,7 +297,7 @@ fn format_1_follows_the_normal_rules_after_its_first_marker() {
     torn.extend([items_record(&[7]), items_record(&[8])].concat());
     let position = torn.len() - 40;
     torn[position] = 0;
-    assert_eq!(values(&read(&torn).expect("torn")), [3, 4, 5, 6]);
+    assert_eq!(values(&read(&torn).unwrap()), [3, 4, 5, 6]);
 }
 
 #[test]
@@ -306,7 +317,7 @@ fn corruption_is_rejected_with_a_reason() {
 /// Returns the error that n3, running broadcast, gives for an intact but foreign journal.
 fn foreign(bytes: &[u8]) -> String {
     let disk = MemoryDisk::with(bytes);
-    let error = open(disk, "n3", 0).expect_err("rejected");
+    let error = open(disk, "n3", 0).unwrap_err();
     assert_eq!(error.kind(), io::ErrorKind::InvalidInput, "{error}");
     error.to_string()
 }
@@ -326,16 +337,16 @@ fn change_voters(former: &[&str], current: &[&str]) -> io::Result<()> {
 
 #[test]
 fn node_list_may_change_only_at_the_end() {
-    change_voters(&["n0", "n1", "n2"], &["n0", "n1", "n2", "n3"]).expect("a longer list");
-    change_voters(&["n0", "n1", "n2"], &["n0", "n1"]).expect("a shorter list");
-    let error = change_voters(&["n0", "n1", "n2"], &["n0", "n2", "n1"]).expect_err("rejected");
+    change_voters(&["n0", "n1", "n2"], &["n0", "n1", "n2", "n3"]).unwrap();
+    change_voters(&["n0", "n1", "n2"], &["n0", "n1"]).unwrap();
+    let error = change_voters(&["n0", "n1", "n2"], &["n0", "n2", "n1"]).unwrap_err();
     assert_eq!(
         error.to_string(),
         "line 1: its log was replicated on n0, n1, n2, but would now be replicated on n0, n2, n1. \
          List the nodes in their original order: nodes can only be added or removed at the end"
     );
     let five = ["n0", "n1", "n2", "n3", "n4"];
-    let error = change_voters(&five, &five[..2]).expect_err("rejected");
+    let error = change_voters(&five, &five[..2]).unwrap_err();
     assert_eq!(
         error.to_string(),
         "line 1: its log was replicated on n0, n1, n2, n3, n4, but would now be replicated on n0, \
@@ -402,9 +413,9 @@ fn restart_adds_the_workload_to_an_old_header() {
         room: 1000,
         ..MemoryDisk::with(old)
     };
-    let (mut journal, state) = open(disk, "n3", 1000).expect("a journal");
+    let (mut journal, state) = open(disk, "n3", 1000).unwrap();
     assert_eq!(values(&state), [3]);
-    store(&mut journal, &items_record(&[5])).expect("stored");
+    store(&mut journal, &items_record(&[5])).unwrap();
     let mut named = Vec::new();
     header("n3").write(&mut named);
     assert!(journal.disk.file.borrow().starts_with(&named));
@@ -417,11 +428,14 @@ fn a_snapshot_restores_the_same_state() {
         workload.merge(&(value * 3 / 2));
     }
     let snapshot: Vec<u8> = snapshot(header("n3"), 4, &workload).flatten().collect();
-    let state = read(&snapshot).expect("a journal");
+    let state = read(&snapshot).unwrap();
     assert_eq!(state.workload.values(), workload.values());
     assert_eq!((state.epoch, state.short), (4, snapshot.len() as u64));
     let longest = snapshot.split(|&byte| byte == b'\n').map(<[u8]>::len).max();
-    assert!(longest < Some(100_000), "several records: {longest:?}");
+    assert!(
+        longest < Some(100_000),
+        "a snapshot should be split into short records: {longest:?}"
+    );
 }
 
 /// n3's compacted journal, holding `items`.
@@ -430,14 +444,14 @@ fn compacted_journal(items: &[i64]) -> Vec<u8> {
         room: usize::MAX,
         ..MemoryDisk::default()
     };
-    let (mut journal, _) = open(disk, "n3", 0).expect("a new journal");
+    let (mut journal, _) = open(disk, "n3", 0).unwrap();
     let mut workload = Broadcast::default();
     for item in items {
         workload.merge(item);
     }
     let snapshot = || snapshot(header("n3"), 17, &workload);
     let error = journal.store(&items_record(items), snapshot);
-    assert!(error.expect("stored").is_none());
+    assert!(error.unwrap().is_none());
     assert_eq!(journal.length, journal.disk.file.borrow().len() as u64);
     journal.disk.file.take()
 }
@@ -445,7 +459,7 @@ fn compacted_journal(items: &[i64]) -> Vec<u8> {
 #[test]
 fn any_damage_to_a_snapshot_is_rejected() {
     let whole = compacted_journal(&[3, 5, 8]);
-    assert_eq!(values(&read(&whole).expect("a journal")), [3, 5, 8]);
+    assert_eq!(values(&read(&whole).unwrap()), [3, 5, 8]);
     let start = whole
         .split_inclusive(|&byte| byte == b'\n')
         .take(2)
@@ -454,7 +468,7 @@ fn any_damage_to_a_snapshot_is_rejected() {
     for length in start + 1..whole.len() {
         let zeros = [&whole[..length], &vec![0; whole.len() - length]].concat();
         let rejected = rejection(&zeros);
-        assert!(rejected.ends_with("synced as a whole"), "{rejected}");
+        rejected.assert_ends_with("synced as a whole");
     }
     assert_eq!(
         rejection(&whole[..whole.len() - 1]),
@@ -466,7 +480,7 @@ fn any_damage_to_a_snapshot_is_rejected() {
 fn a_torn_record_after_a_snapshot_is_dropped() {
     let whole = compacted_journal(&[3, 5, 8]);
     let torn = [&whole[..], &items_record(&[9])[..20]].concat();
-    assert_eq!(values(&read(&torn).expect("torn")), [3, 5, 8]);
+    assert_eq!(values(&read(&torn).unwrap()), [3, 5, 8]);
 }
 
 #[test]
@@ -475,7 +489,7 @@ fn failed_compaction_is_retried_once_the_journal_doubles() {
         room: 50,
         ..MemoryDisk::default()
     };
-    let (mut journal, _) = open(disk, "n3", 200).expect("a new journal");
+    let (mut journal, _) = open(disk, "n3", 200).unwrap();
     // For each compaction, the journal's length beforehand and any error.
     let mut attempts = Vec::new();
     for item in 0..30 {
@@ -483,7 +497,7 @@ fn failed_compaction_is_retried_once_the_journal_doubles() {
             journal.disk.room = 1000;
         }
         let length = journal.length;
-        let error = store(&mut journal, &items_record(&[item])).expect("stored");
+        let error = store(&mut journal, &items_record(&[item])).unwrap();
         assert_eq!(journal.disk.second_file, None);
         if error.is_some() || journal.length < length {
             attempts.push((length, error));
@@ -508,7 +522,7 @@ fn restart(room: usize) -> (Journal<MemoryDisk>, io::Result<Option<io::Error>>) 
     };
     let (mut journal, state) =
         Journal::<MemoryDisk>::open::<Broadcast>(Box::new(disk), "n3", MIN_COMPACTION_LENGTH)
-            .expect("a journal");
+            .unwrap();
     let mut workload = state.workload;
     workload.merge(&5);
     let snapshot = || snapshot(header("n3"), 18, &workload);
@@ -519,13 +533,13 @@ fn restart(room: usize) -> (Journal<MemoryDisk>, io::Result<Option<io::Error>>) 
 #[test]
 fn a_restart_replaces_the_journal_once() {
     let (mut journal, result) = restart(1000);
-    assert!(result.expect("stored").is_none());
+    assert!(result.unwrap().is_none());
     assert_eq!(journal.disk.second_file, None);
     let file = journal.disk.file.borrow().clone();
-    let state = read(&file).expect("a journal");
+    let state = read(&file).unwrap();
     assert_eq!((state.epoch, values(&state)), (18, vec![3, 5]));
-    assert!(state.short > 0, "a snapshot");
-    store(&mut journal, &items_record(&[6])).expect("stored");
+    assert!(state.short > 0, "the journal should hold a snapshot");
+    store(&mut journal, &items_record(&[6])).unwrap();
     assert!(journal.disk.file.borrow().starts_with(&file));
 }
 
@@ -533,7 +547,7 @@ fn a_restart_replaces_the_journal_once() {
 fn restart_on_a_full_disk_fails_and_keeps_the_journal() {
     let (restarted, result) = restart(50);
     assert_eq!(
-        result.expect_err("no room").to_string(),
+        result.unwrap_err().to_string(),
         "no room. The node must copy its journal to a new file before it can start. The old file \
          is unchanged"
     );
@@ -547,14 +561,18 @@ fn long_turn_is_restored_atomically() {
     let many: Vec<i64> = (0..40_000).map(|value| 10 * value).collect();
     let turn = items_record(&many);
     let whole = [&synced[..], &turn].concat();
-    assert_eq!(values(&read(&whole).expect("a journal")).len(), 40_001);
+    assert_eq!(values(&read(&whole).unwrap()).len(), 40_001);
     let ends: Vec<usize> = (1..turn.len())
         .filter(|&end| turn[end - 1] == b'\n')
         .collect();
-    assert!(ends.len() > 2, "several records");
+    assert!(ends.len() > 2, "the turn should span several records");
     for length in ends.into_iter().chain([1, 70_000]) {
-        let state = read(&whole[..synced.len() + length]).expect("torn");
-        assert_eq!(values(&state), [3], "{length} bytes of the turn");
+        let state = read(&whole[..synced.len() + length]).unwrap();
+        assert_eq!(
+            values(&state),
+            [3],
+            "a turn cut at {length} bytes should be dropped whole"
+        );
         assert_eq!(state.length, synced.len() as u64);
         assert!(state.torn.is_some());
     }
@@ -574,6 +592,6 @@ fn old_journal_lines_may_exceed_the_message_limits() {
         body.list("items", 10_000_000..10_000_000 + count, json::encode_int);
     });
     assert!(old.len() > crate::stdio::MAX_LINE);
-    let state = read_in_parts(&old, Some(crate::stdio::MAX_LINE)).expect("a journal");
+    let state = read_in_parts(&old, Some(crate::stdio::MAX_LINE)).unwrap();
     assert_eq!(state.workload.len(), count as u64);
 }

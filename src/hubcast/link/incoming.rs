@@ -177,7 +177,7 @@ mod tests {
         assert_eq!(
             incoming.insert(1, 4, ms(0)),
             0,
-            "all of them are duplicates"
+            "duplicates should not count as new"
         );
         assert_eq!((incoming.received(), incoming.next_report()), (4, None));
     }
@@ -228,9 +228,9 @@ mod tests {
             incoming.extend_to(1, ms(0));
             (0..4)
                 .map(|_| {
-                    let now = incoming.next_report().expect("an open gap");
+                    let now = incoming.next_report().unwrap();
                     assert_eq!(incoming.report(now, round_trip), [(0, 0)]);
-                    (incoming.next_report().expect("another report") - now).as_millis()
+                    (incoming.next_report().unwrap() - now).as_millis()
                 })
                 .collect::<Vec<_>>()
         };
@@ -239,7 +239,7 @@ mod tests {
         assert_eq!(
             intervals(long),
             [6000; 4],
-            "never shorter than a round trip"
+            "the interval should be at least a round trip"
         );
     }
 
@@ -248,14 +248,20 @@ mod tests {
         let mut incoming = Incoming::default();
         incoming.insert(812, 820, ms(0));
         incoming.insert(822, 823, ms(0));
-        assert!(!incoming.skip_to(800), "800 to 811 are still missing");
-        assert!(incoming.skip_to(812), "812 to 819 have arrived");
+        assert!(
+            !incoming.skip_to(800),
+            "the ack should stop at the gap at 800"
+        );
+        assert!(
+            incoming.skip_to(812),
+            "skipping to 812 should advance the ack past it"
+        );
         assert_eq!(
             (incoming.received(), missing(&incoming)),
             (820, vec![(820, 821)])
         );
         assert!(!incoming.skip_to(5));
-        assert_eq!(incoming.received(), 820, "the ack never goes back");
+        assert_eq!(incoming.received(), 820, "the ack should never go back");
         assert!(!incoming.skip_to(900));
         assert_eq!((incoming.received(), incoming.next_report()), (900, None));
     }
@@ -274,7 +280,7 @@ mod tests {
         assert_eq!(
             next[0],
             (128, 128),
-            "the second segment goes on behind them"
+            "the second segment should continue the list"
         );
     }
 }

@@ -132,7 +132,11 @@ mod tests {
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(1000), false));
         trip.sample(ms(200), false);
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(200), true));
-        assert_eq!(trip.variation(), ms(0), "one sample has no variation");
+        assert_eq!(
+            trip.variation(),
+            ms(0),
+            "one sample should have no variation"
+        );
         trip.sample(ms(120), false);
         assert_eq!(
             (trip.smoothed(), trip.reordering_window()),
@@ -149,7 +153,11 @@ mod tests {
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(900), true));
         let mut slow = RoundTrip::default();
         slow.sample(ms(7000), false);
-        assert_eq!(slow.smoothed(), ms(7000), "the link was healthy");
+        assert_eq!(
+            slow.smoothed(),
+            ms(7000),
+            "a healthy link should take the sample in full"
+        );
     }
 
     #[test]
@@ -164,7 +172,11 @@ mod tests {
     fn one_outlier_is_capped_but_several_raise_the_estimate() {
         let mut trip = constant();
         trip.sample(ms(2600), false);
-        assert_eq!(trip.longest(), ms(425), "the sample counts as 400 ms");
+        assert_eq!(
+            trip.longest(),
+            ms(425),
+            "the sample should be capped at 400 ms"
+        );
         let count = (1..100).find(|_| {
             trip.sample(ms(2600), false);
             trip.longest() > ms(2600)

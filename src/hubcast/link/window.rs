@@ -93,7 +93,7 @@ mod tests {
             window.bytes(&Limits::default())
         };
         assert_eq!(sample(9000, 900_000), MIN_BYTES);
-        assert_eq!(sample(50, 100), MIN_BYTES, "the target delay is 600 ms");
+        assert_eq!(sample(50, 100), MIN_BYTES, "the window should stay minimal");
         assert_eq!(sample(60, 100_000), 400_000);
         assert_eq!(sample(400, 400_000), 600_000);
         assert_eq!(sample(9000, 100), 600_000);

@@ -118,8 +118,13 @@ impl<W: Workload> Running<W> {
         let Some((to, inquiry)) = self.census.poll_transmit() else {
             return false;
         };
-        let claim = self.claim().expect("only a node with an ID takes part");
-        let peer = self.gossip.name_of(to).expect("a node of the cluster");
+        let claim = self
+            .claim()
+            .expect("only a node with a cluster ID sends inquiries");
+        let peer = self
+            .gossip
+            .name_of(to)
+            .expect("the census asks only known nodes");
         write_inquiry(out, [&self.id, peer], inquiry, claim);
         true
     }

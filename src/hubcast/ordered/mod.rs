@@ -528,7 +528,10 @@ impl<M: StateMachine> OrderedCommands<M> {
 
     /// Checks the end-of-turn invariants in debug builds.
     fn assert_invariants(&self) {
-        debug_assert!(!self.has_backlog, "a turn ends with unapplied commands");
+        debug_assert!(
+            !self.has_backlog,
+            "no command should be left unapplied after a turn"
+        );
         debug_assert!(self.requests.len() <= self.limits.get(Limit::WaitingRequests));
         debug_assert!(self.abandoned_bytes == 0 || self.has_pending());
         self.requests.assert_invariants();

@@ -178,7 +178,11 @@ impl<C: Clone> Requests<C> {
     /// Checks the byte counter against the queue, in debug builds.
     pub fn assert_invariants(&self) {
         let weights = self.requests.values().map(|request| request.bytes);
-        debug_assert_eq!(self.bytes, weights.sum::<usize>(), "the waiting bytes");
+        debug_assert_eq!(
+            self.bytes,
+            weights.sum::<usize>(),
+            "the byte count should match the waiting requests"
+        );
     }
 
     /// The number of the oldest command with a waiting client.
@@ -318,14 +322,14 @@ mod tests {
         let mut requests = Requests::<()>::default();
         for (at, number) in [(100, 3), (200, 4)] {
             let line = format!(r#"{{"src":"c{number}","dest":"n0","body":{{"msg_id":{number}}}}}"#);
-            let json = Json::parse(line.as_bytes()).expect("JSON");
-            let request = Message::read(&json).expect("a message");
+            let json = Json::parse(line.as_bytes()).unwrap();
+            let request = Message::read(&json).unwrap();
             requests.insert(Instant::from_millis(at), number, &request, 10, None);
         }
         let now = Instant::from_millis(4600);
         assert_eq!(requests.first_waiting(), Some(3));
         assert_eq!(requests.poll_timeout(), Some(now));
-        assert_eq!(requests.take(now, 4).expect("a client").name, "c4");
+        assert_eq!(requests.take(now, 4).unwrap().name, "c4");
         assert!(requests.take(now, 4).is_none());
         let mut out = Vec::new();
         requests.expire(&mut Effects::<()>::new(now, "n0", &mut out), || {
@@ -339,8 +343,8 @@ mod tests {
 
     #[test]
     fn slow_result_after_a_retry_increases_the_timeout() {
-        let json = Json::parse(br#"{"src":"c1","dest":"n5","body":{"msg_id":1}}"#).expect("JSON");
-        let request = Message::read(&json).expect("a message");
+        let json = Json::parse(br#"{"src":"c1","dest":"n5","body":{"msg_id":1}}"#).unwrap();
+        let request = Message::read(&json).unwrap();
         let mut requests = Requests::default();
         requests.insert(Instant::ZERO, 1, &request, 10, Some('a'));
         assert_eq!(

@@ -83,7 +83,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
             let mut text = Vec::new();
             item.write(&mut text);
             self.longest = self.longest.max(text.len());
-            let json = Json::parse(&text).expect("an item within the limits");
+            let json = Json::parse(&text).unwrap();
             assert_eq!(W::Item::read(&json).as_ref(), Some(&item));
             if !matches!(item.route(), Route::To(_)) {
                 self.journals[node].push(item.clone());
@@ -105,7 +105,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
     }
 
     fn take_replies(&mut self) -> String {
-        String::from_utf8(std::mem::take(&mut self.replies)).expect("UTF-8")
+        String::from_utf8(std::mem::take(&mut self.replies)).unwrap()
     }
 
     /// Delivers items until there are none left.
@@ -158,7 +158,7 @@ pub fn long_commands(count: u64, bytes: usize) -> Vec<CommandOf<State<Registers>
     let command = |number: u64| {
         let body = format!(r#"{{"type":"write","key":{number},"value":"{value}"}}"#);
         let command = format!(r#"{{"origin":[1,17,{number}],"first":0,"command":{body}}}"#);
-        Item::read(&Json::parse(command.as_bytes()).expect("JSON")).expect("a command")
+        Item::read(&Json::parse(command.as_bytes()).unwrap()).unwrap()
     };
     (0..count).map(command).collect()
 }

@@ -39,7 +39,7 @@ pub struct Packet<C, S> {
 pub struct Detour {
     /// The next hop for this copy.
     pub next: usize,
-    /// The nodes between sender and receiver, in order. For a flood, the ones visited so far.
+    /// The nodes between sender and receiver, in order. In a discovery, the ones visited so far.
     pub relays: Vec<usize>,
     /// Whether every voter relays the packet.
     pub is_flood: bool,

@@ -288,6 +288,7 @@ impl Item for Lists {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
 
     /// Executes a transaction. Returns the reply body.
     fn run(lists: &mut Lists, operations: &str) -> Result<String, Refusal> {
@@ -324,8 +325,8 @@ mod tests {
         let mut lists = Lists::default();
         let append = format!(r#"["append",1,"{}"]"#, "x".repeat(100_000));
         let reads = vec![r#"["r",1,null]"#; 30_000].join(",");
-        let refusal = run(&mut lists, &format!("{append},{reads}")).expect_err("too much");
-        assert!(refusal.text.contains("the limit is 1048576"), "{refusal:?}");
+        let refusal = run(&mut lists, &format!("{append},{reads}")).unwrap_err();
+        refusal.text.assert_contains("the limit is 1048576");
         assert_eq!(lists, Lists::default());
     }
 }

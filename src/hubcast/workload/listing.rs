@@ -93,21 +93,19 @@ mod tests {
     /// The values that a `read` returns, sorted.
     fn read(state: &mut Broadcast) -> Vec<i64> {
         let request = br#"{"src":"c1","dest":"n1","body":{"type":"read","msg_id":7}}"#;
-        let request = Json::parse(request).expect("JSON");
-        let request = Message::read(&request).expect("a message");
+        let request = Json::parse(request).unwrap();
+        let request = Message::read(&request).unwrap();
         let mut out = Vec::new();
         let mut effects = Effects::new(Instant::ZERO, "n1", &mut out);
-        state
-            .request("read", &request, &mut effects)
-            .expect("a reply");
+        state.request("read", &request, &mut effects).unwrap();
         while state.poll_reply(&mut out) {}
-        let reply = Json::parse(&out).expect("one reply");
-        let body = reply.get("body").expect("a body");
+        let reply = Json::parse(&out).unwrap();
+        let body = reply.get("body").unwrap();
         assert_eq!(body.get("in_reply_to"), Some(&Json::Int(7)));
         let mut values: Vec<i64> = body
             .get("messages")
             .and_then(Json::as_array)
-            .expect("a list")
+            .unwrap()
             .iter()
             .filter_map(Json::as_int)
             .collect();

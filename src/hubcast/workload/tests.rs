@@ -62,7 +62,7 @@ fn describe<W: Workload>(state: &W) -> String {
         text.push(b' ');
         piece.write(&mut text);
     }
-    String::from_utf8(text).expect("UTF-8")
+    String::from_utf8(text).unwrap()
 }
 
 fn merge_all<'a, W: Workload>(items: impl IntoIterator<Item = &'a W::Item>) -> W
@@ -81,7 +81,7 @@ fn check_merging<W: Workload>(requests: &[&str]) {
     for seed in 1..=50 {
         let mut random = Random(seed);
         let items = generate_items::<W>(requests, &mut random);
-        assert!(items.len() >= 5, "seed {seed}: too few items for a test");
+        assert!(items.len() >= 5, "seed {seed}: expected at least 5 items");
         let expected = describe(&merge_all::<W>(&items));
 
         // Commutative: the order does not matter.
@@ -93,7 +93,10 @@ fn check_merging<W: Workload>(requests: &[&str]) {
         let mut state = merge_all::<W>(shuffled.iter().chain(&items));
         assert_eq!(describe(&state), expected, "seed {seed}: {shuffled:?}");
         for item in &items {
-            assert!(!state.merge(item), "seed {seed}: {item:?} is not new");
+            assert!(
+                !state.merge(item),
+                "seed {seed}: merging {item:?} again should change nothing"
+            );
         }
 
         // Associative: two partial states converge by exchanging their missing items.
@@ -104,7 +107,11 @@ fn check_merging<W: Workload>(requests: &[&str]) {
             left.merge(&item);
         }
         if items[0].route() != Route::Journal {
-            assert_eq!(describe(&left), expected, "seed {seed}: anti-entropy");
+            assert_eq!(
+                describe(&left),
+                expected,
+                "seed {seed}: anti-entropy should converge"
+            );
         }
 
         // A snapshot restores the same state.
@@ -112,7 +119,11 @@ fn check_merging<W: Workload>(requests: &[&str]) {
         for piece in merge_all::<W>(&items).pieces() {
             restored.restore(&piece);
         }
-        assert_eq!(describe(&restored), expected, "seed {seed}: snapshot");
+        assert_eq!(
+            describe(&restored),
+            expected,
+            "seed {seed}: a snapshot should restore the state"
+        );
     }
 }
 
@@ -165,7 +176,7 @@ fn up_to_date_neighbour_is_sent_no_transactions() {
 
 /// What `ahead` sends to `behind` in reply to its digest.
 fn missing_from<W: Workload>(behind: &W, ahead: &W) -> Vec<W::Item> {
-    let buckets = behind.buckets().expect("a large state has buckets");
+    let buckets = behind.buckets().expect("a large state should have buckets");
     ahead.missing_from_buckets(&behind.digest(), &buckets)
 }
 

@@ -50,6 +50,7 @@ fn page(command: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use crate::test_text::Text;
     use hubcast::collections::Sort;
 
     use super::*;
@@ -144,8 +145,8 @@ mod tests {
 
     #[test]
     fn command_help_shows_only_relevant_options() {
-        assert!(!page("efficient").contains("--key-count"));
-        assert!(!page("partition").contains("--volatile"));
+        page("efficient").assert_lacks("--key-count");
+        page("partition").assert_lacks("--volatile");
         assert_eq!(
             option_names(&page("challenges")),
             [
@@ -170,16 +171,19 @@ mod tests {
                 .skip(1)
             {
                 let option = flatten(&format!("-{option}"));
-                let name = option.split([' ', ',']).next().expect("a name");
+                let name = option.split([' ', ',']).next().unwrap();
                 // "(default: ...)" is prose; "(default ...)" is a value.
                 for rest in option.split("(default ").skip(1) {
-                    let (default, _) = rest.split_once(')').expect("a parenthesis");
+                    let (default, _) = rest.split_once(')').unwrap();
                     let line = format!("{words} {name} {default}");
                     assert_eq!(settings(&line), settings(&words), "{line}");
                     checked += 1;
                 }
             }
-            assert!(checked >= 15, "{command}: only {checked} defaults");
+            assert!(
+                checked >= 15,
+                "the help for {command} shows only {checked} defaults"
+            );
         }
     }
 
@@ -199,7 +203,7 @@ mod tests {
                 .unwrap_or_default()
                 .1
                 .strip_suffix(", not '?'")
-                .expect("a list");
+                .unwrap();
             assert!(text.contains(&format!(": {values}")), "{name}: {values}");
         }
     }
@@ -210,7 +214,7 @@ mod tests {
         for topic in command_names().chain(["node"]) {
             let text = help(topic).expect(topic);
             assert!(text.lines().all(|line| line.len() <= 80), "{text}");
-            assert!(text.contains("\nUsage: "), "{text}");
+            text.assert_contains("\nUsage: ");
             assert!(overview.contains(&format!(" {topic}")), "{topic}");
             let example = text.lines().find_map(|line| line.strip_prefix("Example: "));
             match example.and_then(|line| line.split_once(' ')) {
@@ -219,7 +223,10 @@ mod tests {
                     args.replace("--workload kafka", "")
                 ))),
                 Some((_, args)) => drop(parse_line(args).expect(args)),
-                None => assert!(option_names(&text).is_empty(), "{topic} has no example"),
+                None => assert!(
+                    option_names(&text).is_empty(),
+                    "{topic} has options, so it needs an example"
+                ),
             }
         }
     }

@@ -97,8 +97,8 @@ mod tests {
 
     fn table_for(options: &Options) -> Option<String> {
         in_scratch_dir(|dir| {
-            let result = measure(options, dir).expect("a run");
-            table(&result, &dir.join("comparison")).expect("a table")
+            let result = measure(options, dir).unwrap();
+            table(&result, &dir.join("comparison")).unwrap()
         })
     }
 
@@ -108,7 +108,7 @@ mod tests {
         let mut options = efficient("");
         options.output.typed = vec!["--virtual".into()];
         options.output.verbose = true;
-        let table = table_for(&options).expect("a table");
+        let table = table_for(&options).unwrap();
         let rows: Vec<_> = table
             .lines()
             .skip(1)

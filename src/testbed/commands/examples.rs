@@ -77,12 +77,13 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
+    use crate::test_text::Text;
     use crate::tests::in_scratch_dir;
 
     #[test]
     fn writes_every_example_and_keeps_the_readers_edits() {
         in_scratch_dir(|dir| {
-            main(dir).expect("a writable directory");
+            main(dir).unwrap();
             let lesson = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/lesson");
             for part in ["programs", "stories"] {
                 for entry in fs::read_dir(lesson.join(part)).expect(part).flatten() {
@@ -91,16 +92,13 @@ mod tests {
                 }
             }
             let script = dir.join("01-alone.py");
-            assert_ne!(
-                script.metadata().expect("a file").permissions().mode() & 0o100,
-                0
-            );
+            assert_ne!(script.metadata().unwrap().permissions().mode() & 0o100, 0);
 
-            fs::write(&script, "mine").expect("a file");
-            fs::remove_file(dir.join("one.story")).expect("a file");
-            let summary = main(dir).expect("a writable directory");
-            assert!(summary.starts_with("Wrote 1 file to "), "{summary}");
-            assert_eq!(fs::read_to_string(script).expect("a file"), "mine");
+            fs::write(&script, "mine").unwrap();
+            fs::remove_file(dir.join("one.story")).unwrap();
+            let summary = main(dir).unwrap();
+            summary.assert_starts_with("Wrote 1 file to ");
+            assert_eq!(fs::read_to_string(script).unwrap(), "mine");
         });
     }
 }

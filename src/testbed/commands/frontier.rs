@@ -276,7 +276,7 @@ mod tests {
     fn the_bound_sums_messages_to_and_from_each_leaf() {
         // T is 200 ms. Each second, a leaf gets 46 values from other leaves and has 2 of its own.
         let expected = 24.0 * (1.0 / (0.2 + 1.0 / 46.0) + 1.0 / (0.2 + 0.5)) / 100.0;
-        let actual = bound_for(100.0, "400").expect("a bound");
+        let actual = bound_for(100.0, "400").unwrap();
         assert!((actual - expected).abs() < 1e-9, "{actual} {expected}");
         assert!((1.42..1.43).contains(&actual), "{actual}");
     }
@@ -285,7 +285,7 @@ mod tests {
     fn without_batching_each_value_costs_one_message_per_link() {
         // One value every thousand seconds. Out of every 25, a leaf gets 23 from other leaves and
         // originates one.
-        let actual = bound_for(0.002, "400").expect("a bound");
+        let actual = bound_for(0.002, "400").unwrap();
         assert!((actual - 24.0 * 0.5 * 24.0 / 25.0).abs() < 0.01, "{actual}");
     }
 
@@ -310,7 +310,7 @@ mod tests {
             .split("<circle cx=\"")
             .skip(1)
             .map(|part| part.split('"').next().and_then(|x| x.parse().ok()))
-            .map(|x| x.expect("a number"))
+            .map(|x| x.unwrap())
             .skip(1)
             .collect();
         assert!(xs.len() == 4 && xs.is_sorted(), "{xs:?}");

@@ -365,10 +365,10 @@ mod tests {
     #[test]
     fn a_symlinked_program_is_not_resolved() {
         in_scratch_dir(|dir| {
-            std::fs::create_dir_all(dir).expect("a directory");
+            std::fs::create_dir_all(dir).unwrap();
             let link = dir.join("3a");
-            std::os::unix::fs::symlink("/bin/sh", &link).expect("a link");
-            assert_eq!(find_program(Some(&link)).expect("a program"), link);
+            std::os::unix::fs::symlink("/bin/sh", &link).unwrap();
+            assert_eq!(find_program(Some(&link)).unwrap(), link);
         });
     }
 }

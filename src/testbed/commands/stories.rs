@@ -153,16 +153,13 @@ mod tests {
 
     #[test]
     fn story_settings_are_passed_only_to_hubcast() {
-        let story = "journal\n0 send n1 11".parse().expect("a story");
+        let story = "journal\n0 send n1 11".parse().unwrap();
         let options =
             |program| story_options(&story, Some(&Program::resolve(program)), Path::new("runs"));
-        let args = options("target/release/hubcast")
-            .expect("options")
-            .nodes
-            .args;
+        let args = options("target/release/hubcast").unwrap().nodes.args;
         let expected = "--within-ms 400 --workload kafka --data-dir runs/data";
         assert_eq!(args.join(" "), expected);
-        let others = options("./node.py").expect("options").nodes.args;
+        let others = options("./node.py").unwrap().nodes.args;
         assert!(others.is_empty(), "{others:?}");
     }
 }

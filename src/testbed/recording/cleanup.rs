@@ -267,8 +267,8 @@ mod tests {
 
     fn write(directory: &Path, names: &[&str]) {
         for path in names.iter().map(|name| directory.join(name)) {
-            fs::create_dir_all(path.parent().expect("a parent")).expect("a directory");
-            fs::write(path, "").expect("a file");
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, "").unwrap();
         }
     }
 
@@ -333,11 +333,11 @@ mod tests {
                     }
                 };
                 prepare();
-                std::os::unix::fs::symlink(outside.join(target), run.join(link)).expect("a link");
+                std::os::unix::fs::symlink(outside.join(target), run.join(link)).unwrap();
                 delete(&run, &[]);
                 assert!(run.join(link).is_symlink(), "{link}");
                 prepare();
-                clear(&run).expect("a directory");
+                clear(&run).unwrap();
                 assert_eq!(
                     Vec::from_iter(list_paths(&run)),
                     [PathBuf::from(format!("{link}.1"))]
@@ -355,7 +355,7 @@ mod tests {
             write(run, &["state.json", "db/n0/log", "during.story"]);
             drop(watch);
             write(run, &["db/after.txt"]);
-            clear(run).expect("a directory");
+            clear(run).unwrap();
             assert_eq!(files(run), ["before.txt", "db/after.txt", "during.story"]);
         });
     }

@@ -167,12 +167,12 @@ mod tests {
         json::object(&mut out, |line| {
             encoder.encode(client, values.to_vec(), line)
         });
-        String::from_utf8(out).expect("UTF-8")
+        String::from_utf8(out).unwrap()
     }
 
     fn decode(decoder: &mut ReadDecoder, client: usize, line: &str) -> Shown {
         let line = Json::parse(line.as_bytes()).expect(line);
-        decoder.decode(client, &line).expect("a read")
+        decoder.decode(client, &line).unwrap()
     }
 
     #[test]

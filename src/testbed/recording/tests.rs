@@ -17,9 +17,9 @@ use crate::tests::in_scratch_dir;
 impl Stream {
     pub fn from_text(text: impl AsRef<[u8]>) -> Stream {
         in_scratch_dir(|dir| {
-            fs::create_dir_all(dir).expect("a directory");
-            fs::write(dir.join("lines"), text).expect("a file");
-            Stream::open(&dir.join("lines")).expect("the file")
+            fs::create_dir_all(dir).unwrap();
+            fs::write(dir.join("lines"), text).unwrap();
+            Stream::open(&dir.join("lines")).unwrap()
         })
     }
 }
@@ -111,12 +111,8 @@ fn every_event_round_trips() {
     }
     assert_eq!(String::from_utf8_lossy(&written), LINES);
 
-    let operation = LINES
-        .lines()
-        .find(|line| line.contains("crash"))
-        .expect("a line");
-    let [message, details] =
-        [message, operation.as_bytes()].map(|text| Json::parse(text).expect("JSON"));
+    let operation = LINES.lines().find(|line| line.contains("crash")).unwrap();
+    let [message, details] = [message, operation.as_bytes()].map(|text| Json::parse(text).unwrap());
     let mut expected = events(&message, &details).into_iter();
     let read = Stream::from_text(written).for_each(|entry| {
         assert_eq!(Some(entry.event), expected.next());

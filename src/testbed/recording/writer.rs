@@ -214,21 +214,19 @@ mod tests {
     #[test]
     fn a_full_file_ends_with_a_truncation_marker() {
         in_scratch_dir(|dir| {
-            let mut recording = Recording::create(dir).expect("a directory");
+            let mut recording = Recording::create(dir).unwrap();
             recording.messages.remaining = Some(30);
             for is_truncated in [false, true, true] {
-                recording
-                    .record(Instant::ZERO, RunEvent::Heal)
-                    .expect("a disk");
+                recording.record(Instant::ZERO, RunEvent::Heal).unwrap();
                 assert_eq!(recording.is_truncated(), is_truncated);
             }
-            recording.flush().expect("a disk");
-            let text = fs::read_to_string(dir.join(MESSAGES)).expect("a file");
+            recording.flush().unwrap();
+            let text = fs::read_to_string(dir.join(MESSAGES)).unwrap();
             assert_eq!(
                 text,
                 "{\"t\":0,\"event\":\"heal\"}\n{\"event\":\"truncated\"}\n"
             );
-            assert!(Files::read(dir).expect("a recording").parse().is_truncated);
+            assert!(Files::read(dir).unwrap().parse().is_truncated);
         });
     }
 }

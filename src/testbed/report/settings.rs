@@ -159,6 +159,7 @@ pub fn headline(options: &Options, layout: Layout) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
 
     fn headline_of(line: &str) -> String {
         let args: Vec<String> = line.split_whitespace().map(String::from).collect();
@@ -169,10 +170,8 @@ mod tests {
     #[test]
     fn settings_are_shown_without_rounding_errors() {
         let headline = headline_of("--latency 1001 --loss 0.07");
-        assert!(
-            headline.contains(" 1001 ms latency") && headline.contains(" 7% loss"),
-            "{headline}"
-        );
+        headline.assert_contains(" 1001 ms latency");
+        headline.assert_contains(" 7% loss");
     }
 
     #[test]

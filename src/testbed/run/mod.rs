@@ -105,8 +105,8 @@ mod tests {
         options.virtual_time = true;
         options.nodes.bin = Some(crate::sim::nodes::program::Program::resolve("flood"));
         let (result, _) = in_scratch_dir(|dir| {
-            let recording = Recording::create(dir).expect("a directory");
-            run_virtual(&options, recording, None, false).expect("a run")
+            let recording = Recording::create(dir).unwrap();
+            run_virtual(&options, recording, None, false).unwrap()
         });
         (result, options)
     }
@@ -128,10 +128,13 @@ mod tests {
         let (result, options) = run_flood(Job::Partition, Topology::Tree(4));
         let broadcasts = result.counts.kinds[0].begun as usize;
         let lost = result.verdict.lost.len();
-        assert!((1..broadcasts).contains(&lost), "{lost} of {broadcasts}");
+        assert!(
+            (1..broadcasts).contains(&lost),
+            "expected to lose some of {broadcasts} values, lost {lost}"
+        );
         assert!(
             options.latency_target().is_none(),
-            "flood has no latency target"
+            "flood should have no latency target"
         );
     }
 }

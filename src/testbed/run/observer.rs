@@ -117,20 +117,23 @@ mod tests {
     #[test]
     fn recovery_ends_when_the_last_node_has_all_values() {
         let mut observer = Observer::new(2);
-        assert!(!observer.is_active(), "there was no fault");
+        assert!(
+            !observer.is_active(),
+            "the observer should be idle without a fault"
+        );
         observer.begin(2);
         assert_eq!(observer.next_reads(|_| true), [(0, 1), (1, 2)]);
         assert_eq!(
             observer.next_reads(|_| true),
             [],
-            "one read in flight per node"
+            "each node should have at most one read in flight"
         );
         assert!(!observer.handle_reply(0, 1, Some(false)));
         assert!(!observer.handle_reply(1, 2, Some(true)));
         assert_eq!(
             observer.next_reads(|_| true),
             [(0, 3)],
-            "the other node has shown all values"
+            "only the node that is behind should be read"
         );
         assert!(observer.handle_reply(0, 3, Some(true)));
         assert!(!observer.is_active());
@@ -144,7 +147,10 @@ mod tests {
         observer.begin(0);
         assert!(!observer.handle_reply(0, 1, Some(true)));
         assert_eq!(observer.next_reads(|_| true), [(0, 2)]);
-        assert!(!observer.handle_reply(0, 2, None), "an error shows nothing");
+        assert!(
+            !observer.handle_reply(0, 2, None),
+            "an error should not count as recovery"
+        );
         assert_eq!(observer.next_reads(|_| true), [(0, 3)]);
         assert!(observer.handle_reply(0, 3, Some(true)));
     }

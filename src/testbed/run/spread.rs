@@ -203,7 +203,7 @@ mod tests {
         assert!(spread.is_missing_at(0) && !spread.is_missing_at(1) && !spread.is_missing_at(2));
         spread.handle_read(at(3300), 1, vec![8, 7]);
         spread.handle_read(at(3400), 0, vec![7]);
-        assert!(spread.is_missing_at(0), "8 is missing");
+        assert!(spread.is_missing_at(0), "value 8 should still be missing");
         spread.handle_read(at(3900), 0, vec![9, 8, 7]);
         let times = [400, 900].map(Duration::from_millis);
         assert_eq!(spread.end(at(10_000)), (2, times.to_vec()));

@@ -35,7 +35,7 @@ impl Rng {
     ///
     /// If `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
-        assert!(bound > 0, "no number is below 0");
+        assert!(bound > 0, "the bound must be positive");
         // Scaling by multiplication: the bias is below bound / 2^64.
         ((u128::from(self.next()) * u128::from(bound)) >> 64) as u64
     }

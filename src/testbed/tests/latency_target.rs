@@ -17,7 +17,7 @@ const MIN_OPERATIONS: f64 = 1000.0;
 /// Returns each run's messages per operation, median latency and maximum latency.
 fn run_all(settings: impl IntoIterator<Item = Options>) -> Vec<(f64, u64, u64)> {
     let run = |options: Options| {
-        let result = in_scratch_dir(|dir| measure(&options, dir).expect("a run"));
+        let result = in_scratch_dir(|dir| measure(&options, dir).unwrap());
         assert_eq!(result.validity, Validity::Valid, "{options:?}");
         let (messages, [median, _, max]) = metrics(&result);
         (messages, median, max)
@@ -52,7 +52,7 @@ fn draw_healthy_run(seed: u64) -> Options {
 /// Asserts that every run is valid and meets the target by `efficient`'s criteria.
 fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
     for options in runs {
-        let result = in_scratch_dir(|dir| measure(&options, dir).expect("a run"));
+        let result = in_scratch_dir(|dir| measure(&options, dir).unwrap());
         assert_eq!(
             (result.validity, result.target_outcome()),
             (Validity::Valid, Some(Outcome::Pass)),
@@ -134,7 +134,10 @@ fn batching_amortises_messages_at_a_high_rate() {
     let mut options = efficient("--within-ms 400");
     options.load.rate = 1000.0;
     let (messages, _, max) = run_all([options])[0];
-    assert!(messages <= 0.28 && max <= 400, "{messages}, {max} ms");
+    assert!(
+        messages <= 0.28 && max <= 400,
+        "expected at most 0.28 msgs/op and 400 ms, got {messages} and {max} ms"
+    );
 }
 
 #[test]
@@ -151,7 +154,7 @@ fn a_faster_network_meets_the_target_with_fewer_messages() {
             Options { seed, ..options }
         }));
         let messages = runs.iter().map(|run| run.0).sum::<f64>() / 10.0;
-        let max = runs.iter().map(|run| run.2).max().expect("ten runs");
+        let max = runs.iter().map(|run| run.2).max().unwrap();
         let row = format!("{latency:>4} ms {max:>10} {messages:>9.3}");
         println!("{row}");
         if max > 1000 || messages <= before {

@@ -18,14 +18,14 @@ fn read_sources(path: &Path, mut module: Module, sources: &mut OrdMap<Module, St
         return;
     }
     if path.is_dir() {
-        for entry in fs::read_dir(path).expect("a directory") {
-            let path = entry.expect("an entry").path();
-            let name = path.file_stem().expect("a name").to_string_lossy();
+        for entry in fs::read_dir(path).unwrap() {
+            let path = entry.unwrap().path();
+            let name = path.file_stem().unwrap().to_string_lossy();
             read_sources(&path, [&module[..], &[name.into()]].concat(), sources);
         }
     } else if path.extension().is_some_and(|end| end == "rs") {
         module.pop_if(|name| name == "mod" || name == "main");
-        let text = fs::read_to_string(path).expect("a source file");
+        let text = fs::read_to_string(path).unwrap();
         let code: Vec<&str> = text
             .lines()
             .take_while(|line| !line.ends_with("mod tests {"))
@@ -119,11 +119,18 @@ fn check_layers(directory: &str, root: &str) {
         layer.unwrap_or_else(|| panic!("{name} is missing from the table of {directory}"))
     };
     let imports = find_imports(&sources);
-    assert!(imports.len() > 20, "only {} modules import", imports.len());
+    assert!(
+        imports.len() > 20,
+        "found imports in only {} modules",
+        imports.len()
+    );
     for module in sources.keys().filter(|module| module.len() == 1) {
         let own = layer(&module[0]);
         for used in imports.get(module).into_iter().flatten() {
-            assert!(layer(&used[0]) > own, "{module:?} uses {used:?}");
+            assert!(
+                layer(&used[0]) > own,
+                "{module:?} imports {used:?}, which is not in a lower layer"
+            );
         }
     }
     assert_eq!(find_cycles(&imports), [""; 0]);

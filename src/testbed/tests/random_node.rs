@@ -128,7 +128,7 @@ impl RandomNode {
 
 impl Node for RandomNode {
     fn handle_line(&mut self, _now: Instant, line: &[u8], out: &mut Vec<u8>) {
-        let message = Json::parse(line).expect("the testbed writes JSON");
+        let message = Json::parse(line).unwrap();
         let text = |json: &Json<'_>, name| {
             json.get(name)
                 .and_then(Json::as_str)
@@ -136,7 +136,7 @@ impl Node for RandomNode {
                 .to_owned()
         };
         let (src, node_id) = (text(&message, "src"), text(&message, "dest"));
-        let body = message.get("body").expect("a body");
+        let body = message.get("body").unwrap();
         let kind = text(body, "type");
         let mut send = |src: &str, dest: &str, fields: &[String]| {
             let body = fields.join(",");
@@ -204,7 +204,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
             noise: [0.01, 0.1, 0.4][Rng::new(seed, "noise").below(3) as usize],
         })
     });
-    let recording = Recording::create(dir).expect("a recording");
+    let recording = Recording::create(dir).unwrap();
     let (result, _) = match run(&options, &mut nodes, recording, false) {
         Ok(finished) => finished,
         Err(failure) => {
@@ -212,15 +212,15 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
                 failure.node.is_some_and(|node| node < options.nodes.count),
                 "{failure}"
             );
-            page::write_failure(&options, &failure.text, dir).expect("a report");
+            page::write_failure(&options, &failure.text, dir).unwrap();
             return false;
         }
     };
     let result = ExplainedRun::new(result, dir);
-    Json::parse(result.to_json().to_string().as_bytes()).expect("results.json is JSON");
-    page::write(&result, dir).expect("a report");
-    maelstrom::write(&result, &result.text(), dir).expect("Maelstrom's files");
-    let files = Files::read(dir).expect("a readable recording");
+    Json::parse(result.to_json().to_string().as_bytes()).unwrap();
+    page::write(&result, dir).unwrap();
+    maelstrom::write(&result, &result.text(), dir).unwrap();
+    let files = Files::read(dir).unwrap();
     let recorded = files.parse();
     let items = result.verdict.problems.items();
     let items = items.iter().take(3).map(String::as_str).chain(["n0", "1"]);
@@ -234,7 +234,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
 
 #[test]
 fn nonsense_messages_never_crash_the_testbed() {
-    let seeds = std::env::var("SEEDS").map_or(60, |seeds| seeds.parse().expect("a number"));
+    let seeds = std::env::var("SEEDS").map_or(60, |seeds| seeds.parse().unwrap());
     let (mut verdicts, mut crashes) = (0, Vec::new());
     for seed in 0..seeds {
         let run = |dir: &Path| panic::catch_unwind(AssertUnwindSafe(|| run_and_report(seed, dir)));
@@ -243,7 +243,7 @@ fn nonsense_messages_never_crash_the_testbed() {
             Err(_) => crashes.push(seed),
         }
     }
-    assert!(crashes.is_empty(), "panics with the seeds {crashes:?}");
+    assert!(crashes.is_empty(), "these seeds panicked: {crashes:?}");
     assert!(
         verdicts > seeds / 2,
         "only {verdicts} of {seeds} runs reached a verdict"

@@ -1,6 +1,7 @@
 //! Every sentence of an explanation follows from its rows. Recordings use the
 //! [shorthand](crate::explain::causes::tests) of the other tests of causes.
 
+use crate::test_text::Text;
 use hubcast::json::Json;
 
 use crate::explain::causes::tests::files;
@@ -16,10 +17,7 @@ fn a_timeout_belongs_to_a_partition_only_if_its_request_does() {
     let text =
         "50 c0 n0 broadcast 6\n100 c0 n0 read ?\n101 cut\n6000 heal\n7000 c0 n0 read [[6,6]]";
     let conclusion = trace(text, "errors").conclusion;
-    assert!(
-        conclusion.ends_with("none sent during a partition."),
-        "{conclusion}"
-    );
+    conclusion.assert_ends_with("none sent during a partition.");
 }
 
 #[test]
@@ -56,10 +54,7 @@ fn a_message_without_a_type_still_has_a_name() {
         let text =
             format!("100 c0 n0 broadcast 6\n100 n0 n1 {{{kind}\"value\":6}}\n900 c1 n1 read []");
         let conclusion = trace(&text, "6").conclusion;
-        assert!(
-            conclusion.contains(&format!("in a `{name}`")),
-            "{conclusion}"
-        );
+        conclusion.assert_contains(&format!("in a `{name}`"));
     }
 }
 

@@ -254,7 +254,7 @@ mod tests {
                 .find(|plan| {
                     plan.has_large_state && plan.restarts.len() > 2 && has_no_early_fault(plan)
                 })
-                .expect("some plans are like this");
+                .expect("some seed should draw such a plan");
             let statistics = run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
             assert!(statistics[Counter::Parts] > 2, "{statistics}{plan}");
         }
@@ -286,7 +286,7 @@ mod tests {
         let plan = (0..)
             .map(Plan::draw)
             .find(|plan| plan.faults.len() > 2 && plan.nodes > 9)
-            .expect("most plans are like this");
+            .expect("some seed should draw such a plan");
         let cause = plan.requests[plan.requests.len() / 2];
         let fault = plan.faults[1].clone();
         let fails = |plan: &Plan| {

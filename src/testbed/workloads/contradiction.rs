@@ -12,6 +12,14 @@ pub struct OperationId {
     pub client: usize,
 }
 
+/// What a node returned when it was read at the end of a run.
+#[derive(Debug)]
+pub struct FinalRead<T> {
+    pub id: OperationId,
+    pub node: String,
+    pub returned: T,
+}
+
 impl Operation {
     /// Only meaningful once the operation has begun.
     pub fn operation_id(&self) -> OperationId {

@@ -143,7 +143,10 @@ mod tests {
         for _ in 0..1000 {
             let (key, value) = pool.draw_write(&mut rng);
             assert!((1..=16).contains(&value));
-            assert!(writes.insert((key, value)), "a value is unique for its key");
+            assert!(
+                writes.insert((key, value)),
+                "a value should be unique for its key"
+            );
         }
         assert!(pool.count() > 60);
         assert_eq!(pool.active.len(), KEYS);

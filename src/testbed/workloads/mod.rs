@@ -45,11 +45,11 @@ mod verdict;
 use hubcast::workload::Name;
 
 pub use anomaly_kind::{AnomalyKind, Pair};
-pub use contradiction::{Contradiction, OperationId};
+pub use contradiction::{Contradiction, FinalRead, OperationId};
 pub use entry::{Entry, Group};
 pub use keys::KeyDistribution;
 pub use load::{Fields, Load, LocalEnd, Operation, Recovery, count, elements};
-pub use moments::{Mark, Peak};
+pub use moments::{Boundary, Mark, Peak};
 pub use problems::{CheckId, ProblemId, Problems, Rule};
 pub use profile::{Kind, Profile, Repetition, Role};
 use transactions::Consistency;

@@ -37,3 +37,21 @@ impl Peak {
         }
     }
 }
+
+/// The start or the end of an operation. They sort by time, and on a tie starts come first, so the
+/// operations count as concurrent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Boundary {
+    pub at: Mark,
+    pub is_end: bool,
+    /// The operation's position in the history.
+    pub index: usize,
+}
+
+impl Boundary {
+    /// The boundaries of an operation, which may not have ended.
+    pub fn of(index: usize, begun: Mark, ended: Option<Mark>) -> impl Iterator<Item = Boundary> {
+        let create = move |at, is_end| Boundary { at, is_end, index };
+        std::iter::once(create(begun, false)).chain(ended.map(|at| create(at, true)))
+    }
+}

@@ -75,14 +75,14 @@ pub fn problems(
                     .iter()
                     .for_each(|(name, value)| body.value(name, value));
             });
-            reply(client, &Json::parse(&request).expect("a request"))
+            reply(client, &Json::parse(&request).unwrap())
         };
         let reply = send(operation.kind.name(), &operation);
-        let reply = Json::parse(&reply).expect("a reply");
+        let reply = Json::parse(&reply).unwrap();
         if let Some(follow_up) = load.next_request(&operation, &reply) {
             send(follow_up.kind.name(), &follow_up);
         }
-        load.handle_ok(&operation, &reply).expect("a reply");
+        load.handle_ok(&operation, &reply).unwrap();
     };
     for index in 0..OPERATIONS {
         let client = index % CLIENTS;

@@ -147,7 +147,7 @@ impl Page {
         self.problems.clear();
         self.call("Emulation.setDeviceMetricsOverride", WIDE);
         self.set_media("light", "no-preference");
-        let megabytes = fs::metadata(&path).expect("the page is a file").len() as f64 / 1e6;
+        let megabytes = fs::metadata(&path).unwrap().len() as f64 / 1e6;
         self.check_range("the page is small", megabytes, 0.0..MAX_PAGE_MB, "MB");
         let url = quote(&format!("file://{}", path.display()));
         let before = self.cpu_times();
@@ -172,7 +172,7 @@ impl Page {
     /// deterministic, so only those are repeated.
     fn check_command(&mut self, name: &str, command: &str, status: i32) {
         let shown = self.eval("$('command').textContent");
-        let shown = shown.as_str().expect("a string").to_owned();
+        let shown = shown.as_str().unwrap().to_owned();
         let what = "the page's command has the options of the run";
         let has_all = command.split_whitespace().all(|word| shown.contains(word));
         self.record(what, has_all, &shown);
@@ -181,17 +181,17 @@ impl Page {
         }
         let dir = Path::new(DIR).join(name);
         let rerun_dir = dir.join("again");
-        fs::create_dir_all(&rerun_dir).expect("a directory for the run");
+        fs::create_dir_all(&rerun_dir).unwrap();
         let script = shown.replace("./run.sh", r#""$0""#);
         let output = Command::new("sh")
             .args(["-c", &script, env!("CARGO_BIN_EXE_testbed")])
             .env("RUN_SH", "./run.sh")
             .current_dir(&rerun_dir)
             .output()
-            .expect("a shell");
+            .unwrap();
         let results = |dir: &Path| fs::read(dir.join(run_dir(command)).join("results.json"));
         let is_same = output.status.code() == Some(status)
-            && results(&rerun_dir).expect("results") == results(&dir).expect("results");
+            && results(&rerun_dir).unwrap() == results(&dir).unwrap();
         self.record("it gives the same run", is_same, "");
     }
 }
@@ -239,7 +239,7 @@ impl Page {
     pub fn hover(&mut self, point: &str) {
         let point = self.eval(point);
         let Some([x, y]) = point.as_array() else {
-            panic!("no point: {point}");
+            panic!("expected a point, got {point}");
         };
         let params = format!(r#"{{"type":"mouseMoved","x":{x},"y":{y}}}"#);
         self.call("Input.dispatchMouseEvent", &params);
@@ -303,8 +303,11 @@ impl Page {
         }
         let shot = self.call("Page.captureScreenshot", params);
         let png = decode_base64(text(&shot, "data"));
-        assert!(png.starts_with(b"\x89PNG"), "the screenshot is a PNG");
-        fs::write(Path::new(DIR).join(format!("{name}.png")), png).expect("a file");
+        assert!(
+            png.starts_with(b"\x89PNG"),
+            "the screenshot should be a PNG"
+        );
+        fs::write(Path::new(DIR).join(format!("{name}.png")), png).unwrap();
     }
 }
 
@@ -312,13 +315,13 @@ impl Page {
 /// own directory, so the user's last run is left alone.
 fn generate_report(name: &str, command: &str, status: i32) -> PathBuf {
     let dir = Path::new(DIR).join(name);
-    fs::create_dir_all(&dir).expect("a directory for the run");
+    fs::create_dir_all(&dir).unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_testbed"))
         .env("RUN_SH", "./run.sh")
         .args(command.split_whitespace())
         .current_dir(&dir)
         .output()
-        .expect("the testbed starts");
+        .unwrap();
     assert_eq!(output.status.code(), Some(status), "{command}: {output:?}");
     dir.join(run_dir(command)).join("report.html")
 }
@@ -341,7 +344,7 @@ fn decode_base64(text: &str) -> Vec<u8> {
     let (mut out, mut bits, mut count) = (Vec::new(), 0, 0);
     for byte in text.trim_end_matches('=').bytes() {
         let digit = DIGITS.iter().position(|&digit| digit == byte);
-        bits = bits << 6 | digit.expect("base64") as u32;
+        bits = bits << 6 | digit.unwrap() as u32;
         count += 6;
         if count >= 8 {
             count -= 8;

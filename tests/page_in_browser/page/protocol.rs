@@ -78,7 +78,7 @@ const watch = async () => {
 /// The protocol: <https://chromedevtools.github.io/devtools-protocol/>.
 impl Page {
     pub fn start() -> Page {
-        let log = File::create(Path::new(DIR).join("chromium.log")).expect("a log");
+        let log = File::create(Path::new(DIR).join("chromium.log")).unwrap();
         let mut child = Command::new("sh")
             .args(["-c", START_SCRIPT, "test-page"])
             .args(ARGUMENTS.split_whitespace())
@@ -87,8 +87,8 @@ impl Page {
             .stdout(Stdio::piped())
             .stderr(log)
             .spawn()
-            .expect("a shell starts");
-        let pipe = child.stdout.take().expect("it was piped");
+            .unwrap();
+        let pipe = child.stdout.take().unwrap();
         let (sender, replies) = mpsc::channel();
         thread::spawn(move || {
             BufReader::new(pipe)
@@ -120,7 +120,7 @@ impl Page {
         self.last_id += 1;
         let (id, session) = (self.last_id, &self.session);
         let request = format!(r#"{{"id":{id},"method":"{method}","params":{params}{session}}}"#);
-        let pipe = self.child.stdin.as_mut().expect("it was piped");
+        let pipe = self.child.stdin.as_mut().unwrap();
         // If the browser has exited, no reply comes, and the panic below shows its log.
         let _ = pipe.write_all(format!("{request}\0").as_bytes());
         let started = Instant::now();
@@ -134,7 +134,7 @@ impl Page {
                     let console = self.problems.join("; ");
                     panic!("no reply to {method}: {error}\nconsole: {console}\nbrowser: {log:?}")
                 });
-            let json = Json::parse(&message).expect("the browser sends JSON");
+            let json = Json::parse(&message).unwrap();
             if json.get("id").and_then(Json::as_int) == Some(id) {
                 let result = json.get("result").map(Json::to_static);
                 return result.unwrap_or_else(|| panic!("{request}: {json}"));
@@ -168,14 +168,14 @@ impl Page {
         reply
             .get("processInfo")
             .and_then(Json::as_array)
-            .expect("a list of processes")
+            .unwrap()
             .iter()
             .filter(|process| text(process, "type") == "renderer")
             .map(|process| {
                 let number = |name| process.get(name).map(Json::to_string);
                 let id = number("id").and_then(|id| id.parse().ok());
                 let time = number("cpuTime").and_then(|time| time.parse().ok());
-                (id.expect("an id"), time.expect("a time"))
+                (id.unwrap(), time.unwrap())
             })
             .collect()
     }
@@ -224,7 +224,7 @@ fn find_problem(event: &Json<'_>) -> Option<String> {
 pub fn quote(text: &str) -> String {
     let mut out = Vec::new();
     json::encode_str(text, &mut out);
-    String::from_utf8(out).expect("JSON is UTF-8")
+    String::from_utf8(out).unwrap()
 }
 
 /// Returns a string field.

@@ -65,7 +65,7 @@ impl Copy {
             let _ = std::fs::remove_dir_all(dir.join(part));
             copy_dir(&root().join(part), &dir.join(part));
         }
-        std::fs::copy(root().join("Cargo.toml"), dir.join("Cargo.toml")).expect("Cargo.toml");
+        std::fs::copy(root().join("Cargo.toml"), dir.join("Cargo.toml")).unwrap();
         Copy { dir }
     }
 
@@ -101,7 +101,7 @@ impl Copy {
         // Small codegen units keep the rebuild after a one-line patch short.
         cargo.env("CARGO_INCREMENTAL", "1");
         cargo.env("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1024");
-        let output = cargo.output().expect("cargo runs");
+        let output = cargo.output().unwrap();
         if !output.status.success() {
             let errors = String::from_utf8_lossy(&output.stderr);
             return Err(format!("it does not compile:\n{errors}"));
@@ -115,7 +115,7 @@ impl Copy {
             let path = artifact.get("executable")?.as_str()?;
             is_wanted.then(|| PathBuf::from(path))
         });
-        Ok(path.expect("cargo names the executable"))
+        Ok(path.unwrap())
     }
 
     /// Builds the testbed. Returns its path, or the compiler's errors.
@@ -127,7 +127,7 @@ impl Copy {
     pub fn torture_test(&self, testbed: &Path, runs: u32) -> Option<(u32, String)> {
         let mut command = self.run(testbed);
         command.args(["torture", "--runs", &runs.to_string(), "--seed", "1"]);
-        let output = command.output().expect("the testbed runs");
+        let output = command.output().unwrap();
         // "FAIL: run 7 of 2000, seed 7: at 1.2 s: why"
         let report = String::from_utf8_lossy(&output.stdout);
         let first = report.lines().next().unwrap_or_default();
@@ -142,14 +142,14 @@ impl Copy {
 }
 
 fn copy_dir(from: &Path, to: &Path) {
-    std::fs::create_dir_all(to).expect("a directory for the copy");
-    for entry in std::fs::read_dir(from).expect("a directory to copy") {
-        let path = entry.expect("an entry").path();
-        let target = to.join(path.file_name().expect("a name"));
+    std::fs::create_dir_all(to).unwrap();
+    for entry in std::fs::read_dir(from).unwrap() {
+        let path = entry.unwrap().path();
+        let target = to.join(path.file_name().unwrap());
         if path.is_dir() {
             copy_dir(&path, &target);
         } else {
-            std::fs::copy(&path, &target).expect("a copied file");
+            std::fs::copy(&path, &target).unwrap();
         }
     }
 }

@@ -54,6 +54,8 @@ fn incarnations_stored_before_founding_are_forgotten() {
     replica.set_founding(Founding::Proposing(1));
     replica.repeat_messages();
     replica.end_turn();
-    let (to, message) = replica.poll_transmit().expect("a question for the leader");
+    let (to, message) = replica
+        .poll_transmit()
+        .expect("the voter should ask the leader");
     assert_eq!((to, message.peer), (0, 0));
 }

@@ -117,7 +117,11 @@ fn follower_command_commits_with_few_messages() {
 fn dropped_command_is_retransmitted_with_the_next_ack() {
     let mut replicas = replicas(3);
     replicas[1].propose(1);
-    assert_eq!(end_turn(&mut replicas[1]).len(), 1, "this message is lost");
+    assert_eq!(
+        end_turn(&mut replicas[1]).len(),
+        1,
+        "the voter should send one message"
+    );
     replicas[0].propose(0);
     deliver_all(&mut replicas);
     assert_eq!(committed(&mut replicas[1]), commands(0, 2));
@@ -161,7 +165,10 @@ fn lagging_voter_gets_its_entries_once() {
             replicas[0].handle_message(1, message);
         }
     }
-    assert!(count < 100, "{count} messages for voter 2");
+    assert!(
+        count < 100,
+        "voter 2 should need under 100 messages, but got {count}"
+    );
     finish(&mut replicas);
     assert_eq!(committed(&mut replicas[2]), commands(0, 200));
 }
@@ -211,7 +218,7 @@ fn restored_voter_replays_the_snapshot_and_later_commands() {
 #[test]
 fn lagging_voter_gets_the_snapshot_and_the_rest_in_one_message() {
     let mut replicas = replicas(3);
-    let mut absent = replicas.pop().expect("there are three");
+    let mut absent = replicas.pop().unwrap();
     for command in 0..6 {
         replicas[0].propose(command);
         let messages = end_turn(&mut replicas[0]);
@@ -390,7 +397,7 @@ fn stale_journal_is_detected_by_its_commit_index() {
         replicas[1].propose(command);
         deliver_all(&mut replicas);
     }
-    let memory = replicas[1].memory(checksum).expect("a log");
+    let memory = replicas[1].memory(checksum).unwrap();
     assert!(!replicas[0].has_more_than(1, &memory, checksum));
     let older = Memory {
         commit: 0,
@@ -466,7 +473,11 @@ fn voter_ignores_terms_and_appends_from_another_node_list() {
             body,
         };
         replica.handle_message(0, message);
-        assert_eq!(*replica.durable(), before, "term {term}");
+        assert_eq!(
+            *replica.durable(),
+            before,
+            "term {term} should change nothing"
+        );
     }
 }
 
@@ -492,7 +503,7 @@ fn shorter_log_in_the_same_term_does_not_contradict_a_journal() {
     let mut replicas = replicas(3);
     replicas[1].propose(7);
     deliver_all(&mut replicas);
-    let memory = replicas[1].memory(checksum).expect("a log");
+    let memory = replicas[1].memory(checksum).unwrap();
     assert!(!TestReplica::new(3, 2, 0).has_more_than(1, &memory, checksum));
 }
 

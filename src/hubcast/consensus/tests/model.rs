@@ -221,7 +221,7 @@ impl Situation {
         let mut world = World::new(3);
         let steps = self.steps.split(',').map(str::trim);
         for step in steps.filter(|step| !step.is_empty()) {
-            world.step(step).expect("the situation is valid");
+            world.step(step).unwrap();
         }
         let messages = world.messages().cloned().map(Arc::new);
         State {

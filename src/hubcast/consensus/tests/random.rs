@@ -181,6 +181,6 @@ fn invariants_hold_across_node_list_changes() {
 fn invariants_hold_under_many_random_faults() {
     let default = full_or_reduced("1000-20000", "1000-1200");
     let seeds = std::env::var("SEEDS").unwrap_or(default.to_owned());
-    let (first, last) = seeds.split_once('-').expect("FIRST-LAST");
-    run_all(first.parse().expect("a number")..last.parse().expect("a number"));
+    let (first, last) = seeds.split_once('-').unwrap();
+    run_all(first.parse().unwrap()..last.parse().unwrap());
 }

@@ -346,7 +346,7 @@ fn new_leader_does_not_splice_another_history_onto_its_own() {
     other.handle_message(0, message(3, 1, Body::NewTerm));
     other.end_turn();
     let mut sent = std::iter::from_fn(|| other.poll_transmit());
-    let (_, vote) = sent.find(|(to, _)| *to == 0).expect("a vote");
+    let (_, vote) = sent.find(|(to, _)| *to == 0).unwrap();
 
     let mut voter = voter_with_a_commit();
     voter.handle_message(1, vote);

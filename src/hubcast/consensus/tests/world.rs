@@ -91,9 +91,9 @@ impl World {
             };
             return self.input(envelope.to, Input::Message(envelope), ends_turn);
         }
-        let voter: usize = object.parse().expect("a voter");
+        let voter: usize = object.parse().unwrap();
         let input = match verb {
-            "client" => Input::Client(command.expect("a command")),
+            "client" => Input::Client(command.unwrap()),
             "timeout" => {
                 for _ in 1..command.unwrap_or(1) {
                     self.input(voter, Input::Timeout, true)?;
@@ -127,7 +127,7 @@ impl World {
                 return Ok(());
             }
             "answered" | "waiting" => {
-                let command = command.expect("a command");
+                let command = command.unwrap();
                 let is_committed = self.cluster.nodes[voter]
                     .state
                     .values()
@@ -137,7 +137,7 @@ impl World {
                 }
                 return Ok(());
             }
-            _ => panic!("no step: {text}"),
+            _ => panic!("unknown step: {text}"),
         };
         self.input(voter, input, ends_turn)
     }

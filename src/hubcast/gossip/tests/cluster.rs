@@ -94,7 +94,7 @@ impl GossipCluster {
     fn with_config(nodes: usize, config: Config) -> GossipCluster {
         let ids: Vec<String> = (0..nodes).map(|node| format!("n{node}")).collect();
         let member = |id: &String| Member {
-            gossip: Gossip::new(&config, Instant::ZERO, id, &ids).expect("a valid list"),
+            gossip: Gossip::new(&config, Instant::ZERO, id, &ids).unwrap(),
             held: BTreeSet::new(),
             last_turn: Instant::ZERO,
         };
@@ -151,7 +151,7 @@ impl GossipCluster {
     pub fn handle(&mut self, event: Due) {
         match event {
             Due::Timer(node) => {
-                let (at, _) = self.next_event().expect("this event");
+                let (at, _) = self.next_event().unwrap();
                 self.now = at;
                 self.end_turn(node);
             }
@@ -166,7 +166,7 @@ impl GossipCluster {
 
     /// Takes the next message from the network. It is dropped unless the caller delivers it.
     pub fn take_packet(&mut self) -> Packet {
-        let packet = self.packets.pop_front().expect("a message in transit");
+        let packet = self.packets.pop_front().unwrap();
         self.now = packet.arrives_at;
         packet
     }
@@ -175,7 +175,7 @@ impl GossipCluster {
     pub fn broadcast(&mut self, node: usize, item: u32) {
         let now = self.now;
         let member = self.member(node);
-        assert!(member.held.insert(item), "{item} is new");
+        assert!(member.held.insert(item), "{item} should be new to the node");
         member.gossip.spread(now, &item, None);
         self.end_turn(node);
     }
@@ -243,7 +243,11 @@ impl GossipCluster {
     }
 
     fn member(&mut self, node: usize) -> &mut Member {
-        Rc::make_mut(self.nodes[node].as_mut().expect("a living node"))
+        Rc::make_mut(
+            self.nodes[node]
+                .as_mut()
+                .expect("some node should be alive"),
+        )
     }
 
     /// Delivers a message, as [`Node`](crate::node::Node) does.
@@ -261,8 +265,8 @@ impl GossipCluster {
         let src = format!("n{src}");
         let delivery = gossip
             .handle_segment_with_reach(now, &src, &segment, reach, &mut no_events())
-            .expect("a valid segment")
-            .expect("no restarts");
+            .unwrap()
+            .unwrap();
         for item in &segment.items {
             if held.insert(*item) {
                 gossip.spread(now, item, Some(delivery));
@@ -290,7 +294,7 @@ impl GossipCluster {
         let mut packets = Vec::new();
         let latency = |dest: usize| base + slope * (src + dest) as i64;
         while let Some((dest, segment, reach)) = gossip.poll_transmit_with_reach(&mut no_events()) {
-            let dest = dest[1..].parse().expect("a number");
+            let dest = dest[1..].parse().unwrap();
             packets.push(Packet {
                 src,
                 dest,

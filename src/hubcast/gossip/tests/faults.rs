@@ -40,7 +40,7 @@ fn one_broken_link_costs_at_most_half_as_much_again() {
             let case = format!("{hubs} hubs, an item every {pause} ms, n{child} cut off");
             assert!(
                 2 * broken <= 3 * healthy,
-                "{case}: {broken} messages against {healthy}"
+                "{case}: expected at most 1.5 times {healthy} messages, got {broken}"
             );
         }
     }
@@ -86,7 +86,7 @@ fn a_member_probes_a_limited_number_of_nodes_per_round() {
     };
     assert!(
         sent_at(49) - sent_at(1) >= ms(2000),
-        "n49 is probed in the second round"
+        "n49 should not be probed before the second round"
     );
 }
 
@@ -107,6 +107,9 @@ fn a_slow_network_is_not_mistaken_for_a_dead_hub() {
         let mut cluster = GossipCluster::with_latency(6, latency);
         let packets = load(&mut cluster, ms(20), ms(8000));
         let failover = packets.iter().find(|packet| packet.segment.need != 0);
-        assert!(failover.is_none(), "{latency} ms: {failover:?}");
+        assert!(
+            failover.is_none(),
+            "a latency of {latency} ms should cause no failover: {failover:?}"
+        );
     }
 }

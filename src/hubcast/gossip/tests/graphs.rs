@@ -79,12 +79,19 @@ fn check_graphs(nodes: usize, hubs: usize) {
                 cluster.broadcast(source, 1);
                 assert!(
                     spreads(&mut cluster, (source, 1), LIMIT, |_, _| ()),
-                    "stays split: {case}"
+                    "the item should reach every node: {case}"
                 );
                 cluster.cut(&[]);
                 cluster.run(Duration::from_secs(30));
-                assert!(cluster.is_settled(), "stays behind after healing: {case}");
-                assert_eq!(cluster.next_event(), None, "never falls silent: {case}");
+                assert!(
+                    cluster.is_settled(),
+                    "all nodes should catch up after healing: {case}"
+                );
+                assert_eq!(
+                    cluster.next_event(),
+                    None,
+                    "the cluster should fall silent: {case}"
+                );
             }
         }
     }
@@ -122,7 +129,7 @@ fn an_item_reaches_its_component_whichever_message_is_dropped() {
                         let dropped = other.take_packet();
                         assert!(
                             spreads(&mut other, (source, 1), LONG_LIMIT, |_, _| ()),
-                            "stays split: {hubs} hubs, cut: {cuts:?}, from n{source}, {dropped:?}"
+                            "the item from n{source} should spread: {hubs} hubs, cut {cuts:?}, dropped {dropped:?}"
                         );
                     }
                 });
@@ -150,7 +157,7 @@ fn an_item_reaches_its_component_after_the_graph_changes() {
                 cluster.broadcast(source, 1);
                 assert!(
                     spreads(&mut cluster, (source, 1), LONG_LIMIT, |_, _| ()),
-                    "stays split: {hubs} hubs, cut: {before:?} and then {after:?}, from n{source}"
+                    "the item from n{source} should spread: {hubs} hubs, cut {before:?}, then {after:?}"
                 );
             }
         }

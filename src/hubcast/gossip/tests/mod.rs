@@ -45,14 +45,17 @@ fn item_recovered_from_below_also_goes_to_the_parent() {
     };
     let ids: Vec<String> = (0..9).map(|node| format!("n{node}")).collect();
     for (from, to_parent) in [(None, 0), (Some(0), 0), (Some(1), 1)] {
-        let mut hub = Gossip::new(&config, Instant::ZERO, "n1", &ids).expect("a valid list");
+        let mut hub = Gossip::new(&config, Instant::ZERO, "n1", &ids).unwrap();
         let delivery = from.map(|from| Delivery {
             from,
             ..Delivery::default()
         });
         hub.spread(Instant::ZERO, &Entry, delivery);
         let queued: Vec<usize> = hub.links().map(|(_, link)| link.unacked()).collect();
-        assert_eq!(queued[0], to_parent, "from {from:?}");
-        assert_eq!(queued[2], 1, "from {from:?}");
+        assert_eq!(
+            queued[0], to_parent,
+            "wrong queue for the parent after an item from {from:?}"
+        );
+        assert_eq!(queued[2], 1, "the child should get an item from {from:?}");
     }
 }

@@ -37,7 +37,7 @@ fn hub_asks_its_first_three_children_and_the_sender_to_watch() {
         assert_eq!(
             guards(&cluster.run(secs(60))),
             asked,
-            "an item from n{source}"
+            "wrong guards after an item from n{source}"
         );
     }
 }
@@ -78,7 +78,10 @@ fn a_node_that_is_down_for_good_causes_ever_fewer_pings() {
         let late = times.iter().filter(|time| **time >= 300).count();
         assert!(late <= 5, "n{node}: {times:?}");
     }
-    assert!(ping_times(1, 0, &packets)[0] < 10, "n1 is a guard");
+    assert!(
+        ping_times(1, 0, &packets)[0] < 10,
+        "n1 should ping early, as a guard"
+    );
 }
 
 /// Each of the 24 other nodes gets the item and acknowledges it. Three or four acks end the watch.
@@ -90,7 +93,7 @@ fn cluster_of_25_goes_quiet_after_at_most_52_messages() {
         assert_eq!(
             cluster.run(secs(4)).len(),
             messages,
-            "an item from n{source}"
+            "wrong message count after an item from n{source}"
         );
         assert_eq!(cluster.next_event(), None);
     }
@@ -129,7 +132,10 @@ fn root_stops_watching_leaves_when_their_hub_recovers() {
     (0..10_000).for_each(|_| cluster.drop_next(0, 1));
     cluster.broadcast(0, 1);
     let pings = ping_times(0, 3, &cluster.run(secs(170)));
-    assert!(pings.len() > 4, "the root watches over n3: {pings:?}");
+    assert!(
+        pings.len() > 4,
+        "the root should keep pinging n3: {pings:?}"
+    );
     cluster.heal();
     cluster.run(secs(15));
     assert!(cluster.is_settled());

@@ -352,7 +352,7 @@ mod tests {
     /// milliseconds.
     fn flush(schedule: &mut ChildrenSchedule, now: u64, items: usize) -> u64 {
         (0..items).for_each(|_| schedule.add_item(at(now), ms(0), ms(0)));
-        let due = schedule.departs_at().expect("a batch");
+        let due = schedule.departs_at().unwrap();
         schedule.depart(due, schedule.network);
         due.as_micros() / 1000
     }
@@ -361,11 +361,11 @@ mod tests {
     fn flush_time_with(schedule: &ChildrenSchedule, now: u64, waited: u64) -> u64 {
         let mut schedule = schedule.clone();
         schedule.add_item(at(now), ms(waited), ms(0));
-        schedule.departs_at().expect("a batch").as_micros() / 1000
+        schedule.departs_at().unwrap().as_micros() / 1000
     }
 
     fn next_slot(schedule: &ChildrenSchedule) -> u64 {
-        schedule.slots.expect("slots").next.as_micros() / 1000
+        schedule.slots.unwrap().next.as_micros() / 1000
     }
 
     /// Returns a schedule that has just switched to slots, its last flush time and its next slot.
@@ -460,7 +460,7 @@ mod tests {
     #[test]
     fn slots_start_under_high_load_and_stop_under_low_load() {
         let (mut schedule, mut now, slot) = with_slots();
-        let announcement = schedule.announcement(at(now)).expect("slots");
+        let announcement = schedule.announcement(at(now)).unwrap();
         assert_eq!(announcement.period, ms(386));
         assert_eq!(announcement.next, ms(slot - now) - schedule.slot_margin());
         while schedule.announcement(at(now)).is_some() {
@@ -497,7 +497,11 @@ mod tests {
             assert_eq!(flush_at, arrival + 394 - waited);
         }
         let next = next_slot(&schedule);
-        assert_eq!(flush_time_with(&schedule, arrival, 0), next, "a new item");
+        assert_eq!(
+            flush_time_with(&schedule, arrival, 0),
+            next,
+            "a new item should take the next flush"
+        );
     }
 
     #[test]
@@ -507,7 +511,7 @@ mod tests {
         let next = next_slot(&schedule);
         schedule.add_item(at(slot + 3), ms(385), ms(0));
         schedule.depart(at(slot + 10), schedule.network);
-        let announcement = schedule.announcement(at(slot + 10)).expect("slots");
+        let announcement = schedule.announcement(at(slot + 10)).unwrap();
         let to_next = announcement.next + schedule.slot_margin();
         assert_eq!(slot + 10 + to_next.as_millis() as u64, next);
         assert_eq!(announcement.period, ms(386));
@@ -520,7 +524,7 @@ mod tests {
                 let mut schedule = schedule(24, &network);
                 let trip = schedule.longest_round_trip() + ms(delay);
                 schedule.add_item(at(1000), ms(0), trip);
-                schedule.departs_at().expect("a batch")
+                schedule.departs_at().unwrap()
             };
             assert_eq!(flush_at(0) - flush_at(40), ms(sooner));
         }

@@ -188,11 +188,11 @@ fn raised_epoch_is_higher_and_differs_between_incarnations() {
     assert_ne!(
         another,
         epoch_above(7, 8),
-        "two incarnations get different epochs"
+        "two incarnations should get different epochs"
     );
     assert_eq!(epoch_above(7, MAX_EPOCH - 8), Some(MAX_EPOCH));
     let none = epoch_above(7, MAX_EPOCH - 7);
-    assert_eq!(none, None, "there is no valid epoch above that");
+    assert_eq!(none, None, "an epoch should not exceed MAX_EPOCH");
     assert_eq!(epoch_above(7, u64::MAX), None);
 }
 

@@ -84,8 +84,8 @@ impl Player {
     pub fn new() -> Player {
         let ack = |epoch, peer| {
             let ack = format!(r#"{{"epoch":{epoch},"peer":{peer},"offset":0,"ack":0}}"#);
-            let json = Json::parse(ack.as_bytes()).expect("JSON");
-            Segment::read("ack", Fields(&json)).expect("an ack")
+            let json = Json::parse(ack.as_bytes()).unwrap();
+            Segment::read("ack", Fields(&json)).unwrap()
         };
         Player {
             link: Link::new(2, ACK_DELAY),
@@ -133,7 +133,10 @@ impl Player {
 
     /// Fires all timers due before `until`, unless the process is paused.
     fn wait(&mut self, until: Instant) {
-        assert!(until >= self.now, "the time goes back to {until:?}");
+        assert!(
+            until >= self.now,
+            "the script goes back in time, to {until:?}"
+        );
         self.end_turn();
         while !self.is_stopped
             && let Some(due) = self.link.poll_timeout().filter(|due| *due < until)
@@ -142,7 +145,11 @@ impl Player {
             self.transmit();
             self.end_turn();
             let next = self.link.poll_timeout();
-            assert_ne!(next, Some(due), "this timer never stops");
+            assert_ne!(
+                next,
+                Some(due),
+                "a timer should not fire twice at the same time"
+            );
         }
         (self.now, self.is_stopped) = (until, false);
     }
@@ -164,7 +171,10 @@ impl Player {
             panic!("expected: nothing\nsent:     {sent} at {now} ms");
         }
         let effects = self.effects.join("; ");
-        assert!(effects.is_empty(), "not in the script: {effects}");
+        assert!(
+            effects.is_empty(),
+            "effects that the script does not expect: {effects}"
+        );
     }
 
     fn call(&mut self, call: &str) {
@@ -185,9 +195,8 @@ impl Player {
             (_, "digest") => link.record_digest(number(object.trim_start_matches("bytes ")) as _),
             (_, "queue") => link.queue_missing_items(self.now, items(object)),
             (_, "push") => items(object).for_each(|item| assert!(link.push(item), "{item}")),
-            (_, "refuse") => {
-                items(object).for_each(|item| assert!(!link.push(item), "the link accepts {item}"))
-            }
+            (_, "refuse") => items(object)
+                .for_each(|item| assert!(!link.push(item), "the link should refuse {item}")),
             (_, "send") => {
                 self.call(&format!("push {object}"));
                 self.link.release();
@@ -206,7 +215,7 @@ impl Player {
                 return self.effects.push(format!("stale: {epoch} is below {peer}"));
             }
             Err(LinkError::Wrong(why)) => {
-                assert_eq!(self.link, before, "a refused segment changes nothing");
+                assert_eq!(self.link, before, "a refused segment should change nothing");
                 return self.effects.push(format!("refused: {why}"));
             }
         };
@@ -352,7 +361,7 @@ fn items(text: &str) -> impl Iterator<Item = u32> {
 fn range(text: &str) -> Range {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let range = (number(first), number(last));
-    assert!(range.0 <= range.1, "{text} has no number");
+    assert!(range.0 <= range.1, "the range {text} is empty");
     range
 }
 
@@ -373,14 +382,14 @@ fn script_fails_on_a_mismatch_or_an_invalid_line() {
         ("0 send 0 > delta 0\n5000", "expected: nothing"),
         (
             "0 < delta 0 peer 1 > sync ack 1 probe",
-            "not in the script: former life",
+            "does not expect: former life",
         ),
         ("0 = suspect", "expected: suspect"),
         ("0 = timer 7", "expected: timer 7"),
         ("0 = happy", "'happy' is not an effect"),
         ("0 =", "'' is not an effect"),
-        ("0 refuse 0", "the link accepts 0"),
-        ("5\n4", "the time goes back"),
+        ("0 refuse 0", "the link should refuse 0"),
+        ("5\n4", "goes back in time"),
         ("0 sned 0", "there is no call 'sned 0'"),
         ("0 < dleta 0", "'dleta 0' is not a segment"),
         ("0 < ack 0 prboe", "there is no field 'prboe'"),
@@ -388,7 +397,7 @@ fn script_fails_on_a_mismatch_or_an_invalid_line() {
     ] {
         let result = std::panic::catch_unwind(|| drop(Player::new().play(script)));
         let panic = result.expect_err(script).downcast::<String>();
-        let text = panic.expect("a string");
+        let text = panic.unwrap();
         assert!(text.contains(why), "{script}: {text}");
     }
 }

@@ -5,6 +5,7 @@ use crate::cluster::ClusterError;
 use crate::item::Name;
 use crate::journal::crc32;
 use crate::json::Json;
+use crate::test_text::Text;
 
 /// Starts a cluster from these journals, with the clocks set to day `generation`.
 pub fn start(workload: Name, generation: u64, journals: &[&[u8]]) -> Network {
@@ -101,14 +102,10 @@ fn stale_minority_sets_its_journals_aside_and_rejoins() {
                     assert_eq!((error, kept.len()), (None, 0));
                     continue;
                 }
-                let line = error.expect("an error").to_string();
-                let [old_id, new_id] =
-                    [&old, &new].map(|generation| id(&generation[0]).expect("an ID"));
-                assert!(
-                    line.contains(&format!("file=\"journal.{old_id}\"")),
-                    "{line}"
-                );
-                assert!(line.contains(&new_id), "{line}");
+                let line = error.unwrap().to_string();
+                let [old_id, new_id] = [&old, &new].map(|generation| id(&generation[0]).unwrap());
+                line.assert_contains(&format!("file=\"journal.{old_id}\""));
+                line.assert_contains(&new_id);
                 assert_eq!(
                     Vec::from_iter(kept.iter().map(|kept| id(kept))),
                     [Some(old_id)]
@@ -134,7 +131,7 @@ fn first_acked_write_survives_when_one_node_was_not_wiped() {
     network.isolate(0);
     network.run(ms(20_000));
     let reply = read(&mut network, 1);
-    assert!(reply.contains("\"code\":11"), "{reply}");
+    reply.assert_contains("\"code\":11");
     network.cuts.clear();
     network.run(ms(20_000));
     assert_reads(&mut network, 2);
@@ -147,7 +144,7 @@ fn stale_majority_after_a_resize_stops_every_node() {
             run_cluster(workload, 1, 5, 8),
             run_cluster(workload, 2, 2, 2),
         );
-        let ids = [&old, &new].map(|generation| id(&generation[0]).expect("an ID"));
+        let ids = [&old, &new].map(|generation| id(&generation[0]).unwrap());
         let mut journals: Vec<Vec<u8>> = [&new[..], &old[2..]].concat();
         // A second start must not forget that the new cluster had only two voters.
         for generation in [3, 4] {

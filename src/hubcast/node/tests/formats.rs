@@ -157,7 +157,7 @@ fn segment(examples: &str) {
         let segment = body
             .text("type")
             .and_then(|kind| Segment::<i64>::read(kind, body));
-        json::object(out, |out| segment.expect("a segment").write(out));
+        json::object(out, |out| segment.unwrap().write(out));
     });
 }
 
@@ -171,6 +171,6 @@ fn state_after<M: StateMachine>(commands: &str) {
     });
     let mut written = Vec::new();
     state.write(&mut written);
-    let json = Json::parse(&written).expect("JSON");
+    let json = Json::parse(&written).unwrap();
     assert_eq!(M::read(&json), Some(state));
 }

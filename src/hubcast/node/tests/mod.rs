@@ -12,6 +12,7 @@ mod wrong_workload;
 
 use super::*;
 use crate::gossip::PROBE_INTERVAL;
+use crate::test_text::Text;
 use crate::workload::broadcast::Broadcast;
 use std::time::Duration;
 
@@ -94,9 +95,9 @@ fn run_until(
         if sent.iter().any(|(to, body)| to == peer && matches(body)) {
             return (now, sent);
         }
-        now = node.poll_timeout().expect("another timer");
+        now = node.poll_timeout().unwrap();
     }
-    panic!("no such message to {peer}: {sent:?}");
+    panic!("no matching message to {peer}: {sent:?}");
 }
 
 /// Drains a node's output. Fails if it never stops.
@@ -113,7 +114,7 @@ fn take_output(node: &mut Node<Broadcast>) -> Vec<Sent> {
     let mut out = Vec::new();
     poll_output(node, &mut out);
     String::from_utf8(out)
-        .expect("UTF-8")
+        .unwrap()
         .lines()
         .map(|line| {
             let json = Json::parse(line.as_bytes()).expect(line);
@@ -135,7 +136,7 @@ fn take_events(node: &mut Node<Broadcast>) -> Vec<Event> {
 fn ignored_reason(node: &mut Node<Broadcast>) -> String {
     match take_events(node).as_slice() {
         [Event::Ignored(_, _, reason) | Event::Refused(reason, _)] => reason.clone(),
-        events => panic!("one ignored message was expected: {events:?}"),
+        events => panic!("expected one ignored message: {events:?}"),
     }
 }
 
@@ -269,9 +270,9 @@ fn mismatched_init_is_rejected_under_the_original_name() {
     node.handle_line(ms(1), line("c0", "n0", init).as_bytes());
     let mut out = Vec::new();
     assert!(node.poll_transmit(&mut out));
-    let out = String::from_utf8(out).expect("UTF-8");
+    let out = String::from_utf8(out).unwrap();
     let start = r#"{"src":"n7","dest":"c0","body":{"type":"error""#;
-    assert!(out.starts_with(start), "{out}");
+    out.assert_starts_with(start);
 }
 
 // Requests and replies.
@@ -286,7 +287,7 @@ fn requests_get_immediate_replies() {
     let without_msg_id = r#""type":"broadcast","message":8"#;
     assert_eq!(receive(&mut node, ms(3), "c5", without_msg_id), []);
     assert_eq!(values(&node), [7, 8]);
-    assert_eq!(node.poll_timeout(), None, "there is no other node");
+    assert_eq!(node.poll_timeout(), None, "a lone node should set no timer");
 }
 
 #[test]
@@ -305,7 +306,7 @@ fn init_takes_the_name_from_node_id_not_dest() {
 fn a_query_without_msg_id_is_logged() {
     let mut node = node(1, "n0");
     assert_eq!(receive(&mut node, ms(0), "c0", r#""type":"read""#), []);
-    assert!(ignored_reason(&mut node).starts_with("msg_id is missing"));
+    ignored_reason(&mut node).assert_starts_with("msg_id is missing");
 }
 
 #[test]
@@ -326,7 +327,7 @@ fn messages_for_other_nodes_and_replies_are_ignored() {
         r#""type":"broadcast","in_reply_to":"x","msg_id":3,"message":7"#,
     ] {
         assert_eq!(receive(&mut node, ms(1), "c0", body), []);
-        assert!(ignored_reason(&mut node).starts_with("it is a reply"));
+        ignored_reason(&mut node).assert_starts_with("it is a reply");
     }
     assert_eq!((values(&node), take_output(&mut node)), (vec![], vec![]));
 }
@@ -343,7 +344,7 @@ fn non_integer_msg_id_is_rejected_and_echoed() {
                 .contains(&format!(r#""in_reply_to":{id},"code":12"#)),
             "{sent:?}"
         );
-        assert!(ignored_reason(&mut node).starts_with("msg_id must be an integer from"));
+        ignored_reason(&mut node).assert_starts_with("msg_id must be an integer from");
     }
     assert_eq!(values(&node), []);
 }
@@ -355,7 +356,11 @@ fn null_means_absent_in_optional_fields() {
     let ok = message("c0", r#""type":"broadcast_ok","in_reply_to":1"#);
     assert_eq!(receive(&mut node, ms(0), "c0", body), [ok]);
     let body = r#""type":"broadcast","msg_id":null,"message":8"#;
-    assert_eq!(receive(&mut node, ms(0), "c0", body), [], "no msg_id");
+    assert_eq!(
+        receive(&mut node, ms(0), "c0", body),
+        [],
+        "a request without msg_id should get no reply"
+    );
     let absent =
         r#""held":null,"una":null,"ts":null,"echo":null,"waited":null,"next":null,"missing":null"#;
     let first = delta(0, &[9], 0).replace(r#""held":0"#, absent);
@@ -489,7 +494,7 @@ fn send_to_log(present: usize) -> (u64, String) {
             node.end_turn(ms(now));
             poll_output(node, &mut out);
         }
-        for text in String::from_utf8(out).expect("UTF-8").lines() {
+        for text in String::from_utf8(out).unwrap().lines() {
             let json = Json::parse(text.as_bytes()).expect(text);
             let dest = Message::read(&json).expect(text).dest;
             match dest {
@@ -504,7 +509,7 @@ fn send_to_log(present: usize) -> (u64, String) {
             }
         }
     }
-    panic!("no reply");
+    panic!("the client got no reply");
 }
 
 #[test]
@@ -512,7 +517,7 @@ fn a_send_succeeds_while_one_of_three_nodes_is_silent() {
     let (at, reply) = send_to_log(2);
     assert!(
         at < 5000 && reply.contains(r#""type":"send_ok""#),
-        "{at} ms: {reply}"
+        "expected send_ok within 5 s, got at {at} ms: {reply}"
     );
 }
 
@@ -521,7 +526,7 @@ fn send_without_a_majority_reports_the_missing_votes() {
     let (at, reply) = send_to_log(1);
     assert!(
         at < 5000 && reply.contains(r#""type":"error""#) && reply.contains("1 of 3 votes"),
-        "{at} ms: {reply}"
+        "expected an error within 5 s, got at {at} ms: {reply}"
     );
 }
 
@@ -562,7 +567,7 @@ fn first_item_goes_to_one_child_early_to_sample_the_round_trip() {
     assert_eq!(
         end_turn(&mut node, ms(373)),
         [],
-        "the batch departs after 374 of the 400 ms, since the round trip took 20 ms"
+        "the batch should wait until 374 ms"
     );
     let to: Vec<_> = end_turn(&mut node, ms(374))
         .into_iter()
@@ -573,7 +578,7 @@ fn first_item_goes_to_one_child_early_to_sample_the_round_trip() {
     assert_eq!(
         end_turn(&mut node, ms(900)),
         [],
-        "later items wait for their batch"
+        "later items should wait for their batch"
     );
 }
 
@@ -596,7 +601,7 @@ fn hub_flushes_a_batch_to_all_leaves_together() {
             message("n2", &only_1),
             message("n3", &both)
         ],
-        "n1 has received 1 already, and 2 came from n2"
+        "each leaf should get only the value that it lacks"
     );
 }
 
@@ -615,10 +620,13 @@ fn values_from_the_parent_go_to_the_children_at_once() {
     let down = with_timestamp(ms(10), &first_delta(&[1, 2]));
     assert!(
         leaves.iter().all(|(_, body)| *body == down),
-        "1 has waited for the batch, and goes along: {sent:?}"
+        "each leaf should get both values in one batch: {sent:?}"
     );
     let up = with_timestamp(ms(10), &delta(0, &[1], 1)) + r#","waited":10"#;
-    assert!(sent.contains(&message("n0", &up)), "2 does not go back up");
+    assert!(
+        sent.contains(&message("n0", &up)),
+        "the parent should get only value 1"
+    );
 }
 
 #[test]
@@ -626,7 +634,11 @@ fn value_from_the_only_leaf_is_not_forwarded() {
     let mut node = node(2, "n0");
     receive(&mut node, ms(0), "n1", &delta(0, &[5], 0));
     assert_eq!(end_turn(&mut node, ms(0)), []);
-    assert_eq!(node.poll_timeout(), Some(ms(1000)), "only the ack is due");
+    assert_eq!(
+        node.poll_timeout(),
+        Some(ms(1000)),
+        "only the ack should be due"
+    );
 }
 
 #[test]
@@ -649,7 +661,7 @@ fn idle_node_sets_no_timer() {
     assert_eq!(
         end_turn(&mut node, ms(1000)),
         [],
-        "the hub has answered, so it needs no greeting"
+        "a hub that has answered should get no greeting"
     );
     assert_eq!(node.poll_timeout(), None);
 }
@@ -680,10 +692,10 @@ fn values_after_a_gap_are_merged_and_the_gap_is_reported() {
     assert_eq!(
         end_turn(&mut node, ms(0)),
         [message("n2", &value)],
-        "the hole is not reported yet, as the missing segment may only be late"
+        "a gap should not be reported at once"
     );
     end_turn(&mut node, ms(150));
-    let due = node.poll_timeout().expect("a gap report");
+    let due = node.poll_timeout().expect("the link should report a gap");
     let ack = ack(0, 0).replace(r#""held":0"#, r#""held":250"#);
     let report = format!(r#"{ack},"missing":[[0,1]]"#);
     assert_eq!(end_turn(&mut node, due), [message("n1", &report)], "{due}");
@@ -709,7 +721,11 @@ fn segments_with_unknown_senders_or_bad_offsets_are_ignored() {
         ignored_reason(&mut node);
     }
     assert_eq!((values(&node), take_output(&mut node)), (vec![], vec![]));
-    assert_eq!(node.poll_timeout(), Some(ms(1000)), "only the greeting");
+    assert_eq!(
+        node.poll_timeout(),
+        Some(ms(1000)),
+        "only the greeting should be due"
+    );
 }
 
 #[test]
@@ -732,9 +748,15 @@ fn hub_with_suspects() -> (Node<Broadcast>, Instant) {
     let mut node = node(4, "n0");
     broadcast(&mut node, ms(0), 1);
     assert_eq!(end_turn(&mut node, ms(150)).len(), 3);
-    assert_eq!(end_turn(&mut node, ms(1000)), [], "no greetings");
-    let start = node.poll_timeout().expect("a retransmission timer");
-    assert_eq!(end_turn(&mut node, start).len(), 3, "three probes");
+    assert_eq!(
+        end_turn(&mut node, ms(1000)),
+        [],
+        "no greeting should be sent"
+    );
+    let start = node
+        .poll_timeout()
+        .expect("a retransmission timer should be running");
+    assert_eq!(end_turn(&mut node, start).len(), 3, "expected three probes");
     assert!(node.links().all(|(_, link)| link.is_suspect()));
     (node, start)
 }
@@ -754,7 +776,7 @@ fn a_hub_sends_round_robin_probes_to_its_suspects() {
     let mut probed = Vec::new();
     for count in 1..=4 {
         for (to, body) in end_turn(&mut node, start + PROBE_INTERVAL * count) {
-            assert!(body.contains(r#""probe":true"#), "{body}");
+            body.assert_contains(r#""probe":true"#);
             probed.push(to);
         }
     }
@@ -772,7 +794,7 @@ fn hub_probes_all_suspects_when_one_recovers() {
         .into_iter()
         .map(|(to, _)| to)
         .collect();
-    assert_eq!(probed, ["n1", "n3"], "n2 itself is healthy");
+    assert_eq!(probed, ["n1", "n3"], "the healthy n2 should not be probed");
 }
 
 #[test]
@@ -841,9 +863,12 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     assert_eq!(probes.len(), 1);
     assert!(
         probes[0].1.contains(r#""type":"ack""#),
-        "a probe has no digest: {probes:?}"
+        "a probe should have no digest: {probes:?}"
     );
-    assert!(!sent.iter().any(|(to, _)| to == "n3"), "n3 is a later node");
+    assert!(
+        !sent.iter().any(|(to, _)| to == "n3"),
+        "n3 should not be probed"
+    );
 
     // When n1 responds, both nodes exchange digests, and n1 gets all values.
     receive(&mut node, now, "n1", &reply(now, 1));
@@ -870,8 +895,8 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     receive(&mut node, now, "n0", &ack(0, 1));
     let sent = end_turn(&mut node, now);
     let to_n1 = sent.iter().find(|(to, _)| to == "n1");
-    let (_, release) = to_n1.expect("a segment that ends the need");
-    assert!(release.contains(r#""need":2"#), "{release}");
+    let (_, release) = to_n1.expect("the node should release its backup link to n1");
+    release.assert_contains(r#""need":2"#);
     broadcast(&mut node, now, 9);
     let (_, sent) = run_until(&mut node, now, "n0", |body| body.contains("9]"));
     let is_9_to_n1 = |(to, body): &Sent| to == "n1" && body.contains("9]");
@@ -926,7 +951,7 @@ fn backup_hub_keeps_probing_its_parent() {
         .count();
     assert!(
         probes >= 4,
-        "{probes} probes in two seconds; the timer of the link alone sends none"
+        "expected 4 probes or more in 2 s, got {probes}"
     );
 }
 
@@ -949,7 +974,11 @@ fn a_leaf_that_nobody_answers_needs_two_timeouts_to_form_a_group() {
     broadcast(&mut node, ms(0), 7);
     end_turn(&mut node, ms(0));
     let (at, sent) = run_until(&mut node, ms(0), "n0", |body| body.contains("group"));
-    assert_eq!(at, ms(6650), "the probe after the second timeout: {sent:?}");
+    assert_eq!(
+        at,
+        ms(6650),
+        "expected a probe after the second timeout: {sent:?}"
+    );
 }
 
 #[test]
@@ -1010,10 +1039,18 @@ fn node_raises_its_epoch_above_what_a_neighbour_has_seen() {
     assert_eq!(take_events(&mut node), [raised]);
     let sent = end_turn(&mut node, ms(200));
     let sync = r#""type":"sync","epoch":43,"peer":1,"offset":0,"ack":0,"ts":200000,"held":0,"probe":true,"have":[[7,7]]"#;
-    assert_eq!(sent[0], message("n0", sync), "as after a restart");
+    assert_eq!(
+        sent[0],
+        message("n0", sync),
+        "the node should sync, as after a restart"
+    );
     let late = EMPTY_DIGEST.replace(r#""peer":1"#, r#""peer":41"#);
     receive(&mut node, ms(201), "n0", &late);
-    assert_eq!(take_events(&mut node), [], "the epoch is above 41 already");
+    assert_eq!(
+        take_events(&mut node),
+        [],
+        "an epoch above 41 should not be raised again"
+    );
 }
 
 #[test]
@@ -1045,7 +1082,7 @@ fn raised_epoch_is_persisted() {
             .all(|(_, body)| body.contains(r#""epoch":43"#))
     );
     assert!(node.poll_persist(&mut records));
-    assert!(String::from_utf8_lossy(&records).contains(r#"{"epoch":43}"#));
+    String::from_utf8_lossy(&records).assert_contains(r#"{"epoch":43}"#);
 }
 
 #[test]

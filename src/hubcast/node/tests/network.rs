@@ -281,10 +281,10 @@ impl Network {
         if current.poll_persist(&mut records) {
             current
                 .back_up_journal(self.journals.get_mut(&node).unwrap())
-                .expect("room on the disk");
+                .unwrap();
             (self.journals.get_mut(&node).unwrap())
                 .store(&records, || current.short_form())
-                .expect("room on the disk");
+                .unwrap();
         }
         for line in output
             .split(|byte| *byte == b'\n')
@@ -295,16 +295,16 @@ impl Network {
         if self.nodes[node].has_stale_journal() {
             self.nodes[node]
                 .set_journal_aside(self.now, self.journals.get_mut(&node).unwrap())
-                .expect("room on the disk");
+                .unwrap();
             self.take_turn(node, None);
         }
     }
 
     fn transmit(&mut self, src: usize, line: &[u8]) {
-        let json = Json::parse(line).expect("JSON");
-        let message = Message::read(&json).expect("a message");
+        let json = Json::parse(line).unwrap();
+        let message = Message::read(&json).unwrap();
         let Some(dest) = message.dest.strip_prefix('n') else {
-            let number = message.body.count("in_reply_to").expect("a reply");
+            let number = message.body.count("in_reply_to").unwrap();
             let (sent_at, reply) = &mut self.requests[number as usize];
             *reply = Some(Reply {
                 body: message.body.0.to_static(),
@@ -312,7 +312,7 @@ impl Network {
             });
             return;
         };
-        let dest: usize = dest.parse().expect("a node");
+        let dest: usize = dest.parse().unwrap();
         self.messages += 1;
         if self.cuts.contains(&(src, dest)) {
             return;

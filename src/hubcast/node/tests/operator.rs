@@ -6,6 +6,7 @@ use crate::cluster::ClusterError;
 use crate::config::Config;
 use crate::item::Name;
 use crate::limits::{Limit, Limits};
+use crate::test_text::Text;
 
 /// Starts a cluster with journals, and writes "x" to key 0.
 fn founded(workload: Name, nodes: usize) -> Network {
@@ -68,7 +69,7 @@ fn new_disk_does_not_vote_whoever_it_meets_and_however_it_restarts() {
         }
         network.cuts.clear();
         network.run(ms(20_000));
-        assert!(read(&mut network, 2).contains(r#""xx""#));
+        read(&mut network, 2).assert_contains(r#""xx""#);
     }
 }
 
@@ -122,7 +123,7 @@ fn voter_that_discards_committed_entries_keeps_its_journal() {
     let start = "level=error event=log-discarded file=\"journal.discarded\" ";
     assert!(error.to_string().starts_with(start), "{error}");
     let kept = network.disks[2].copies.take().concat();
-    assert!(String::from_utf8_lossy(&kept).contains("xxxxxxx"));
+    String::from_utf8_lossy(&kept).assert_contains("xxxxxxx");
 }
 
 #[test]
@@ -162,7 +163,11 @@ fn idle_log_does_not_grow_after_resizes() {
         network.run(ms(10_000));
         (0..nodes).for_each(|node| journals[node] = network.journal(node));
         network.run(ms(10_000));
-        assert_eq!(network.journal(0).len(), journals[0].len(), "day {day}");
+        assert_eq!(
+            network.journal(0).len(),
+            journals[0].len(),
+            "the journal should not grow on day {day}"
+        );
     }
 }
 
@@ -250,10 +255,10 @@ fn kafka_gaps_stay_while_an_absent_voter_may_have_the_messages() {
     }
     network.isolate(2);
     network.run(ms(30_000));
-    assert!(!poll(&mut network, 0, 40).contains("long"));
+    poll(&mut network, 0, 40).assert_lacks("long");
     network.cuts.clear();
     network.run(ms(60_000));
-    assert!(poll(&mut network, 0, 40).contains(r#"[[40,"long"]"#));
+    poll(&mut network, 0, 40).assert_contains(r#"[[40,"long"]"#);
 }
 
 /// n0 and n1 found a second cluster. Then n1 restarts again, and hears the first cluster's ID.

@@ -31,7 +31,7 @@ fn with_limit(workload: Name, nodes: usize, lowered: Limit, value: usize) -> Net
 }
 
 fn slowest(times: &[Duration]) -> Duration {
-    *times.iter().max().expect("some requests")
+    *times.iter().max().unwrap()
 }
 
 /// Gives the cluster six seconds to adapt, then asserts that writes on `nodes` are fast.
@@ -46,7 +46,7 @@ fn assert_adapts(network: &mut Network, nodes: &[usize]) {
 
 fn terms(network: &Network) -> Vec<u64> {
     let term = |node: &dyn std::any::Any| {
-        let node: &Node<LinKv> = node.downcast_ref().expect("lin-kv");
+        let node: &Node<LinKv> = node.downcast_ref().unwrap();
         node.workload().records().find_map(|record| match record {
             crate::consensus::Record::Term(term) => Some(term),
             _ => None,
@@ -187,7 +187,7 @@ fn timeout_errors_are_sent_in_time_to_reach_the_client() {
         network.isolate(1);
         let number = network.write(1, 0, 1);
         network.run(ms(6000));
-        let reply = network.reply(number).expect("an error");
+        let reply = network.reply(number).unwrap();
         assert_eq!((reply.is_ok(), reply.took), (false, ms(4150)));
 
         // A node that was paused past the client's timeout stays silent.
@@ -223,7 +223,10 @@ fn follower_hub_gets_new_messages_ahead_of_the_log() {
     for _ in 0..3 {
         network.write(1, 0, 1);
         network.run(ms(200));
-        assert!(network.nodes[0].items() > 30, "the hub waits for the log");
+        assert!(
+            network.nodes[0].items() > 30,
+            "the hub should not wait for the log"
+        );
     }
     // The last message may wait for the hub's next slot.
     network.run(ms(200));
@@ -350,7 +353,7 @@ fn dropped_large_command_is_retried_while_the_log_is_busy() {
     let number = network.write(1, 1, 40_000);
     network.cuts.clear();
     network.time_writes(&[0], 100, ms(50));
-    let reply = network.reply(number).expect("a reply");
+    let reply = network.reply(number).unwrap();
     assert!(reply.is_ok() && reply.took < ms(1000), "{:?}", reply.took);
 }
 
@@ -448,7 +451,7 @@ fn commands_are_not_retried_while_entries_are_arriving() {
 fn changing_one_register_does_not_resend_the_rest() {
     let mut network = Network::new(Name::Txn, 1, ms(0));
     let registers = |network: &Network| {
-        let node: &Node<Txn> = network.nodes[0].as_any().downcast_ref().expect("txn");
+        let node: &Node<Txn> = network.nodes[0].as_any().downcast_ref().unwrap();
         node.workload().clone()
     };
     network.write_all(0, 0..640, 1);

@@ -31,7 +31,7 @@ fn settle(network: &mut Network, items: usize) -> f64 {
         network.run(ms(1000));
         network.is_quiet()
     });
-    assert!(quiet.is_some(), "never quiet");
+    assert!(quiet.is_some(), "the network should fall silent");
     assert!(
         network
             .nodes
@@ -140,9 +140,12 @@ fn a_new_write_overtakes_a_backlog() {
     network.run(ms(2000));
     let read = network.request(1, r#""type":"txn","txn":[["r",777,null]]"#);
     let expected = Json::parse(br#"[["r",777,"x"]]"#).ok();
-    let reply = network.reply(read).expect("a reply");
+    let reply = network.reply(read).unwrap();
     assert_eq!(reply.body.get("txn"), expected.as_ref());
-    assert!(network.nodes[1].items() < 200, "the backlog takes 20 s");
+    assert!(
+        network.nodes[1].items() < 200,
+        "the backlog should still be in transit"
+    );
     settle(&mut network, 401);
 }
 
@@ -153,7 +156,7 @@ fn high_latency_is_measured_despite_timeouts() {
     settle(&mut network, 1);
     for node in &network.nodes {
         let node = node.as_any().downcast_ref::<Node<Broadcast>>();
-        let link = node.expect("a broadcast node").links().next();
-        assert_eq!(link.expect("a link").1.round_trip().smoothed(), ms(3000));
+        let link = node.unwrap().links().next();
+        assert_eq!(link.unwrap().1.round_trip().smoothed(), ms(3000));
     }
 }

@@ -44,7 +44,7 @@ fn wrong_workload_error_suggests_the_right_option() {
             }
             let mut out = Vec::new();
             while node.poll_transmit(&mut out) {}
-            let reply = String::from_utf8(out).expect("UTF-8");
+            let reply = String::from_utf8(out).unwrap();
             if intended.split([',', ' ']).any(|name| name == own) {
                 assert!(!reply.contains("--workload"), "{own}, {request}: {reply}");
             } else {

@@ -31,8 +31,12 @@ const RECENT_PACKETS: usize = 1024;
 /// How long a node keeps reporting itself busy after a transfer last made progress.
 const BUSY_TIME: Duration = Duration::from_secs(5);
 
-/// The sender, its epoch, and the packet's number.
-type PacketId = (usize, u64, u64);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct PacketId {
+    from: usize,
+    epoch: u64,
+    number: u64,
+}
 
 /// The outcome of receiving a packet.
 #[derive(Debug)]
@@ -165,12 +169,12 @@ impl<M: StateMachine> Transport<M> {
         self.forward(&packet, Vec::new(), reach);
     }
 
-    /// Forwards a packet that has already visited `relays` to its receiver. A flood also goes to
-    /// every voter it has not visited.
+    /// Forwards a packet that has already visited `relays` to its receiver. A discovery also goes
+    /// to every voter it has not visited.
     fn forward(&mut self, packet: &Packet<M>, relays: Vec<usize>, reach: Reach) {
-        let is_flood = reach == Reach::Flood;
+        let is_discovery = reach == Reach::AllVoters;
         let voters = (0..self.node.nodes.min(VOTERS))
-            .filter(|voter| is_flood && ![packet.from, packet.to].contains(voter))
+            .filter(|voter| is_discovery && ![packet.from, packet.to].contains(voter))
             .filter(|voter| !relays.contains(voter));
         for next in std::iter::once(packet.to).chain(voters) {
             let relays = relays.clone();
@@ -178,7 +182,7 @@ impl<M: StateMachine> Transport<M> {
                 detour: Some(Detour {
                     next,
                     relays,
-                    is_flood,
+                    is_flood: is_discovery,
                 }),
                 ..packet.clone()
             });
@@ -192,7 +196,11 @@ impl<M: StateMachine> Transport<M> {
             .iter()
             .flat_map(|detour| detour.relays.iter().chain([&detour.next]))
             .chain([&packet.from, &packet.to]);
-        let id = (packet.from, packet.epoch, packet.number);
+        let id = PacketId {
+            from: packet.from,
+            epoch: packet.epoch,
+            number: packet.number,
+        };
         let (set, order) = &mut self.seen;
         if nodes.any(|node| *node >= self.node.nodes) || !set.insert(id) {
             return false;
@@ -217,14 +225,14 @@ impl<M: StateMachine> Transport<M> {
         let relays = || packet.detour.as_ref().map(|detour| detour.relays.clone());
         match &packet.letter {
             &Letter::<M>::Ping(sent_at) => {
-                let is_flood = packet.detour.as_ref()?.is_flood;
+                let is_discovery = packet.detour.as_ref()?.is_flood;
                 let pong = Letter::<M>::Pong {
                     sent_at,
                     relays: relays()?,
                     is_busy: now < self.busy_until,
                 };
-                let reach = if is_flood {
-                    Reach::Flood
+                let reach = if is_discovery {
+                    Reach::AllVoters
                 } else {
                     Reach::Direct
                 };
@@ -279,7 +287,11 @@ impl<M: StateMachine> Transport<M> {
         let Some(detour) = &packet.detour else { return };
         let own = self.node.index;
         if detour.is_flood {
-            self.forward(packet, [&detour.relays[..], &[own]].concat(), Reach::Flood);
+            self.forward(
+                packet,
+                [&detour.relays[..], &[own]].concat(),
+                Reach::AllVoters,
+            );
         } else {
             let mut remaining = detour.relays.iter().skip_while(|relay| **relay != own);
             let next = remaining.nth(1).copied().unwrap_or(packet.to);

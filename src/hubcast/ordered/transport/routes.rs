@@ -4,8 +4,8 @@
 //! nodes, so a node whose packets go unanswered searches for a *detour*, as in Dynamic Source
 //! Routing (RFC 4728):
 //!
-//! 1. It pings the receiver directly. If that goes unanswered too, it *floods* the ping: every
-//!    voter relays it once, and adds itself to the ping's list of relays.
+//! 1. It pings the receiver directly. If that goes unanswered too, it starts a *discovery*: every
+//!    voter relays the ping once, and adds itself to the ping's list of relays.
 //! 2. The pong travels the same way and lists the ping's relays. The node thus learns a working
 //!    route for each direction, even if some links are one-way.
 //! 3. It tells the receiver the way back. From then on, both put the relays into each packet.
@@ -31,9 +31,9 @@ const MAX_PING_INTERVAL: Duration = Duration::from_secs(1);
 /// outage, not the network.
 const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
 
-/// The minimum interval between floods to the same destination. Each costs up to 13 messages among
-/// five voters. A relayed route is probed for a direct path at the same interval.
-const FLOOD_INTERVAL: Duration = Duration::from_secs(3);
+/// The minimum interval between discoveries of the same destination. Each costs up to 13 messages
+/// among five voters. A relayed route is probed for a direct path at the same interval.
+const DISCOVERY_INTERVAL: Duration = Duration::from_secs(3);
 
 /// How far a ping or a pong travels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub enum Reach {
     /// Straight to the receiver.
     Direct,
     /// Also through every voter.
-    Flood,
+    AllVoters,
 }
 
 /// The route to one other node.
@@ -54,7 +54,7 @@ struct Route {
     /// The time of the first ping since the last pong.
     searching_since: Option<Instant>,
     next_ping: Instant,
-    next_flood: Instant,
+    next_discovery: Instant,
     next_shortcut: Instant,
     /// A transfer pins the route until this time.
     pinned_until: Instant,
@@ -96,7 +96,7 @@ impl Routes {
         if !route.has_relays() || now < route.next_shortcut {
             return None;
         }
-        route.next_shortcut = now + FLOOD_INTERVAL;
+        route.next_shortcut = now + DISCOVERY_INTERVAL;
         Some(Reach::Direct)
     }
 
@@ -109,13 +109,13 @@ impl Routes {
         let waited = now - route.searching_since.unwrap_or(now);
         route.next_ping = now + waited.clamp(MIN_PING_INTERVAL, MAX_PING_INTERVAL);
         let is_overdue = route.is_overdue(now, route.searching_since);
-        if (is_overdue || route.has_relays()) && now >= route.next_flood {
+        if (is_overdue || route.has_relays()) && now >= route.next_discovery {
             if is_overdue {
                 route.relays = None;
             }
             route.searching_since.get_or_insert(now);
-            route.next_flood = now + FLOOD_INTERVAL;
-            return Some(Reach::Flood);
+            route.next_discovery = now + DISCOVERY_INTERVAL;
+            return Some(Reach::AllVoters);
         }
         if !route.has_relays() {
             // Otherwise this ping is not expected to get through.
@@ -146,18 +146,18 @@ impl Routes {
 
     /// Pins the route to a node for a while, because a transfer is making progress on it.
     ///
-    /// Pings queue up behind the parts, so a flood would seem to find a faster route. Taking it
+    /// Pings queue up behind the parts, so a discovery would seem to find a faster route. Taking it
     /// would reorder the transfer and load the links that the other voters need.
     pub fn pin(&mut self, now: Instant, to: usize) {
         let route = self.0.entry(to).or_default();
-        route.pinned_until = now + FLOOD_INTERVAL;
-        route.next_flood = route.pinned_until;
+        route.pinned_until = now + DISCOVERY_INTERVAL;
+        route.next_discovery = route.pinned_until;
     }
 
     /// Adopts a detour that is known to work. Returns whether the previous route was the tree.
     pub fn set_relays(&mut self, now: Instant, to: usize, relays: Vec<usize>) -> bool {
         let route = self.0.entry(to).or_default();
-        route.next_shortcut = now + FLOOD_INTERVAL;
+        route.next_shortcut = now + DISCOVERY_INTERVAL;
         now >= route.pinned_until && route.relays.replace(relays).is_none()
     }
 }

@@ -134,7 +134,7 @@ fn timer_retransmits_only_the_end_marker() {
     sender.send(NOW, 0, long_letter(6), false);
     sender.take_outbox();
     let times = [(); 5].map(|()| {
-        let at = sender.poll_timeout().expect("a transfer");
+        let at = sender.poll_timeout().unwrap();
         sender.handle_timeout(at);
         let packets = sender.take_outbox();
         assert!(!packets.is_empty() && part_indices(&packets).is_empty());
@@ -150,7 +150,7 @@ fn timer_retransmits_only_the_end_marker() {
 #[test]
 fn sender_stays_busy_until_the_log_transfer_stalls() {
     let Letter::<M>::Log(mut message) = long_letter(0) else {
-        unreachable!("a letter of the log");
+        unreachable!("the test sends only log messages");
     };
     message.body = Body::Append(LogPart {
         snapshot: None,
@@ -163,7 +163,10 @@ fn sender_stays_busy_until_the_log_transfer_stalls() {
     });
     let mut sender = transport(0);
     sender.send(NOW, 2, long_letter(6), false);
-    assert!(!sender.is_sending(NOW), "commands do not count");
+    assert!(
+        !sender.is_sending(NOW),
+        "commands should not count as a transfer"
+    );
     sender.send(NOW, 1, Letter::<M>::Log(message), false);
     assert!(sender.is_sending(NOW + BUSY_TIME / 2));
     assert!(!sender.is_sending(NOW + BUSY_TIME));
@@ -194,9 +197,9 @@ fn only_recent_packets_are_remembered() {
 }
 
 #[test]
-fn silent_node_is_pinged_every_second_and_flooded_every_three() {
+fn silent_node_is_pinged_every_second_and_via_all_voters_every_three() {
     let mut sender = transport(1);
-    let (mut pings, mut floods) = (0, 0);
+    let (mut pings, mut discoveries) = (0, 0);
     for millis in (0..30_000).step_by(100) {
         sender.send(
             Instant::from_millis(millis),
@@ -211,8 +214,8 @@ fn silent_node_is_pinged_every_second_and_flooded_every_three() {
             .filter(|detour| detour.next == 0)
         {
             pings += 1;
-            floods += usize::from(detour.is_flood);
+            discoveries += usize::from(detour.is_flood);
         }
     }
-    assert_eq!((pings, floods), (32, 10));
+    assert_eq!((pings, discoveries), (32, 10));
 }

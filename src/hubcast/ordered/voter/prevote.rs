@@ -32,11 +32,11 @@ const LEADER_GRACE_PERIOD: Duration = Duration::from_secs(4);
 /// How long a pong counts as proof of life: the maximum interval between pings.
 const PONG_LIFETIME: Duration = Duration::from_secs(1);
 
-/// How long a pong counts towards the majority: slightly longer than the flood interval.
+/// How long a pong counts towards the majority: slightly longer than the time between discoveries.
 const SUPPORT_LIFETIME: Duration = Duration::from_millis(3500);
 
-/// How long a transfer is presumed active after it was last seen. This covers the interval between
-/// floods, the only pings that get past a queue of parts.
+/// How long a transfer is presumed active after it was last seen. Direct pings queue up behind its
+/// parts, so this must cover the time between two discoveries, which take other links.
 const TRANSFER_PATIENCE: Duration = Duration::from_secs(4);
 
 /// Whether a message is a vote for a candidate that lacks much of the committed log. Clients would

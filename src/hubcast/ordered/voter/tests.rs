@@ -22,7 +22,7 @@ fn voter(index: usize, epoch: u64, records: Vec<TestRecord>) -> TestVoter {
     };
     let has_commit = |record: &TestRecord| matches!(record, Record::Commit(1..));
     let has_id = records.iter().any(has_commit);
-    let mut voter = Voter::new(node, Limits::default(), records).expect("the first nodes vote");
+    let mut voter = Voter::new(node, Limits::default(), records).unwrap();
     voter.set_founding(Founding::Proposing(1));
     if has_id {
         tell_id(&mut voter);
@@ -96,7 +96,7 @@ fn committed(voter: &mut TestVoter) -> Vec<i64> {
     std::iter::from_fn(|| voter.poll_committed())
         .map(|committed| match committed {
             Committed::Command { command, .. } => command,
-            Committed::Snapshot { .. } => panic!("no voter has a snapshot"),
+            Committed::Snapshot { .. } => panic!("no voter should send a snapshot here"),
         })
         .collect()
 }
@@ -151,10 +151,7 @@ fn report_about_an_outdated_log_does_not_discard_the_journal() {
     voters[0].propose(ms(2000), 8);
     let current = [old.clone(), run(&mut voters, 2000..4000).swap_remove(2)].concat();
     let (_, hellos) = voter(2, 20, old.clone()).end_turn(ms(4000));
-    let hello = hellos
-        .iter()
-        .find(|packet| packet.to == 0)
-        .expect("a hello");
+    let hello = hellos.iter().find(|packet| packet.to == 0).unwrap();
     voters[0].handle_packet(ms(4000), hello);
     let (_, replies) = voters[0].end_turn(ms(4000));
     let keeps_its_vote = |records| {
@@ -235,7 +232,11 @@ fn voter_with_its_clock_set_back_gets_the_log_while_idle() {
         voters[1] = voter(1, epoch, Vec::new());
         tell_id(&mut voters[1]);
         run(&mut voters, start..start + 2000);
-        assert_eq!(committed(&mut voters[1]), [7], "epoch {epoch}");
+        assert_eq!(
+            committed(&mut voters[1]),
+            [7],
+            "the voter should commit the command in epoch {epoch}"
+        );
         assert!(voters.iter().all(|voter| voter.poll_timeout().is_none()));
     }
 }
@@ -303,7 +304,7 @@ fn forwarded_commands_do_not_delay_the_next_term() {
     // Voter 0, the leader, is down. Another node keeps sending commands.
     let term = |voter: &TestVoter| match &voter.stage {
         Stage::Active(replica) => replica.durable().term,
-        _ => panic!("the voter has joined"),
+        _ => panic!("the voter should have joined"),
     };
     let before = term(&voters[1]);
     for number in 1..20 {
@@ -434,7 +435,10 @@ fn voters_on_a_slow_network_commit_and_go_quiet() {
             break;
         };
         now = now.max(next);
-        assert!(now < ms(20_000), "no silence");
+        assert!(
+            now < ms(20_000),
+            "the voters should fall silent within 20 s"
+        );
         let (due, rest) = in_flight.into_iter().partition(|(at, _)| *at <= now);
         in_flight = rest;
         for (_, packet) in due {
@@ -481,7 +485,7 @@ fn wiped_voter_skips_past_its_last_known_incarnation() {
 fn replica(voter: &TestVoter) -> &Replica<i64, i64> {
     match &voter.stage {
         Stage::Active(replica) => replica,
-        _ => panic!("the voter has joined"),
+        _ => panic!("the voter should have joined"),
     }
 }
 
@@ -569,7 +573,7 @@ fn two_voters_converge_after_one_commits_from_a_stale_journal() {
             is_root: index == 0,
             epoch,
         };
-        Voter::new(node, Limits::default(), records).expect("the first nodes vote")
+        Voter::new(node, Limits::default(), records).unwrap()
     };
     let second = 1_000_000;
     let mut voters: Vec<TestVoter> = (0..2).map(|index| pair(index, 10, Vec::new())).collect();

@@ -205,7 +205,10 @@ mod tests {
             );
             assert_eq!(map.get("x"), None);
             let fill = expected.len() / map.blocks.len();
-            assert!(fill >= MAX_KEYS / 2, "{fill} keys in a block");
+            assert!(
+                fill >= MAX_KEYS / 2,
+                "a block should be at least half full, but has {fill} keys"
+            );
         }
     }
 }

@@ -3,6 +3,7 @@
 use super::*;
 use crate::item::Item;
 use crate::ordered::test_cluster::LogCluster;
+use crate::test_text::Text;
 
 const MAX_WAITING: usize = Limit::WaitingRequests.default_value();
 
@@ -15,7 +16,7 @@ impl LogCluster<Log> {
     /// The messages that a node returns, as `[[offset,msg],...]`.
     fn poll(&mut self, node: usize) -> String {
         let body = r#""type":"poll","msg_id":1,"offsets":{"k":0}"#;
-        let reply = self.request(node, body).expect("a poll succeeds");
+        let reply = self.request(node, body).unwrap();
         let (_, msgs) = reply.split_once(r#""msgs":{"#).expect(&reply);
         let msgs = msgs.trim_start_matches(r#""k":"#);
         msgs.trim_end().trim_end_matches('}').to_owned()
@@ -32,11 +33,8 @@ fn sends_on_any_node_get_consecutive_offsets() {
     for (node, offset) in [(1, 0), (0, 1), (2, 2)] {
         cluster.send(node, 7 + offset);
         let replies = cluster.run_until(100 * (1 + offset));
-        assert!(
-            replies.contains(r#""type":"send_ok""#)
-                && replies.contains(&format!(r#""offset":{offset}}}"#)),
-            "{replies}"
-        );
+        replies.assert_contains(r#""type":"send_ok""#);
+        replies.assert_contains(&format!(r#""offset":{offset}}}"#));
     }
     for node in 0..3 {
         assert_eq!(cluster.poll(node), "[[0,7],[1,8],[2,9]]");
@@ -68,7 +66,7 @@ fn non_voter_tries_the_next_voter_if_the_first_is_down() {
     cluster.send(5, 7);
     assert_eq!(cluster.run_until(1000), "");
     let replies = cluster.run_until(4499);
-    assert!(replies.contains(r#""offset":0}"#), "{replies}");
+    replies.assert_contains(r#""offset":0}"#);
 }
 
 #[test]
@@ -76,9 +74,9 @@ fn node_cut_off_from_the_tree_reuses_its_detour() {
     let mut cluster = LogCluster::<Log>::start(6, Vec::new());
     cluster.off_tree = vec![5];
     cluster.send(5, 7);
-    assert!(cluster.run_until(4000).contains(r#""offset":0}"#));
+    cluster.run_until(4000).assert_contains(r#""offset":0}"#);
     cluster.send(5, 8);
-    assert!(cluster.run_until(4100).contains(r#""offset":1}"#));
+    cluster.run_until(4100).assert_contains(r#""offset":1}"#);
 }
 
 #[test]
@@ -142,11 +140,13 @@ fn send_without_a_majority_times_out_and_stays_invisible() {
     cluster.send(0, 7);
     let replies = cluster.run_until(4500);
     let missing = "1 of 3 votes; 2 are needed";
-    assert!(
-        replies.contains(r#""type":"error""#) && replies.contains(missing),
-        "{replies}"
+    replies.assert_contains(r#""type":"error""#);
+    replies.assert_contains(missing);
+    assert_eq!(
+        cluster.poll(0),
+        "",
+        "a key with no messages should be left out"
     );
-    assert_eq!(cluster.poll(0), "", "a key with no messages is left out");
     cluster.away.clear();
     cluster.run_until(12_000);
     assert_eq!(cluster.poll(0), "[[0,7]]");
@@ -204,7 +204,7 @@ fn entries_from_old_journals_keep_their_offsets() {
     // Node 1 has no journal, and has not received node 0's entries yet.
     cluster.send(1, 7);
     let replies = cluster.run_until(1000);
-    assert!(replies.contains(r#""offset":2}"#), "{replies}");
+    replies.assert_contains(r#""offset":2}"#);
     assert_eq!(cluster.poll(0), "[[0,5],[1,6],[2,7]]");
     let missing = cluster.nodes[0].missing(&cluster.nodes[1].digest());
     for item in &missing {
@@ -212,8 +212,8 @@ fn entries_from_old_journals_keep_their_offsets() {
     }
     assert_eq!(cluster.poll(1), "[[0,5],[1,6],[2,7]]");
     let body = r#""type":"list_committed_offsets","msg_id":1,"keys":["k"]"#;
-    let reply = cluster.request(1, body).expect("a reply");
-    assert!(reply.contains(r#""offsets":{"k":1}"#), "{reply}");
+    let reply = cluster.request(1, body).unwrap();
+    reply.assert_contains(r#""offsets":{"k":1}"#);
 }
 
 /// Several items share a line of at most 16 MiB.
@@ -225,11 +225,15 @@ fn large_sends_from_many_nodes_are_split_into_small_items() {
     let body = format!(r#""type":"send","msg_id":1,"key":"k","msg":"{msg}""#);
     for node in 0..25 {
         for _ in 0..4 {
-            cluster.request(node, &body).expect("there is room");
+            cluster.request(node, &body).unwrap();
         }
     }
     cluster.run_until(1500);
-    assert!(cluster.longest < 2 << 20, "{} bytes", cluster.longest);
+    assert!(
+        cluster.longest < 2 << 20,
+        "a line of {} bytes is too long",
+        cluster.longest
+    );
 }
 
 /// A client's offset commit can trigger compaction after a message arrives but before the leader's
@@ -250,7 +254,7 @@ fn mid_turn_compaction_does_not_duplicate_entries() {
         _ => 0,
     };
     let entries: usize = cluster.nodes[0].sends.records().map(entries).sum();
-    assert_eq!(entries, 3, "the founding entry and two messages");
+    assert_eq!(entries, 3, "expected the founding entry and two messages");
 }
 
 /// A voter's state is 18 MB here, and a line is limited to 16 MiB.
@@ -261,7 +265,7 @@ fn wiped_voter_recovers_a_state_longer_than_a_line() {
     for key in 0..4500 {
         let key = format!("{key:04}").repeat(1024);
         let body = format!(r#""type":"send","msg_id":1,"key":"{key}","msg":8"#);
-        cluster.request(0, &body).expect("there is room");
+        cluster.request(0, &body).unwrap();
         if key.ends_with("99") {
             cluster.run_until(cluster.now.as_micros() / 1000 + 10);
         }
@@ -278,7 +282,11 @@ fn wiped_voter_recovers_a_state_longer_than_a_line() {
     assert_eq!(cluster.poll(0), "[[0,9],[1,10]]");
     let offsets = |node: &Log| node.sends.machine().clone();
     assert!(offsets(&cluster.nodes[2]) == offsets(&cluster.nodes[0]));
-    assert!(cluster.longest < 1 << 20, "{} bytes", cluster.longest);
+    assert!(
+        cluster.longest < 1 << 20,
+        "a line of {} bytes is too long",
+        cluster.longest
+    );
 }
 
 #[test]
@@ -292,9 +300,13 @@ fn digest_of_100_000_keys_is_complete_and_fits_in_a_line() {
     }
     let mut text = Vec::new();
     crate::item::Digest::write(&log.digest(), &mut text);
-    assert!(text.len() < 8 << 20, "{} bytes", text.len());
-    let digest = Json::parse(&text).expect("JSON within the limits");
-    let digest = crate::item::Digest::read(&digest).expect("a digest");
+    assert!(
+        text.len() < 8 << 20,
+        "a reply of {} bytes is too long",
+        text.len()
+    );
+    let digest = Json::parse(&text).expect("the node should send JSON within the limits");
+    let digest = crate::item::Digest::read(&digest).unwrap();
     assert_eq!(log.missing(&digest), []);
     log.merge(&read_item(
         r#"{"entry":[0,17,9],"key":"00001","offset":1,"msg":9}"#,
@@ -333,7 +345,7 @@ fn count_restored_entries(version: u8) -> usize {
     ];
     let lines = lines.map(|text| format!("{:08x} {text}\n", crc32(text.as_bytes())));
     let disk = Box::new(MemoryDisk::with(lines.concat()));
-    let (_, mut state) = Journal::open::<Log>(disk, "n0", 0).expect("a journal");
+    let (_, mut state) = Journal::open::<Log>(disk, "n0", 0).unwrap();
     let info = NodeInfo {
         index: 0,
         nodes: 3,
@@ -370,7 +382,7 @@ fn digest_still_parses_after_committing_the_largest_offset() {
     let log = &cluster.nodes[0];
     let mut text = Vec::new();
     workload::Digest::write(&log.digest(), &mut text);
-    let digest = workload::Digest::read(&Json::parse(&text).expect("JSON"));
+    let digest = workload::Digest::read(&Json::parse(&text).unwrap());
     assert_eq!(digest, Some(log.digest()));
     // The digest cannot tell this commit from the one before it.
     assert_eq!(log.missing(&log.digest()), [commit]);
@@ -381,8 +393,8 @@ fn duplicate_key_is_listed_once() {
     let commit = read_item(r#"{"key":"a","committed":5}"#);
     let mut cluster = LogCluster::<Log>::start(1, vec![vec![commit]]);
     let body = r#""type":"list_committed_offsets","msg_id":1,"keys":["a","b","a"]"#;
-    let reply = cluster.request(0, body).expect("a valid request");
-    assert!(reply.contains(r#""offsets":{"a":5}"#), "{reply}");
+    let reply = cluster.request(0, body).unwrap();
+    reply.assert_contains(r#""offsets":{"a":5}"#);
 }
 
 #[test]
@@ -390,7 +402,7 @@ fn failed_send_does_not_create_its_key() {
     let mut cluster = LogCluster::<Log>::start(6, Vec::new());
     cluster.away = vec![5];
     cluster.send(5, 7);
-    assert!(cluster.run_until(5000).contains(r#""code":0"#));
+    cluster.run_until(5000).assert_contains(r#""code":0"#);
     assert_eq!(cluster.nodes[5].digest(), Lengths::default());
 }
 
@@ -403,7 +415,7 @@ fn snapshots_cost_at_most_twice_the_commands() {
     }));
     for number in 0..1000 {
         let body = format!(r#""type":"send","key":"{:0200}","msg":1"#, number % 100);
-        cluster.request(0, &body).expect("a valid request");
+        cluster.request(0, &body).unwrap();
         cluster.run_until(number);
     }
     let (mut snapshots, mut commands) = (0, 0);
@@ -418,6 +430,6 @@ fn snapshots_cost_at_most_twice_the_commands() {
     }
     assert!(
         (commands..=2 * commands).contains(&snapshots),
-        "{snapshots} for {commands}"
+        "expected one or two snapshot bytes per command byte: {snapshots} for {commands}"
     );
 }

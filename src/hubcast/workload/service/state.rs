@@ -82,7 +82,11 @@ impl<S: Service> StateMachine for State<S> {
 
     fn assert_invariants(&self) {
         let weights = self.replies.iter().map(|(_, reply)| reply.weight());
-        debug_assert_eq!(self.reply_bytes, weights.sum::<usize>(), "the reply cache");
+        debug_assert_eq!(
+            self.reply_bytes,
+            weights.sum::<usize>(),
+            "the byte count should match the cached replies"
+        );
     }
 
     fn trim(&mut self, limits: &Limits) {

@@ -9,6 +9,7 @@ use crate::limits::Limit;
 use crate::ordered::StateMachine;
 use crate::ordered::test_cluster::LogCluster;
 use crate::stdio::MAX_LINE;
+use crate::test_text::Text;
 use crate::workload::lin_kv::{self, LinKv};
 
 impl LogCluster<LinKv> {
@@ -64,7 +65,11 @@ fn every_node_reads_the_latest_write() {
             let write = format!(r#""type":"write","key":1,"value":{writer}"#);
             assert_eq!(cluster.ask(writer as usize, &write), WRITTEN);
             for reader in 0..nodes {
-                assert_eq!(cluster.ask(reader, READ), value(writer), "{nodes} nodes");
+                assert_eq!(
+                    cluster.ask(reader, READ),
+                    value(writer),
+                    "stale read with {nodes} nodes"
+                );
             }
         }
     }
@@ -182,11 +187,9 @@ fn request_without_a_majority_times_out_with_the_reason() {
     cluster.away = vec![1, 2];
     cluster.submit(0, WRITE);
     assert_eq!(cluster.wait(989), "");
-    assert!(
-        cluster
-            .wait(1)
-            .contains("the other voters have not replied")
-    );
+    cluster
+        .wait(1)
+        .assert_contains("the other voters have not replied");
     cluster.wait(4000);
     cluster.submit(0, WRITE);
     assert_eq!(cluster.wait(900), "");
@@ -207,7 +210,7 @@ fn no_reply_follows_a_timeout_error() {
             cluster.away = vec![node];
             cluster.submit(node, CAS);
             assert_eq!(cluster.wait(deadline - 1), "");
-            assert!(cluster.wait(1).contains(r#""code":0"#));
+            cluster.wait(1).assert_contains(r#""code":0"#);
             cluster.away.clear();
             assert_eq!(cluster.wait(10_000), "");
         }
@@ -229,8 +232,16 @@ fn replies_on_a_slow_network_are_timely_or_not_sent() {
         cluster.submit(2, CAS);
         assert_eq!(cluster.wait(away), "");
         cluster.away.clear();
-        assert_eq!(cluster.wait(10_000), reply, "{round_trip} ms, {away} ms");
-        assert_eq!(cluster.ask(2, READ), value(2), "the request took effect");
+        assert_eq!(
+            cluster.wait(10_000),
+            reply,
+            "wrong reply after a {away} ms outage with a {round_trip} ms round trip"
+        );
+        assert_eq!(
+            cluster.ask(2, READ),
+            value(2),
+            "the request should have taken effect"
+        );
     }
 }
 
@@ -241,7 +252,7 @@ fn non_voter_fails_over_even_after_the_request_times_out() {
     cluster.ask(0, WRITE);
     cluster.away = vec![0];
     cluster.submit(5, READ);
-    assert!(cluster.wait(5000).contains(r#""code":0"#));
+    cluster.wait(5000).assert_contains(r#""code":0"#);
     assert_eq!(cluster.ask(5, READ), value(1));
 }
 
@@ -251,7 +262,11 @@ fn restart_with_journals_loses_nothing() {
     cluster.ask(0, WRITE);
     cluster.ask(1, CAS);
     (0..3).for_each(|node| cluster.restart(node, 200));
-    assert_eq!(cluster.nodes[0].len(), 1, "the number of items in the log");
+    assert_eq!(
+        cluster.nodes[0].len(),
+        1,
+        "wrong number of items in the log"
+    );
     assert_eq!(cluster.ask(2, READ), value(2));
 }
 
@@ -262,10 +277,8 @@ fn rejection_names_the_exceeded_limit() {
         let value = "x".repeat(length);
         format!(r#""type":"write","key":{key},"value":"{value}""#)
     };
-    let refusal = cluster
-        .request(0, &write(0, MAX_COMMAND))
-        .expect_err("too long");
-    assert!(refusal.text.contains("limit is 131072"), "{refusal:?}");
+    let refusal = cluster.request(0, &write(0, MAX_COMMAND)).unwrap_err();
+    refusal.text.assert_contains("limit is 131072");
     let mut registers = lin_kv::Registers::default();
     let mut execute = |key: usize, length: usize| {
         let body = format!("{{{}}}", write(key, length));
@@ -278,10 +291,10 @@ fn rejection_names_the_exceeded_limit() {
     let mut keys = 0..;
     let refusal = keys
         .find_map(|key| execute(key, MAX_COMMAND - 10).err())
-        .expect("a limit");
+        .unwrap();
     let count = MAX_STATE / MAX_COMMAND;
     assert_eq!(keys.start, count + 1);
-    assert!(refusal.text.contains("limit is 67108864"), "{refusal:?}");
+    refusal.text.assert_contains("limit is 67108864");
     // Existing keys can still be overwritten.
     assert_eq!(execute(0, 1), Ok(()));
     assert_eq!(execute(count, 1), Ok(()));
@@ -368,11 +381,11 @@ fn only_pending_requests_count_against_the_limit() {
         assert_eq!(cluster.wait(10), WRITTEN);
     }
     (0..3).for_each(|_| cluster.submit(5, &sized_write(1, 4000)));
-    let refusal = cluster.request(5, READ).expect_err("too much waits");
-    assert!(refusal.text.starts_with("4 requests"), "{refusal:?}");
+    let refusal = cluster.request(5, READ).unwrap_err();
+    refusal.text.assert_starts_with("4 requests");
 }
 
-/// Several items share a line of at most 16 MiB.
+/// A delta carries several items, and its line must stay under 16 MiB, so each item must be small.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn large_state_and_commands_are_split_into_small_items() {
@@ -394,5 +407,9 @@ fn large_state_and_commands_are_split_into_small_items() {
     cluster.wait(5000);
     assert_eq!(cluster.nodes[4].state(), cluster.nodes[1].state());
     assert_eq!(cluster.nodes[4].len(), keys as u64);
-    assert!(cluster.longest < 1 << 20, "{} bytes", cluster.longest);
+    assert!(
+        cluster.longest < 1 << 20,
+        "a line of {} bytes is too long",
+        cluster.longest
+    );
 }

@@ -186,7 +186,9 @@ impl Runner for Children {
         terminal::clear_progress();
         let (id, output) = output?;
         let index = self.running.iter().position(|run| run.id == id);
-        let run = self.running.remove(index.expect("only started runs end"));
+        let run = self
+            .running
+            .remove(index.expect("only a started run can end"));
         self.ended += 1;
         let status = run.process.and_then(|mut child| child.wait());
         let summary = output

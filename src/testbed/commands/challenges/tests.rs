@@ -8,6 +8,7 @@ use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::{Counts, KindCounts, StallEffect};
 use crate::run::result::{RunResult, limits};
 use crate::support::screen;
+use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 use crate::workloads::Verdict;
 use hubcast::workload::Name;
@@ -29,10 +30,10 @@ impl<F: FnMut(&Options) -> Result<RunResult, Failure>> schedule::Runner for Fake
     }
 
     fn wait(&mut self) -> Result<(&'static str, Summary), Failure> {
-        let run = self.running.pop().expect("a run in progress");
+        let run = self.running.pop().unwrap();
         let result = (self.run)(&run.options(self.challenges)?).map(Into::into);
         let line = Summary::new(&result, scoreboard::notes_width(run.id)).encode();
-        Ok((run.id, Summary::decode(&line).expect("a summary")))
+        Ok((run.id, Summary::decode(&line).unwrap()))
     }
 }
 
@@ -58,11 +59,7 @@ fn run_scoreboard(
         "all".as_ref(),
         |part| text += part,
     );
-    assert_eq!(
-        has_passed.expect("no signal"),
-        text.contains("\nPASS: "),
-        "{text}"
-    );
+    assert_eq!(has_passed.unwrap(), text.contains("\nPASS: "), "{text}");
     (text, runner.starts)
 }
 
@@ -151,7 +148,7 @@ fn challenges_use_the_official_options_and_limits() {
             .find(|challenge| challenge.id == id)
             .expect(id)
             .options(&Challenges::default())
-            .expect("options")
+            .unwrap()
     };
     let broadcast = options("3e");
     assert_eq!((broadcast.nodes.count, broadcast.load.rate), (25, 100.0));
@@ -173,31 +170,29 @@ fn challenges_use_the_official_options_and_limits() {
 #[test]
 fn the_scoreboard_lists_every_challenge_and_every_failure() {
     let text = scoreboard(&Challenges::default(), result);
-    for part in [
+    text.assert_contains_all(&[
         "FAIL          1 echo                            1.25    1.5 ms*    7.0 ms*\n",
         "PASS          3d efficient broadcast I          1.25      90 ms     100 ms\n",
         "                 limit                            30     400 ms     600 ms\n",
         "\n1: FAIL: n0 did not answer\n",
         "\nFAIL: 13 of 14 passed\n",
         "\nrerun:  ./run.sh challenges 1\n",
-    ] {
-        assert!(text.contains(part), "{part}:\n{text}");
-    }
+    ]);
     assert!(text.lines().all(|line| line.len() <= 80), "{text}");
     let text = scoreboard(&Challenges::default(), |_| Err(Failure::of(0, "n0 died")));
-    assert!(text.contains("\n3a: n0 died\n"), "{text}");
+    text.assert_contains("\n3a: n0 died\n");
 }
 
 #[test]
 fn the_reason_comes_last_and_only_failed_challenges_are_rerun() {
     let chosen = parse("challenges --only 3d,1,3e --virtual");
     let text = scoreboard(&chosen, result);
-    assert!(text.contains("\nFAIL: 2 of 3 passed\n"), "{text}");
-    assert!(text.ends_with("\n1: FAIL: n0 did not answer\n"), "{text}");
+    text.assert_contains("\nFAIL: 2 of 3 passed\n");
+    text.assert_ends_with("\n1: FAIL: n0 did not answer\n");
     let command = text
         .lines()
         .find_map(|line| line.strip_prefix("rerun:  ./run.sh "))
-        .expect("a command");
+        .unwrap();
     assert_eq!(command, "challenges 1 --virtual");
     assert!(parse(command).chosen().map(|one| one.id).eq(["1"]));
 }
@@ -205,9 +200,9 @@ fn the_reason_comes_last_and_only_failed_challenges_are_rerun() {
 #[test]
 fn a_challenge_without_a_program_is_skipped_unless_chosen() {
     in_scratch_dir(|dir| {
-        std::fs::create_dir_all(dir).expect("a directory");
+        std::fs::create_dir_all(dir).unwrap();
         for name in ["3d", "3e.py", "3e.md5.txt", "node"] {
-            std::fs::write(dir.join(name), "").expect("a program");
+            std::fs::write(dir.join(name), "").unwrap();
         }
         let with_dir = |args: &str| parse(&format!("challenges {args} --bin {}", dir.display()));
         let text = scoreboard(&with_dir(""), |options| {
@@ -222,27 +217,22 @@ fn a_challenge_without_a_program_is_skipped_unless_chosen() {
             result(options)
         });
         let verdict = "\nPASS: 2 of 2 passed, 12 left out\n";
-        assert!(text.contains(verdict), "{text}");
-        let error = |args: &str| {
-            with_dir(args)
-                .check_programs()
-                .expect_err("no program")
-                .to_string()
-        };
+        text.assert_contains(verdict);
+        let error = |args: &str| with_dir(args).check_programs().unwrap_err().to_string();
         let text = error("--only 5b,3d");
         let words = "has no program for 5b: a program is named after its challenge, 5b or 5b.py";
-        assert!(text.contains(words), "{text}");
+        text.assert_contains(words);
         let text = error("--only 3c");
-        assert!(text.contains("has no program for 3c: "), "{text}");
+        text.assert_contains("has no program for 3c: ");
         let text = scoreboard(&with_dir("--only 3c"), result);
-        assert!(text.contains("\nFAIL: 0 of 0 passed"), "{text}");
+        text.assert_contains("\nFAIL: 0 of 0 passed");
     });
 }
 
 #[test]
 fn rejects_multiple_programs_for_one_challenge() {
     in_scratch_dir(|dir| {
-        std::fs::create_dir_all(dir).expect("a directory");
+        std::fs::create_dir_all(dir).unwrap();
         let challenges = parse(&format!("challenges 2 --bin {}", dir.display()));
         let write = |name| {
             std::fs::File::options()
@@ -250,18 +240,15 @@ fn rejects_multiple_programs_for_one_challenge() {
                 .write(true)
                 .mode(0o755)
                 .open(dir.join(name))
-                .expect("a program")
+                .unwrap()
                 .write_all(b"#!/bin/sh\n")
-                .expect("a script");
+                .unwrap();
         };
         write("2.py");
         let text = scoreboard(&challenges, result);
         assert!(text.contains("tested ") && text.contains("/2.py"), "{text}");
         write("2.bak");
-        let text = challenges
-            .check_programs()
-            .expect_err("two programs")
-            .to_string();
+        let text = challenges.check_programs().unwrap_err().to_string();
         assert!(text.contains("2.bak") && text.contains("2.py"), "{text}");
     });
 }
@@ -269,11 +256,8 @@ fn rejects_multiple_programs_for_one_challenge() {
 #[test]
 fn passing_a_single_node_challenge_suggests_the_next_one() {
     let text = scoreboard(&parse("challenges 5a --bin node"), result);
-    assert!(!text.contains("torture"), "{text}");
-    assert!(
-        text.contains("./run.sh challenges 5b --bin node\n"),
-        "{text}"
-    );
+    text.assert_lacks("torture");
+    text.assert_contains("./run.sh challenges 5b --bin node\n");
 }
 
 #[test]
@@ -288,9 +272,9 @@ fn a_custom_node_runs_all_challenges_without_extra_arguments() {
     });
     for workload in ["broadcast", "g-counter", "kafka"] {
         let hint = format!("\n  ./run.sh torture -w {workload} --bin other\n");
-        assert!(text.contains(&hint), "{text}");
+        text.assert_contains(&hint);
     }
-    assert!(text.contains("\nFAIL: 13 of 14 passed\n"), "{text}");
+    text.assert_contains("\nFAIL: 13 of 14 passed\n");
 }
 
 #[test]
@@ -301,16 +285,11 @@ fn the_reported_command_reproduces_the_run() {
     ] {
         let challenges = parse(line);
         for challenge in CHALLENGES {
-            let options = challenge.options(&challenges).expect("options");
+            let options = challenge.options(&challenges).unwrap();
             let command = options.command_line();
-            let again = parse(command.strip_prefix("./run.sh ").expect("a command"));
+            let again = parse(command.strip_prefix("./run.sh ").unwrap());
             assert!(again.chosen().all(|run| run.number() == challenge.number()));
-            let same = again
-                .chosen()
-                .next()
-                .expect("a run")
-                .options(&again)
-                .expect("options");
+            let same = again.chosen().next().unwrap().options(&again).unwrap();
             assert_eq!(format!("{same:?}"), format!("{options:?}"), "{command}");
         }
     }
@@ -325,8 +304,8 @@ fn exceeding_a_limit_reports_the_metric_and_the_limit() {
         })
     });
     let expected = "\n3e: FAIL: 25.00 messages per operation, over the limit of 20\n";
-    assert!(text.contains(expected), "{text}");
-    assert!(!text.contains("\n3d: "), "{text}");
+    text.assert_contains(expected);
+    text.assert_lacks("\n3d: ");
 }
 
 #[test]
@@ -339,10 +318,7 @@ fn an_invalid_run_still_mentions_a_limit_that_it_misses() {
         ..RunResult::new(&options, counts, Verdict::default())
     };
     let text = show_as_challenge("3d", &Ok(invalid.into()));
-    assert!(
-        text.contains("3d: problem: 56.00 messages per operation"),
-        "{text}"
-    );
+    text.assert_contains("3d: problem: 56.00 messages per operation");
 }
 
 #[test]
@@ -353,11 +329,8 @@ fn warns_when_a_passing_run_sends_too_many_messages() {
             ..result(options)?
         })
     });
-    assert!(
-        text.contains("\n3b: warning: 7564 messages per operation; 20 are"),
-        "{text}"
-    );
-    assert!(text.contains("\nPASS: 1 of 1 passed"), "{text}");
+    text.assert_contains("\n3b: warning: 7564 messages per operation; 20 are");
+    text.assert_contains("\nPASS: 1 of 1 passed");
 }
 
 #[test]
@@ -365,13 +338,11 @@ fn an_inconclusive_run_is_retried_once_on_its_own() {
     let challenges = parse("challenges 3b 3d --jobs 3");
     let (text, starts) = run_scoreboard(&challenges, stalled);
     assert_eq!(starts[2..], [vec!["3b", "3d", "3d-partition"], vec!["3d"]]);
-    for part in [
+    text.assert_contains_all(&[
         "\nINCONCLUSIVE  3d efficient broadcast I          1.25     420 ms     752 ms\n",
         "\nFAIL: 1 of 2 passed, 1 inconclusive\n",
         "challenges 3d --jobs 3\n",
-    ] {
-        assert!(text.contains(part), "{part}:\n{text}");
-    }
+    ]);
     assert!(text.lines().all(|line| line.len() <= 80), "{text}");
     let mut calls = 0;
     let (text, _) = run_scoreboard(&challenges, |options| {
@@ -383,8 +354,8 @@ fn an_inconclusive_run_is_retried_once_on_its_own() {
         }
     });
     let end = "\ncounted as one challenge: 3d and 3d-partition\n\nPASS: 2 of 2 passed\n";
-    assert!(text.ends_with(end), "{text}");
-    assert!(!text.contains("3d: "), "{text}");
+    text.assert_ends_with(end);
+    text.assert_lacks("3d: ");
 }
 
 #[test]
@@ -397,7 +368,7 @@ fn a_missed_limit_is_retried_only_if_the_machine_was_shared() {
             })
         };
         let (text, starts) = run_scoreboard(&parse(line), slow);
-        assert!(text.contains("\nFAIL: 0 of 1 passed\n"), "{text}");
+        text.assert_contains("\nFAIL: 0 of 1 passed\n");
         starts.len()
     };
     assert_eq!(count_starts("challenges 3d --jobs 1"), 2);
@@ -418,7 +389,7 @@ fn the_scoreboard_does_not_depend_on_the_number_of_jobs() {
 fn by_default_only_the_busy_runs_wait_for_a_core() {
     let challenges = Challenges::default();
     let (runs, mut runner) = (challenges.runnable(), fake(&challenges, result));
-    schedule::run_all(&runs, Capacity::Cores(2), &mut runner, |_, _| Ok(())).expect("no signal");
+    schedule::run_all(&runs, Capacity::Cores(2), &mut runner, |_, _| Ok(())).unwrap();
     let light = ["1", "3a", "3b", "3c", "4"];
     assert_eq!(runner.starts[6], ["1", "2", "3a", "3b", "3c", "3d", "4"]);
     assert_eq!(runner.starts.len(), CHALLENGES.len());
@@ -446,13 +417,11 @@ fn the_efficient_challenges_must_also_be_valid_under_partitions() {
         }
         Ok(result)
     });
-    for part in [
+    text.assert_contains_all(&[
         "\n3e-partition: FAIL: ",
         "\nFAIL: 1 of 2 passed\n",
         "challenges 3e --bin",
-    ] {
-        assert!(text.contains(part), "{part}:\n{text}");
-    }
+    ]);
 }
 
 #[test]
@@ -468,5 +437,5 @@ fn torture_is_suggested_only_when_the_users_node_passes() {
         );
     }
     let text = scoreboard(&parse("challenges 3d --bin node"), stalled);
-    assert!(!text.contains("torture"), "{text}");
+    text.assert_lacks("torture");
 }

@@ -281,6 +281,7 @@ fn find_maelstrom() -> Result<PathBuf, Failure> {
 mod tests {
     use super::*;
     use crate::run::options::Concurrency;
+    use crate::test_text::Text;
     use hubcast::workload::Name;
 
     #[test]
@@ -297,22 +298,20 @@ mod tests {
         let mut crash = Options::new(Job::Crash);
         crash.nodes.data_dir = Some("/run/data".into());
         let args = arguments(&crash, Path::new("x")).join(" ");
-        assert!(args.contains("--nemesis partition,kill,pause --nemesis-interval 1.5"));
-        assert!(args.ends_with("-- --data-dir /run/data"), "{args}");
+        args.assert_contains("--nemesis partition,kill,pause --nemesis-interval 1.5");
+        args.assert_ends_with("-- --data-dir /run/data");
         let mut total = Options::new(Job::Workload);
         total.workload = Name::Txn;
         total.load.concurrency = Concurrency::EachNode(2);
         total.rules.availability = 1.0;
         let args = arguments(&total, Path::new("x")).join(" ");
-        assert!(
-            args.ends_with(
-                "--latency-dist constant --concurrency 2n --availability total \
-                 --consistency-models read-committed -- --workload txn-rw-register"
-            ),
-            "{args}"
+        args.assert_ends_with(
+            "--latency-dist constant --concurrency 2n --availability total \
+                 --consistency-models read-committed -- --workload txn-rw-register",
         );
         options.nodes.names = Some(vec!["a".into(), "b".into()]);
         let args = arguments(&options, Path::new("x"));
-        assert!(args.join(" ").contains("--bin x --nodes a,b --time-limit"));
+        args.join(" ")
+            .assert_contains("--bin x --nodes a,b --time-limit");
     }
 }

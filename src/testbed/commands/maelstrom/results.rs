@@ -263,7 +263,7 @@ mod tests {
 
     #[test]
     fn reads_the_metrics() {
-        let result = read(RESULTS).expect("readable");
+        let result = read(RESULTS).unwrap();
         assert_eq!(result.validity, Validity::Valid);
         assert_eq!(result.messages_per_op, Some(1.7200606));
         assert_eq!(result.stable_latency, Some([0, 768, 976, 1080, 1099]));
@@ -273,7 +273,7 @@ mod tests {
     #[test]
     fn reads_results_from_a_run_with_no_operations() {
         let edn = RESULTS.replace(":msgs-per-op 1.7200606", "");
-        let result = read(&edn).expect("readable");
+        let result = read(&edn).unwrap();
         assert_eq!(result.validity, Validity::Valid);
         assert_eq!(result.messages_per_op, None);
     }
@@ -286,7 +286,7 @@ mod tests {
         ];
         for (verdict, expected) in verdicts {
             let edn = RESULTS.replace(" :valid? true}\n", &format!(" :valid? {verdict}}}\n"));
-            assert_eq!(read(&edn).expect("readable").validity, expected);
+            assert_eq!(read(&edn).unwrap().validity, expected);
         }
     }
 
@@ -295,7 +295,7 @@ mod tests {
         let stats = ":stats {:valid? false, :by-f {:crash {:valid? false, :count 4}, \
                      :poll {:valid? false, :count 9}, :send {:valid? true, :count 7}}} :workload {";
         let edn = RESULTS.replace(":workload {", &format!("{stats}:valid? true, "));
-        let problems = read(&edn).expect("readable").problems;
+        let problems = read(&edn).unwrap().problems;
         assert_eq!(problems, ["none of the 9 poll operations succeeded"]);
     }
 
@@ -312,7 +312,7 @@ mod tests {
         let results = RESULTS
             .replace(":lost ()", ":lost (17 40)")
             .replace(":workload {", ":workload {:valid? false, ");
-        let result = read_results(&options, &results).expect("results");
+        let result = read_results(&options, &results).unwrap();
         assert_eq!(result.problems, ["the workload check failed: lost (17 40)"]);
     }
 }

@@ -127,6 +127,7 @@ pub fn describe_unread_nodes(log: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
 
     fn error(node: &str, exception: &str) -> String {
         format!(
@@ -165,7 +166,7 @@ mod tests {
         ];
         assert_eq!(warnings.len(), expected.len(), "{warnings:?}");
         for (warning, part) in warnings.iter().zip(expected) {
-            assert!(warning.contains(part), "{warning}");
+            warning.assert_contains(part);
         }
     }
 

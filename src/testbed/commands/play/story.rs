@@ -116,6 +116,7 @@ pub fn read_sent(run: &Recorded<'_>) -> Vec<Sent> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
 
     const STORY: &str = "# A story.\nnodes 3\n0 broadcast n1 11\n700 kill n1\n900 end\n";
 
@@ -153,9 +154,9 @@ mod tests {
             at: Duration::from_millis(650),
             ..sent[0]
         }];
-        let story = add_loss(STORY, &slow, 1).expect("a story");
-        assert!(story.contains("3\n0 lose n1 n0\n0 broadcast"), "{story}");
-        let story = add_loss(STORY, &sent, 4).expect("a story");
-        assert!(story.contains("11\n700 lose n1 n0\n700 kill"), "{story}");
+        let story = add_loss(STORY, &slow, 1).unwrap();
+        story.assert_contains("3\n0 lose n1 n0\n0 broadcast");
+        let story = add_loss(STORY, &sent, 4).unwrap();
+        story.assert_contains("11\n700 lose n1 n0\n700 kill");
     }
 }

@@ -2,6 +2,7 @@ use std::io::{Read, Write};
 use std::path::Path;
 
 use super::*;
+use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 
 /// Sends a request to a server whose store has one run, and returns the response.
@@ -9,29 +10,29 @@ fn send(request_line: &str, host: &str) -> String {
     in_scratch_dir(|dir| {
         let store = dir.join("store");
         let run = store.join("echo/20261223T172250.313Z");
-        std::fs::create_dir_all(run.join("node-logs")).expect("a directory");
-        let write = |path: &Path, text: &str| std::fs::write(path, text).expect("a file");
+        std::fs::create_dir_all(run.join("node-logs")).unwrap();
+        let write = |path: &Path, text: &str| std::fs::write(path, text).unwrap();
         write(&run.join("results.edn"), "{:a 1,\n :valid? false}\n");
         write(&run.join("node-logs/<b>&.log"), "it says hello\n");
         write(&dir.join("secret.txt"), "not yours\n");
-        std::os::unix::fs::symlink("../secret.txt", store.join("link.txt")).expect("a link");
+        std::os::unix::fs::symlink("../secret.txt", store.join("link.txt")).unwrap();
         let pipe = std::process::Command::new("mkfifo")
             .arg(store.join("pipe"))
             .status();
         assert!(pipe.is_ok_and(|status| status.success()));
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let address = listener.local_addr().expect("an address");
-        let mut stream = TcpStream::connect(address).expect("the server");
-        write!(stream, "{request_line}\r\nHost: {host}\r\n\r\n").expect("a request");
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        let mut stream = TcpStream::connect(address).unwrap();
+        write!(stream, "{request_line}\r\nHost: {host}\r\n\r\n").unwrap();
         let site = Site {
             store,
             host: "my-box".into(),
         };
-        let (mut accepted, _) = listener.accept().expect("a connection");
-        site.handle_stream(&mut accepted).expect("a reply");
+        let (mut accepted, _) = listener.accept().unwrap();
+        site.handle_stream(&mut accepted).unwrap();
         drop(accepted);
         let mut response = String::new();
-        stream.read_to_string(&mut response).expect("UTF-8");
+        stream.read_to_string(&mut response).unwrap();
         response
     })
 }
@@ -39,14 +40,12 @@ fn send(request_line: &str, host: &str) -> String {
 #[test]
 fn the_index_lists_each_run_with_its_verdict_and_files() {
     let page = send("GET / HTTP/1.1", "localhost:8080");
-    assert!(page.starts_with("HTTP/1.1 200 OK\r\n"), "{page}");
-    for part in [
+    page.assert_starts_with("HTTP/1.1 200 OK\r\n");
+    page.assert_contains_all(&[
         "2026-12-23 17:22:50 UTC",
         ">FAIL<",
         "href=\"files/echo/20261223T172250.313Z/results.edn\"",
-    ] {
-        assert!(page.contains(part), "{part}: {page}");
-    }
+    ]);
 }
 
 #[test]
@@ -55,7 +54,7 @@ fn directory_listings_escape_file_names() {
         "GET /files/echo/20261223T172250.313Z/node-logs HTTP/1.1",
         "127.0.0.1",
     );
-    assert!(page.contains("&lt;b&gt;&amp;.log"), "{page}");
+    page.assert_contains("&lt;b&gt;&amp;.log");
     assert!(page.contains("%3Cb%3E%26.log") && !page.contains("<b>"));
 }
 
@@ -63,8 +62,8 @@ fn directory_listings_escape_file_names() {
 fn logs_are_plain_text_and_head_omits_the_body() {
     let path = "/files/echo/20261223T172250.313Z/node-logs/%3Cb%3E&.log";
     let log = send(&format!("GET {path} HTTP/1.1"), "[::1]:8080");
-    assert!(log.contains("Content-Type: text/plain; charset=utf-8\r\n"));
-    assert!(log.ends_with("\r\n\r\nit says hello\n"), "{log}");
+    log.assert_contains("Content-Type: text/plain; charset=utf-8\r\n");
+    log.assert_ends_with("\r\n\r\nit says hello\n");
     let head = send(&format!("HEAD {path} HTTP/1.1"), "my-box:8080");
     assert!(head.contains("Content-Length: 14\r\n") && head.ends_with("\r\n\r\n"));
 }

@@ -313,12 +313,12 @@ mod tests {
     #[test]
     fn an_edited_story_is_not_overwritten() {
         in_scratch_dir(|dir| {
-            fs::create_dir_all(dir).expect("a directory");
+            fs::create_dir_all(dir).unwrap();
             let stories = stories::for_workload(Name::Kafka);
             let saved = dir.join("one.story");
-            fs::write(&saved, &stories[0].parsed.text).expect("a file");
+            fs::write(&saved, &stories[0].parsed.text).unwrap();
             assert_eq!(choose_story_file(dir, "one", &stories), saved);
-            fs::write(&saved, "nodes 2").expect("a file");
+            fs::write(&saved, "nodes 2").unwrap();
             assert_eq!(
                 choose_story_file(dir, "one", &stories),
                 dir.join("one-2.story")

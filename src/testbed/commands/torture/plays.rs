@@ -138,7 +138,10 @@ impl Player<'_> {
                 let nodes = |index: usize| stories[index].parsed.nodes;
                 let busy: usize = running.iter().map(|play| nodes(play.index)).sum();
                 for play in running.extract_if(.., |play| play.thread.is_finished()) {
-                    findings[play.index] = play.thread.join().expect("a play does not panic")?;
+                    findings[play.index] = play
+                        .thread
+                        .join()
+                        .expect("a play reports its failures instead of panicking")?;
                 }
                 if let Some(number) = signals::signal_received() {
                     return Err(Failure::new(format!("interrupted by signal {number}")));

@@ -12,7 +12,7 @@ use hubcast::json::Json;
 
 use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{self, KeyDistribution, Kind, Load, Mark, OperationId, Verdict};
+use crate::workloads::{self, Boundary, KeyDistribution, Kind, Load, Mark, OperationId, Verdict};
 
 /// The checker's verdict on a recorded run; empty if the run has no workload. Transactions are
 /// checked against `consistency`.
@@ -32,17 +32,15 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
         run.nodes.len(),
     );
     let final_reads = find_final_reads(run, &*load);
-    // Invocations and completions, in chronological order.
-    let mut events: Vec<(Mark, bool, usize)> = Vec::new();
+    let mut events: Vec<Boundary> = Vec::new();
     for (index, operation) in run.operations.iter().enumerate() {
-        events.push((operation.begun, false, index));
         let ended = operation.ended.filter(|_| operation.node.is_some());
-        events.extend(ended.map(|ended| (ended, true, index)));
+        events.extend(Boundary::of(index, operation.begun, ended));
     }
-    events.retain(|(at, ..)| limit.is_none_or(|limit| *at <= limit));
+    events.retain(|event| limit.is_none_or(|limit| event.at <= limit));
     events.order();
     let mut open: OrdMap<usize, workloads::Operation> = OrdMap::new();
-    for (at, is_end, index) in events {
+    for Boundary { at, is_end, index } in events {
         let recorded = &run.operations[index];
         if is_end {
             if let Some(mut operation) = open.remove(&index) {

@@ -3,6 +3,7 @@
 use hubcast::event::{Direction, Event, SyncCause};
 use hubcast::link::ResendCause;
 
+use super::packet::has_items;
 use super::{Tone, Tracer, cluster};
 use crate::support::words::plural;
 
@@ -14,13 +15,23 @@ impl Tracer<'_> {
         }
         for event in &events {
             if matches!(event, Event::Departs(Direction::Leaves)) {
-                self.transcript.flushes.insert((node, self.last_event));
+                self.describe_flush(node);
             }
             if let Some(words) = self.describe_event(node, event, &events) {
                 self.line(Tone::Plain, &[(node, '!')], &words);
             }
         }
         self.describe_earlier_probes(node, &events);
+    }
+
+    /// Describes the flush of a batch, unless it sends nothing.
+    fn describe_flush(&mut self, node: usize) {
+        self.transcript.flushes.insert((node, self.last_event));
+        let is_sent = |line| has_items(node, line);
+        if self.simulation.cluster.outgoing(node).any(is_sent) {
+            let words = format!("n{node}'s batch departs: one delta to each leaf that is behind");
+            self.line(Tone::Plain, &[(node, '!')], &words);
+        }
     }
 
     /// Describes a log event; `turn` holds every event from the same turn. Returns `None` for
@@ -33,9 +44,6 @@ impl Tracer<'_> {
     ) -> Option<String> {
         let name = cluster::name(node);
         Some(match event {
-            Event::Departs(Direction::Leaves) => {
-                format!("{name}'s batch departs: one delta to each leaf that is behind")
-            }
             Event::Suspect(peer, _) => {
                 let for_peer = |event: &Event| match event {
                     Event::NoAnswer(to, awaited, ms) if to == peer => Some((*awaited, *ms)),
@@ -117,7 +125,7 @@ impl Tracer<'_> {
         let is_resend = |event: &Event| matches!(event, Event::Resent(to, ..) if to == peer);
         // A leaf that received nothing would start round-robin probes, but it usually gets a reply.
         let next = if node == 0 || cause == ResendCause::RoundRobin {
-            self.forecast_event(node, is_resend)
+            self.forecast_event(node, is_resend).map(|(at, _)| at)
         } else {
             self.forecast_probe(node, cluster::index(peer).unwrap_or_default())
         };

@@ -5,6 +5,7 @@ use hubcast::link::{self, BACKOFF_CAP};
 use hubcast::time::Instant;
 
 use super::Tracer;
+use super::packet::has_items;
 
 impl Tracer<'_> {
     /// The forecast horizon, which lies beyond all of a node's timers.
@@ -16,33 +17,34 @@ impl Tracer<'_> {
     }
 
     /// Predicts when a node will log an event matching `is_wanted`, assuming it receives nothing.
+    /// Also returns the lines that it sends in that turn.
     pub(super) fn forecast_event(
         &self,
         node: usize,
         is_wanted: impl Fn(&Event) -> bool,
-    ) -> Option<Instant> {
+    ) -> Option<(Instant, Vec<u8>)> {
         let mut copy = self.simulation.cluster.nodes()[node].copy();
         while copy.poll_event().is_some() {}
         let end = self.forecast_end();
         while let Some(at) = copy.poll_timeout().filter(|at| *at <= end) {
             copy.end_turn(at);
             let _ = copy.poll_persist(&mut Vec::new());
-            while copy.poll_transmit(&mut Vec::new()) {}
+            let mut lines = Vec::new();
+            while copy.poll_transmit(&mut lines) {}
             while let Some(event) = copy.poll_event() {
                 if is_wanted(&event) {
-                    return Some(at);
+                    return Some((at, lines));
                 }
             }
         }
         None
     }
 
-    /// Predicts when a node will flush its pending batch, if any.
+    /// Predicts when a node will flush its pending batch, if that will send anything.
     pub(super) fn forecast_flush(&self, node: usize, direction: Direction) -> Option<Instant> {
-        self.forecast_event(
-            node,
-            |event| matches!(event, Event::Departs(towards) if *towards == direction),
-        )
+        let (at, lines) = self.forecast_event(node, |event| *event == Event::Departs(direction))?;
+        let mut lines = lines.split(|byte| *byte == b'\n');
+        lines.any(|line| has_items(node, line)).then_some(at)
     }
 
     /// Predicts when the timer on the link from `node` to a suspect will trigger the next probe.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hubcast::event::Direction;
+use hubcast::event::{Direction, Event};
 use hubcast::link::{self, Link};
 use hubcast::time::Instant;
 use hubcast::workload::broadcast::Broadcast;
@@ -120,9 +120,22 @@ impl Tracer<'_> {
             previous_flush
                 .is_none_or(|before| before.max(*at) - before.min(*at) >= Duration::from_millis(1))
         };
-        if let Some(at) = self.forecast_flush(node, towards).filter(has_moved) {
-            let wait = (at - self.simulation.cluster.now()).as_millis();
+        let next_flush = self.forecast_flush(node, towards);
+        let has_departed = events.contains(&Event::Departs(towards));
+        if node == 0 && previous_flush.is_none() {
+            self.announcements.clear();
+        } else if node == 0 && next_flush.is_none() && !has_departed {
+            // The batch will send nothing after all.
+            for (sentence, text) in self.announcements.drain(..).rev() {
+                self.transcript.sentences.remove(sentence);
+                self.transcript.text.drain(text);
+            }
+        }
+        if let Some(at) = next_flush.filter(has_moved) {
             let at = self.clock(at);
+            // The wait is the difference between the printed times.
+            let wait =
+                (at * 1e3).round() - (self.clock(self.simulation.cluster.now()) * 1e3).round();
             let words = match (towards, previous_flush, src) {
                 (Direction::Leaves, None, _) => {
                     format!("n{node} starts a batch, which departs at {at:.3} s (in {wait} ms)")
@@ -142,7 +155,12 @@ impl Tracer<'_> {
                     format!("n{node}'s batch now departs at {at:.3} s (in {wait} ms): {reason}")
                 }
             };
+            let (sentence, start) = (self.transcript.sentences.len(), self.transcript.text.len());
             self.line(Tone::Plain, &[(node, '[')], &words);
+            if node == 0 {
+                self.announcements
+                    .push((sentence, start..self.transcript.text.len()));
+            }
         }
         self.describe_events(node, events);
         Ok(())

@@ -143,6 +143,8 @@ struct Tracer<'a> {
     watching: OrdSet<(usize, usize)>,
     /// When each node will next probe each of its suspects.
     next_probes: OrdMap<(usize, usize), Option<Instant>>,
+    /// Where the hub's pending batch is announced: the sentence's index, and its bytes in the text.
+    announcements: Vec<(usize, std::ops::Range<usize>)>,
     /// One past the last offset that a node has sent to a neighbour.
     stream_ends: OrdMap<(usize, usize), u64>,
     /// Undelivered messages, by their `id` in the recording.
@@ -208,6 +210,7 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
         cause: Cause::Story,
         watching: OrdSet::new(),
         next_probes: OrdMap::new(),
+        announcements: Vec::new(),
         stream_ends: OrdMap::new(),
         packets: OrdMap::new(),
         full_queues: OrdSet::new(),
@@ -423,68 +426,4 @@ impl Tracer<'_> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::tests::in_scratch_dir;
-
-    /// The sentences of the default story's transcript, one per line.
-    fn default_text() -> String {
-        let story = DEFAULT_STORY.parse().expect("a story");
-        let transcript = in_scratch_dir(|dir| run_story(&story, dir));
-        transcript
-            .expect("a run")
-            .sentences
-            .into_iter()
-            .map(|sentence| sentence.words + "\n")
-            .collect()
-    }
-
-    #[test]
-    fn the_default_story_converges_and_is_deterministic() {
-        let text = default_text();
-        assert!(
-            text.contains(" messages: all nodes have 11 12 13"),
-            "{text}"
-        );
-        assert_eq!(text, default_text());
-    }
-
-    #[test]
-    fn recording_size_grows_linearly_with_story_length() {
-        let size = |values: u64| {
-            let steps: String = (1..=values)
-                .map(|value| format!("{} broadcast n{} {value}\n", value * 100, value % 5))
-                .collect();
-            in_scratch_dir(|dir| {
-                let transcript = run_story(&steps.parse().expect("a story"), dir).expect("a run");
-                assert_eq!(transcript.findings.problems, [""; 0]);
-                std::fs::metadata(dir.join("messages.jsonl"))
-                    .expect("a recording")
-                    .len()
-            })
-        };
-        let (short, long) = (size(300), size(1200));
-        assert!(long <= 4 * short, "{short} bytes, then {long}");
-    }
-
-    #[test]
-    fn the_default_story_shows_batches_gaps_probes_and_restarts() {
-        let text = default_text();
-        for part in [
-            "n0 starts a batch, which departs at 2.794 s (in 194 ms)",
-            "ack 0; the network drops it",
-            "n4 reports a gap to n0: offset 0 is missing and overdue",
-            "n0 retransmits 2 items to n4, from offset 0 (n4 reported a",
-            "ack 1: the link is cut",
-            "n0 marks n3 as suspect: no ack for 1.61 s",
-            "(timeout); next probe in 0.25 s",
-            "(round-robin); next probe in 0.25 s",
-            "n3 still suspects n0: the message proves only that n0 can send",
-            "n0 marks n3 as healthy",
-            "n0 detects a restart of n2",
-            "n0 sends n2 sync [11-16]",
-        ] {
-            assert!(text.contains(part), "{part}:\n{text}");
-        }
-    }
-}
+mod tests;

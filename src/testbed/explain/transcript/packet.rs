@@ -38,6 +38,11 @@ pub struct Packet {
     pub names_unreached: bool,
 }
 
+/// Whether a line that `src` sends carries values.
+pub(super) fn has_items(src: usize, line: &[u8]) -> bool {
+    read_packet(src, line, false).is_ok_and(|packet| !packet.items.is_empty())
+}
+
 /// Parses a line that `src` sent to another node. It must be a segment or a digest. In a log story,
 /// only the packet's description is filled in.
 pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, String> {

@@ -331,17 +331,16 @@ impl Picture {
 mod tests {
     use super::*;
     use crate::explain::transcript::run_story;
+    use crate::test_text::Text;
     use crate::tests::in_scratch_dir;
 
     #[test]
     fn escapes_story_text() {
         let text = "# A < B\n0 say <b> & </svg>";
-        let story: Story = text.parse().expect("a story");
-        let transcript = in_scratch_dir(|dir| run_story(&story, dir)).expect("a run");
+        let story: Story = text.parse().unwrap();
+        let transcript = in_scratch_dir(|dir| run_story(&story, dir)).unwrap();
         let picture = picture(&story, &transcript);
-        for part in [">A &lt; B</text>", ">&lt;b&gt; &amp; &lt;/svg&gt;</text>"] {
-            assert!(picture.contains(part), "{part}: {picture}");
-        }
+        picture.assert_contains_all(&[">A &lt; B</text>", ">&lt;b&gt; &amp; &lt;/svg&gt;</text>"]);
         assert_eq!(picture.matches("</svg>").count(), 1);
     }
 }

@@ -113,6 +113,7 @@ impl Edn {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
 
     fn numbers(count: usize) -> Vec<Edn> {
         (0..count).map(Edn::word).collect()
@@ -121,7 +122,11 @@ mod tests {
     #[test]
     fn wraps_values_that_run_past_column_70() {
         let value = Edn::vector([Edn::word("a".repeat(34)), Edn::word("b".repeat(33))]);
-        assert_eq!(value.pretty().len(), 71, "with the line break");
+        assert_eq!(
+            value.pretty().len(),
+            71,
+            "expected 70 characters and a line break"
+        );
         assert_eq!(value.pretty().lines().count(), 1);
         let value = Edn::vector([Edn::word("a".repeat(34)), Edn::word("b".repeat(34))]);
         assert_eq!(value.pretty().lines().count(), 2);
@@ -143,10 +148,7 @@ mod tests {
         1
 "#;
         let pretty = value.pretty();
-        assert!(pretty.starts_with(expected), "{pretty}");
-        assert!(
-            pretty.ends_with("        24),\n :errors (\"n0 said \\\"\\\\\\\"\")}\n"),
-            "{pretty}"
-        );
+        pretty.assert_starts_with(expected);
+        pretty.assert_ends_with("        24),\n :errors (\"n0 said \\\"\\\\\\\"\")}\n");
     }
 }

@@ -278,10 +278,10 @@ mod tests {
         let mut processes = Processes::new(3);
         let mut lines = String::new();
         let read = Stream::from_text(history).for_each(|entry| {
-            lines += &processes.event(&entry).expect("an operation").0.line();
+            lines += &processes.event(&entry).unwrap().0.line();
             Ok(())
         });
-        read.expect("a readable file");
+        read.unwrap();
         lines
     }
 

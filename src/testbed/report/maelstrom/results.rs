@@ -219,6 +219,7 @@ mod tests {
     use super::*;
     use crate::run::options::{Job, Options};
     use crate::run::result::Counts;
+    use crate::test_text::Text;
     use crate::workloads::{AnomalyKind, Verdict};
 
     /// A map's keys in order, including nested ones.
@@ -357,6 +358,6 @@ mod tests {
         let results = workload(&result, &Statistics::Other).line();
         let expected = "{:valid? false, :anomaly-types (:G1b :internal), :anomalies \
                         {:G1b [\"T3 read too early\"], :internal [\"T5 read f(x)\"]}";
-        assert!(results.starts_with(expected), "{results}");
+        results.assert_starts_with(expected);
     }
 }

@@ -184,7 +184,7 @@ mod tests {
                 let is_near = |other: &Point| (one.0 - other.0).hypot(one.1 - other.1) < 0.04;
                 assert!(
                     !points[..index].iter().any(is_near),
-                    "{topology:?}: node {index}"
+                    "{topology:?}: node {index} overlaps another"
                 );
             }
         }

@@ -94,18 +94,18 @@ mod tests {
     /// The embedded lines for this recording and n0's log, and whether they are complete.
     fn embedded_lines(recording: &str, log: &[(u64, &[u8])]) -> (String, bool) {
         in_scratch_dir(|dir| {
-            fs::create_dir_all(dir.join("node-logs")).expect("a directory");
-            fs::write(dir.join("messages.jsonl"), recording).expect("a recording");
-            let mut file = NodeLog::open(dir, "n0").expect("a log");
+            fs::create_dir_all(dir.join("node-logs")).unwrap();
+            fs::write(dir.join("messages.jsonl"), recording).unwrap();
+            let mut file = NodeLog::open(dir, "n0").unwrap();
             for (micros, line) in log {
                 let line = [line, &b"\n"[..]].concat();
                 file.write(Instant::from_micros(*micros), &line, true)
-                    .expect("a disk");
+                    .unwrap();
             }
-            file.flush().expect("a disk");
+            file.flush().unwrap();
             // n1 did not start, so it has no log.
             let nodes = ["n0".into(), "n1".into()];
-            let (packed, is_complete) = pack_lines(dir, &nodes).expect("the recording is there");
+            let (packed, is_complete) = pack_lines(dir, &nodes).unwrap();
             assert!(packed.len() <= MAX_PACKED);
             (unpack(&packed), is_complete)
         })

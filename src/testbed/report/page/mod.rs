@@ -153,7 +153,7 @@ fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
     let (mut page, mut rest) = (String::new(), TEMPLATE);
     for (marker, content) in slots {
         let Some((before, after)) = rest.split_once(marker) else {
-            unreachable!("page.html has each mark once, in this order; a test fills it");
+            unreachable!("page.html has every marker, in this order");
         };
         page += before;
         page += content;
@@ -172,6 +172,7 @@ fn escape_for_script(json: &str) -> String {
 mod tests {
     use super::*;
     use crate::run::options::Job;
+    use crate::test_text::Text;
     use crate::tests::in_scratch_dir;
 
     fn render_report(recording: &str, bin: Option<&str>) -> String {
@@ -185,9 +186,9 @@ mod tests {
             Verdict::default(),
         ));
         in_scratch_dir(|dir| {
-            fs::create_dir_all(dir).expect("a directory");
-            fs::write(dir.join("messages.jsonl"), recording).expect("a recording");
-            render(&result, dir, Vec::new()).expect("a page")
+            fs::create_dir_all(dir).unwrap();
+            fs::write(dir.join("messages.jsonl"), recording).unwrap();
+            render(&result, dir, Vec::new()).unwrap()
         })
     }
 
@@ -204,8 +205,8 @@ mod tests {
             fs::write(dir.join("messages.jsonl"), "").unwrap();
             render(&result, dir, Vec::new()).unwrap()
         });
-        assert!(page.contains(r#""messages_per_op":"1.73""#));
-        assert!(!page.contains("formatNumber(results.msgs_per_op"));
+        page.assert_contains(r#""messages_per_op":"1.73""#);
+        page.assert_lacks("formatNumber(results.msgs_per_op");
     }
 
     #[test]
@@ -217,20 +218,23 @@ mod tests {
         let recording = format!("{line}{text}\"}}}}}}\n");
         let page = render_report(&recording, None);
         let begin = r#"<script type="application/json" id="data">"#;
-        let (_, rest) = page.split_once(begin).expect("the data");
-        let (data, rest) = rest.split_once("</script>").expect("its end");
-        assert!(rest.contains("JSON.parse"), "the page's program comes next");
+        let (_, rest) = page.split_once(begin).unwrap();
+        let (data, rest) = rest.split_once("</script>").unwrap();
+        assert!(
+            rest.contains("JSON.parse"),
+            "the script should follow the data"
+        );
         assert!(!data.contains('<'));
-        let data = Json::parse(data.as_bytes()).expect("JSON");
-        let lines = data.get("lines").and_then(Json::as_str).expect("lines");
+        let data = Json::parse(data.as_bytes()).unwrap();
+        let lines = data.get("lines").and_then(Json::as_str).unwrap();
         assert_eq!(pack::unpack(lines), recording);
     }
 
     #[test]
     fn names_the_program_under_test() {
         let page = render_report("", Some("solutions/my.py"));
-        assert!(page.contains("<title>my.py: partition"), "{page}");
-        assert!(page.contains("<h1>my.py <small"));
+        page.assert_contains("<title>my.py: partition");
+        page.assert_contains("<h1>my.py <small");
     }
 
     #[test]
@@ -241,10 +245,13 @@ mod tests {
             "<pre>",
             r#"{"x":"</script>"}"#,
         );
-        assert!(page.contains("a &lt;b&gt; &amp; &quot;c&quot; &lt;!--DATA--&gt;"));
-        assert!(page.contains("&lt;pre&gt;"));
-        assert!(page.contains(r#"{"x":"\u003c/script>"}"#));
-        assert!(!page.contains("<!--"), "no mark is left");
+        page.assert_contains("a &lt;b&gt; &amp; &quot;c&quot; &lt;!--DATA--&gt;");
+        page.assert_contains("&lt;pre&gt;");
+        page.assert_contains(r#"{"x":"\u003c/script>"}"#);
+        assert!(
+            !page.contains("<!--"),
+            "every placeholder should be replaced"
+        );
         assert_eq!(
             page.matches("<script").count(),
             page.matches("</script>").count()

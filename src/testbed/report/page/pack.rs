@@ -131,7 +131,7 @@ mod tests {
 
     /// Unpacks a string, as `script/unpack.js` does.
     pub fn unpack(packed: &str) -> String {
-        let (length, packed) = packed.split_once(' ').expect("a length");
+        let (length, packed) = packed.split_once(' ').unwrap();
         let text = restore_numbers(&restore_repetitions(packed));
         assert_eq!(length, text.len().to_string());
         text
@@ -142,7 +142,7 @@ mod tests {
         let number = |rest: &mut std::str::Bytes<'_>| {
             let mut number = 0;
             loop {
-                match rest.next().expect("a digit") {
+                match rest.next().unwrap() {
                     digit @ b'a'..=b'z' => number = (number + usize::from(digit - b'a')) * 26,
                     digit => return number + usize::from(digit - b'A'),
                 }
@@ -159,7 +159,7 @@ mod tests {
             }
         }
         assert_eq!(text.len(), length);
-        String::from_utf8(text).expect("UTF-8")
+        String::from_utf8(text).unwrap()
     }
 
     fn restore_numbers(text: &str) -> String {
@@ -174,7 +174,7 @@ mod tests {
             if digits.len() > 1 && digits.starts_with('0') {
                 out += &digits[1..];
             } else {
-                let twice: i64 = digits.parse().expect("a number");
+                let twice: i64 = digits.parse().unwrap();
                 let last = &mut last_numbers[hash(before.as_bytes())];
                 *last += if twice % 2 == 0 {
                     twice / 2

@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn a_script_without_an_extension_is_listed_with_its_interpreter() {
         in_scratch_dir(|dir| {
-            fs::create_dir_all(dir).expect("a directory");
+            fs::create_dir_all(dir).unwrap();
             for (name, first, expected) in [
                 ("echo", "#!/usr/bin/env -S python3 -u", "echo (python3)"),
                 ("node", "#! /bin/sh", "node (sh)"),
@@ -170,7 +170,7 @@ mod tests {
                 ("binary", "\u{7f}ELF", "binary"),
             ] {
                 let path = dir.join(name);
-                fs::write(&path, format!("{first}\nprint()\n")).expect("a script");
+                fs::write(&path, format!("{first}\nprint()\n")).unwrap();
                 assert_eq!(describe_program(Some(&path)), expected);
             }
         });

@@ -4,6 +4,7 @@ use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, Fault, Outcome, RunResult, Timeout, Validity};
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::FaultType;
+use crate::test_text::Text;
 use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
 use hubcast::time::Instant;
 
@@ -35,14 +36,14 @@ fn missing_the_target_fails_and_reports_both_times() {
     assert!(result(400, &options).passes() && !result(401, &options).passes());
     let text = result(401, &options).verdict_text(Layout::FILE);
     let expected = "FAIL: a value took 401 ms, over the latency target of 400 ms\n";
-    assert!(text.starts_with(expected), "{text}");
+    text.assert_starts_with(expected);
     let real = Options {
         virtual_time: false,
         ..options
     };
     assert!(result(410, &real).passes() && !result(411, &real).passes());
     let text = result(411, &real).verdict_text(Layout::FILE);
-    assert!(text.contains("target of 400 ms (410 ms allowed)"), "{text}");
+    text.assert_contains("target of 400 ms (410 ms allowed)");
 }
 
 #[test]
@@ -61,12 +62,12 @@ fn a_run_fails_as_undecided_if_a_checker_gives_up() {
     };
     let (text, json) = outputs(&[]);
     let expected = "\nFAIL: not decided: key 3 has too many orders\n";
-    assert!(text.ends_with(expected), "{text}");
-    assert!(json.contains(r#""valid":false"#), "{json}");
-    assert!(json.contains(r#""decided":false"#), "{json}");
+    text.assert_ends_with(expected);
+    json.assert_contains(r#""valid":false"#);
+    json.assert_contains(r#""decided":false"#);
     let (text, json) = outputs(&["key 4 has no order"]);
-    assert!(text.contains("\nFAIL: key 4 has no order\n"), "{text}");
-    assert!(json.contains(r#""decided":true"#), "{json}");
+    text.assert_contains("\nFAIL: key 4 has no order\n");
+    json.assert_contains(r#""decided":true"#);
 }
 
 #[test]
@@ -83,12 +84,9 @@ fn a_run_fails_below_the_required_availability() {
     let text = with_95_percent(0.97).verdict_text(Layout::FILE);
     let expected =
         "FAIL: --availability 0.97 requires 97.00% of operations to succeed, but 95.00% did";
-    assert!(text.contains(expected), "{text}");
+    text.assert_contains(expected);
     let table = with_95_percent(0.97).metrics_table(BRIEF);
-    assert!(
-        table.ends_with("availability               95.00%\n"),
-        "{table}"
-    );
+    table.assert_ends_with("availability               95.00%\n");
 }
 
 #[test]
@@ -99,8 +97,11 @@ fn the_table_shows_the_target_even_if_it_is_impossible() {
     let impossible = result(390, &options("--within-ms 150"));
     let text = impossible.metrics_table(Layout::FILE);
     let row = "150 ms  impossible: the network takes 200 ms\n";
-    assert!(text.ends_with(row), "{text}");
-    assert!(impossible.passes(), "no node could meet this target");
+    text.assert_ends_with(row);
+    assert!(
+        impossible.passes(),
+        "an impossible target should not fail the run"
+    );
 }
 
 /// A run with these stalls, each as (end, length) in milliseconds. It has ten values, 1 s apart,
@@ -146,11 +147,8 @@ fn harmless_stalls_are_shown_only_with_verbose() {
         let result = stalled(&Options::new(job), &[stall]);
         assert_eq!(result.outcome(), outcome);
         let (brief, verbose) = (result.report(BRIEF), result.text());
-        assert!(!brief.contains("stall"), "{brief}");
-        assert!(
-            verbose.contains("\nthe machine stalled 1 time"),
-            "{verbose}"
-        );
+        brief.assert_lacks("stall");
+        verbose.assert_contains("\nthe machine stalled 1 time");
     }
     let note = stalled(&Options::new(Job::Partition), &[(9300, 20)]).stall_note();
     let expected = "the machine stalled 1 time (worst: n3, 20 ms at 9.3 s); this may \
@@ -164,7 +162,7 @@ fn warns_about_a_long_stall_if_values_were_lost() {
         let mut result = stalled(&Options::new(Job::Partition), &[(9300, length)]);
         (result.result.validity, result.result.verdict.lost) = (Validity::NotValid, vec![10]);
         let text = result.report(BRIEF);
-        assert!(text.contains(", 1 value lost\n"), "{text}");
+        text.assert_contains(", 1 value lost\n");
         assert_eq!(text.contains("why the run failed"), is_warning, "{text}");
     }
 }
@@ -182,9 +180,9 @@ fn a_missed_target_is_excused_if_stalls_explain_it() {
     let text = excused.report(BRIEF);
     let row = "\nlatency target             400 ms  missed; stalls explain it (410 ms allowed)\n";
     assert!(excused.passes() && text.contains(row), "{text}");
-    assert!(!text.contains("warning"), "{text}");
+    text.assert_lacks("warning");
     let json = excused.to_json().to_string();
-    assert!(json.contains(r#""kept":null"#), "{json}");
+    json.assert_contains(r#""kept":null"#);
     for (max, outcome, row) in [
         (400, Outcome::Pass, "2000 ms ok\n"),
         (410, Outcome::Pass, "400 ms  met (410 ms allowed)\n"),
@@ -193,7 +191,7 @@ fn a_missed_target_is_excused_if_stalls_explain_it() {
         let result = with_maximum(max, &[]);
         let table = result.metrics_table(BRIEF);
         assert_eq!(result.outcome(), outcome);
-        assert!(table.ends_with(row), "{table}");
+        table.assert_ends_with(row);
     }
 }
 
@@ -226,7 +224,7 @@ fn only_the_first_round_trip_may_exceed_the_target() {
     let rows = "\nlatency target             400 ms  higher until the network is measured\
                 \n  first round trip         446 ms  met (446 ms allowed)\
                 \n  later values             390 ms  met (400 ms allowed)\n";
-    assert!(table.ends_with(rows), "{table}");
+    table.assert_ends_with(rows);
     for (latency, late_at, late_latency, verdict) in [
         (190, 1380, 446, "PASS"),
         (190, 1380, 447, "FAIL: a value of the first round trip took"),
@@ -234,7 +232,7 @@ fn only_the_first_round_trip_may_exceed_the_target() {
         (160, 1100, 401, "FAIL: a value took 401 ms"),
     ] {
         let line = with_late_value(latency, late_at, late_latency).verdict_line();
-        assert!(line.starts_with(verdict), "{line}");
+        line.assert_starts_with(verdict);
     }
 }
 
@@ -272,18 +270,16 @@ fn a_late_value_is_inconclusive_only_near_a_stall() {
         "INCONCLUSIVE: maximum latency of 700 ms, over the limit of 600 ms; no values lost"
     );
     let text = delayed.verdict_text(BRIEF);
-    assert!(text.starts_with("warning: the machine stalled"), "{text}");
+    text.assert_starts_with("warning: the machine stalled");
     let table = delayed.metrics_table(Layout::FILE);
-    assert!(table.contains("maximum    700 ms"), "{table}");
+    table.assert_contains("maximum    700 ms");
     let json = delayed.to_json().to_string();
-    for field in [
+    json.assert_contains_all(&[
         r#""kept":null"#,
         r#""limits":{"3d":null,"3e":true}"#,
         r#""latency_judged":false"#,
         r#""verdict":"INCONCLUSIVE""#,
-    ] {
-        assert!(json.contains(field), "{field}: {json}");
-    }
+    ]);
 }
 
 #[test]
@@ -324,7 +320,7 @@ fn a_node_that_batches_for_650_ms_never_passes_3d() {
 fn the_test_command_enforces_challenge_limits_only_with_strict() {
     let line = "--node-count 25 --rate 100 --latency 100 --bin ./node";
     let args: Vec<String> = line.split(' ').map(String::from).collect();
-    let options = Options::new(Job::Test).with(&args).expect("options");
+    let options = Options::new(Job::Test).with(&args).unwrap();
     let lenient = result(791, &options);
     assert!(lenient.passes());
     let expected = "PASS: meets 3e; no values lost; misses 3d (not enforced by test)\n";

@@ -1,9 +1,9 @@
 //! Injects and ends faults, and measures recovery.
 //!
 //! As in Maelstrom, a killed node is restarted with the same arguments and gets `init` again, but
-//! no `topology`. While a node is down or paused, the first few messages sent to it are buffered
-//! until it runs again. A client request may arrive before `init`, and its reply counts. If a node
-//! is killed before it replies, the client times out.
+//! no `topology`, except in a story. While a node is down or paused, the first few messages sent
+//! to it are buffered until it runs again. A client request may arrive before `init`, and its reply
+//! counts. If a node is killed before it replies, the client times out.
 
 use std::time::Duration;
 
@@ -330,6 +330,16 @@ impl Engine<'_> {
         }
         if body.get("type").and_then(Json::as_str) != Some("init_ok") {
             return Err(Failure::of(node, unexpected(body, "init")));
+        }
+        // hubcast has no use for a topology.
+        if self.is_story() && self.options.nodes.bin.is_some() && self.load.profile().has_topology {
+            let client = format!("c{}", self.clients.restart_client_of(node));
+            let line = cluster::line(&client, &self.node_ids[node], |body| {
+                body.word("type", "topology");
+                body.int("msg_id", in_reply_to + 1);
+                self.write_topology(body);
+            });
+            self.write_to(node, &line)?;
         }
         self.deliver_buffered(now, node)
     }

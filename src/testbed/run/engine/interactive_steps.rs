@@ -71,8 +71,8 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Reads from every running node. This uses the last clients, because the playground displays
-    /// the others.
+    /// Reads from every running node. Each node's last client is reserved for this, so that the
+    /// playground does not show these reads as the user's.
     pub(super) fn read_from_nodes(&mut self) -> Result<(), Failure> {
         let nodes = self.node_ids.len();
         for node in 0..nodes {

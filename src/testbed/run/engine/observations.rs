@@ -204,13 +204,13 @@ mod tests {
         }
 
         fn send(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
-            let message = Json::parse(line).expect("a message");
-            let body = message.get("body").expect("a body");
+            let message = Json::parse(line).unwrap();
+            let body = message.get("body").unwrap();
             let Some(msg_id) = body.get("msg_id").and_then(Json::as_int) else {
                 return Ok(());
             };
-            let src = message.get("src").and_then(Json::as_str).expect("a sender");
-            let kind = body.get("type").and_then(Json::as_str).expect("a type");
+            let src = message.get("src").and_then(Json::as_str).unwrap();
+            let kind = body.get("type").and_then(Json::as_str).unwrap();
             let name = cluster::name(node);
             let reply = cluster::line(&name, src, |reply| {
                 reply.text("type", &format!("{kind}_ok"));
@@ -260,13 +260,13 @@ mod tests {
             reads: 0,
         };
         let (result, _) = in_scratch_dir(|dir| {
-            let recording = Recording::create(dir).expect("a recording");
+            let recording = Recording::create(dir).unwrap();
             let load = options.create_load();
             let engine = Engine::new(&options, load, &mut nodes, recording, false);
-            engine.run().expect("a run")
+            engine.run().unwrap()
         });
         let reads = result.counts.kinds.iter().find(|kind| kind.name == "read");
-        nodes.reads - reads.expect("reads").outcomes.all()
+        nodes.reads - reads.unwrap().outcomes.all()
     }
 
     #[test]

@@ -198,7 +198,7 @@ impl Engine<'_> {
     }
 
     /// Writes each node's suggested neighbours. hubcast ignores them.
-    fn write_topology(&self, body: &mut Object<'_>) {
+    pub(super) fn write_topology(&self, body: &mut Object<'_>) {
         let (nodes, topology) = (self.node_ids.len(), self.options.nodes.topology);
         body.object("topology", |object| {
             for (index, name) in self.node_ids.iter().enumerate() {

@@ -167,6 +167,7 @@ fn find_error(name: &str) -> Option<String> {
 mod tests {
     use super::*;
     use crate::run::options::Job;
+    use crate::test_text::Text;
     use crate::tests::in_scratch_dir;
 
     /// Parses a command line and returns its node names.
@@ -219,10 +220,10 @@ mod tests {
     #[test]
     fn nodes_file_tolerates_boms_crlf_utf16_and_comments() {
         in_scratch_dir(|dir| {
-            std::fs::create_dir_all(dir).expect("a directory");
+            std::fs::create_dir_all(dir).unwrap();
             let path = dir.join("nodes");
             let read = |bytes: &[u8]| {
-                std::fs::write(&path, bytes).expect("a file");
+                std::fs::write(&path, bytes).unwrap();
                 names(&format!("--nodes z --nodes-file {}", path.display()))
             };
             for bytes in [
@@ -233,9 +234,9 @@ mod tests {
             ] {
                 assert_eq!(read(bytes).as_deref(), Ok("a b z"), "{bytes:?}");
             }
-            assert!(read(b"\n").expect_err("empty").ends_with("names no nodes"));
-            let error = read(&vec![b'\n'; MAX_FILE_SIZE + 1]).expect_err("too large");
-            assert!(error.ends_with("larger than 4 MiB"), "{error}");
+            read(b"\n").unwrap_err().assert_ends_with("names no nodes");
+            let error = read(&vec![b'\n'; MAX_FILE_SIZE + 1]).unwrap_err();
+            error.assert_ends_with("larger than 4 MiB");
         });
     }
 }

@@ -92,7 +92,7 @@ fn the_command_line_keeps_typed_options_and_adds_the_seed() {
     ] {
         let command = options(line).command_line();
         assert_eq!(command, format!("./run.sh {line}"));
-        let again = options(command.strip_prefix("./run.sh ").expect("a command"));
+        let again = options(command.strip_prefix("./run.sh ").unwrap());
         assert_eq!(format!("{again:?}"), format!("{:?}", options(line)));
     }
     for (line, command) in [
@@ -148,7 +148,11 @@ fn test_count_gives_each_run_its_own_seed_and_command_line() {
         ]
     );
     let real = options("partition --maelstrom --test-count 5");
-    assert_eq!(real.nth_run(4).seed, real.seed, "Maelstrom has no seeds");
+    assert_eq!(
+        real.nth_run(4).seed,
+        real.seed,
+        "runs on Maelstrom should share a seed"
+    );
 }
 
 #[test]
@@ -199,7 +203,7 @@ fn the_target_is_enforced_only_on_a_fast_steady_network() {
     assert_eq!(
         target(line),
         Some((585.0, Some(597.0))),
-        "24 messages in an inbox"
+        "the target should allow for 24 queued messages"
     );
     for line in [
         "partition",

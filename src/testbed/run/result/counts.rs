@@ -177,7 +177,7 @@ impl Counts {
         self.kinds
             .iter_mut()
             .find(|counts| counts.name == kind.name())
-            .expect("a kind in the load's profile")
+            .expect("a load uses only the kinds in its profile")
     }
 
     pub fn kinds_with(&self, role: Role) -> impl Iterator<Item = &KindCounts> {

@@ -320,6 +320,7 @@ impl journal::Disk for Disk {
 
 #[cfg(test)]
 mod tests {
+    use crate::test_text::Text;
     use hubcast::collections::Sort;
 
     use super::*;
@@ -336,8 +337,8 @@ mod tests {
 
     fn content(disk: &Disk) -> String {
         let (mut disk, mut text) = (disk.open(), Vec::new());
-        while disk.read_line(&mut text).expect("no crash") {}
-        String::from_utf8(text).expect("UTF-8")
+        while disk.read_line(&mut text).unwrap() {}
+        String::from_utf8(text).unwrap()
     }
 
     /// Runs `steps` and crashes, with many seeds. Returns the distinct resulting contents.
@@ -345,7 +346,7 @@ mod tests {
         let mut all: Vec<String> = (0..1000)
             .map(|seed| {
                 let mut disk = Disk::default();
-                steps(&mut disk).expect("no crash");
+                steps(&mut disk).unwrap();
                 disk.crash(seed);
                 content(&disk)
             })
@@ -401,14 +402,14 @@ mod tests {
     fn an_oversized_second_file_fills_the_disk_until_discarded() {
         let mut disk = Disk::default();
         disk.limit_space(3);
-        disk.append(b"as long as it likes").expect("done");
-        disk.create().expect("done");
-        disk.append(b"new").expect("done");
+        disk.append(b"as long as it likes").unwrap();
+        disk.create().unwrap();
+        disk.append(b"new").unwrap();
         assert!(is_full(disk.append(b"!")));
         disk.crash(0);
         assert!(is_full(disk.append(b"more")));
         disk.discard();
-        disk.append(b"more").expect("done");
+        disk.append(b"more").unwrap();
     }
 
     #[test]
@@ -416,12 +417,12 @@ mod tests {
         let is_readable_then_lost = |seed| {
             let mut disk = Disk::default();
             disk.crash_after(1);
-            disk.append(b"ab").expect("done");
+            disk.append(b"ab").unwrap();
             assert!(disk.sync().is_err());
             disk.crash(seed);
             let readable = content(&disk);
-            disk.append(b"cd").expect("done");
-            disk.sync().expect("done");
+            disk.append(b"cd").unwrap();
+            disk.sync().unwrap();
             disk.crash(seed);
             readable == "ab" && content(&disk) == "\0\0cd"
         };
@@ -456,7 +457,7 @@ mod tests {
             if self.node.poll_persist(&mut records) {
                 self.journal.store(&records, || self.node.short_form())?;
             }
-            Ok(String::from_utf8(output).expect("UTF-8"))
+            Ok(String::from_utf8(output).unwrap())
         }
 
         /// Broadcasts a value in one turn. Returns an error if it is not acknowledged.
@@ -464,7 +465,7 @@ mod tests {
             let body = format!(r#"{{"type":"broadcast","msg_id":2,"message":{value}}}"#);
             self.node.handle_line(Instant::ZERO, &request(&body));
             let output = self.end_turn()?;
-            assert!(output.contains("broadcast_ok"), "{output}");
+            output.assert_contains("broadcast_ok");
             Ok(())
         }
 
@@ -482,16 +483,16 @@ mod tests {
     fn acks_after_a_failed_sync_and_restart_survive_power_loss() {
         for seed in 0..100 {
             let disk = Disk::default();
-            let mut first = Process::start(&disk).expect("a new journal");
-            first.broadcast(3).expect("stored");
+            let mut first = Process::start(&disk).unwrap();
+            first.broadcast(3).unwrap();
             disk.crash_after(1);
-            assert!(first.broadcast(5).is_err(), "its sync fails");
+            assert!(first.broadcast(5).is_err(), "the sync should fail");
             disk.crash(seed);
-            let mut second = Process::start(&disk).expect("a journal");
-            second.broadcast(5).expect("stored");
-            second.broadcast(7).expect("stored");
+            let mut second = Process::start(&disk).unwrap();
+            second.broadcast(5).unwrap();
+            second.broadcast(7).unwrap();
             disk.crash(seed + 1);
-            let third = Process::start(&disk).expect("a journal");
+            let third = Process::start(&disk).unwrap();
             assert_eq!(third.values(), [3, 5, 7]);
         }
     }
@@ -501,15 +502,15 @@ mod tests {
         for steps in 0..10 {
             for seed in 0..100 {
                 let disk = Disk::default();
-                let mut first = Process::start(&disk).expect("a new journal");
-                first.broadcast(3).expect("stored");
+                let mut first = Process::start(&disk).unwrap();
+                first.broadcast(3).unwrap();
                 disk.crash_after(steps);
                 let has_started = Process::start(&disk).is_ok();
                 // Startup creates a file, writes three times, syncs it, renames it, and syncs the
                 // directory.
                 assert_eq!(has_started, steps >= 7, "{steps}");
                 disk.crash(seed);
-                let third = Process::start(&disk).expect("a journal");
+                let third = Process::start(&disk).unwrap();
                 assert_eq!(third.values(), [3]);
             }
         }
@@ -519,9 +520,12 @@ mod tests {
     fn the_disk_crashes_after_the_given_number_of_operations() {
         let mut disk = Disk::default();
         disk.crash_after(2);
-        disk.append(b"a").expect("done");
-        disk.sync().expect("done");
+        disk.append(b"a").unwrap();
+        disk.sync().unwrap();
         assert!(disk.append(b"b").is_err());
-        assert!(disk.sync().is_err(), "no operation succeeds after a crash");
+        assert!(
+            disk.sync().is_err(),
+            "no operation should succeed after a crash"
+        );
     }
 }

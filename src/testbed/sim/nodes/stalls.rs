@@ -359,12 +359,21 @@ mod tests {
         let samples = |used: &[u64]| used.iter().copied().map(sample).collect();
         assert!(is_stall(ms(12), &samples(&[5, 80, 80]), 2));
         let busy = &samples(&[6]);
-        assert!(!is_stall(ms(12), busy, 2), "a quarter of two processors");
+        assert!(
+            !is_stall(ms(12), busy, 2),
+            "busy nodes should explain a short wait"
+        );
         assert!(is_stall(ms(12), &samples(&[20]), 8));
-        assert!(!is_stall(ms(10), &samples(&[0]), 2), "within the margin");
+        assert!(
+            !is_stall(ms(10), &samples(&[0]), 2),
+            "a delay within the margin should not be a stall"
+        );
         assert!(is_stall(ms(90), &samples(&[14, 14, 14, 80]), 2));
         let busy = &samples(&[0, 30, 30, 0]);
-        assert!(!is_stall(ms(90), busy, 2), "busy while it waited");
+        assert!(
+            !is_stall(ms(90), busy, 2),
+            "busy nodes should explain a long wait"
+        );
     }
 
     #[test]
@@ -375,7 +384,7 @@ mod tests {
         }
         let mut command = std::process::Command::new("sh");
         command.args(["-c", "while :; do :; done & wait"]);
-        let node = Group::start(&mut command).expect("sh starts");
+        let node = Group::start(&mut command).unwrap();
         let (mut threads, mut used) = (Threads::default(), Duration::ZERO);
         // Accumulating that much CPU time takes longer on a busy machine.
         let is_busy = (0..60_000).any(|_| {
@@ -384,7 +393,7 @@ mod tests {
             used += threads.measure().1;
             used > ms(20)
         });
-        assert!(is_busy, "{used:?} in a minute");
+        assert!(is_busy, "expected over 20 ms of CPU time, got {used:?}");
     }
 
     #[test]

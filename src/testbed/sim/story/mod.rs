@@ -629,7 +629,7 @@ mod tests {
         let text = "# A story.\nnodes 3\n latency 50 # fast\nwithin 200\njournal\nwarm\n\n\
             0 broadcast n1 -11\n0 lose n0 n2\n20 cut n2\n20 cut n1 n0\n30 heal\n\
             40 kill n2\n50 start n2 # again\n60 say  Hear, hear!\n70 end";
-        let story: Story = text.parse().expect("a story");
+        let story: Story = text.parse().unwrap();
         assert_eq!(
             (story.nodes, story.has_journals, story.is_warm),
             (3, true, true)
@@ -659,7 +659,7 @@ mod tests {
     #[test]
     fn accepts_capital_letters_and_tabs() {
         let text = "Nodes\t3\n0 Broadcast\tN1  11\n5 SAY We say Hello.\nExpect all";
-        let story: Story = text.parse().expect("a story");
+        let story: Story = text.parse().unwrap();
         assert!(story.nodes == 3 && story.expects_all);
         let actions = story.actions.iter().map(|(_, action)| action.clone());
         let caption = Action::Say("We say Hello.".into());
@@ -671,9 +671,9 @@ mod tests {
 
     #[test]
     fn steps_and_expect_all_are_optional() {
-        let story: Story = "nodes 3".parse().expect("a story");
+        let story: Story = "nodes 3".parse().unwrap();
         assert!(story.actions.is_empty() && !story.expects_all);
-        let story: Story = "0 broadcast n1 11\nexpect all".parse().expect("a story");
+        let story: Story = "0 broadcast n1 11\nexpect all".parse().unwrap();
         assert!(story.actions.len() == 1 && story.expects_all);
     }
 
@@ -696,7 +696,7 @@ mod tests {
     #[test]
     fn cuts_and_heals_links_individually() {
         let text = "nodes 3\n0 cut n1 n2 both\n0 cut n0\n1 heal n2 n1\n2 heal n0\n3 lose n0 n1 2";
-        let story: Story = text.parse().expect("a story");
+        let story: Story = text.parse().unwrap();
         let directions = |index: usize| story.actions[index].1.directions(3);
         assert_eq!(directions(0), [(1, 2), (2, 1)]);
         assert_eq!(directions(1), [(0, 1), (0, 2), (1, 0), (2, 0)]);
@@ -793,7 +793,7 @@ mod tests {
     #[test]
     fn say_keeps_an_inner_hash_and_strips_control_codes() {
         let text = "#0 say no\n0 say \x1b[2JChallenge #3b # comment\n1 say b #\n2 end#comment";
-        let story: Story = text.parse().expect("a story");
+        let story: Story = text.parse().unwrap();
         let actions: Vec<Action> = story.actions.into_iter().map(|step| step.1).collect();
         let say = |text: &str| Action::Say(text.into());
         assert_eq!(actions, [say("Challenge #3b"), say("b"), Action::End]);

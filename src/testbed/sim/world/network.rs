@@ -204,7 +204,7 @@ mod tests {
 
     fn mean_and_max(mut network: Network) -> (f64, f64) {
         let delays: Vec<f64> = (0..20_000)
-            .map(|_| network.send()[0].expect("no loss").as_secs_f64() * 1000.0)
+            .map(|_| network.send()[0].unwrap().as_secs_f64() * 1000.0)
             .collect();
         let max = delays.iter().copied().fold(0.0, f64::max);
         (delays.iter().sum::<f64>() / delays.len() as f64, max)
@@ -226,13 +226,13 @@ mod tests {
     fn jvm_delays_are_mostly_under_2_ms_with_a_long_tail() {
         let mut network = network(|o| o.latency_dist = Distribution::Jvm);
         let mut delays: Vec<f64> = (0..100_000)
-            .map(|_| network.send()[0].expect("no loss").as_secs_f64() * 1000.0)
+            .map(|_| network.send()[0].unwrap().as_secs_f64() * 1000.0)
             .collect();
         let max = |run: &[f64]| run.iter().copied().fold(0.0, f64::max);
         let lowest_max = delays.chunks(1000).map(max).fold(f64::MAX, f64::min);
         assert!(
             lowest_max >= 115.0,
-            "the maximum of a short run: {lowest_max}"
+            "every short run should peak at 115 ms or more, got {lowest_max}"
         );
         delays.order_by(&f64::total_cmp);
         let [min, p95, p99, max] = [0, 95_000, 99_000, 99_999].map(|rank| delays[rank]);
@@ -257,12 +257,12 @@ mod tests {
         let mut network = network(|o| o.service = Duration::from_micros(500));
         let mut turn = |micros, dest| {
             let turn = network.reserve_inbox_slot(Instant::from_micros(micros), dest);
-            turn.expect("a turn").as_micros()
+            turn.unwrap().as_micros()
         };
         let turns = [turn(1000, 0), turn(1000, 0), turn(1100, 0)];
         assert_eq!(turns, [1000, 1500, 2000]);
-        assert_eq!(turn(1100, 1), 1100, "another node's inbox");
-        assert_eq!(turn(9000, 0), 9000, "the inbox has been free for long");
+        assert_eq!(turn(1100, 1), 1100, "another node should not have to wait");
+        assert_eq!(turn(9000, 0), 9000, "an idle inbox should cause no delay");
     }
 
     #[test]
@@ -278,7 +278,7 @@ mod tests {
         network.cut(&[(1, 2), (2, 3)]);
         assert!(network.is_cut(1, 2) && !network.is_cut(2, 1));
         network.heal(&[(1, 2)]);
-        assert!(network.is_cut(1, 2), "one of two cuts is left");
+        assert!(network.is_cut(1, 2), "the second cut should remain");
         network.heal(&[(1, 2), (2, 3)]);
         assert!(!network.is_cut(1, 2) && !network.is_cut(2, 3));
     }

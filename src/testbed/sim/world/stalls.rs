@@ -68,7 +68,7 @@ mod tests {
         let node_3 = stalls(3);
         assert!(
             (900..1100).contains(&node_3.len()),
-            "{} in 2000 s",
+            "expected about 1000 stalls in 2000 s, got {}",
             node_3.len()
         );
         let mean = node_3.iter().map(|(_, time)| *time).sum::<Duration>() / node_3.len() as u32;

@@ -164,6 +164,7 @@ fn plain_option(specs: &[Spec], arg: &str) -> Option<Vec<String>> {
 mod tests {
     use super::*;
     use crate::run::options::OPTIONS;
+    use crate::test_text::Text;
 
     #[test]
     fn lookalikes_in_option_names_are_replaced() {
@@ -232,7 +233,7 @@ mod tests {
     fn errors_name_every_lookalike_character() {
         for (found, name, _) in LOOKALIKES {
             let explained = explain(&format!("'{found}x'"));
-            assert!(explained.contains(name), "{explained}");
+            explained.assert_contains(name);
             assert!(plain(&found.to_string()).is_ascii());
         }
         for (text, part) in [
@@ -248,7 +249,7 @@ mod tests {
             ),
             ("not '5'", ""),
         ] {
-            assert!(explain(text).contains(part), "{}", explain(text));
+            explain(text).assert_contains(part);
         }
         let words = ["x", "–-nemesis", "partition"].map(String::from);
         assert_eq!(

@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn a_legacy_code_page_is_rejected_with_the_line_number() {
-        let error = decode(b"nodes 3\n0 say H\xe9\n").expect_err("Latin-1");
+        let error = decode(b"nodes 3\n0 say H\xe9\n").unwrap_err();
         assert_eq!(error, "line 2 is not UTF-8; save the file as UTF-8");
         assert!(decode(b"\xff\xfen\0o").is_err());
     }

@@ -5,6 +5,7 @@ use crate::commands::challenges::tests::show_as_challenge;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::run::options::Job;
+use crate::test_text::Text;
 
 /// A number that follows one of these words must appear in a timeline message.
 const NOUNS: [&str; 7] = [
@@ -19,7 +20,10 @@ pub fn check_headline(result: &ExplainedRun) {
         };
         let missing = find_unsupported(cause, &timeline.text(usize::MAX));
         let text = timeline.text(200);
-        assert!(missing.is_empty(), "{missing:?} of: {cause}\n{text}");
+        assert!(
+            missing.is_empty(),
+            "the rows omit {missing:?}, which the cause names: {cause}\n{text}"
+        );
         let rows = timeline.rows.iter().map(|row| &row.words);
         let mut before_stale = rows.clone().take_while(|row| !row.contains("(stale: "));
         let has_write =
@@ -28,24 +32,25 @@ pub fn check_headline(result: &ExplainedRun) {
             has_write || !text.contains("(stale: "),
             "the missed write is not shown:\n{text}"
         );
-        assert!(has_correct_total(cause, &timeline.facts), "{cause}\n{text}");
+        if let Some(sums) = &result.verdict.sums {
+            check_increments(&timeline.facts, sums.acknowledged);
+            let total = format!("add up to {}", sums.acknowledged);
+            assert_eq!(
+                cause.why.contains("add up to"),
+                cause.why.contains(&total),
+                "{cause}"
+            );
+        }
     }
 }
 
-/// Whether the total in a counter's headline equals the sum of the timeline's increments.
-fn has_correct_total(cause: &Cause, facts: &[String]) -> bool {
-    let total = cause
-        .why
-        .split_once("increments add up to ")
-        .and_then(|(_, rest)| rest.trim_end_matches('.').parse::<i64>().ok());
-    let sums = facts
-        .iter()
-        .find(|fact| fact.starts_with("Sum of the increments"));
-    let (Some(total), Some(sums)) = (total, sums.filter(|sums| !sums.contains("..."))) else {
-        return true;
-    };
-    let words = sums.split(['=', ',', '.']);
-    total == words.filter_map(|word| word.parse::<i64>().ok()).sum()
+/// Checks that the increments listed for a counter add up to the checker's total.
+fn check_increments(facts: &[String], total: i64) {
+    let is_complete_list = |fact: &&String| fact.starts_with("Sum of") && !fact.contains("...");
+    for fact in facts.iter().filter(is_complete_list) {
+        let sums = fact.split(['=', ',', '.']).flat_map(str::parse::<i64>);
+        assert_eq!(sums.sum::<i64>(), total, "{fact}");
+    }
 }
 
 /// Finds the times, nodes and numbers that a cause mentions but its timeline omits.
@@ -85,7 +90,7 @@ pub fn check_fits_one_screen(cases: &'static [Case]) {
             let mut options = run.options(1);
             options.job = Job::Challenge("5b");
             let text = show_as_challenge("5b", &run_nodes(&options, start));
-            assert!(!text.contains("\n  ...\n"), "{text}");
+            text.assert_lacks("\n  ...\n");
         }
     }
 }

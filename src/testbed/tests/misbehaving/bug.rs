@@ -85,7 +85,7 @@ impl MisbehavingNode {
             return Effect::Deliver(line.to_vec());
         }
         let age = now - *self.started.get_or_insert(now);
-        let json = Json::parse(line).expect("the testbed sends JSON");
+        let json = Json::parse(line).unwrap();
         let message = Message::new(line, &json, age, self.received);
         if let Some(name) = message.get("node_id").and_then(Json::as_str) {
             self.is_misbehaving |= self.at == name;
@@ -104,7 +104,7 @@ impl MisbehavingNode {
             return Effect::Deliver(line.to_vec());
         }
         let age = now - self.started.unwrap_or(now);
-        let json = Json::parse(line).expect("hubcast sends JSON");
+        let json = Json::parse(line).unwrap();
         let message = Message::new(line, &json, age, self.received);
         match (self.bug, &mut self.state) {
             (Bug::Sends(kinds, change), _) if kinds.contains(&message.kind) => change(&message),
@@ -125,7 +125,7 @@ impl Node for MisbehavingNode {
             Effect::Write(line) => write_line(&line, out),
             Effect::Drop => {}
             Effect::Exit => self.has_exited = true,
-            Effect::Delay(..) => panic!("no bug delays a received message"),
+            Effect::Delay(..) => panic!("Delay is not supported for incoming messages"),
         }
     }
 
@@ -140,7 +140,7 @@ impl Node for MisbehavingNode {
                 Effect::Delay(time, line) => self.delayed.push((now + time, line)),
                 Effect::Drop => {}
                 Effect::Duplicate(_) | Effect::Write(_) | Effect::Exit => {
-                    panic!("no bug does this to an outgoing message")
+                    panic!("unsupported effect for an outgoing message")
                 }
             }
         }

@@ -100,9 +100,9 @@ fn run_with_partitions(variant: Variant, seed: u64) -> (Verdict, u64) {
          --nemesis-interval 2 --bin store --accidents no --seed {seed}"
     );
     let words: Vec<String> = words.split_whitespace().map(String::from).collect();
-    let options = Options::new(Job::Test).with(&words).expect("options");
+    let options = Options::new(Job::Test).with(&words).unwrap();
     let result = run_nodes(&options, move || Store::start(variant))
-        .expect("a run")
+        .unwrap()
         .result;
     (result.verdict, result.counts.timeouts.len() as u64)
 }
@@ -128,7 +128,7 @@ fn most_counterexamples_have_only_a_few_operations() {
                 verdict
                     .linearizability_violations
                     .first()
-                    .expect("a disorder")
+                    .unwrap()
                     .operations
                     .len()
             })
@@ -187,8 +187,8 @@ impl Store {
 
     /// Handles a line, and returns the line to send, if any.
     fn handle(&mut self, line: &[u8]) -> Option<String> {
-        let message = Json::parse(line).expect("a message").to_static();
-        let body = message.get("body").expect("a body");
+        let message = Json::parse(line).unwrap().to_static();
+        let body = message.get("body").unwrap();
         let (kind, src) = (text(body.get("type")), text(message.get("src")));
         let id = body.get("msg_id").cloned().unwrap_or(Json::Null);
         let (dest, body) = match kind.as_str() {
@@ -199,7 +199,7 @@ impl Store {
                 (src, format!(r#"{{"type":"init_ok","in_reply_to":{id}}}"#))
             }
             "forward" => {
-                let reply = self.apply(body.get("request").expect("a request"));
+                let reply = self.apply(body.get("request").unwrap());
                 let client = text(body.get("client"));
                 (
                     src,
@@ -207,12 +207,12 @@ impl Store {
                 )
             }
             "back" => {
-                let reply = body.get("answer").expect("a reply");
+                let reply = body.get("answer").unwrap();
                 (text(body.get("client")), reply.to_string())
             }
             "read" | "write" | "cas" if self.name == self.primary => (src, self.apply(body)),
             "read" if self.variant == Variant::LocalReads && self.cached_value(body).is_some() => {
-                let value = self.cached_value(body).expect("a value");
+                let value = self.cached_value(body).unwrap();
                 (
                     src,
                     format!(r#"{{"type":"read_ok","in_reply_to":{id},"value":{value}}}"#),

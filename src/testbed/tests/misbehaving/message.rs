@@ -116,7 +116,7 @@ impl<'a> Message<'a> {
 
     fn deliver_with_address(&self, field: &str, address: &str) -> Effect {
         let Json::Object(mut members) = self.json.to_static() else {
-            panic!("a message is an object");
+            panic!("a message should be an object");
         };
         for (name, value) in &mut members {
             if name == field {

@@ -156,7 +156,7 @@ fn run_nodes(
 
 /// Returns the seeds from 1 to `$SEEDS`, or to `default` if that is not set.
 fn seeds(default: u64) -> RangeInclusive<u64> {
-    let last = std::env::var("SEEDS").map(|seeds| seeds.parse().expect("a number"));
+    let last = std::env::var("SEEDS").map(|seeds| seeds.parse().unwrap());
     1..=last.unwrap_or(default)
 }
 
@@ -250,7 +250,7 @@ impl Run {
         let mut settings = vec!["--workload", options.workload.name()];
         settings.extend(SETTINGS);
         let settings: Vec<String> = settings.into_iter().map(String::from).collect();
-        let config = options::node_config(&settings).expect("hubcast takes these settings");
+        let config = options::node_config(&settings).expect("the settings should be valid");
         let at = self.node;
         let start = move || -> Box<dyn Node> {
             match case.bug {

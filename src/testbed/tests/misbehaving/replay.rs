@@ -22,11 +22,11 @@ fn contradictions<'a>(
         .iter()
         .map(|found| {
             let operations = found.operations.iter().map(|id| {
-                let operation = find_operation(run, *id).expect("a recorded operation");
+                let operation = find_operation(run, *id).unwrap();
                 run.operations
                     .iter()
                     .position(|each| std::ptr::eq(each, operation))
-                    .expect("an operation of the recording")
+                    .unwrap()
             });
             let item = found.item.as_deref().unwrap_or_default();
             (item, found.kind, operations.collect())
@@ -40,7 +40,7 @@ pub fn check_recording(options: &Options, result: &RunResult, dir: &Path) {
     if options.is_strict() && matches!(options.workload, Name::Txn | Name::TxnListAppend) {
         return;
     }
-    let files = Files::read(dir).expect("a recording");
+    let files = Files::read(dir).unwrap();
     let run = files.parse();
     let models = options.consistency().unwrap_or(Consistency::READ_COMMITTED);
     let replayed = replay(&run, models);

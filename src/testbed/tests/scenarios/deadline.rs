@@ -21,7 +21,7 @@ fn the_lin_kv_deadline_preserves_availability_on_a_slow_network() {
             panic!("{line}");
         };
         let result = in_scratch_dir(|dir| measure(&options, dir).expect(&line));
-        let availability = result.availability.expect("some operations");
+        let availability = result.availability.unwrap();
         assert!(availability >= bound, "{line}: {availability}");
     }
 }

@@ -85,7 +85,7 @@ fn check_failovers(cases: usize) {
     times.retain(|(time, _)| *time > BOUND);
     assert!(
         times.is_empty(),
-        "{} are late: {:?}",
+        "{} values arrived late: {:?}",
         times.len(),
         times.last()
     );

@@ -207,18 +207,17 @@ impl Scenario {
         while let Some(event) = self.cluster.poll_event(node) {
             self.raised_epochs += usize::from(matches!(event, Event::Raised(..)));
             if let Event::Resent(peer, ..) = event {
-                let peer = cluster::index(&peer).expect("a node");
+                let peer = cluster::index(&peer).unwrap();
                 let first = self.first_deltas[node * self.nodes() + peer];
-                self.retransmission_ages
-                    .push(self.now() - first.expect("it was sent before"));
+                self.retransmission_ages.push(self.now() - first.unwrap());
             }
         }
     }
 
     /// Records the values that reach `dest` for the first time in this message.
     fn record_arrivals(&mut self, dest: usize, line: &[u8]) {
-        let json = Json::parse(line).expect("JSON");
-        let message = Message::read(&json).expect("a message");
+        let json = Json::parse(line).unwrap();
+        let message = Message::read(&json).unwrap();
         let values = message.body.get("values").and_then(Json::as_array);
         for value in values.into_iter().flatten().filter_map(Json::as_int) {
             let now = self.cluster.now();
@@ -240,15 +239,15 @@ impl Scenario {
 
     /// Counts a node's message and puts it on the network.
     fn send(&mut self, src: usize, line: Vec<u8>) {
-        let json = Json::parse(&line).expect("JSON");
-        let message = Message::read(&json).expect("a message");
+        let json = Json::parse(&line).unwrap();
+        let message = Message::read(&json).unwrap();
         let Some(dest) = cluster::index(message.dest) else {
             return;
         };
         let now = self.now();
         let pair = src * self.nodes() + dest;
         let count = &mut self.counts[pair];
-        match message.kind().expect("a kind") {
+        match message.kind().unwrap() {
             "delta" => {
                 let values = message.body.get("values").and_then(Json::as_array);
                 count.values += values.map_or(0, |values| values.len() as u64);
@@ -283,7 +282,7 @@ impl Scenario {
     fn run_until_quiet(&mut self) {
         let limit = self.now() + secs(600);
         while self.cluster.due().is_some() {
-            assert!(self.now() < limit, "the cluster does not become quiet");
+            assert!(self.now() < limit, "the cluster should fall silent");
             self.step();
         }
     }
@@ -293,7 +292,7 @@ impl Scenario {
         let start = self.now();
         while !nodes.iter().all(|&node| self.has_all(node, values)) {
             let is_stuck = self.cluster.due().is_none() || self.now() - start > secs(600);
-            assert!(!is_stuck, "{nodes:?} do not get their missing values");
+            assert!(!is_stuck, "nodes {nodes:?} should get every value");
             self.step();
         }
         self.now() - start
@@ -359,8 +358,8 @@ const HUB: usize = 0;
 /// Runs in virtual time, and deletes the run's files afterwards.
 fn run_options(options: &Options) -> RunResult {
     let (result, _) = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).expect("a directory for the run");
-        run_virtual(options, recording, None, false).expect("a run")
+        let recording = Recording::create(dir).unwrap();
+        run_virtual(options, recording, None, false).unwrap()
     });
     assert!(result.verdict.lost.is_empty(), "seed {}", options.seed);
     result

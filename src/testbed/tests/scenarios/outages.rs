@@ -86,9 +86,9 @@ fn values_reach_all_connected_nodes_quickly_during_a_fault() {
         (options.faults.interval, options.seed) = (secs(8), 8);
         options.nodes.data_dir = (fault_type != FaultType::Partition).then(|| "memory".into());
         let counts = run_options(&options).counts;
-        let fault = counts.faults.first().expect("a fault");
+        let fault = counts.faults.first().unwrap();
         let (reached, accepted) = (fault.spread_times.len(), fault.accepted);
-        let [median, maximum] = [0.5, 1.0].map(|p| quantile(&fault.spread_times, p).expect("some"));
+        let [median, maximum] = [0.5, 1.0].map(|p| quantile(&fault.spread_times, p).unwrap());
         let name = fault_type.name();
         println!(
             "{name} {kind}: {reached} of {accepted} values, median {median:?} (bound 800 ms), maximum \
@@ -176,7 +176,10 @@ fn backup_links_close_within_10_s_of_the_hubs_return() {
         let is_between_leaves = |src, dest| src != HUB && dest != HUB;
         let during_outage = test.count_sent(is_between_leaves);
         println!("killed {is_killed}, during the outage: {during_outage:?} between leaves");
-        assert!(during_outage.deltas > 100, "there was a backup hub");
+        assert!(
+            during_outage.deltas > 100,
+            "a backup hub should have sent deltas"
+        );
         test.run_for(secs(10));
         test.reset_counts();
         test.run_until_quiet();
@@ -234,7 +237,7 @@ fn an_idle_leaf_probes_its_backup_hub_five_times_a_minute() {
     assert_eq!(between_leaves.messages(), between_leaves.acks);
     assert!(
         between_leaves.acks <= 24 * 5 * 2,
-        "probes with their answers"
+        "leaves should exchange only probes and their answers"
     );
 }
 
@@ -254,7 +257,7 @@ fn median_recovery_from_a_partition_takes_at_most_750_ms() {
     for (kind, times) in kinds.iter_mut() {
         times.sort_unstable();
         let [median, p99, maximum] =
-            [0.5, 0.99, 1.0].map(|p| quantile(times, p).expect("one").as_millis());
+            [0.5, 0.99, 1.0].map(|p| quantile(times, p).unwrap().as_millis());
         let count = times.len();
         println!("{kind:<18}{count:>6}{median:>6} ms{p99:>6} ms{maximum:>6} ms");
         assert!(median <= 750, "{kind}");

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use crate::test_text::Text;
 use hubcast::collections::OrdSet;
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -27,11 +28,11 @@ struct SendOnce {
 
 impl Node for SendOnce {
     fn handle_line(&mut self, _now: Instant, input: &[u8], out: &mut Vec<u8>) {
-        let message = Json::parse(input).expect("a message");
+        let message = Json::parse(input).unwrap();
         let [src, me] =
             ["src", "dest"].map(|key| message.get(key).and_then(Json::as_str).expect(key));
-        let body = message.get("body").expect("a body");
-        let kind = body.get("type").and_then(Json::as_str).expect("a type");
+        let body = message.get("body").unwrap();
+        let kind = body.get("type").and_then(Json::as_str).unwrap();
         let mut send = |line: Vec<u8>| {
             out.extend(line.trim_ascii_end());
             out.push(b'\n');
@@ -55,7 +56,7 @@ impl Node for SendOnce {
                 }));
             }
         }
-        let id = body.get("msg_id").and_then(Json::as_int).expect("an id");
+        let id = body.get("msg_id").and_then(Json::as_int).unwrap();
         send(line(me, src, |reply| {
             reply.text("type", &format!("{kind}_ok"));
             reply.int("in_reply_to", id);
@@ -70,18 +71,18 @@ impl Node for SendOnce {
 
 fn parse(job: Job, args: &str) -> Options {
     let args: Vec<String> = args.split_whitespace().map(String::from).collect();
-    Options::new(job).with(&args).expect("valid options")
+    Options::new(job).with(&args).unwrap()
 }
 
 fn run_with(run: impl Fn(Recording) -> (RunResult, Recording)) -> ExplainedRun {
     in_scratch_dir(|dir| {
-        let (result, _) = run(Recording::create(dir).expect("a directory"));
+        let (result, _) = run(Recording::create(dir).unwrap());
         ExplainedRun::new(result, dir)
     })
 }
 
 fn run_built_in(options: &Options) -> ExplainedRun {
-    run_with(|recording| run_virtual(options, recording, None, false).expect("a run"))
+    run_with(|recording| run_virtual(options, recording, None, false).unwrap())
 }
 
 /// Runs [`SendOnce`] in place of the program in `options`.
@@ -89,7 +90,7 @@ fn run_send_once(options: &Options) -> ExplainedRun {
     run_with(|recording| {
         let mut nodes = SansIoHost::new(options.nodes.count, || Box::new(SendOnce::default()));
         let engine = Engine::new(options, options.create_load(), &mut nodes, recording, false);
-        engine.run().expect("a run")
+        engine.run().unwrap()
     })
 }
 
@@ -161,18 +162,16 @@ fn an_explicit_seed_is_kept_even_if_it_separates_no_nodes() {
     let result = run_built_in(&parse(Job::Test, &format!("{TEST} --seed 1")).nth_run(0));
     assert_eq!((result.options.seed, result.counts.separations), (1, 0));
     assert!(result.passes() && has_warning(&result, "no partition separated any nodes"));
-    assert!(!result.verdict_line().contains("despite"));
+    result.verdict_line().assert_lacks("despite");
 }
 
 #[test]
 fn effective_partitions_are_counted_without_a_warning() {
     let result = run_built_in(&parse(Job::Test, TEST).nth_run(0));
     assert!(!has_warning(&result, "no partition"));
-    assert!(
-        result.verdict_line().ends_with("despite 1 partition"),
-        "{}",
-        result.verdict_line()
-    );
+    result
+        .verdict_line()
+        .assert_ends_with("despite 1 partition");
 }
 
 #[test]
@@ -188,11 +187,11 @@ fn partition_count_in_the_verdict_matches_the_table() {
         .skip(1)
         .take_while(|row| !row.is_empty())
         .count();
-    assert!(result.counts.separations < count, "no ring: {text}");
     assert!(
-        text.contains(&format!("despite {count} partitions")),
-        "{text}"
+        result.counts.separations < count,
+        "a ring should not count as a separation: {text}"
     );
+    text.assert_contains(&format!("despite {count} partitions"));
 }
 
 #[test]

@@ -59,17 +59,17 @@ fn types_in_run(workload: Name) -> Types {
     options.nodes.count = 3;
     options.load.time_limit = Duration::from_secs(10);
     options.virtual_time = true;
-    let options = options.with(&[]).expect("options");
+    let options = options.with(&[]).unwrap();
     let recording = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).expect("a directory for the run");
-        let (_, mut recording) = run_virtual(&options, recording, None, false).expect("a run");
-        recording.flush().expect("a disk");
-        std::fs::read_to_string(dir.join("messages.jsonl")).expect("a recording")
+        let recording = Recording::create(dir).unwrap();
+        let (_, mut recording) = run_virtual(&options, recording, None, false).unwrap();
+        recording.flush().unwrap();
+        std::fs::read_to_string(dir.join("messages.jsonl")).unwrap()
     });
     let load = options.create_load();
     let mut types = Types::new();
     for line in recording.lines() {
-        let line = Json::parse(line.as_bytes()).expect("JSON");
+        let line = Json::parse(line.as_bytes()).unwrap();
         let body = line.get("message").and_then(|message| message.get("body"));
         let kind = body
             .and_then(|body| body.get("type"))

@@ -184,7 +184,10 @@ fn restart_with_earlier_clocks(
     }
     let values = test.all_values.clone();
     let later = test.run_until_complete(&test.all_nodes(), &values);
-    assert!(later <= ms(600), "three new values: {later:?}");
+    assert!(
+        later <= ms(600),
+        "three new values should spread within 600 ms, but took {later:?}"
+    );
     test.run_until_quiet();
     (time, test.raised_epochs)
 }
@@ -299,7 +302,10 @@ fn after_a_restart_nodes_exchange_only_missing_values() {
                 test.count_all_sent().syncs,
             );
             assert!(to_node * 10 <= total * 11, "{to_node}");
-            assert!(to_others <= needed + 300, "{to_others} for {needed}");
+            assert!(
+                to_others <= needed + 300,
+                "the hub sent {to_others} items where {needed} were needed"
+            );
         }
     }
 }

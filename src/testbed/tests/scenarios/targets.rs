@@ -16,7 +16,10 @@ fn first_values_meet_the_target_during_the_initial_digests() {
                 test.send_value(node);
                 let time = test.run_until_complete(&test.all_nodes(), &values);
                 let within = Config::default().within;
-                assert!(time <= within, "n{node} after {first} ms: {time:?}");
+                assert!(
+                    time <= within,
+                    "n{node}'s value missed the target: {time:?} (first sent at {first} ms)"
+                );
                 test.run_for(ms(wait));
             }
         }
@@ -37,10 +40,10 @@ fn a_long_target_is_met_from_the_start_on_slow_networks() {
             let args = format!("--within-ms {within} --hubs {hubs}");
             options.nodes.args = args.split(' ').map(String::from).collect();
             let result = run_options(&options);
-            let slowest = quantile(&result.verdict.stable_latencies(), 1.0).expect("some");
+            let slowest = quantile(&result.verdict.stable_latencies(), 1.0).unwrap();
             assert!(
                 slowest <= within,
-                "{latency} ms, {args}, seed {seed}: {slowest} ms"
+                "missed the target with {slowest} ms: latency {latency} ms, {args}, seed {seed}"
             );
         }
     }
@@ -54,7 +57,7 @@ fn p99_latency_is_under_a_second_with_5_percent_loss() {
         (options.network.loss, options.seed) = (0.05, seed);
         let result = run_options(&options);
         let times = &result.verdict.stable_latencies();
-        let [p99, maximum] = [0.99, 1.0].map(|p| quantile(times, p).expect("some"));
+        let [p99, maximum] = [0.99, 1.0].map(|p| quantile(times, p).unwrap());
         println!("seed {seed}: {p99} ms (bound 1000), at most {maximum} ms (bound 2000)");
         assert!(p99 <= 1000 && maximum <= 2000, "seed {seed}");
     }

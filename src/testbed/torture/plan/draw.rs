@@ -50,7 +50,7 @@ fn draw_chance(rng: &mut Rng, max: f64) -> f64 {
 fn draw_effective(draw: impl FnMut() -> FaultEffect) -> FaultEffect {
     std::iter::repeat_with(draw)
         .find(FaultEffect::has_effect)
-        .expect("a node can always be paused")
+        .expect("an endless iterator should not run out")
 }
 
 impl Plan {

@@ -23,7 +23,7 @@ impl Plan {
                 let mut kills = plan.faults.iter().filter_map(Fault::kill);
                 kills.any(is_journal_fault) || !plan.resizes.is_empty()
             })
-            .expect("an endless sequence")
+            .expect("an endless iterator should not run out")
     }
 
     /// Simulates operator errors in some clusters with a replicated log. Some or all voters restart

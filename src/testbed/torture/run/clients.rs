@@ -180,7 +180,11 @@ impl Clients {
         }
         // Using every idle client would leave `lin-kv` with fewer operations per key.
         let drawn = rng.below(group.idle.len().min(2) as u64) as usize;
-        let client = *group.idle.iter().nth(drawn).expect("an idle client");
+        let client = *group
+            .idle
+            .iter()
+            .nth(drawn)
+            .expect("the index was drawn from the idle clients");
         let operation = self
             .load
             .add_value(value)
@@ -414,7 +418,7 @@ mod tests {
         let numbers: Vec<i64> = clients.waiting.keys().copied().collect();
         for number in numbers {
             let reply = format!(r#"{{"type":"generate_ok","in_reply_to":{number},"id":{id}}}"#);
-            let reply = Json::parse(reply.as_bytes()).expect("JSON");
+            let reply = Json::parse(reply.as_bytes()).unwrap();
             let next = clients.handle_reply(Instant::ZERO, Fields(&reply));
             assert_eq!(next, Ok(None));
         }

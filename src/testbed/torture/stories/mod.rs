@@ -63,7 +63,7 @@ pub fn for_workload(workload: Name) -> Vec<BuiltIn> {
 
 impl BuiltIn {
     fn parse(name: &'static str, text: &str) -> BuiltIn {
-        let parsed = text.parse().expect("a test parses every built-in story");
+        let parsed = text.parse().expect("built-in stories are valid");
         BuiltIn { name, parsed }
     }
 

@@ -51,7 +51,7 @@ use super::element::{Element, Fate};
 use crate::support::words::times;
 use crate::support::words::{name_some, plural, was_or_were};
 use crate::workloads::{
-    AnomalyKind, Contradiction, Mark, OperationId, Problems, Rule, StableItem, Verdict,
+    AnomalyKind, Contradiction, FinalRead, Mark, OperationId, Problems, Rule, StableItem, Verdict,
 };
 
 /// The checker. Operations must be reported in the order they happen.
@@ -59,7 +59,7 @@ use crate::workloads::{
 pub struct Set {
     elements: OrdMap<i64, Element>,
     /// The final reads, as (operation, node, values).
-    final_reads: Vec<(OperationId, String, IntervalSet)>,
+    final_reads: Vec<FinalRead<IntervalSet>>,
     /// The format errors already reported, as (node, description).
     wrong_formats: OrdSet<(String, &'static str)>,
     problems: Problems,
@@ -84,7 +84,8 @@ impl Set {
     /// Records a final read. The caller must also pass it to [`Set::handle_read`].
     pub fn handle_final_read(&mut self, read: OperationId, node: &str, values: &[i64]) {
         let returned = values.iter().copied().collect();
-        self.final_reads.push((read, node.to_owned(), returned));
+        let (id, node) = (read, node.to_owned());
+        self.final_reads.push(FinalRead { id, node, returned });
     }
 
     /// Reports a non-integer element in a read. It may be a value in the wrong format, such as "0"
@@ -156,7 +157,7 @@ impl Set {
     }
 
     pub fn verdict(&self) -> Verdict {
-        let readers = self.final_reads.iter().map(|(_, node, _)| node.clone());
+        let readers = self.final_reads.iter().map(|read| read.node.clone());
         let mut verdict = Verdict {
             item: "value",
             elements: self.elements.clone(),
@@ -192,7 +193,7 @@ impl Set {
             && self
                 .final_reads
                 .iter()
-                .any(|(_, _, returned)| lost.iter().all(|&value| returned.contains(value)));
+                .any(|read| lost.iter().all(|&value| read.returned.contains(value)));
         verdict.lost = lost.into_iter().collect();
         if !verdict.lost.is_empty() {
             verdict.problems.add(self.describe_loss(&verdict.lost));
@@ -226,7 +227,11 @@ impl Set {
     /// Reports and returns the known values that are missing from a final read.
     fn check_final_read(
         &self,
-        (read, node, returned): &(OperationId, String, IntervalSet),
+        FinalRead {
+            id: read,
+            node,
+            returned,
+        }: &FinalRead<IntervalSet>,
         problems: &mut Problems,
     ) -> Vec<i64> {
         let missing: Vec<i64> = self
@@ -340,7 +345,10 @@ mod tests {
         checker.handle_final_read(OperationId::default(), "n3", &everything);
         let verdict = checker.verdict();
         assert_eq!(verdict.lost, [1, 2, 3, 4, 5, 6, 7, 8]);
-        assert!(verdict.may_pass_maelstrom, "n3 has them all");
+        assert!(
+            verdict.may_pass_maelstrom,
+            "Maelstrom should be able to pass this: n3 has every value"
+        );
         assert_eq!(
             verdict.problems.all(),
             [
@@ -382,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn reading_a_rejected_value_breaks_only_our_own_rule() {
+    fn reading_a_rejected_value_breaks_only_a_stricter_rule() {
         let mut checker = rejected_8();
         read(&mut checker, 300, &[7, 8]);
         let verdict = checker.verdict();
@@ -438,7 +446,7 @@ mod tests {
         assert_eq!(
             checker.verdict().never_read,
             1,
-            "not lost: no answer promised anything"
+            "an unacknowledged value should count as never read"
         );
         read(&mut checker, 200, &[7]);
         read(&mut checker, 260, &[]);

@@ -233,7 +233,7 @@ mod tests {
             ..SetLoad::new(&G_SET)
         };
         let has_required = |text: &str| {
-            let body = Json::parse(text.as_bytes()).expect("JSON");
+            let body = Json::parse(text.as_bytes()).unwrap();
             load.has_required(&body)
         };
         assert_eq!(has_required(r#"{"value":[9,7,3]}"#), Some(true));
@@ -241,7 +241,7 @@ mod tests {
         assert_eq!(
             has_required(r#"{"messages":[3,7]}"#),
             None,
-            "broadcast's name"
+            "a g-set should ignore the 'messages' field"
         );
     }
 
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_elements_break_only_our_own_rule() {
+    fn unknown_elements_break_only_a_stricter_rule() {
         let text = Json::String("zero".into());
         for element in [Json::Null, text, Json::Array(Vec::new()), Json::Int(-1)] {
             let unknown = format!("a read at n1 returned {element}, which no client sent");
@@ -288,9 +288,9 @@ mod tests {
         let mut load = SetLoad::new(&BROADCAST);
         let mut read = |elements: &str| {
             let body = format!(r#"{{"messages":{elements}}}"#);
-            let body = Json::parse(body.as_bytes()).expect("JSON").to_static();
+            let body = Json::parse(body.as_bytes()).unwrap().to_static();
             let read = executed(load.read());
-            load.handle_ok(&read, &body).expect("a read");
+            load.handle_ok(&read, &body).unwrap();
             load.verdict().problems
         };
         let problems = read(r#"["0","1"]"#);
@@ -306,7 +306,7 @@ mod tests {
     fn a_read_without_a_list_is_rejected() {
         let mut load = SetLoad::new(&BROADCAST);
         for body in [r#"{"messages":{}}"#, r#"{"messages":"x"}"#, "{}"] {
-            let body = Json::parse(body.as_bytes()).expect("JSON");
+            let body = Json::parse(body.as_bytes()).unwrap();
             let rejection = load.handle_ok(&executed(load.read()), &body);
             let why = "replied to a read without a messages list";
             assert_eq!(rejection, Err(why.into()));

@@ -22,7 +22,7 @@
 
 use crate::support::words::join_with_or;
 use crate::workloads::{
-    AnomalyKind, Contradiction, Mark, OperationId, Peak, PossibleSums, Problems, Verdict,
+    AnomalyKind, Contradiction, FinalRead, Mark, OperationId, Peak, PossibleSums, Problems, Verdict,
 };
 use hubcast::collections::{OrdMap, Sort};
 
@@ -43,7 +43,7 @@ pub struct Counter {
     /// The highest sum that each node has returned.
     highest: OrdMap<String, Option<Peak>>,
     /// The final reads, as (operation, node, sum).
-    final_reads: Vec<(OperationId, String, i64)>,
+    final_reads: Vec<FinalRead<i64>>,
     problems: Problems,
 }
 
@@ -93,7 +93,8 @@ impl Counter {
 
     /// Records a final read. The caller must also pass it to [`Counter::handle_read`].
     pub fn handle_final_read(&mut self, read: OperationId, node: &str, value: i64) {
-        self.final_reads.push((read, node.to_owned(), value));
+        let (id, node, returned) = (read, node.to_owned(), value);
+        self.final_reads.push(FinalRead { id, node, returned });
     }
 
     /// The possible sums if any subset of `uncertain` happened, as sorted, inclusive, non-adjacent
@@ -115,8 +116,9 @@ impl Counter {
         let strict = self.possible_sums(&[&self.open]);
         // Sort by node, because reply order can vary between runs with the same seed.
         let mut reads: Vec<_> = self.final_reads.iter().collect();
-        reads.order_by_key(|(_, node, _)| (node.len(), node));
-        for (read, node, value) in &reads {
+        reads.order_by_key(|read| (read.node.len(), &read.node));
+        for each in &reads {
+            let (read, node, value) = (&each.id, &each.node, &each.returned);
             let has_value = |&(first, last): &(i64, i64)| (first..=last).contains(value);
             let returned = format!("{node}'s final read returned {value}, but");
             if !maelstrom.iter().any(has_value) {
@@ -137,11 +139,12 @@ impl Counter {
             }
         }
         for pair in reads.windows(2) {
-            if let [(_, one, returned), (_, other, other_returned)] = pair
-                && returned != other_returned
+            if let [one, other] = pair
+                && one.returned != other.returned
             {
                 problems.add_stricter(format!(
-                    "final reads differ: {one} returned {returned}, {other} returned {other_returned}"
+                    "final reads differ: {} returned {}, {} returned {}",
+                    one.node, one.returned, other.node, other.returned
                 ));
             }
         }
@@ -149,11 +152,11 @@ impl Counter {
             problems.add_stricter("no node replied to its final read".into());
         }
         problems.append(&self.problems);
-        let readers = self.final_reads.iter().map(|(_, node, _)| node.clone());
+        let readers = self.final_reads.iter().map(|read| read.node.clone());
         Verdict {
             final_readers: Some(readers.collect()),
             sums: Some(PossibleSums {
-                final_reads: self.final_reads.iter().map(|(.., sum)| *sum).collect(),
+                final_reads: self.final_reads.iter().map(|read| read.returned).collect(),
                 acknowledged: self.sum,
                 ranges: maelstrom,
             }),
@@ -290,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn counting_a_rejected_addition_breaks_only_our_own_rule() {
+    fn counting_a_rejected_addition_breaks_only_a_stricter_rule() {
         let verdict = |value| {
             let mut counter = acknowledged(&[3]);
             counter.begin_add(4);
@@ -355,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn a_history_without_final_reads_breaks_only_our_own_rule() {
+    fn a_history_without_final_reads_breaks_only_a_stricter_rule() {
         let problems = acknowledged(&[1]).verdict().problems;
         assert_eq!(problems.select(&[Rule::Maelstrom]), [""; 0]);
         assert_eq!(

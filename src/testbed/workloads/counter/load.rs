@@ -136,6 +136,7 @@ impl Load for Sum {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
     use crate::workloads::tests::{encode_body, problems};
 
     /// Runs against nodes that share one sum. `times_applied` says how many times the nth addition is
@@ -166,8 +167,8 @@ mod tests {
     #[test]
     fn a_node_that_returns_a_stale_sum_is_caught() {
         let problems = run(NON_NEGATIVE, |_| 1, |sum| sum.min(20));
-        assert!(problems[0].starts_with("n1's final read returned 20, but the acknowledged"));
-        assert!(problems[1].starts_with("final reads differ: n0 returned "));
+        problems[0].assert_starts_with("n1's final read returned 20, but the acknowledged");
+        problems[1].assert_starts_with("final reads differ: n0 returned ");
     }
 
     #[test]
@@ -200,7 +201,7 @@ mod tests {
         assert!(
             !load
                 .final_operation(0, 0)
-                .expect("a final read")
+                .expect("there should be a final read")
                 .is_idempotent
         );
     }

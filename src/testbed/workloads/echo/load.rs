@@ -93,7 +93,7 @@ mod tests {
     use crate::workloads::tests::executed;
 
     fn reply(load: &mut Echo, body: &str) -> Result<(), String> {
-        let body = Json::parse(body.as_bytes()).expect("JSON");
+        let body = Json::parse(body.as_bytes()).unwrap();
         load.handle_ok(&executed(request("hello".into())), &body)
     }
 
@@ -101,7 +101,7 @@ mod tests {
     fn the_reply_must_echo_the_request() {
         let mut load = Echo::default();
         for body in [r#"{"echo":"hello"}"#, r#"{"echo":["hello"]}"#] {
-            reply(&mut load, body).expect("a reply");
+            reply(&mut load, body).unwrap();
         }
         let problems = load.verdict().problems.select(&[Rule::Maelstrom]);
         assert_eq!(
@@ -113,7 +113,7 @@ mod tests {
     #[test]
     fn a_reply_without_an_echo_field_is_rejected_and_ignored() {
         let mut load = Echo::default();
-        let rejection = reply(&mut load, "{}").expect_err("no answer");
+        let rejection = reply(&mut load, "{}").unwrap_err();
         assert_eq!(rejection, "replied to an echo without an echo field");
         assert_eq!(load.verdict().problems.all(), [""; 0]);
     }

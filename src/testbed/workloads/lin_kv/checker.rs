@@ -178,6 +178,7 @@ impl Registers {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
     use crate::workloads::Rule;
     use crate::workloads::linearizable::tests::MAX_FLAGS;
 
@@ -233,12 +234,12 @@ mod tests {
         history.push((3, Read(4), 96, 99));
         let found = verdict(&history);
         let text = found.linearizability_violations[0].text();
-        assert!(text.contains("c2 at n2 may have written 4"), "{text}");
+        text.assert_contains("c2 at n2 may have written 4");
         assert_eq!(found.problems.all().len(), 1);
     }
 
     #[test]
-    fn a_written_key_must_exist_under_our_own_rule() {
+    fn a_written_key_must_exist_under_a_stricter_rule() {
         let mut registers = Registers::default();
         let mut begin = |action, at| {
             let number = registers.add(7, action);

@@ -255,7 +255,10 @@ fn format_values(values: &[i64]) -> String {
 impl Violation {
     /// Summarises the problem in one sentence.
     pub fn summary(&self) -> String {
-        let last = self.operations.last().expect("the last operation");
+        let last = self
+            .operations
+            .last()
+            .expect("a part has at least one operation");
         let (client, description, node) = (last.id.client, last.text(), &last.node);
         let (key, times, why) = (self.key, last.times(), self.why());
         format!(

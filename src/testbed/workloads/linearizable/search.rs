@@ -291,7 +291,11 @@ impl Search<'_> {
     /// Keeps only the configurations in which the operation can be linearized by now.
     fn handle_end(&mut self, index: usize) -> Result<(), SearchResult> {
         let is_same = |open: &OpenOperation| open.operation == index;
-        let position = self.open.iter().position(is_same).expect("it has begun");
+        let position = self
+            .open
+            .iter()
+            .position(is_same)
+            .expect("an operation begins before it ends");
         let ended = self.open[position];
         let is_write = matches!(ended.action, Action::Write(_));
         let pending_others = self

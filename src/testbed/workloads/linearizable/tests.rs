@@ -10,7 +10,7 @@ fn has_order(remaining: &[Span], value: Value) -> bool {
         .iter()
         .filter_map(|operation| operation.ended)
         .min()
-        .expect("a completed operation");
+        .unwrap();
     (0..remaining.len()).any(|next| {
         let Span { action, begun, .. } = remaining[next];
         let fits = action

@@ -203,10 +203,11 @@ impl Consistency {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
 
     #[test]
     fn combining_models_combines_their_restrictions() {
-        let both = Consistency::parse("strong-read-committed , serializable").expect("names");
+        let both = Consistency::parse("strong-read-committed , serializable").unwrap();
         assert!(both.forbids(Cycle::WriteSkew, Order::Any));
         assert!(both.forbids(Cycle::CircularFlow, Order::RealTime));
         assert!(!both.forbids(Cycle::WriteSkew, Order::RealTime));
@@ -215,12 +216,8 @@ mod tests {
 
     #[test]
     fn the_error_names_the_unknown_model() {
-        let UsageError(text) =
-            Consistency::parse("serializable,linearizable").expect_err("unknown");
-        assert!(
-            text.ends_with("strict-serializable; got 'linearizable'"),
-            "{text}"
-        );
+        let UsageError(text) = Consistency::parse("serializable,linearizable").unwrap_err();
+        text.assert_ends_with("strict-serializable; got 'linearizable'");
     }
 
     #[test]

@@ -67,10 +67,10 @@ mod tests {
             ("5", "is not a list"),
         ] {
             let body = format!(r#"{{"txn":[["r",8,null],{step}]}}"#);
-            let body = Json::parse(body.as_bytes()).expect("JSON");
+            let body = Json::parse(body.as_bytes()).unwrap();
             let decode_read = |kind: &str, _: i64, _: &Json<'_>| (kind == "r").then_some(());
             assert_eq!(
-                decode(&body, decode_read).expect_err("a wrong step"),
+                decode(&body, decode_read).unwrap_err(),
                 format!("replied to a transaction with the step {step}, which {reason}")
             );
         }

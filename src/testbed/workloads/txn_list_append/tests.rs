@@ -23,9 +23,7 @@ fn run(view: impl Fn(&State, &State) -> State) -> Vec<String> {
             _ => lists.clone(),
         };
         before = lists.clone();
-        let steps = steps::decode(request, Lists::decode_step)
-            .expect("steps")
-            .steps;
+        let steps = steps::decode(request, Lists::decode_step).unwrap().steps;
         let done = steps::encode(steps.iter().map(|step| match step {
             ListOp::Read(key, _) => {
                 let list = seen.get(key).cloned().unwrap_or_default();
@@ -40,7 +38,9 @@ fn run(view: impl Fn(&State, &State) -> State) -> Vec<String> {
                 lists.entry(*key).or_default().push(*element);
                 ("append", *key, Json::Int(*element))
             }
-            ListOp::Other(_) | ListOp::OtherAppend(_) => panic!("requests have only integers"),
+            ListOp::Other(_) | ListOp::OtherAppend(_) => {
+                panic!("requests should have only integers")
+            }
         }));
         encode_body("txn_ok", |body| body.value("txn", &done))
     })
@@ -72,13 +72,13 @@ fn a_node_that_loses_a_key_is_caught() {
 /// Replies with `txn` to a read of key 1. Returns the result and the problems under Maelstrom's
 /// rules.
 fn reply(txn: &str) -> (Result<(), String>, Vec<String>) {
-    let models = Consistency::parse("read-uncommitted").expect("a name");
+    let models = Consistency::parse("read-uncommitted").unwrap();
     let mut load = Transactions::<Lists>::new(models, KeyDistribution::default());
     let mut result = Ok(());
     for body in [txn, r#"[["append",1,1]]"#, r#"[["r",1,[1]]]"#] {
         let operation = executed(load.begin(0, vec![(1, None)]));
         let body = format!(r#"{{"txn":{body}}}"#);
-        let body = Json::parse(body.as_bytes()).expect("JSON");
+        let body = Json::parse(body.as_bytes()).unwrap();
         result = result.and(load.handle_ok(&operation, &body));
     }
     (result, load.verdict().problems.select(&[Rule::Maelstrom]))

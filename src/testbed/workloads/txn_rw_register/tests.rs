@@ -33,7 +33,7 @@ fn run(
         ),
         |node, request| {
             let decoded = steps::decode(request, Registers::decode_step);
-            let mut steps = decoded.expect("steps").steps;
+            let mut steps = decoded.unwrap().steps;
             let mut seen = match node {
                 1 => view(count, &state, &partial),
                 _ => state.clone(),
@@ -44,11 +44,11 @@ fn run(
                     RegisterOp::Read(key, value) => *value = seen.get(key).copied(),
                     RegisterOp::Write(key, value) => {
                         partial = state.clone();
-                        let value = value.expect("requests write values");
+                        let value = value.unwrap();
                         seen.insert(*key, value);
                         state.insert(*key, value);
                     }
-                    RegisterOp::Other(_) => panic!("requests have only integers"),
+                    RegisterOp::Other(_) => panic!("requests should have only integers"),
                 }
             }
             encode_body("txn_ok", |body| body.value("txn", &encode_steps(&steps)))
@@ -70,7 +70,7 @@ fn transactions_respect_the_step_limit() {
             txn.next_operation(0, &mut rng).fields[0].1.clone(),
         )]);
         steps::decode(&body, Registers::decode_step)
-            .expect("steps")
+            .unwrap()
             .steps
             .len()
     });
@@ -111,10 +111,10 @@ fn reply(txn: &str) -> (Result<(), String>, Vec<String>) {
     let operation = executed(load.begin(0, vec![(1, None)]));
     assert!(
         !operation.is_idempotent,
-        "the outcome is unknown without an answer"
+        "a transaction should not be idempotent"
     );
     let body = format!(r#"{{"txn":{txn}}}"#);
-    let body = Json::parse(body.as_bytes()).expect("JSON");
+    let body = Json::parse(body.as_bytes()).unwrap();
     let result = load.handle_ok(&operation, &body);
     let mut problems = load.verdict().problems;
     problems.ignore_inconclusive();

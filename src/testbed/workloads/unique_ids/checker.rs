@@ -133,17 +133,17 @@ mod tests {
     fn problems(replies: &[(&str, &str)]) -> Vec<String> {
         let mut ids = Ids::default();
         for (node, id) in replies {
-            let id = Json::parse(id.as_bytes()).expect("JSON");
+            let id = Json::parse(id.as_bytes()).unwrap();
             ids.handle_id(OperationId::default(), node, &id);
         }
         ids.verdict().problems.select(&[Rule::Maelstrom])
     }
 
     fn is_valid(ids: &str) -> bool {
-        let ids = Json::parse(ids.as_bytes()).expect("JSON");
+        let ids = Json::parse(ids.as_bytes()).unwrap();
         let ids: Vec<String> = ids
             .as_array()
-            .expect("a list")
+            .unwrap()
             .iter()
             .map(Json::to_string)
             .collect();

@@ -4,6 +4,7 @@ use std::fs;
 
 use crate::explain::causes::tests::{conclusion, files};
 use crate::explain::causes::{causes, explain};
+use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 
 /// Checks the conclusion for value 6.
@@ -85,7 +86,7 @@ fn a_matching_counter_is_not_mistaken_for_a_retransmission() {
         830 n0 n1 {"type":"beat","data":8}"#,
     ] {
         let conclusion = conclusion(&run_with_retransmission(body));
-        assert!(conclusion.contains("never retransmitted"), "{conclusion}");
+        conclusion.assert_contains("never retransmitted");
     }
 }
 
@@ -252,18 +253,14 @@ fn quotes_the_error_logged_by_a_silent_node() {
         "#;
         let log = "Exception in thread gossip:\nRuntimeError: Set changed size\nbye\n";
         let logs = dir.join("node-logs");
-        fs::create_dir_all(&logs).expect("a directory");
-        fs::write(logs.join("n0.log"), log).expect("a log");
-        fs::write(logs.join("n0.times"), "0 101000\n28 101000\n59 800000\n").expect("its times");
+        fs::create_dir_all(&logs).unwrap();
+        fs::write(logs.join("n0.log"), log).unwrap();
+        fs::write(logs.join("n0.times"), "0 101000\n28 101000\n59 800000\n").unwrap();
         let mut files = files(text);
         files.directory = dir.into();
-        let explanation = explain(&files.parse(), Some("6")).expect("a trace");
+        let explanation = explain(&files.parse(), Some("6")).unwrap();
         let error = "At 0.101 s, n0 logged: RuntimeError: Set changed size";
-        assert!(
-            explanation.conclusion.ends_with(error),
-            "{}",
-            explanation.conclusion
-        );
+        explanation.conclusion.assert_ends_with(error);
     });
 }
 
@@ -277,14 +274,14 @@ fn stderr_lines_are_either_shown_or_counted() {
             900 c1 n1 read [[5,5]]
         "#;
         let logs = dir.join("node-logs");
-        fs::create_dir_all(&logs).expect("a directory");
+        fs::create_dir_all(&logs).unwrap();
         let mut files = files(text);
         files.directory = dir.into();
         let describe = |log: &str, times: &str| {
-            fs::write(logs.join("n1.log"), log).expect("a log");
-            fs::write(logs.join("n1.times"), times).expect("its times");
+            fs::write(logs.join("n1.log"), log).unwrap();
+            fs::write(logs.join("n1.times"), times).unwrap();
             let run = files.parse();
-            let explanation = explain(&run, Some("5")).expect("a trace");
+            let explanation = explain(&run, Some("5")).unwrap();
             run.describe_hidden_lines(&[explanation])
         };
         assert_eq!(describe("got 5\n", "0 101000\n"), None);
@@ -363,7 +360,7 @@ fn a_trace_shows_how_a_restarted_node_got_the_value_back() {
         900 c1 n1 read [[5,6]]
         "#,
     );
-    let trace = explain(&files.parse(), Some("6")).expect("a trace");
+    let trace = explain(&files.parse(), Some("6")).unwrap();
     let rows: Vec<&str> = trace.sentences[1..].iter().map(|row| &*row.words).collect();
     let expected = [
         "n1 receives it from n0",

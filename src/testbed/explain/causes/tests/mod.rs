@@ -16,6 +16,7 @@ pub mod sample;
 use super::*;
 use crate::recording::reader::Files;
 use crate::recording::stream::Stream;
+use crate::test_text::Text;
 use hubcast::collections::Sort;
 
 /// The network latency, in milliseconds.
@@ -27,8 +28,8 @@ pub fn files(text: &str) -> Files {
     let mut messages = vec![(0, send(0, 0, "c0", "n0", init))];
     let mut history = String::new();
     for (id, line) in (1..).zip(text.lines().map(str::trim).filter(|line| !line.is_empty())) {
-        let (at, rest) = line.split_once(' ').expect("a time");
-        let at: u64 = at.parse().expect("a time in ms");
+        let (at, rest) = line.split_once(' ').unwrap();
+        let at: u64 = at.parse().unwrap();
         let words: Vec<&str> = rest.splitn(4, ' ').collect();
         match words[..] {
             [client, node, kind, value] if client.starts_with('c') => {
@@ -56,7 +57,7 @@ pub fn files(text: &str) -> Files {
                 }
             }
             [src, dest, ..] if dest.starts_with('n') => {
-                let body = &rest[rest.find('{').expect("a body")..];
+                let body = &rest[rest.find('{').unwrap()..];
                 messages.push((at, send(at, 2 * id, src, dest, body)));
                 let end = at + LATENCY;
                 let (event, why) = match words[2] {
@@ -70,7 +71,7 @@ pub fn files(text: &str) -> Files {
                 ));
             }
             [node, client, ..] if client.starts_with('c') => {
-                let body = &rest[rest.find('{').expect("a body")..];
+                let body = &rest[rest.find('{').unwrap()..];
                 messages.push((at, send(at, 2 * id, node, client, body)));
             }
             [event, ref nodes @ ..] => {
@@ -80,7 +81,7 @@ pub fn files(text: &str) -> Files {
                     format!("{{\"t\":{t},\"event\":\"{event}\",\"nodes\":[{nodes}]}}"),
                 ));
             }
-            [] => unreachable!("a line has words"),
+            [] => unreachable!("every line has words"),
         }
     }
     messages.order_by_key(|(at, _)| *at);
@@ -95,7 +96,7 @@ fn send(at: u64, id: u64, src: &str, dest: &str, body: &str) -> String {
 }
 
 fn explanation(text: &str, item: &str) -> Explanation {
-    explain(&files(text).parse(), Some(item)).expect("a trace")
+    explain(&files(text).parse(), Some(item)).unwrap()
 }
 
 /// The conclusion for value 6.
@@ -125,7 +126,7 @@ const SENT_ONCE: &str = r#"
 fn traces_a_lost_value_to_the_dropped_message() {
     let files = files(SENT_ONCE);
     let run = files.parse();
-    let text = explain(&run, Some("6")).expect("a trace").text(&run);
+    let text = explain(&run, Some("6")).unwrap().text(&run);
     let expected = "   clock   n0   n1   n2    value 6
   0.300 s  @    |    |     c0 sends it to n0; acknowledged immediately
   0.320 s  |--->*    |     n1 receives it from n0
@@ -238,7 +239,7 @@ fn values_are_found_in_many_encodings_but_ids_are_ignored() {
 #[test]
 fn a_huge_range_is_not_mistaken_for_values() {
     let text = run_with(r#"{"type":"gossip","value":VALUE,"ranges":[[-9000000000000000000,ID]]}"#);
-    assert!(conclusion_of(&text, "42").contains("n0 -> n1"));
+    conclusion_of(&text, "42").assert_contains("n0 -> n1");
 }
 
 #[test]
@@ -264,7 +265,7 @@ fn a_small_counter_is_not_mistaken_for_values() {
 fn reads_as_much_of_a_damaged_recording_as_possible() {
     let intact = files(SENT_ONCE);
     let cut = |start: &[u8], stream: &Stream| {
-        let lines = stream.lines(0).flat_map(|line| line.expect("a line").text);
+        let lines = stream.lines(0).flat_map(|line| line.unwrap().text);
         let mut text: Vec<u8> = start.iter().copied().chain(lines).collect();
         text.truncate(text.len() - 5);
         text
@@ -281,18 +282,15 @@ fn reads_as_much_of_a_damaged_recording_as_possible() {
     );
     let run = broken.parse();
     assert_eq!(run.operations.len(), 5);
-    let explanation = explain(&run, Some("5")).expect("a trace");
-    assert!(
-        explanation.conclusion.contains("n0 -> n1 -> n2"),
-        "{explanation:?}"
-    );
+    let explanation = explain(&run, Some("5")).unwrap();
+    explanation.conclusion.assert_contains("n0 -> n1 -> n2");
 }
 
 #[test]
 fn rejects_an_unknown_item_and_lists_the_known_ones() {
-    let error = explain(&files(SENT_ONCE).parse(), Some("9")).expect_err("no such value");
+    let error = explain(&files(SENT_ONCE).parse(), Some("9")).unwrap_err();
     assert_eq!(error, "no client sent the value 9; they sent 5 to 6");
-    let error = explain(&files("").parse(), None).expect_err("an empty run");
+    let error = explain(&files("").parse(), None).unwrap_err();
     assert_eq!(error, "the recording has no request that changes something");
 }
 
@@ -308,9 +306,9 @@ fn a_slow_node_is_not_told_to_flush() {
         silences[0].explanation.conclusion.clone()
     };
     let buffered = failure("");
-    assert!(buffered.contains("flush each line"), "{buffered}");
+    buffered.assert_contains("flush each line");
     let busy = failure(r#"8000 n0 n1 {"type":"values","values":[1]}"#);
-    assert!(busy.contains("kept sending other messages"), "{busy}");
+    busy.assert_contains("kept sending other messages");
 }
 
 #[test]
@@ -336,8 +334,8 @@ fn an_ignored_node_is_not_blamed_for_its_silence() {
     let expected = "Like Maelstrom, the testbed ignored n0's output from 0.100 s, because n0 wrote \
                     a malformed line; the line was: oops.";
     assert!(cause.why.starts_with(expected), "{cause}");
-    let value = explain(&run, Some("6")).expect("a trace").conclusion;
-    assert!(value.contains("the testbed stopped reading"), "{value}");
+    let value = explain(&run, Some("6")).unwrap().conclusion;
+    value.assert_contains("the testbed stopped reading");
 }
 
 #[test]

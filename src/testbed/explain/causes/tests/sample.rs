@@ -44,7 +44,7 @@ impl Sample {
     /// Adds a message that a partition drops.
     pub fn drop(&mut self, at: u64, src: &str, dest: &str, body: &str) {
         self.send([at, at], src, dest, body);
-        let (_, arrival) = self.messages.last_mut().expect("an arrival");
+        let (_, arrival) = self.messages.last_mut().unwrap();
         *arrival = arrival.replace("\"recv\"", "\"drop\",\"why\":\"partition\"");
     }
 
@@ -88,7 +88,7 @@ impl Sample {
         let kind = request
             .split(',')
             .find(|field| field.starts_with(r#""op":"#))
-            .expect("an operation")
+            .unwrap()
             .replace(r#""op""#, r#""type""#);
         self.send([begun, begun], &name, node, &kind);
         self.send([ended, ended], node, &name, r#""type":"answer""#);
@@ -118,6 +118,6 @@ impl Sample {
 
     /// Explains an item, or the most instructive one.
     pub fn explain(self, item: Option<&str>) -> Explanation {
-        self.read(|run| explain(run, item).expect("a trace"))
+        self.read(|run| explain(run, item).unwrap())
     }
 }

@@ -12,6 +12,9 @@ const MAX_VALUE: usize = 56;
 /// The maximum combined length of a message's fields, in characters.
 const MAX_FIELDS: usize = 160;
 
+/// In hubcast's `waited` field, this marks items that are already late.
+const WAITED_IF_LATE: i64 = 1 << 32;
+
 /// The numbers in a string, ignoring node names such as `n1`.
 fn numbers(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_ascii_alphanumeric())
@@ -50,7 +53,10 @@ pub fn mentions(value: &Json<'_>, words: &[String]) -> bool {
 pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
     let mut fields = String::new();
     for (name, value) in content(body) {
-        let field = format!(" {}={}", clip(name), shorten_json(value, focus));
+        let field = match (&**name, value.as_int()) {
+            ("waited", Some(WAITED_IF_LATE)) => " waited=late".into(),
+            _ => format!(" {}={}", clip(name), shorten_json(value, focus)),
+        };
         if !fields.is_empty() && fields.len() + field.len() > MAX_FIELDS {
             return fields + " ...";
         }

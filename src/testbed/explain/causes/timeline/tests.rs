@@ -1,5 +1,7 @@
 use super::*;
 use crate::explain::causes::tests::sample::Sample;
+use crate::test_text::Text;
+use hubcast::json::Json;
 
 const READ: &str = r#""op":"read","key":7"#;
 
@@ -28,9 +30,9 @@ fn shows_at_most_twelve_messages_and_counts_the_rest() {
     let text = timeline.text(200);
     assert!(timeline.rows.len() <= MAX_MESSAGES, "{text}");
     let hidden = 30 - text.matches("n0 -> seq-kv  cas").count();
-    assert!(text.contains(&format!("(not shown: {hidden} cas messages)")));
-    assert!(text.contains(&format!("Not shown: {} other messages", 2 * hidden)));
-    assert!(text.contains("seq-kv rejected 30 of 30 cas calls (error 22)."));
+    text.assert_contains(&format!("(not shown: {hidden} cas messages)"));
+    text.assert_contains(&format!("Not shown: {} other messages", 2 * hidden));
+    text.assert_contains("seq-kv rejected 30 of 30 cas calls (error 22).");
 }
 
 #[test]
@@ -41,9 +43,9 @@ fn marks_a_dropped_message_only_if_it_is_part_of_the_witness() {
     sample.drop(200, "n0", "n1", r#""type":"copy","value":42"#);
     sample.add_op([300, 301], (2, "n1"), READ, "");
     let text = timeline(sample).text(80);
-    assert!(text.contains("0.200 s  n0 -> n1  copy value=42  (DROPPED: partition)"));
+    text.assert_contains("0.200 s  n0 -> n1  copy value=42  (DROPPED: partition)");
     assert_eq!(text.matches("DROPPED").count(), 1, "{text}");
-    assert!(text.contains("n1 sent no message to a node or service between"));
+    text.assert_contains("n1 sent no message to a node or service between");
 }
 
 #[test]
@@ -57,7 +59,7 @@ fn long_and_unprintable_messages_fit_the_terminal() {
     );
     sample.send([20, 21], "n0", "n1", &body);
     let text = timeline(sample).text(60);
-    assert!(text.contains("[0,1,...,42,...,4998,4999]"), "{text}");
+    text.assert_contains("[0,1,...,42,...,4998,4999]");
     assert!(!text.contains('\u{1b}'));
     assert!(
         text.lines().all(|line| line.chars().count() <= 60),
@@ -72,7 +74,7 @@ fn shows_a_dropped_reply_that_has_no_in_reply_to() {
     sample.send([11, 20], "n1", "n0", r#""type":"ask""#);
     sample.drop(21, "n0", "n1", r#""type":"tell""#);
     let text = timeline(sample).text(80);
-    assert!(text.contains("n0 -> n1  tell  (DROPPED"), "{text}");
+    text.assert_contains("n0 -> n1  tell  (DROPPED");
 }
 
 /// The timeline of two overlapping adds at n0 that each read and then write key 7.
@@ -94,10 +96,14 @@ fn timeline_of_writes(second_reads: &str) -> String {
 fn flags_a_blind_overwrite_of_a_concurrent_write() {
     let text = timeline_of_writes("1");
     let mark = "value=3  (replaces 2, written for a concurrent request)";
-    assert!(text.contains(mark), "{text}");
+    text.assert_contains(mark);
     let text = timeline_of_writes("2");
-    assert!(
-        text.contains("value=3") && !text.contains("replaces"),
-        "{text}"
-    );
+    text.assert_contains("value=3");
+    text.assert_lacks("replaces");
+}
+
+#[test]
+fn the_marker_for_late_items_is_a_word() {
+    let body = Json::parse(br#"{"waited":4294967296,"held":4294967296}"#).unwrap();
+    body::describe(&body, &Focus::default()).assert_starts_with(" waited=late held=4294967296");
 }

@@ -70,7 +70,8 @@ impl<'a> Transactions<'a> {
             .zip(&self.violations)
             .find_map(|(model, found)| {
                 let found = found.get_or_init(|| {
-                    let consistency = Consistency::parse(model).expect("a known model");
+                    let consistency =
+                        Consistency::parse(model).expect("MODELS lists only valid names");
                     replay(self.run, consistency).problems
                 });
                 let own = found.contradictions().iter().filter(|found| {

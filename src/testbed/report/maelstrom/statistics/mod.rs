@@ -183,11 +183,11 @@ mod tests {
         let (mut processes, mut statistics) =
             (Processes::new(3), Statistics::new(workload, verdict));
         let read = Stream::from_text(history).for_each(|entry| {
-            let (event, details) = processes.event(&entry).expect("an operation");
+            let (event, details) = processes.event(&entry).unwrap();
             statistics.handle_event(entry.index as usize, &event, details);
             Ok(())
         });
-        read.expect("a readable file");
+        read.unwrap();
         Edn::map(statistics.results(verdict)).line()
     }
 

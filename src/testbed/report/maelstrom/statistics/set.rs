@@ -136,6 +136,7 @@ fn quantiles(values: &[(i64, Element)]) -> Option<Edn> {
 #[cfg(test)]
 mod tests {
     use crate::report::maelstrom::statistics::tests::results_with;
+    use crate::test_text::Text;
     use crate::workloads::broadcast::checker::Set;
     use crate::workloads::{Mark, OperationId};
     use hubcast::workload::Name;
@@ -190,7 +191,7 @@ mod tests {
 
         // Only the quoted ops need the history, so truncating it leaves the figures unchanged.
         let truncated = results_with(Name::Broadcast, &checker.verdict(), "");
-        let figures = &expected[expected.find(":duplicated-count").expect("a key")..];
-        assert!(truncated.ends_with(&format!(":known nil, :last-absent nil}}), {figures}")));
+        let figures = &expected[expected.find(":duplicated-count").unwrap()..];
+        truncated.assert_ends_with(&format!(":known nil, :last-absent nil}}), {figures}"));
     }
 }

@@ -62,7 +62,7 @@ const explainFields = (i, from, to) => {
     ts: `The time on ${from}\u2019s clock, in microseconds. ${to} returns it as echo, and ${from} measures the round trip with it.`,
     echo: `The last ts from ${to}.`,
     held: 'How many milliseconds ago that ts arrived. This time is not part of the round trip.',
-    waited: `How long the oldest ${ITEM} has waited since it was created, in milliseconds.`,
+    waited: `How long the oldest ${ITEM} has waited since it was created, in milliseconds. 4294967296 means late: it was retransmitted, or held up by a failover.`,
     need: `A version number. While it is odd, ${from} needs this backup link.`,
     group: `${from} is outside the root\u2019s group. This is the position of the first node in its own.`,
     joined: `The other groups that ${from} reaches over a bridge.`,

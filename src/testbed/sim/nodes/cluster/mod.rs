@@ -187,6 +187,12 @@ impl<E> Cluster<E> {
         self.disks.get(node).map_or(0, Disk::journal_length)
     }
 
+    /// The lines that a node has sent and the owner has not received yet.
+    pub fn outgoing(&self, node: usize) -> impl Iterator<Item = &[u8]> {
+        let own = self.sent.iter().filter(move |(src, _)| *src == node);
+        own.map(|(_, line)| &line[..])
+    }
+
     /// A node's peak output size, in bytes.
     pub fn largest_output(&self, node: usize) -> usize {
         self.largest_outputs[node]
@@ -495,7 +501,9 @@ impl<E> Cluster<E> {
     }
 
     fn set_journal_aside(&mut self, node: usize) {
-        let journal = self.journals[node].as_mut().expect("an open journal");
+        let journal = self.journals[node]
+            .as_mut()
+            .expect("only a running node has a stale journal");
         let result = self.nodes[node].set_journal_aside(self.now, journal);
         if self.survives(node, result.map(|()| None)) {
             self.end_turn(node);

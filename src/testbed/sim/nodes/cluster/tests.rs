@@ -1,4 +1,5 @@
 use super::*;
+use crate::test_text::Text;
 use hubcast::json::Json;
 use hubcast::message::Message;
 use hubcast::workload::broadcast::Broadcast;
@@ -26,8 +27,8 @@ fn deliver_all(cluster: &mut Cluster<(usize, Vec<u8>)>) -> (usize, Instant, Stri
             Next::Event((node, line)) => cluster.deliver(node, &line),
             Next::Timer(_) => {}
             Next::Sent(_, line) => {
-                let json = Json::parse(&line).expect("JSON");
-                match index(Message::read(&json).expect("a message").dest) {
+                let json = Json::parse(&line).unwrap();
+                match index(Message::read(&json).unwrap().dest) {
                     Some(dest) => {
                         (sent, last) = (sent + 1, cluster.now());
                         cluster.schedule(last + Duration::from_millis(100), (dest, line));
@@ -69,8 +70,7 @@ fn one_value_takes_24_deltas_24_acks_and_4_monitoring_messages() {
     assert_eq!(
         last - start,
         Duration::from_millis(400 - 6 + 1400 + 100 + 1400),
-        "the value arrived 6 ms before the latency target; its acks, and those that ended the \
-         watch after them, waited for 1.4 s"
+        "the cluster should fall idle after two delayed acks"
     );
     let mut links = cluster.nodes().iter().flat_map(|node| node.links());
     assert!(links.all(|(_, link)| link.is_quiet));
@@ -87,7 +87,7 @@ fn cluster_with_a_stall() -> (Cluster<()>, Instant) {
     }
     cluster.deliver(0, &broadcast(0, 7));
     cluster.deliver(0, &broadcast(0, 8));
-    let end = cluster.due().expect("the stall's end");
+    let end = cluster.due().unwrap();
     assert!(end > cluster.now());
     (cluster, end)
 }
@@ -98,9 +98,9 @@ fn input_is_queued_until_a_stall_ends() {
     cluster.advance_clock(end);
     cluster.deliver(0, &broadcast(0, 9));
     let Some(Next::Sent(0, line)) = cluster.next() else {
-        panic!("one turn for all lines, in their order");
+        panic!("expected n0 to send a message");
     };
-    assert!(String::from_utf8_lossy(&line).contains("[7,8,9]"));
+    String::from_utf8_lossy(&line).assert_contains("[7,8,9]");
 }
 
 #[test]
@@ -119,12 +119,16 @@ fn a_paused_or_killed_node_does_not_run_when_its_stall_ends() {
     cluster.pause(0);
     assert_eq!(cluster.timer_of[0], None);
     cluster.resume(0);
-    assert_eq!(cluster.timer_of[0], Some(end), "still stalled");
+    assert_eq!(
+        cluster.timer_of[0],
+        Some(end),
+        "the timer should wait for the end of the stall"
+    );
     cluster.kill(0, 0);
     cluster.advance_clock(end);
     assert_eq!(cluster.timer_of[0], None);
     cluster.start(0);
-    assert!(!cluster.is_held(0), "never starts in a stall");
+    assert!(!cluster.is_held(0), "a node should not start in a stall");
     cluster.init_one(0);
     assert!(cluster.waiting.is_empty() && cluster.node::<Broadcast>(0).items() == 0);
 }
@@ -137,13 +141,13 @@ fn a_pause_defers_input_and_timers() {
     cluster.deliver(0, &broadcast(0, 1));
     cluster.pause(0);
     cluster.deliver(0, &broadcast(0, 2));
-    assert_eq!(cluster.due(), None, "the batch is not sent");
+    assert_eq!(cluster.due(), None, "no batch should be pending");
     cluster.advance_clock(cluster.now() + Duration::from_millis(500));
     cluster.resume(0);
     let Some(Next::Sent(0, line)) = cluster.next() else {
-        panic!("one turn for all lines");
+        panic!("expected n0 to send a message");
     };
-    assert!(String::from_utf8_lossy(&line).contains("[1,2]"));
+    String::from_utf8_lossy(&line).assert_contains("[1,2]");
     assert!(
         matches!(cluster.next(), Some(Next::Timer(0))),
         "{cluster:?}"
@@ -193,7 +197,7 @@ fn a_wiped_voter_recovers_the_log_when_all_nodes_restart() {
     let mut cluster = Cluster::new(3, &config);
     cluster.init();
     let written = ask(&mut cluster, 1, r#""type":"write","key":1,"value":5"#);
-    assert!(written.contains("write_ok"), "{written}");
+    written.assert_contains("write_ok");
     // Only the first restart leaves a copy on disk. After the second, only node 0 has it.
     for (restarted, lost) in [(0..3, 0..1), (1..3, 1..3)] {
         restarted.clone().for_each(|node| cluster.kill(node, 0));
@@ -205,5 +209,5 @@ fn a_wiped_voter_recovers_the_log_when_all_nodes_restart() {
         run_until_quiet(&mut cluster);
     }
     let read = ask(&mut cluster, 0, r#""type":"read","key":1"#);
-    assert!(read.contains(r#""value":5"#), "{read}");
+    read.assert_contains(r#""value":5"#);
 }

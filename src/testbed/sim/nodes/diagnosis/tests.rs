@@ -1,4 +1,5 @@
 use super::*;
+use crate::test_text::Text;
 
 fn diagnose(stderr: &str) -> Diagnosis {
     let mut diagnosis = Diagnosis::default();
@@ -92,10 +93,7 @@ fn a_fatal_error_is_quoted_however_many_stacks_follow() {
     let others = stack(8, "sleep", &["main.retry@58"]).repeat(2000);
     let stderr = format!("fatal error: concurrent map writes\n{first}{others}");
     let text = diagnose(&stderr).describe_last_lines(true);
-    assert!(
-        text.starts_with("; fatal error: concurrent map writes (at node.go:31)\n"),
-        "{text}"
-    );
+    text.assert_starts_with("; fatal error: concurrent map writes (at node.go:31)\n");
 }
 
 #[test]
@@ -126,7 +124,7 @@ fn the_most_frequent_error_is_found_among_other_lines() {
     let (count, line) = diagnosis.repeated_error().unwrap();
     assert!(
         line == "no key 0" && (290..=300).contains(&count),
-        "{count} times: {line}"
+        "expected \"no key 0\" about 300 times, got {line:?} {count} times"
     );
     assert_eq!(diagnose(&"send failed\n".repeat(4)).repeated_error(), None);
 }

@@ -7,15 +7,14 @@ use crate::tests::in_scratch_dir;
 #[test]
 fn a_log_keeps_raw_text_and_timestamps_across_restarts() {
     in_scratch_dir(|dir| {
-        fs::create_dir_all(dir.join("node-logs")).expect("a directory");
+        fs::create_dir_all(dir.join("node-logs")).unwrap();
         let at = Instant::from_micros;
         let write = |pieces: &[(u64, &str, bool)]| {
-            let mut log = NodeLog::open(dir, "n0").expect("a log");
+            let mut log = NodeLog::open(dir, "n0").unwrap();
             for (time, piece, is_new) in pieces {
-                log.write(at(*time), piece.as_bytes(), *is_new)
-                    .expect("a disk");
+                log.write(at(*time), piece.as_bytes(), *is_new).unwrap();
             }
-            log.flush().expect("a disk");
+            log.flush().unwrap();
         };
         write(&[
             (5, "{\"a\":1}\ntw", true),
@@ -23,7 +22,7 @@ fn a_log_keeps_raw_text_and_timestamps_across_restarts() {
             (7, "killed in a", true),
         ]);
         write(&[(9, "again\n", true)]);
-        let text = fs::read_to_string(log_path(dir, "n0")).expect("text");
+        let text = fs::read_to_string(log_path(dir, "n0")).unwrap();
         assert_eq!(text, "{\"a\":1}\ntwo\nkilled in aagain\n");
         let expected = [
             (5, "{\"a\":1}"),
@@ -39,19 +38,19 @@ fn a_log_keeps_raw_text_and_timestamps_across_restarts() {
 
 /// Writes the pieces a microsecond apart, with occasional node restarts.
 fn write_pieces(dir: &Path, limit: u64, pieces: &[String]) {
-    fs::create_dir_all(dir.join("node-logs")).expect("a directory");
+    fs::create_dir_all(dir.join("node-logs")).unwrap();
     let mut times = (0..).map(Instant::from_micros);
     let mut is_new = true;
     for pieces in pieces.chunks(700) {
         let mut log = NodeLog {
             limit,
-            ..NodeLog::open(dir, "n0").expect("a log")
+            ..NodeLog::open(dir, "n0").unwrap()
         };
         for (piece, at) in pieces.iter().zip(&mut times) {
-            log.write(at, piece.as_bytes(), is_new).expect("a disk");
+            log.write(at, piece.as_bytes(), is_new).unwrap();
             is_new = piece.ends_with('\n');
         }
-        log.flush().expect("a disk");
+        log.flush().unwrap();
     }
 }
 
@@ -65,7 +64,7 @@ fn truncation_keeps_both_ends_and_counts_the_rest() {
         let pieces = numbered_lines(5000);
         write_pieces(dir, 4000, &pieces);
         let path = log_path(dir, "n0");
-        let size = |path: &Path| fs::metadata(path).expect("a file").len();
+        let size = |path: &Path| fs::metadata(path).unwrap().len();
         assert!(size(&path) + size(&path.with_extension("times")) <= 4000);
         let (gaps, lines): (Vec<_>, Vec<_>) = read_log(dir, "n0")
             .into_iter()
@@ -97,7 +96,7 @@ fn an_unterminated_line_is_truncated_too() {
         let mut pieces = vec!["x".repeat(50_000); 100];
         pieces.push("\npanic: the end\n".into());
         write_pieces(dir, 1 << 20, &pieces);
-        let text = fs::read_to_string(log_path(dir, "n0")).expect("text");
+        let text = fs::read_to_string(log_path(dir, "n0")).unwrap();
         assert!(text.len() <= 1 << 20 && text.ends_with("x\npanic: the end\n"));
     });
 }

@@ -99,32 +99,33 @@ mod tests {
 
     use super::*;
     use crate::sim::nodes::log_path;
+    use crate::test_text::Text;
     use crate::tests::in_scratch_dir;
 
     #[test]
     fn the_tail_of_a_huge_log_is_kept_on_disk_and_in_memory() {
         in_scratch_dir(|dir| {
-            fs::create_dir_all(dir.join("node-logs")).expect("a directory");
+            fs::create_dir_all(dir.join("node-logs")).unwrap();
             let mut log = StderrSink {
-                file: NodeLog::open(dir, "n0").expect("a log"),
+                file: NodeLog::open(dir, "n0").unwrap(),
                 run_start: std::time::Instant::now(),
                 display_name: None,
             };
             let flood = format!("{}\n", "word".repeat(250)).repeat(1 << 15) + "panic: the end\n";
             let last = Mutex::default();
             log.copy_from(flood.as_bytes(), &last);
-            let text = fs::read(log_path(dir, "n0")).expect("a log");
+            let text = fs::read(log_path(dir, "n0")).unwrap();
             assert!(text.len() <= 16 << 20);
             assert!(text.ends_with(&flood.as_bytes()[flood.len() - READ_SIZE..]));
             let quoted = locked(&last).describe_last_lines(true);
-            assert!(quoted.starts_with("; panic: the end\n"), "{quoted}");
+            quoted.assert_starts_with("; panic: the end\n");
         });
     }
 
     #[test]
     fn forwarded_lines_are_whole_and_prefixed_with_the_node() {
         let mut lines = Lines::new("n0");
-        let mut add = |chunk: &str| String::from_utf8(lines.add(chunk.as_bytes())).expect("text");
+        let mut add = |chunk: &str| String::from_utf8(lines.add(chunk.as_bytes())).unwrap();
         assert_eq!(add("one"), "");
         assert_eq!(add("\n\x1b[32mtwo\x1b[0m\nthr"), "n0: one\nn0: two\n");
         let long = "x".repeat(MAX_LINE);

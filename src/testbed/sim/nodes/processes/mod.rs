@@ -489,7 +489,7 @@ mod tests {
             "--data-dir=journals",
             "--config=./src",
         ];
-        let here = std::env::current_dir().expect("a directory");
+        let here = std::env::current_dir().unwrap();
         let path = |name: &str| here.join(name).display().to_string();
         let expected = [
             path("src"),

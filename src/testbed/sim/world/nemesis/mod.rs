@@ -309,7 +309,7 @@ mod tests {
                 assert_eq!(
                     separates_nodes(nodes, &cut),
                     expected,
-                    "{kind:?}, {nodes} nodes"
+                    "wrong result for {kind:?} with {nodes} nodes"
                 );
             }
         }
@@ -371,7 +371,7 @@ mod tests {
         assert_eq!(
             count_senders(Kind::Hub, 25)[..2],
             [1, 24],
-            "the hub is node 0"
+            "node 0 should be the one that is cut off"
         );
     }
 
@@ -410,7 +410,7 @@ mod tests {
                     FaultStep::End(_) => None,
                 })
                 .collect();
-            assert_eq!(kinds.len(), 60, "starts and ends alternate");
+            assert_eq!(kinds.len(), 60, "expected 30 starts and 30 ends");
             for round in kinds.chunks(Kind::RANDOM_KINDS) {
                 let names: OrdSet<_> = round.iter().collect();
                 assert_eq!(names.len(), Kind::RANDOM_KINDS, "seed {seed}: {round:?}");
@@ -444,7 +444,10 @@ mod tests {
         for _ in 0..600 {
             match nemesis.next_step(25) {
                 FaultStep::Begin(fault) => {
-                    assert!(!active.contains(&fault.fault_type()), "one of a kind");
+                    assert!(
+                        !active.contains(&fault.fault_type()),
+                        "two faults of one type should not overlap"
+                    );
                     active.push(fault.fault_type());
                     begun.push(fault.fault_type());
                 }

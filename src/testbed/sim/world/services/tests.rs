@@ -1,4 +1,5 @@
 use super::*;
+use crate::test_text::Text;
 
 /// Sends `body` to a service and returns the reply as JSON.
 fn ask(services: &mut Services, service: &str, client: &str, body: &str) -> String {
@@ -37,7 +38,7 @@ fn read_ok(value: i64) -> String {
 
 /// The value in a read's reply, or 0 if the key does not exist.
 fn value(reply: &str) -> i64 {
-    let json = Json::parse(reply.as_bytes()).expect("a reply");
+    let json = Json::parse(reply.as_bytes()).unwrap();
     json.get("value").and_then(Json::as_int).unwrap_or(0)
 }
 
@@ -152,7 +153,7 @@ fn lin_kv_always_returns_the_last_write() {
             _ => assert_eq!(value(&ask(&mut services, "lin-kv", &client, READ)), last),
         }
     }
-    assert!(last > 1000, "the last of many writes");
+    assert!(last > 1000, "expected a write after step 1000");
 }
 
 #[test]
@@ -167,8 +168,11 @@ fn seq_kv_reads_are_stale_but_monotonic() {
                 continue;
             }
             let now = value(&ask(&mut services, "seq-kv", &format!("n{client}"), READ));
-            assert!(now >= *shown, "{client} goes back from {shown} to {now}");
-            assert!(now > step - STATES as i64, "{now} is too old at {step}");
+            assert!(now >= *shown, "n{client} read {now} after {shown}");
+            assert!(
+                now > step - STATES as i64,
+                "state {now} is too old to be read at step {step}"
+            );
             *shown = now;
             stale += u32::from(now < step);
             fresh += u32::from(now == step);
@@ -176,7 +180,7 @@ fn seq_kv_reads_are_stale_but_monotonic() {
     }
     assert!(
         stale > 200 && fresh > 50,
-        "{stale} old states, {fresh} fresh ones"
+        "expected both stale and fresh reads, got {stale} and {fresh}"
     );
 }
 
@@ -191,7 +195,10 @@ fn decreases(services: &mut Services) -> [u32; 2] {
                 continue;
             }
             let now = value(&ask(services, "seq-kv", &format!("n{client}"), READ));
-            assert!(now > step - STATES as i64, "{now} is too old at {step}");
+            assert!(
+                now > step - STATES as i64,
+                "state {now} is too old to be read at step {step}"
+            );
             decreases[client] += u32::from(now < shown[client]);
             shown[client] = now;
         }
@@ -215,7 +222,10 @@ fn infrequent_readers_can_go_backwards_as_in_maelstrom() {
         let mut read = || value(&ask(&mut services, "seq-kv", "n0", READ));
         regressions += u32::from(read() > read());
     }
-    assert!((50..100).contains(&regressions), "{regressions} of 200");
+    assert!(
+        (50..100).contains(&regressions),
+        "expected 50 to 99 of 200 reads to go back, got {regressions}"
+    );
 }
 
 #[test]
@@ -242,7 +252,7 @@ fn a_stale_read_is_remembered_until_the_client_catches_up() {
     }
     assert!(
         stale > 20 && fresh > 20,
-        "{stale} old answers, {fresh} new ones"
+        "expected both stale and fresh reads, got {stale} and {fresh}"
     );
 }
 
@@ -257,7 +267,7 @@ fn a_seq_kv_client_catches_up_by_writing() {
         // The same holds for a client whose cas would succeed only on an old state.
         let cas = format!(r#"{{"type":"cas","key":"x","from":{},"to":-1}}"#, step - 1);
         let reply = ask(&mut services, "seq-kv", "n2", &cas);
-        assert!(!reply.contains("cas_ok"), "{reply}");
+        reply.assert_lacks("cas_ok");
     }
 }
 
@@ -277,7 +287,10 @@ fn seq_kv_may_apply_a_no_op_write_to_an_old_state() {
         value(&ask(&mut services, "seq-kv", "n2", READ))
     });
     let two = outcomes.filter(|shown| *shown == 2).count();
-    assert!((20..100).contains(&two), "{two} of 100 show 2");
+    assert!(
+        (20..100).contains(&two),
+        "expected 20 to 99 of 100 reads to return 2, got {two}"
+    );
 }
 
 #[test]
@@ -297,7 +310,10 @@ fn lww_kv_may_lose_writes_but_converges() {
         );
         lost += u32::from(reads != Some(3));
     }
-    assert!((5..60).contains(&lost), "{lost} of 100 lost the last write");
+    assert!(
+        (5..60).contains(&lost),
+        "expected 5 to 59 of 100 runs to lose the last write, got {lost}"
+    );
 }
 
 #[test]

@@ -75,7 +75,7 @@ fn start(solution: impl Solution) -> Box<dyn sans_io::Node> {
 
 impl sans_io::Node for Program {
     fn handle_line(&mut self, _now: Instant, line: &[u8], _out: &mut Vec<u8>) {
-        let message = Json::parse(line).expect("a message").to_static();
+        let message = Json::parse(line).unwrap().to_static();
         self.pipes.borrow_mut().input.push_back(message);
     }
 
@@ -85,7 +85,7 @@ impl sans_io::Node for Program {
             .code
             .as_mut()
             .poll(&mut Context::from_waker(Waker::noop()));
-        assert!(status.is_pending(), "a node runs for ever");
+        assert!(status.is_pending(), "a node should never finish");
         out.append(&mut self.pipes.borrow_mut().output);
     }
 
@@ -96,7 +96,7 @@ impl sans_io::Node for Program {
 
 /// Returns a body field, or null.
 fn field<'a>(message: &'a Json<'static>, name: &str) -> &'a Json<'static> {
-    let body = message.get("body").expect("a body");
+    let body = message.get("body").unwrap();
     body.get(name).unwrap_or(&Json::Null)
 }
 
@@ -137,7 +137,7 @@ impl Node {
 
     async fn receive(&self) -> Json<'static> {
         let message = self.receive_until(None).await;
-        message.expect("the node waits until there is one")
+        message.expect("a wait with no deadline should yield a message")
     }
 
     /// Waits up to `time` for the next message.
@@ -166,7 +166,7 @@ impl Node {
             _ => solution.handle(self, request).await,
         };
         if let Some(fields) = reply {
-            let client = text(request.get("src").expect("a client"));
+            let client = text(request.get("src").unwrap());
             let id = field(request, "msg_id");
             self.send(&client, &format!(r#"{fields},"in_reply_to":{id}"#));
         }
@@ -226,7 +226,7 @@ impl Node {
         match field(&reply, "code").as_int() {
             None => true,
             Some(22) => false,
-            Some(code) => panic!("{service} answered the error {code}"),
+            Some(code) => panic!("{service} replied with error {code}"),
         }
     }
 

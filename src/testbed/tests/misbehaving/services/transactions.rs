@@ -140,7 +140,7 @@ fn triggers_bug(element: i64) -> bool {
 
 /// Splits a step into an is-append flag, a key and a value.
 fn parts(step: &Json<'static>) -> (bool, String, Json<'static>) {
-    let step = step.as_array().expect("a step");
+    let step = step.as_array().unwrap();
     (
         text(&step[0]) == "append",
         step[1].to_string(),
@@ -165,7 +165,7 @@ fn execute(
         .map(|step| {
             let (is_append, key, value) = parts(step);
             let list = lists.entry(key).or_insert(Json::Array(Vec::new()));
-            let mut completed = step.as_array().expect("a step").to_vec();
+            let mut completed = step.as_array().unwrap().to_vec();
             match list {
                 Json::Array(elements) if is_append => {
                     let is_lost = loses_appends && triggers_bug(int(&value));

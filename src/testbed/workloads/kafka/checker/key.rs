@@ -41,6 +41,13 @@ pub fn item(key: i64, message: i64) -> String {
     format!("{key}/{message}")
 }
 
+/// A message at an offset.
+#[derive(Clone, Copy)]
+pub struct Entry {
+    pub offset: i64,
+    pub message: i64,
+}
+
 impl KeyLog {
     /// The messages at each occupied offset.
     pub fn entries(&self) -> &OrdMap<i64, Vec<i64>> {
@@ -70,16 +77,16 @@ impl KeyLog {
         &mut self,
         replied: Mark,
         key: i64,
-        (offset, message): (i64, i64),
+        entry: Entry,
         problems: &mut Problems,
     ) -> bool {
-        let Some(sent) = self.messages.get_mut(&message) else {
+        let Some(sent) = self.messages.get_mut(&entry.message) else {
             return false;
         };
         sent.known.get_or_insert(replied);
         sent.is_acknowledged = true;
         let operation = sent.sent;
-        self.insert(operation, key, (offset, message), problems);
+        self.insert(operation, key, entry, problems);
         true
     }
 
@@ -94,9 +101,10 @@ impl KeyLog {
         replied: Mark,
         (poll, node): (OperationId, &str),
         key: i64,
-        (offset, message): (i64, i64),
+        entry: Entry,
         problems: &mut Problems,
     ) {
+        let Entry { offset, message } = entry;
         self.highest_polled = self.highest_polled.max(Some(offset));
         let Some(sent) = self.messages.get_mut(&message) else {
             let text = format!(
@@ -108,7 +116,7 @@ impl KeyLog {
         };
         sent.known.get_or_insert(replied);
         sent.is_polled = true;
-        self.insert(poll, key, (offset, message), problems);
+        self.insert(poll, key, entry, problems);
     }
 
     /// Records that a poll's reply stopped short of `offset`.
@@ -132,13 +140,8 @@ impl KeyLog {
 
     /// Inserts an entry reported by `operation`, and checks that neither the message nor the offset
     /// was already assigned elsewhere.
-    fn insert(
-        &mut self,
-        operation: OperationId,
-        key: i64,
-        (offset, message): (i64, i64),
-        problems: &mut Problems,
-    ) {
+    fn insert(&mut self, operation: OperationId, key: i64, entry: Entry, problems: &mut Problems) {
+        let Entry { offset, message } = entry;
         let sent = self.messages.entry(message).or_default();
         if sent.offsets.iter().any(|(recorded, _)| *recorded == offset) {
             return;
@@ -158,7 +161,7 @@ impl KeyLog {
         if let [other, _, ..] = occupants[..] {
             let earlier = &self.messages[&other];
             let reported = earlier.offsets.iter().find(|(at, _)| *at == offset);
-            let (_, reporter) = *reported.expect("an entry has its offset");
+            let (_, reporter) = *reported.expect("every occupant has recorded this offset");
             let source = |is_send| if is_send { "a send_ok" } else { "a poll" };
             let text = match (reporter == earlier.sent, operation == send) {
                 (true, true) => format!(

@@ -9,7 +9,7 @@
 //!
 //! The checker reconstructs each key's log from the replies as they arrive, and at the end compares
 //! it with what each client saw. An entry is *known* after its `send_ok`, or once a poll returns
-//! it. A poll whose commit failed does not count.
+//! it. Clients commit after each poll, and discard its entries if that commit fails.
 //!
 //! These are the rules of Maelstrom's `kafka` workload (`jepsen.tests.kafka`):
 //!
@@ -51,7 +51,7 @@ use crate::workloads::{Mark, OperationId, Problems, Verdict};
 use committed::Committed;
 use final_polls::FinalPolls;
 use hubcast::collections::{OrdMap, Sort};
-use key::KeyLog;
+use key::{Entry, KeyLog};
 use order::{LastMessages, Order};
 
 /// From this offset on, Maelstrom's checker needs over 4 GB for the slots of a single key.
@@ -88,11 +88,12 @@ impl KafkaChecker {
         &mut self,
         replied: Mark,
         client: usize,
-        (key, message): (i64, i64),
+        key: i64,
+        message: i64,
         offset: i64,
     ) {
         let log = self.keys.entry(key).or_default();
-        if log.handle_send_ok(replied, key, (offset, message), &mut self.problems) {
+        if log.handle_send_ok(replied, key, Entry { offset, message }, &mut self.problems) {
             let last = self.clients.entry(client).or_default();
             last.sent.insert(key, message);
         }
@@ -153,7 +154,8 @@ impl KafkaChecker {
                 ));
             }
             log.was_empty |= entries.is_empty();
-            for &entry in entries {
+            for &(offset, message) in entries {
+                let entry = Entry { offset, message };
                 log.handle_poll(replied, (poll, node), key, entry, &mut self.problems);
             }
             let last = self.clients.entry(client).or_default();

@@ -1,4 +1,5 @@
 use super::*;
+use crate::test_text::Text;
 use crate::workloads::Rule;
 use crate::workloads::{AnomalyKind, Pair};
 
@@ -13,7 +14,7 @@ fn acknowledged(messages: i64) -> KafkaChecker {
     let mut log = KafkaChecker::default();
     for index in 0..messages {
         log.begin_send(send_of(SENDER), 1, 10 + index);
-        log.handle_send_ok(Mark::at(10 + index as u64), SENDER, (1, 10 + index), index);
+        log.handle_send_ok(Mark::at(10 + index as u64), SENDER, 1, 10 + index, index);
     }
     log
 }
@@ -31,7 +32,7 @@ fn key_1(entries: &[(i64, i64)]) -> Entries {
 
 /// The client that polls this node. The two share a number.
 fn client(node: &str) -> usize {
-    node[1..].parse().expect("a node")
+    node[1..].parse().unwrap()
 }
 
 /// A 1 ms poll of key 1 from offset `from`, starting at `at`.
@@ -110,7 +111,7 @@ fn contradictions_name_the_conflicting_operations() {
             client: SENDER,
         };
         log.begin_send(send, 1, message);
-        log.handle_send_ok(Mark::at(at + 1), SENDER, (1, message), offset);
+        log.handle_send_ok(Mark::at(at + 1), SENDER, 1, message, offset);
     }
     poll(&mut log, 100, "n1", 0, &[(0, 10), (2, 13)]);
     poll(&mut log, 110, "n1", 3, &[]);
@@ -143,7 +144,7 @@ fn the_same_message_may_appear_under_two_keys() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE);
     log.begin_send(send_of(SENDER), 2, 10);
-    log.handle_send_ok(Mark::at(50), SENDER, (2, 10), 0);
+    log.handle_send_ok(Mark::at(50), SENDER, 2, 10, 0);
     assert_eq!(log.verdict().lost, [10]);
     let when = [110, 111].map(Mark::at);
     let returned = Entries::from([(2, vec![(0, 10)])]);
@@ -152,7 +153,7 @@ fn the_same_message_may_appear_under_two_keys() {
 }
 
 #[test]
-fn incomplete_final_polls_at_one_node_break_only_our_own_rule() {
+fn incomplete_final_polls_at_one_node_break_only_a_stricter_rule() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE);
     log.handle_final_poll("n1", &key_1(&THREE));
@@ -205,7 +206,7 @@ fn nodes_must_agree_on_the_message_at_each_offset() {
 fn acknowledging_the_same_offset_twice_is_inconsistent() {
     let mut log = acknowledged(1);
     log.begin_send(send_of(3), 1, 11);
-    log.handle_send_ok(Mark::at(50), 3, (1, 11), 0);
+    log.handle_send_ok(Mark::at(50), 3, 1, 11, 0);
     let conflict = "offset 0 of key 1 was assigned twice: to messages 10 and 11".to_owned();
     assert!(problems(&log).contains(&conflict));
 }
@@ -228,7 +229,7 @@ fn a_client_must_not_receive_a_message_twice() {
 }
 
 #[test]
-fn starting_at_the_wrong_offset_breaks_only_our_own_rule() {
+fn starting_at_the_wrong_offset_breaks_only_a_stricter_rule() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 1, &THREE);
     poll(&mut log, 100, "n2", 0, &THREE[1..]);
@@ -261,7 +262,7 @@ fn a_poll_must_not_skip_an_entry_that_becomes_known_later() {
     log.begin_send(send_of(SENDER), 1, 11);
     log.begin_send(send_of(SENDER), 1, 12);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (2, 12)]);
-    assert_eq!(problems(&log), NONE, "offset 1 might be a gap");
+    assert_eq!(problems(&log), NONE, "offset 1 should be accepted as a gap");
     assert_eq!(
         log.verdict().notes,
         ["1 offset skipped, leaving gaps in the log"]
@@ -290,7 +291,7 @@ fn sends_from_one_client_must_get_increasing_offsets() {
     let mut log = acknowledged(2);
     for (message, offset) in [(12, 3), (13, 2)] {
         log.begin_send(send_of(1), 1, message);
-        log.handle_send_ok(Mark::at(50), 1, (1, message), offset);
+        log.handle_send_ok(Mark::at(50), 1, 1, message, offset);
     }
     let all = [(0, 10), (1, 11), (2, 13), (3, 12)];
     poll(&mut log, 100, "n2", 0, &all);
@@ -333,7 +334,7 @@ fn an_unrequested_key_fails_maelstrom_only_if_it_is_empty() {
     let when = [100, 101].map(Mark::at);
     log.handle_poll_ok(when, (1, "n1"), &Offsets::new(), &key_1(&[]));
     let [maelstrom, strict] = problems_by_rules(&log);
-    assert!(maelstrom[1].contains("crashes Maelstrom's checker"));
+    maelstrom[1].assert_contains("crashes Maelstrom's checker");
     let unrequested = "a poll at n1 returned key 1, which was not requested".to_owned();
     assert_eq!(strict, std::slice::from_ref(&unrequested));
     poll(&mut log, 110, "n1", 0, &THREE[..1]);
@@ -346,10 +347,7 @@ fn an_empty_requested_key_only_adds_a_note() {
     poll(&mut log, 100, "n1", 0, &[]);
     let verdict = log.verdict();
     assert_eq!(verdict.problems.all(), NONE);
-    assert!(
-        verdict.notes[0].contains("leave keys with no messages out"),
-        "{verdict:?}"
-    );
+    verdict.notes[0].assert_contains("leave keys with no messages out");
 }
 
 /// Simulates listing key 1's committed offset at time `at`, with `offset` as the result.

@@ -141,7 +141,7 @@ impl Kafka {
         };
         let (key, message) = sent_entry(operation);
         self.checker
-            .handle_send_ok(operation.ended, operation.client, (key, message), offset);
+            .handle_send_ok(operation.ended, operation.client, key, message, offset);
         self.known.handle_send(key, offset);
         raise(&mut self.accepted, key, offset);
         Ok(())

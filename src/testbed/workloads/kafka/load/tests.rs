@@ -12,24 +12,18 @@ struct Logs {
 }
 
 fn offsets(request: &Json<'_>) -> Offsets {
-    request
-        .get("offsets")
-        .and_then(read_offsets)
-        .expect("offsets")
+    request.get("offsets").and_then(read_offsets).unwrap()
 }
 
 impl Logs {
     fn reply(&mut self, request: &Json<'_>) -> Vec<u8> {
         match request.get("type").and_then(Json::as_str) {
             Some("send") => {
-                let key = request.get("key").and_then(Json::as_str).expect("a key");
-                let log = self
-                    .entries
-                    .entry(key.parse().expect("a number"))
-                    .or_default();
+                let key = request.get("key").and_then(Json::as_str).unwrap();
+                let log = self.entries.entry(key.parse().unwrap()).or_default();
                 let offset = log.last().map_or(0, |entry| entry.0 + 1);
                 let message = request.get("msg").and_then(Json::as_int);
-                log.push((offset, message.expect("a message")));
+                log.push((offset, message.unwrap()));
                 encode_body("send_ok", |body| body.int("offset", offset))
             }
             Some("poll") => {
@@ -151,10 +145,10 @@ fn a_node_that_loses_committed_offsets_is_caught() {
 
 /// Replies to one of client 0's operations, and returns the follow-up request.
 fn reply(load: &mut Kafka, operation: &Operation, text: &str) -> Option<Operation> {
-    let body = Json::parse(text.as_bytes()).expect("JSON");
+    let body = Json::parse(text.as_bytes()).unwrap();
     let operation = executed(operation.clone());
     let follow_up = load.next_request(&operation, &body);
-    load.handle_ok(&operation, &body).expect("a reply");
+    load.handle_ok(&operation, &body).unwrap();
     follow_up
 }
 
@@ -162,7 +156,7 @@ fn reply(load: &mut Kafka, operation: &Operation, text: &str) -> Option<Operatio
 fn next(load: &mut Kafka, rng: &mut Rng, kind: Kind) -> Operation {
     std::iter::repeat_with(|| load.next_operation(0, rng))
         .find(|operation| operation.kind == kind)
-        .expect("one of each kind")
+        .unwrap()
 }
 
 #[test]
@@ -173,9 +167,9 @@ fn new_and_crashed_clients_have_no_keys_to_poll() {
     let assign = next(&mut load, &mut rng, Kind::ListCommittedOffsets);
     let listed = r#"{"type":"list_committed_offsets_ok","offsets":{"9":5}}"#;
     assert!(reply(&mut load, &assign, listed).is_none());
-    let key = assign.fields[0].1.as_array().expect("keys")[0].clone();
+    let key = assign.fields[0].1.as_array().unwrap()[0].clone();
     let from_0 = Json::Object(vec![(
-        key.as_str().expect("a key").to_owned().into(),
+        key.as_str().unwrap().to_owned().into(),
         Json::Int(0),
     )]);
     assert_eq!(
@@ -191,7 +185,7 @@ fn a_poll_commits_the_last_offset_of_each_nonempty_key() {
     let (mut load, mut rng) = (Kafka::default(), Rng::new(1, "clients"));
     let poll = next(&mut load, &mut rng, Kind::Poll);
     let returned = r#"{"type":"poll_ok","msgs":{"1":[[3,1],[4,2]],"2":[]}}"#;
-    let commit = reply(&mut load, &poll, returned).expect("a commit");
+    let commit = reply(&mut load, &poll, returned).unwrap();
     assert_eq!(commit.kind, Kind::CommitOffsets);
     assert_eq!(commit.fields[0].1.to_string(), r#"{"1":4}"#);
     let empty = r#"{"type":"poll_ok","msgs":{"1":[],"2":null}}"#;
@@ -224,16 +218,19 @@ fn an_assign_may_include_keys_with_unseen_messages() {
 #[test]
 fn final_polls_stop_at_the_highest_known_offsets() {
     let mut load = Kafka::default();
-    assert!(load.final_operation(0, 0).is_none(), "there is no key");
+    assert!(
+        load.final_operation(0, 0).is_none(),
+        "there should be no final poll without a key"
+    );
     load.known.handle_send(1, 4);
-    let crash = load.final_operation(0, 0).expect("a crash");
+    let crash = load.final_operation(0, 0).unwrap();
     assert_eq!(crash.local_end, Some(LocalEnd::Crash));
-    let assign = load.final_operation(0, 1).expect("an assign");
+    let assign = load.final_operation(0, 1).unwrap();
     assert_eq!(assign.local_end, Some(LocalEnd::Done));
-    let poll = load.final_operation(0, 2).expect("a poll");
+    let poll = load.final_operation(0, 2).unwrap();
     assert_eq!(poll.fields[0].1.to_string(), r#"{"1":0}"#);
     reply(&mut load, &poll, r#"{"msgs":{"1":[[0,1]]}}"#);
-    let poll = load.final_operation(0, 3).expect("another poll");
+    let poll = load.final_operation(0, 3).unwrap();
     assert_eq!(poll.fields[0].1.to_string(), r#"{"1":1}"#);
     reply(&mut load, &poll, r#"{"msgs":{"1":[[4,2]]}}"#);
     assert!(load.final_operation(0, 4).is_none());
@@ -246,7 +243,7 @@ fn recovery_requires_the_last_accepted_entry_for_each_key() {
         ..Kafka::default()
     };
     let has_required = |text: &str| {
-        let body = Json::parse(text.as_bytes()).expect("JSON");
+        let body = Json::parse(text.as_bytes()).unwrap();
         load.has_required(&body)
     };
     assert_eq!(

@@ -5,10 +5,7 @@ fn next_operations(load: &mut LinKv, clients: &[usize]) -> Vec<(Kind, i64)> {
     let mut rng = Rng::new(1, "clients");
     let next = |&client| {
         let operation = load.next_operation(client, &mut rng);
-        (
-            operation.kind,
-            operation.fields[0].1.as_int().expect("a key"),
-        )
+        (operation.kind, operation.fields[0].1.as_int().unwrap())
     };
     clients.iter().map(next).collect()
 }
@@ -31,8 +28,15 @@ fn only_the_first_half_of_the_first_group_reads() {
             .iter()
             .filter(|operation| **operation == (Kind::Cas, key))
             .count();
-        assert_eq!(writes + cas, 900, "client {client}");
-        assert!((250..350).contains(&writes), "client {client}: {writes}");
+        assert_eq!(
+            writes + cas,
+            900,
+            "client {client} should only write and cas"
+        );
+        assert!(
+            (250..350).contains(&writes),
+            "a third of the requests of client {client} should be writes, got {writes}"
+        );
     }
 }
 
@@ -44,14 +48,14 @@ fn a_key_is_retired_after_more_than_20_clients() {
             assert_eq!(
                 next_operations(&mut load, &[0]),
                 [(Kind::Read, 0)],
-                "{nodes} nodes"
+                "wrong first key with {nodes} nodes"
             );
             load.handle_replacement(0);
         }
         assert_eq!(
             next_operations(&mut load, &[0]),
             [(Kind::Read, 1)],
-            "{nodes} nodes"
+            "wrong next key with {nodes} nodes"
         );
     }
 }
@@ -61,7 +65,7 @@ fn after_read(reply: &str) -> (Result<(), String>, Vec<String>) {
     let mut load = LinKv::new(1);
     let operation = executed(load.next_operation(0, &mut Rng::new(1, "clients")));
     load.handle_begin(&operation);
-    let reply = Json::parse(reply.as_bytes()).expect("JSON");
+    let reply = Json::parse(reply.as_bytes()).unwrap();
     let result = load.handle_ok(&operation, &reply);
     (result, load.verdict().problems.all())
 }

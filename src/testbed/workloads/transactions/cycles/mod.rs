@@ -77,8 +77,13 @@ pub struct Dependencies<R> {
     count: usize,
 }
 
-/// A step in a cycle: (from, to, edge).
-type Hop<R> = (usize, usize, Edge<R>);
+/// A step in a cycle, from one transaction to another.
+#[derive(Clone, Copy)]
+struct Hop<R> {
+    from: usize,
+    to: usize,
+    edge: Edge<R>,
+}
 
 /// A search state: twice the transaction's number, plus 1 if a [`Kind::ReadWrite`] edge was
 /// followed. The extra bit only matters for [`Cycle::ReadSkew`] and [`Cycle::LongFork`], which
@@ -367,7 +372,8 @@ impl<'a, R: Copy> Search<'a, R> {
         let mut path = Vec::new();
         let mut at = target;
         while let Some((before, edge)) = self.reached[at] {
-            path.push((before / 2, at / 2, edge));
+            let (from, to) = (before / 2, at / 2);
+            path.push(Hop { from, to, edge });
             at = before;
             if at == start {
                 break;
@@ -381,8 +387,8 @@ impl<'a, R: Copy> Search<'a, R> {
 
 /// Returns a cycle's kind and the weakest time order that forbids it.
 fn classify<R>(steps: &[Hop<R>]) -> (Cycle, Order) {
-    let has = |kind| steps.iter().any(|(.., edge)| edge.kind == kind);
-    let is_read_write = |index: usize| steps[index % steps.len()].2.kind == Kind::ReadWrite;
+    let has = |kind| steps.iter().any(|hop| hop.edge.kind == kind);
+    let is_read_write = |index: usize| steps[index % steps.len()].edge.kind == Kind::ReadWrite;
     let mut read_writes = (0..steps.len()).filter(|&index| is_read_write(index));
     let cycle = match read_writes.clone().count() {
         0 if has(Kind::WriteRead) => Cycle::CircularFlow,
@@ -405,7 +411,7 @@ const MAX_EXPLAINED: usize = 4;
 /// Describes a cycle, ending with the step that goes furthest back. For a long cycle, only that
 /// step is explained.
 fn describe<R: Copy>(steps: &[Hop<R>], history: &impl Describe<R>) -> Anomaly {
-    let back = |&index: &usize| steps[index].0.saturating_sub(steps[index].1);
+    let back = |&index: &usize| steps[index].from.saturating_sub(steps[index].to);
     let last = (0..steps.len()).max_by_key(back).unwrap_or(0);
     let mut steps = steps.to_vec();
     steps.rotate_left(last + 1);
@@ -413,12 +419,12 @@ fn describe<R: Copy>(steps: &[Hop<R>], history: &impl Describe<R>) -> Anomaly {
     if steps.len() > MAX_EXPLAINED {
         let names = steps
             .iter()
-            .map(|(from, ..)| format!("T{from}"))
+            .map(|hop| format!("T{}", hop.from))
             .collect::<Vec<_>>()
             .join(", ");
         text = format!("{names} took effect in this order");
     }
-    for (index, &(from, to, edge)) in steps.iter().enumerate() {
+    for (index, &Hop { from, to, edge }) in steps.iter().enumerate() {
         if index + 1 < steps.len() && steps.len() > MAX_EXPLAINED {
             continue;
         }
@@ -438,7 +444,7 @@ fn describe<R: Copy>(steps: &[Hop<R>], history: &impl Describe<R>) -> Anomaly {
             None => format!("T{from} ended before T{to} began"),
         };
     }
-    let txns: Vec<usize> = steps.iter().map(|(from, ..)| *from).collect();
+    let txns: Vec<usize> = steps.iter().map(|hop| hop.from).collect();
     Anomaly {
         steps: txns
             .iter()

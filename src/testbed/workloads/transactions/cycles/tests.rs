@@ -16,7 +16,7 @@ impl Describe<()> for NoDescription {
 
 fn has_cycle(dependencies: &Dependencies<()>, models: &str) -> bool {
     let mut anomalies = Anomalies::default();
-    let models = Consistency::parse(models).expect("names");
+    let models = Consistency::parse(models).unwrap();
     assert!(dependencies.report_cycles(models, &mut anomalies, &NoDescription));
     let mut problems = Problems::default();
     anomalies.report(&mut problems, |_| OperationId::default());

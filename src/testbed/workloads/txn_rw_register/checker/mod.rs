@@ -307,9 +307,14 @@ impl Txn {
     }
 }
 
-/// An external read that differs from the node's previous value, as (transaction, key, old value,
-/// value read).
-type Change = (usize, i64, Option<i64>, Option<i64>);
+/// An external read that differs from the value that its node held before.
+struct Change {
+    /// The transaction.
+    number: usize,
+    key: i64,
+    held: Option<i64>,
+    returned: Option<i64>,
+}
 
 /// The history, plus the indexes that the rules need.
 struct HistoryAnalysis<'a> {

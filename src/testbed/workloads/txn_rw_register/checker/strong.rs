@@ -183,7 +183,7 @@ mod tests {
     type History<'a> = &'a [&'a [&'a [RegisterOp]]];
 
     fn problems(model: &str, history: History<'_>) -> Vec<String> {
-        let mut registers = Registers::new(Consistency::parse(model).expect("a name"));
+        let mut registers = Registers::new(Consistency::parse(model).unwrap());
         for (at, group) in (0..).step_by(10).zip(history) {
             let begun = (0..)
                 .zip(*group)

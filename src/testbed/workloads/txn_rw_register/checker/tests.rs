@@ -136,7 +136,7 @@ fn a_timed_out_transaction_may_or_may_not_have_happened() {
     assert_eq!(
         with(&[r(1, 1), nil(2)]).len(),
         2,
-        "torn, and the other write is lost"
+        "expected a torn read and a lost write"
     );
 }
 
@@ -256,7 +256,7 @@ fn final_reads_can_prove_that_a_read_is_torn() {
 fn read_uncommitted_forbids_only_dirty_writes() {
     let check = |txns: &[&[RegisterOp]], last: &[RegisterOp]| {
         let mut registers = history(txns, last);
-        registers.model = Consistency::parse("read-uncommitted").expect("a name");
+        registers.model = Consistency::parse("read-uncommitted").unwrap();
         registers.verdict().problems.all()
     };
     let torn: [&[RegisterOp]; 2] = [&[w(1, 1), w(2, 1)], &[r(1, 1), nil(2), r(2, 1)]];
@@ -312,7 +312,7 @@ fn final_reads_must_agree() {
 }
 
 #[test]
-fn an_empty_final_read_of_a_written_key_breaks_only_our_own_rule() {
+fn an_empty_final_read_of_a_written_key_breaks_only_a_stricter_rule() {
     let verdict = history(&[&[w(1, 1)]], &[nil(1)]).verdict();
     assert_eq!(verdict.problems.select(&[Rule::Maelstrom]), NONE);
     assert_eq!(
@@ -323,7 +323,7 @@ fn an_empty_final_read_of_a_written_key_breaks_only_our_own_rule() {
 }
 
 #[test]
-fn a_final_read_of_an_overwritten_value_breaks_only_our_own_rule() {
+fn a_final_read_of_an_overwritten_value_breaks_only_a_stricter_rule() {
     let verdict = history(&[&[w(1, 1)], &[r(1, 1), w(1, 2)]], &[r(1, 1)]).verdict();
     assert_eq!(
         verdict.problems.select(&[Rule::Stricter]),
@@ -387,7 +387,7 @@ type History<'a> = &'a [(End, &'a [RegisterOp])];
 /// Whether Maelstrom accepts the history under read uncommitted and under read committed.
 fn is_valid(txns: History<'_>) -> [bool; 2] {
     ["read-uncommitted", "read-committed"].map(|model| {
-        let model = Consistency::parse(model).expect("a name");
+        let model = Consistency::parse(model).unwrap();
         let mut registers = Registers::new(model);
         for (at, (end, steps)) in (0..).step_by(10).zip(txns) {
             match end {

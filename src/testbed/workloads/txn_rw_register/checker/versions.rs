@@ -1,8 +1,8 @@
 //! The known part of a register's version order. It is used to detect torn reads and nodes that go
 //! back in time, and to measure stable latency.
 
-use super::{HistoryAnalysis, Reply, format_value};
-use crate::workloads::Mark;
+use super::{Change, HistoryAnalysis, Reply, format_value};
+use crate::workloads::{Boundary, Mark};
 use hubcast::collections::{OrdMap, OrdSet, Sort};
 
 /// The maximum number of predecessors to follow. A key has only a few dozen versions, so this limit
@@ -12,19 +12,18 @@ const MAX_CHAIN: usize = 1000;
 impl HistoryAnalysis<'_> {
     /// Determines the value that each node held at the start of each of its transactions.
     pub(super) fn track_node_states(&mut self) {
-        let mut events: Vec<(Mark, bool, usize, &str)> = Vec::new();
+        let mut events: Vec<(Boundary, &str)> = Vec::new();
         for (number, txn) in self.txns.iter().enumerate() {
             if let Some(Reply { node, when, .. }) = txn.done() {
-                events.push((when[0], false, number, node));
-                events.push((when[1], true, number, node));
+                events.extend(Boundary::of(number, when[0], Some(when[1])).map(|at| (at, &**node)));
             }
         }
-        // On a tie, starts sort before ends, so the transactions count as concurrent.
         events.order();
         let mut node_values: OrdMap<(&str, i64), Option<i64>> = OrdMap::new();
-        for (_, is_end, number, node) in events {
+        for (event, node) in events {
+            let number = event.index;
             let (reads, writes) = (&self.reads[number], &self.writes[number]);
-            if is_end {
+            if event.is_end {
                 node_values.extend(reads.iter().map(|(&key, &value)| ((node, key), value)));
                 for (&key, &value) in writes {
                     node_values.insert((node, key), Some(value));
@@ -41,15 +40,24 @@ impl HistoryAnalysis<'_> {
                     .get(&(node, key))
                     .filter(|&&held| held != returned)
                 {
-                    self.changes.push((number, key, held, returned));
+                    self.changes.push(Change {
+                        number,
+                        key,
+                        held,
+                        returned,
+                    });
                 }
             }
         }
     }
 
     pub(super) fn check_node_states(&mut self) {
-        for (number, key, held, returned) in std::mem::take(&mut self.changes) {
-            let Some(version) = held.filter(|&held| self.is_older(key, returned, held)) else {
+        for change in std::mem::take(&mut self.changes) {
+            let (number, key, returned) = (change.number, change.key, change.returned);
+            let Some(version) = change
+                .held
+                .filter(|&held| self.is_older(key, returned, held))
+            else {
                 continue;
             };
             let node = self.txns[number].done().map_or("", |done| &done.node);

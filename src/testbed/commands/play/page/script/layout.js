@@ -67,6 +67,12 @@ const addLink = (a, b) => {
   $('links').prepend(link);
 };
 
+/** The room above and below the ring for buttons and status. Only hubcast's nodes have a second line of it. */
+const ringMargin = () => (isHubcast ? 136 : 119) * nodeScale();
+const ringTop = () => Math.min(...places.map(([, y]) => y)) - ringMargin();
+/** The height of the row with a central hub's buttons. */
+const HUB_ROW = 40;
+
 /** @type {(node: number) => void} */
 const addNode = node => {
   const [x, y] = place(node);
@@ -83,8 +89,12 @@ const addNode = node => {
   const tools = [['kill', `kill or restart n${node}`, () => toggleNode(node)], ['cut', `cut n${node} off, or heal its links`, () => toggleLinks(node)]];
   // Broadcast nodes show their values anyway.
   if (run.workload !== 'broadcast') tools.push(['read', `read from n${node}`, () => readFrom(node)]);
+  // Links leave a central hub in every direction, so its buttons get a row above the ring.
+  const isCentral = node === 0 && isHubCentred();
+  const toolsY = isCentral ? ringTop() / nodeScale() - HUB_ROW / 2 : isLow ? 70 : -78;
+  if (isCentral) $('labels').append(draw('g', {class: 'node', transform}, draw('text', {class: 'name', x: -29 * tools.length - 20, y: toolsY + 6}, 'n0')));
   for (const [index, [name, title, action]] of tools.entries()) {
-    const offset = `translate(${shiftOf(node) + (index - (tools.length - 1) / 2) * 57} ${isLow ? 70 : -78})`;
+    const offset = `translate(${shiftOf(node) + (index - (tools.length - 1) / 2) * 57} ${toolsY})`;
     const tool = draw('g', {class: 'tool', id: `${name}-${node}`, transform: `${transform} ${offset}`},
       draw('rect', {x: -27, y: -17, width: 54, height: 34, rx: 7}), draw('text', {y: 5}, name));
     $('nodes').append(makeButton(tool, title, action));
@@ -98,10 +108,8 @@ const layOut = () => {
   layout = wanted;
   const [width, height] = narrowScreen.matches ? [140, run.nodes > 3 ? 190 : 130] : [310, run.nodes > 7 ? 210 : run.nodes > 4 ? 130 : 105];
   places = arrange(width, height);
-  const heights = places.map(([, y]) => y);
-  // Only hubcast's nodes have a second line of status.
-  const margin = (isHubcast ? 136 : 119) * nodeScale();
-  const [top, bottom] = [Math.min(...heights) - margin, Math.max(...heights) + margin];
+  const top = ringTop() - (isHubCentred() ? HUB_ROW * nodeScale() : 0);
+  const bottom = Math.max(...places.map(([, y]) => y)) + ringMargin();
   const side = width + 88 + Math.max(...allNodes().map(shiftOf));
   $('svg').setAttribute('viewBox', `${-side} ${top} ${2 * side} ${bottom - top}`);
   for (const id of ['links', 'nodes', 'labels']) $(id).replaceChildren();

@@ -228,9 +228,20 @@ const loadRun = ({lines, sentences}) => {
   resetRun(sentences.length > 0);
   if (!lines.some(line => line.event === 'begin')) run.zero = 0;
   addLines(lines);
+  /** @type {Map<string, Sentence>} Decisions to send, by time and link. The message replaces its decision. */
+  const decisions = new Map();
   for (const {at, mark, message: index, words} of sentences) {
     const message = index === null ? undefined : run.messages[index];
-    run.sentences.push({at: at / 1000, message, isCaption: mark === ' ', words: message ? rewordTranscript(message, mark, words) : words});
+    const sentence = {at: at / 1000, message, isCaption: mark === ' ', words};
+    const decided = message ? null : words.match(DECISION_TO_SEND);
+    if (decided) decisions.set([at, decided[1], decided[2]].join(), sentence);
+    if (message) {
+      const key = [at, message.from, message.to].join();
+      const decision = mark === 'o' ? decisions.get(key) : undefined;
+      if (decision && decisions.delete(key)) run.sentences.splice(run.sentences.lastIndexOf(decision), 1);
+      sentence.words = rewordTranscript(message, mark, decision?.words ?? words);
+    }
+    run.sentences.push(sentence);
   }
   sortByTime(run.sentences);
   run.end = Math.max(run.end, run.sentences.at(-1)?.at ?? 0);

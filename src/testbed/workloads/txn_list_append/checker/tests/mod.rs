@@ -11,7 +11,7 @@ fn steps(text: &str) -> Vec<ListOp> {
     let step = |word: &str| {
         let mut bytes = word.bytes();
         let kind = bytes.next();
-        let key = i64::from(bytes.next().expect("a key") - b'x');
+        let key = i64::from(bytes.next().unwrap() - b'x');
         let elements: Vec<i64> = bytes.map(|digit| i64::from(digit - b'0')).collect();
         match kind {
             Some(b'r') => ListOp::Read(key, elements),
@@ -25,7 +25,7 @@ fn steps(text: &str) -> Vec<ListOp> {
 /// ones. A trailing `!` means rejected, and `?` means no reply. Transactions that start with `:`
 /// come from client c0, and the rest each have their own client.
 fn verdict(models: &str, history: &str) -> Verdict {
-    let mut lists = Lists::new(Consistency::parse(models).expect("names"));
+    let mut lists = Lists::new(Consistency::parse(models).unwrap());
     for group in history.split(';') {
         let begun = group.split('|').map(str::trim).map(|txn| {
             let all = steps(txn.trim_matches([':', '!', '?', ' ']));
@@ -300,7 +300,7 @@ fn a_final_read_must_include_every_acknowledged_append() {
     assert_eq!(
         verdict.problems.select(&[Rule::Maelstrom]),
         NONE,
-        "Maelstrom makes no final reads"
+        "final reads should not matter to Maelstrom"
     );
     let expected = "n2's final read of key 0 is missing 2, which T1 appended";
     assert_eq!(verdict.problems.select(&[Rule::Stricter]), [expected]);

@@ -48,7 +48,7 @@ impl Node {
 /// Runs `count` transactions on `node`, up to three at a time. Some are rejected, and some get no
 /// reply.
 fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<SimpleTxn>) {
-    let mut lists = Lists::new(Consistency::parse(models).expect("names"));
+    let mut lists = Lists::new(Consistency::parse(models).unwrap());
     let mut all: Vec<SimpleTxn> = Vec::new();
     let mut open: Vec<usize> = Vec::new();
     let mut appended = 0;
