@@ -172,11 +172,7 @@ mod tests {
     fn one_outlier_is_capped_but_several_raise_the_estimate() {
         let mut trip = constant();
         trip.sample(ms(2600), false);
-        assert_eq!(
-            trip.longest(),
-            ms(425),
-            "the sample should be capped at 400 ms"
-        );
+        assert_eq!(trip.longest(), ms(425), "the outlier should be capped");
         let count = (1..100).find(|_| {
             trip.sample(ms(2600), false);
             trip.longest() > ms(2600)

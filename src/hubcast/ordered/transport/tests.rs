@@ -165,7 +165,7 @@ fn sender_stays_busy_until_the_log_transfer_stalls() {
     sender.send(NOW, 2, long_letter(6), false);
     assert!(
         !sender.is_sending(NOW),
-        "commands should not count as a transfer"
+        "only the log should count as a transfer"
     );
     sender.send(NOW, 1, Letter::<M>::Log(message), false);
     assert!(sender.is_sending(NOW + BUSY_TIME / 2));

@@ -304,7 +304,7 @@ fn after_a_restart_nodes_exchange_only_missing_values() {
             assert!(to_node * 10 <= total * 11, "{to_node}");
             assert!(
                 to_others <= needed + 300,
-                "the hub sent {to_others} items where {needed} were needed"
+                "{to_others} values went to nodes that needed at most {needed}"
             );
         }
     }

@@ -141,7 +141,7 @@ fn a_pause_defers_input_and_timers() {
     cluster.deliver(0, &broadcast(0, 1));
     cluster.pause(0);
     cluster.deliver(0, &broadcast(0, 2));
-    assert_eq!(cluster.due(), None, "no batch should be pending");
+    assert_eq!(cluster.due(), None, "a paused node should set no timer");
     cluster.advance_clock(cluster.now() + Duration::from_millis(500));
     cluster.resume(0);
     let Some(Next::Sent(0, line)) = cluster.next() else {
