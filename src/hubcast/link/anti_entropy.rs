@@ -106,7 +106,13 @@ impl<I: Item> Link<I> {
         }
     }
 
-    pub(super) fn open_request(&mut self, request: SyncRequest) {
+    /// Forgets the neighbour's stream end, and requests it again. An open request for its digest
+    /// stays open, or the items that this node has dropped would never be sent.
+    pub(super) fn ask_again_for_stream_end(&mut self) {
+        self.open_request(self.sync_request.unwrap_or(SyncRequest::StreamEnd));
+    }
+
+    fn open_request(&mut self, request: SyncRequest) {
         self.sync_request = Some(request);
         self.sync_end = None;
         self.is_digest_due = true;
@@ -164,7 +170,7 @@ impl<I: Item> Link<I> {
         }
         if segment.end.is_none() && self.is_syncing() {
             // The neighbour has dropped its queue, so the old end is no longer valid.
-            self.open_request(SyncRequest::StreamEnd);
+            self.ask_again_for_stream_end();
         }
         // A neighbour that has received nothing from this node has queued all its items, so its
         // stream end is valid.

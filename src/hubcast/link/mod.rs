@@ -564,7 +564,7 @@ impl<I: Item> Link<I> {
         let has_progress = is_sync_reply || has_new_ack || has_new_items;
         if is_probe_acked && self.is_syncing() && !has_progress && !self.prober.is_pinging() {
             // The announced items are not coming. The stream end may have come from a late digest.
-            self.open_request(SyncRequest::StreamEnd);
+            self.ask_again_for_stream_end();
         }
         let is_sync_resumed = is_probe_acked && !is_sync_reply && self.resume_sync();
 
