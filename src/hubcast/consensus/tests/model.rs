@@ -508,8 +508,10 @@ fn every_state_with_one_more_fault_is_safe_and_converges() {
                 restarts: 1,
                 ..bounds
             },
+            // With three messages in flight, a memory loss needs over 24 GB.
             Bounds {
                 losses: 1,
+                in_flight: 2,
                 ..bounds
             },
             Bounds {
