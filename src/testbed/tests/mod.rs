@@ -7,6 +7,7 @@ pub mod misbehaving;
 mod random_node;
 pub mod scenarios;
 mod sentences;
+mod transcripts;
 
 use std::fs;
 use std::path::Path;

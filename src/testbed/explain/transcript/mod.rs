@@ -424,6 +424,3 @@ impl Tracer<'_> {
         self.simulation.cluster.is_down(node)
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -1,9 +1,14 @@
+//! Runs whole stories, and checks that their transcripts are consistent.
+
 use std::fs;
 use std::path::Path;
 
-use super::*;
+use crate::explain::causes::diagram::Sentence;
+use crate::explain::transcript::{DEFAULT_STORY, run_story};
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
+use hubcast::collections::OrdMap;
+use hubcast::time::Instant;
 
 /// The sentences of the default story's transcript, one per line.
 fn default_text() -> String {
