@@ -17,7 +17,7 @@ use crate::time::Instant;
 
 /// The `waited` value for items that are retransmitted or held up by a failover, in milliseconds.
 /// It exceeds any latency target, so they count as late.
-const WAITED_IF_LATE: u64 = 1 << 32;
+pub const WAITED_IF_LATE: u64 = 1 << 32;
 
 /// The flush schedules for both batches.
 #[derive(Clone, Debug)]

@@ -87,6 +87,9 @@ use neighbours::{Contact, Neighbour, Neighbours};
 use pulse::Pulse;
 pub(crate) use reach::Reach;
 pub use recovery::PROBE_INTERVAL;
+// Shared with the testbed, but not part of the API.
+#[doc(hidden)]
+pub use batches::WAITED_IF_LATE;
 use recovery::Suspects;
 use watch::Watch;
 use yardstick::Yardstick;

@@ -74,10 +74,10 @@ pub fn height(text: &str) -> usize {
 /// Joins the parts, in order, so that they fit below the `used` lines that are already on the
 /// screen. `is_verbose` keeps everything.
 pub fn fit(parts: &[Part], used: usize, is_verbose: bool) -> String {
-    let mut texts: Vec<String> = parts.iter().map(|part| part.text.clone()).collect();
+    let mut shown: Vec<String> = parts.iter().map(|part| part.text.clone()).collect();
     let mut room = LINES.saturating_sub(used);
     for rank in Rank::ALL.into_iter().filter(|_| !is_verbose) {
-        for (text, _) in texts
+        for (text, _) in shown
             .iter_mut()
             .zip(parts)
             .filter(|(_, part)| part.rank == rank)
@@ -92,7 +92,7 @@ pub fn fit(parts: &[Part], used: usize, is_verbose: bool) -> String {
             room = room.saturating_sub(height(text));
         }
     }
-    texts.concat()
+    shown.concat()
 }
 
 /// Replaces the middle rows of `text` with dots, so that it takes up at most `max` lines.

@@ -79,11 +79,11 @@ fn stories() -> Vec<String> {
     let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stories"));
     let paths = files.unwrap().map(|file| file.unwrap().path());
     let paths = paths.filter(|path| path.extension().is_some_and(|end| end == "story"));
-    let texts = paths.map(|path| fs::read_to_string(path).unwrap());
-    texts.chain([DEFAULT_STORY.into()]).collect()
+    let golden = paths.map(|path| fs::read_to_string(path).unwrap());
+    golden.chain([DEFAULT_STORY.into()]).collect()
 }
 
-/// The time that a sentence announces as a wait after `words`, in units of `unit` seconds.
+/// Reads the delay that follows `words`, and returns when it ends. `unit` converts it to seconds.
 fn announced_time(sentence: &Sentence, words: &str, unit: f64) -> Option<f64> {
     let (_, rest) = sentence.words.split_once(words)?;
     Some(time(sentence) + unit * rest.split(' ').next()?.parse::<f64>().ok()?)

@@ -1,6 +1,7 @@
 //! Searches and shortens the bodies of messages in an unknown protocol.
 
 use hubcast::collections::OrdSet;
+use hubcast::gossip::WAITED_IF_LATE;
 use hubcast::json::Json;
 
 use super::Focus;
@@ -11,9 +12,6 @@ const MAX_VALUE: usize = 56;
 
 /// The maximum combined length of a message's fields, in characters.
 const MAX_FIELDS: usize = 160;
-
-/// In hubcast's `waited` field, this marks items that are already late.
-const WAITED_IF_LATE: i64 = 1 << 32;
 
 /// The numbers in a string, ignoring node names such as `n1`.
 fn numbers(text: &str) -> impl Iterator<Item = &str> {
@@ -54,7 +52,7 @@ pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
     let mut fields = String::new();
     for (name, value) in content(body) {
         let field = match (&**name, value.as_int()) {
-            ("waited", Some(WAITED_IF_LATE)) => " waited=late".into(),
+            ("waited", Some(waited)) if waited as u64 == WAITED_IF_LATE => " waited=late".into(),
             _ => format!(" {}={}", clip(name), shorten_json(value, focus)),
         };
         if !fields.is_empty() && fields.len() + field.len() > MAX_FIELDS {
@@ -78,8 +76,8 @@ pub fn clip(text: &str) -> String {
 
 /// Shortens a long value, omitting only whole elements, so that its brackets still match.
 pub fn shorten_json(value: &Json<'_>, focus: &Focus<'_>) -> String {
-    let mut texts = (0..4).rev().map(|depth| shorten(value, focus, depth));
-    texts
+    let mut versions = (0..4).rev().map(|depth| shorten(value, focus, depth));
+    versions
         .find(|text| text.len() <= MAX_FIELDS)
         .unwrap_or("...".into())
 }
