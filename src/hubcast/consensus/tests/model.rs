@@ -489,16 +489,17 @@ fn every_state_with_a_slow_transfer_is_safe_and_converges() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_one_more_fault_is_safe_and_converges() {
-    // Smallest first. The last one has millions of states.
+    // Smallest first, each with the messages in flight that are allowed with a memory loss. A third
+    // multiplies the states by over 100, and takes `SNAPSHOT` beyond 24 GB.
     let situations = [
-        FORGOTTEN_VOTE,
-        SNAPSHOT,
-        OLD_LEADER,
-        FIRST_START,
-        MEMORY_LOSS,
+        (FORGOTTEN_VOTE, 2),
+        (SNAPSHOT, 2),
+        (OLD_LEADER, 3),
+        (FIRST_START, 3),
+        (MEMORY_LOSS, 2),
     ];
     let count = full_or_reduced(situations.len(), 1);
-    for Situation { steps, bounds } in situations.into_iter().take(count) {
+    for (Situation { steps, bounds }, in_flight) in situations.into_iter().take(count) {
         let faults = [
             Bounds {
                 duplicates: 1,
@@ -508,10 +509,9 @@ fn every_state_with_one_more_fault_is_safe_and_converges() {
                 restarts: 1,
                 ..bounds
             },
-            // With three messages in flight, a memory loss needs over 24 GB.
             Bounds {
                 losses: 1,
-                in_flight: 2,
+                in_flight,
                 ..bounds
             },
             Bounds {
