@@ -85,8 +85,14 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         name: "the timeout error ignores the latency",
         file: REQUESTS,
-        right: "timeout.saturating_sub(round_trip / 2)",
+        right: "timeout.saturating_sub(round_trip.min(self.max_round_trip) / 2)",
         wrong: "timeout",
+    },
+    Patch {
+        name: "a stale round trip makes every request expire",
+        file: REQUESTS,
+        right: "self.max_round_trip = time * 2;",
+        wrong: "",
     },
     Patch {
         name: "a paused node sends its timeout errors late",

@@ -70,6 +70,9 @@ pub struct Requests<C> {
     is_error_in_time: bool,
     /// How long a client is guaranteed to keep waiting after its request arrives.
     patience: Duration,
+    /// Twice the latency of the last result that missed its deadline. It caps the link's round
+    /// trip, which may date from an outage: commands that take a detour never update that.
+    max_round_trip: Duration,
     /// Requests below this number have expired. They are kept until [`MAX_WAIT`] anyway, because
     /// retrying their commands is how a non-voter finds a working voter.
     expired_below: u64,
@@ -113,6 +116,7 @@ impl<C> Default for Requests<C> {
             deadline: MAX_WAIT,
             is_error_in_time: true,
             patience: DEFAULT_TIMEOUT,
+            max_round_trip: Duration::MAX,
             expired_below: 0,
         }
     }
@@ -160,7 +164,7 @@ impl<C: Clone> Requests<C> {
             self.is_error_in_time = round_trip <= REPLY_MARGIN;
             self.patience = DEFAULT_TIMEOUT;
         } else {
-            self.patience = timeout.saturating_sub(round_trip / 2);
+            self.patience = timeout.saturating_sub(round_trip.min(self.max_round_trip) / 2);
             self.deadline = self.patience.saturating_sub(SLOW_MARGIN).min(MAX_WAIT);
             self.is_error_in_time = true;
         }
@@ -199,8 +203,11 @@ impl<C: Clone> Requests<C> {
     pub fn take(&mut self, now: Instant, number: u64) -> Option<Client> {
         let request = self.requests.remove(&number)?;
         self.bytes -= request.bytes;
+        let time = now - request.created;
+        if number < self.expired_below {
+            self.max_round_trip = time * 2;
+        }
         if let Some(proposal) = request.proposal {
-            let time = now - request.created;
             let usual = (time * 2).clamp(MIN_TIMEOUT, MAX_TIMEOUT);
             let at_least = if proposal.is_retry {
                 self.timeout
@@ -339,6 +346,27 @@ mod tests {
         let error = r#""type":"error","in_reply_to":3,"code":0,"text":"no offset yet""#;
         let expected = format!("{{\"src\":\"n0\",\"dest\":\"c3\",\"body\":{{{error}}}}}\n");
         assert_eq!(String::from_utf8(out), Ok(expected));
+    }
+
+    #[test]
+    fn result_after_the_deadline_corrects_a_stale_round_trip() {
+        let json = Json::parse(br#"{"src":"c1","dest":"n5","body":{"msg_id":1}}"#).unwrap();
+        let request = Message::read(&json).unwrap();
+        let (at, stale) = (Instant::from_millis, Duration::from_secs(8));
+        let mut requests = Requests::<()>::default();
+        requests.set_client_timeout(DEFAULT_TIMEOUT, stale);
+        requests.insert(at(0), 1, &request, 10, None);
+        assert_eq!(requests.poll_timeout(), Some(at(750)));
+        let mut out = Vec::new();
+        requests.expire(
+            &mut Effects::<()>::new(at(750), "n5", &mut out),
+            String::new,
+        );
+        requests.take(at(800), 1);
+
+        requests.set_client_timeout(DEFAULT_TIMEOUT, stale);
+        requests.insert(at(1000), 2, &request, 10, None);
+        assert_eq!(requests.poll_timeout(), Some(at(1000 + 5000 - 800 - 250)));
     }
 
     #[test]
