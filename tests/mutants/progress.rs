@@ -131,6 +131,18 @@ pub const PROGRESS: &[Patch] = &[
         wrong: "command, 0)",
     },
     Patch {
+        name: "a voter in a transfer supports an election",
+        file: PREVOTE,
+        right: "if !pong.is_busy {",
+        wrong: "if true {",
+    },
+    Patch {
+        name: "a repeated end marker delays an election",
+        file: TRANSPORT,
+        right: "if !is_new || transfers",
+        wrong: "if false && !is_new || transfers",
+    },
+    Patch {
         name: "every transfer starts with a small window",
         file: TRANSFERS,
         right: "let is_one_round = bytes <=",

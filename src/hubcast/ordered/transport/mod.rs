@@ -323,12 +323,13 @@ impl<M: StateMachine> Transport<M> {
         } else if incoming.id != id {
             return None;
         }
-        let message = incoming.add(packet);
-        let receipt = incoming.receipt(round);
+        let is_new = incoming.add(packet);
+        let (message, receipt) = (incoming.take_message(), incoming.receipt(round));
         self.send(now, packet.from, receipt, false);
         let Some(message) = message else {
-            // Even a voter that cannot lead receives commands, so they must not delay an election.
-            if transfers::has_commands::<M>(&packet.letter) {
+            // Progress delays an election. But even a voter that cannot lead receives commands, and
+            // one that hears nobody repeats its end marker.
+            if !is_new || transfers::has_commands::<M>(&packet.letter) {
                 return None;
             }
             self.busy_until = now + BUSY_TIME;

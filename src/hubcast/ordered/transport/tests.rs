@@ -146,9 +146,8 @@ fn timer_retransmits_only_the_end_marker() {
     );
 }
 
-/// Reads do not trigger compaction on a busy sender, since that would invalidate the transfer.
-#[test]
-fn sender_stays_busy_until_the_log_transfer_stalls() {
+/// An append with six entries, which takes three parts.
+fn long_append() -> Letter<M> {
     let Letter::<M>::Log(mut message) = long_letter(0) else {
         unreachable!("the test sends only log messages");
     };
@@ -161,13 +160,32 @@ fn sender_stays_busy_until_the_log_transfer_stalls() {
             .collect(),
         configuration: None,
     });
+    Letter::<M>::Log(message)
+}
+
+/// A leader that can send but not receive repeats its end marker for ever.
+#[test]
+fn only_a_new_part_counts_as_progress() {
+    let (mut sender, mut receiver) = (transport(0), transport(1));
+    sender.send(NOW, 1, long_append(), false);
+    let packets = sender.take_outbox();
+    let (first, end) = (&packets[0], packets.last().unwrap());
+    let mut is_progress =
+        |packet| matches!(receiver.receive(NOW, packet), Some(Arrival::Progress(0)));
+    assert!(is_progress(first));
+    assert!(!is_progress(first) && !is_progress(end));
+}
+
+/// Reads do not trigger compaction on a busy sender, since that would invalidate the transfer.
+#[test]
+fn sender_stays_busy_until_the_log_transfer_stalls() {
     let mut sender = transport(0);
     sender.send(NOW, 2, long_letter(6), false);
     assert!(
         !sender.is_sending(NOW),
         "only the log should count as a transfer"
     );
-    sender.send(NOW, 1, Letter::<M>::Log(message), false);
+    sender.send(NOW, 1, long_append(), false);
     assert!(sender.is_sending(NOW + BUSY_TIME / 2));
     assert!(!sender.is_sending(NOW + BUSY_TIME));
 }

@@ -212,17 +212,22 @@ impl<M: StateMachine> Incoming<M> {
         }
     }
 
-    /// Adds a part or an end marker. Returns the whole message if this completes it.
-    pub fn add(&mut self, packet: &Packet<M>) -> Option<MessageOf<M>> {
+    /// Adds a part or an end marker. Returns whether it is a new part.
+    pub fn add(&mut self, packet: &Packet<M>) -> bool {
         match &packet.letter {
-            _ if self.is_complete => return None,
+            _ if self.is_complete => {}
             Letter::<M>::Part { index, part, .. } => {
-                self.have.insert(*index as i64);
                 self.parts.insert(*index, part.clone());
+                return self.have.insert(*index as i64);
             }
             Letter::<M>::End { parts, message, .. } => self.end = Some((*parts, message.clone())),
-            _ => return None,
+            _ => {}
         }
+        false
+    }
+
+    /// Returns the whole message, once, when all of it has arrived.
+    pub fn take_message(&mut self) -> Option<MessageOf<M>> {
         let (_, mut message) = self.end.take_if(|(count, _)| self.have.len() == *count)?;
         parts::join_message::<M>(&mut message, std::mem::take(&mut self.parts).into_values());
         self.is_complete = true;

@@ -5,7 +5,8 @@
 //! than the voter believes. So the voter pings the others (compare Ongaro, 2014, section 9.6), and
 //! waits until all of these hold:
 //!
-//! - Enough voters to elect a leader have recently replied.
+//! - Enough voters to elect a leader have recently replied, and were not in a long transfer. Such a
+//!   transfer involves the leader, whose own reply may be queued behind it.
 //! - There has been no progress for [`ROUND_TRIPS`] round trips, as measured by those replies.
 //! - The leader is not in the middle of a long transfer, which a new term would have to start over.
 //! - The leader has stopped replying, or has made no progress for [`LEADER_GRACE_PERIOD`].
@@ -110,8 +111,10 @@ impl PreVote {
         if pong.sent_at < self.since || pong.from >= self.voters {
             return;
         }
-        self.round_trips
-            .insert(pong.from, (now, now - pong.sent_at));
+        if !pong.is_busy {
+            self.round_trips
+                .insert(pong.from, (now, now - pong.sent_at));
+        }
         if pong.from != replica.leader() {
             return;
         }

@@ -302,10 +302,7 @@ fn forwarded_commands_do_not_delay_the_next_term() {
     voters[1].propose(ms(0), 7);
     run(&mut voters, 0..2000);
     // Voter 0, the leader, is down. Another node keeps sending commands.
-    let term = |voter: &TestVoter| match &voter.stage {
-        Stage::Active(replica) => replica.durable().term,
-        _ => panic!("the voter should have joined"),
-    };
+    let term = |voter: &TestVoter| replica(voter).durable().term;
     let before = term(&voters[1]);
     for number in 1..20 {
         let now = ms(2000 + number * 100);
@@ -323,6 +320,23 @@ fn forwarded_commands_do_not_delay_the_next_term() {
         voters[1].handle_pong(now, pong(2, now));
     }
     assert!(term(&voters[1]) > before);
+}
+
+/// A leader that is receiving a long vote or log cannot be heard, but its partner knows why.
+#[test]
+fn voter_in_a_transfer_does_not_support_an_election() {
+    for (is_busy, term) in [(true, 0), (false, 1)] {
+        let mut voters = voters();
+        voters[1].propose(ms(0), 7);
+        run(&mut voters, 0..2000);
+        voters[1].propose(ms(2000), 8);
+        for now in (2000..4000).step_by(100).map(ms) {
+            voters[1].end_turn(now);
+            let pong = pong(2, now);
+            voters[1].handle_pong(now, Pong { is_busy, ..pong });
+        }
+        assert_eq!(replica(&voters[1]).durable().term, term);
+    }
 }
 
 #[test]
