@@ -215,8 +215,8 @@ pub const LIVELOCKS: &[Patch] = &[
     Patch {
         name: "commands for a leader without a log delay its replacement",
         file: TRANSPORT,
-        right: "if transfers::has_commands::<M>(&packet.letter) {",
-        wrong: "if transfers::has_commands::<M>(&packet.letter) && false {",
+        right: "|| transfers::has_commands::<M>(&packet.letter) {",
+        wrong: "|| transfers::has_commands::<M>(&packet.letter) && false {",
     },
     Patch {
         name: "a transfer of commands carries a stale ack",

@@ -141,6 +141,11 @@ impl<C: Clone, S: Clone> Log<C, S> {
         self.snapshot.as_ref()
     }
 
+    /// The number of entries that the snapshot covers; 0 if there is none.
+    pub(super) fn snapshot_index(&self) -> u64 {
+        self.snapshot().map_or(0, |snapshot| snapshot.index)
+    }
+
     /// The index of the first retained entry.
     pub fn first(&self) -> u64 {
         self.first

@@ -124,7 +124,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             state: snapshot.state.clone(),
             unresolved: Vec::new(),
         });
-        let start = log.snapshot().map_or(0, |snapshot| snapshot.index);
+        let start = log.snapshot_index();
         let entries = log.range(start, commit).zip(start..);
         let commands = entries.filter_map(|(entry, index)| match entry {
             Entry::Command(command) => Some(Committed::Command {

@@ -198,8 +198,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Checks the end-of-turn invariants in debug builds.
     fn assert_invariants(&self) {
         let (log, commit) = (&self.durable.log, self.durable.commit);
-        let snapshot = log.snapshot().map_or(0, |snapshot| snapshot.index);
-        debug_assert!([log.first(), snapshot, commit, log.end()].is_sorted());
+        debug_assert!([log.first(), log.snapshot_index(), commit, log.end()].is_sorted());
         debug_assert!(self.durable.log_term <= Some(self.durable.term));
         debug_assert!(match self.election {
             Election::None => true,

@@ -37,6 +37,12 @@ struct Content<'a, M: StateMachine> {
 }
 
 impl<'a, M: StateMachine> Content<'a, M> {
+    const EMPTY: Content<'a, M> = Content {
+        state: None,
+        entries: None,
+        commands: None,
+    };
+
     fn of_log(part: &'a mut LogPart<M::Command, M>) -> Content<'a, M> {
         Content {
             state: part.snapshot.as_mut().map(|snapshot| &mut snapshot.state),
@@ -49,30 +55,22 @@ impl<'a, M: StateMachine> Content<'a, M> {
         match &mut message.body {
             Body::Vote { log, .. } | Body::Append(log) => Content::of_log(log),
             Body::Ack { commands, .. } => Content {
-                state: None,
-                entries: None,
                 commands: Some(commands),
+                ..Content::EMPTY
             },
-            Body::NewTerm => Content {
-                state: None,
-                entries: None,
-                commands: None,
-            },
+            Body::NewTerm => Content::EMPTY,
         }
     }
 
     fn of_record(record: &'a mut Record<M>) -> Content<'a, M> {
-        let (state, entries) = match record {
-            consensus::Record::Log { part, .. } => return Content::of_log(part),
-            consensus::Record::Entries(entries) => (None, Some(entries)),
-            consensus::Record::Compaction { state, .. } => (Some(state), None),
-            _ => (None, None),
-        };
-        Content {
-            state,
-            entries,
-            commands: None,
+        let mut content = Content::EMPTY;
+        match record {
+            consensus::Record::Log { part, .. } => content = Content::of_log(part),
+            consensus::Record::Entries(entries) => content.entries = Some(entries),
+            consensus::Record::Compaction { state, .. } => content.state = Some(state),
+            _ => {}
         }
+        content
     }
 
     fn weight(&self) -> usize {
@@ -88,15 +86,11 @@ impl<'a, M: StateMachine> Content<'a, M> {
     /// Parts are built lazily, because together they take as much memory as the content.
     fn take_parts(self, limits: &Limits) -> impl Iterator<Item = Part<M::Command, M>> + use<M> {
         let is_long = limits.is_exceeded(Limit::PartBytes, self.weight());
-        let content = is_long.then_some(self);
+        let content = if is_long { self } else { Content::EMPTY };
         let size = limits.get(Limit::PartBytes);
-        let (state, entries, commands) = content.map_or_else(Default::default, |content| {
-            (
-                content.state.map(mem::take),
-                content.entries.map(mem::take).unwrap_or_default(),
-                content.commands.map(mem::take).unwrap_or_default(),
-            )
-        });
+        let state = content.state.map(mem::take);
+        let entries = content.entries.map(mem::take).unwrap_or_default();
+        let commands = content.commands.map(mem::take).unwrap_or_default();
         let states = state.into_iter().flat_map(M::into_parts).map(Part::State);
         let entries = group_by_size(size, entries, entry_weight).map(Part::Entries);
         let commands = group_by_size(size, commands, Item::weight).map(Part::Commands);
@@ -106,25 +100,10 @@ impl<'a, M: StateMachine> Content<'a, M> {
     /// Puts the parts back, in order.
     fn add_parts(mut self, parts: impl IntoIterator<Item = Part<M::Command, M>>) {
         for part in parts {
-            match (part, &mut self) {
-                (
-                    Part::State(part),
-                    Content {
-                        state: Some(to), ..
-                    },
-                ) => to.add_part(part),
-                (
-                    Part::Entries(part),
-                    Content {
-                        entries: Some(to), ..
-                    },
-                ) => to.extend(part),
-                (
-                    Part::Commands(part),
-                    Content {
-                        commands: Some(to), ..
-                    },
-                ) => to.extend(part),
+            match (part, &mut self.state, &mut self.entries, &mut self.commands) {
+                (Part::State(part), Some(state), _, _) => state.add_part(part),
+                (Part::Entries(part), _, Some(entries), _) => entries.extend(part),
+                (Part::Commands(part), _, _, Some(commands)) => commands.extend(part),
                 _ => {}
             }
         }

@@ -182,11 +182,7 @@ impl<C: Clone> Requests<C> {
     /// Checks the byte counter against the queue, in debug builds.
     pub fn assert_invariants(&self) {
         let weights = self.requests.values().map(|request| request.bytes);
-        debug_assert_eq!(
-            self.bytes,
-            weights.sum::<usize>(),
-            "the byte count should match the waiting requests"
-        );
+        debug_assert_eq!(self.bytes, weights.sum::<usize>());
     }
 
     /// The number of the oldest command with a waiting client.

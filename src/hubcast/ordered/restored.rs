@@ -6,20 +6,11 @@ use crate::consensus::{self, Entry};
 use crate::item::NodeInfo;
 
 /// The records read so far.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct RestoredRecords<M: StateMachine> {
     records: Vec<Record<M>>,
     /// How many of them belong to the initial snapshot of a journal in format 3; otherwise 0.
     in_snapshot: usize,
-}
-
-impl<M: StateMachine> Default for RestoredRecords<M> {
-    fn default() -> RestoredRecords<M> {
-        RestoredRecords {
-            records: Vec::new(),
-            in_snapshot: 0,
-        }
-    }
 }
 
 impl<M: StateMachine> RestoredRecords<M> {

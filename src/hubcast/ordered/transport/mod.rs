@@ -97,14 +97,9 @@ impl<M: StateMachine> Transport<M> {
 
     /// Sends a letter. Set `is_retry` if an earlier one got no reply.
     pub fn send(&mut self, now: Instant, to: usize, letter: Letter<M>, is_retry: bool) {
-        let packet = self.new_packet(to, letter);
-        self.send_packet(
-            now,
-            Packet::<M> {
-                checks_route: is_retry,
-                ..packet
-            },
-        );
+        let mut packet = self.new_packet(to, letter);
+        packet.checks_route = is_retry;
+        self.send_packet(now, packet);
     }
 
     /// Sends a packet from this node. A long message starts a transfer.
@@ -287,11 +282,8 @@ impl<M: StateMachine> Transport<M> {
         let Some(detour) = &packet.detour else { return };
         let own = self.node.index;
         if detour.is_flood {
-            self.forward(
-                packet,
-                [&detour.relays[..], &[own]].concat(),
-                Reach::AllVoters,
-            );
+            let relays = [&detour.relays[..], &[own]].concat();
+            self.forward(packet, relays, Reach::AllVoters);
         } else {
             let mut remaining = detour.relays.iter().skip_while(|relay| **relay != own);
             let next = remaining.nth(1).copied().unwrap_or(packet.to);
@@ -383,7 +375,7 @@ impl<M: StateMachine> Transport<M> {
             return;
         };
         for letter in transfer.begin_round(now, have, &self.limits) {
-            self.send_packet(now, self.new_packet(to, letter));
+            self.send(now, to, letter, false);
         }
     }
 
@@ -423,13 +415,7 @@ impl<M: StateMachine> Transport<M> {
             .map(|(to, transfer)| (*to, transfer.end(now)))
             .collect();
         for (to, end) in ends {
-            self.send_packet(
-                now,
-                Packet::<M> {
-                    checks_route: true,
-                    ..self.new_packet(to, end)
-                },
-            );
+            self.send(now, to, end, true);
         }
     }
 }

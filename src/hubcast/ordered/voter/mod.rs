@@ -129,7 +129,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             node,
             voters,
             founding: Founding::Never,
-            recovery: (replica.is_some() && voters > 1).then(RecoveryCheck::new),
+            recovery: (replica.is_some() && voters > 1).then(RecoveryCheck::default),
             needs_reset: false,
             stage: replica.map_or(Stage::New, |replica| {
                 Stage::Active(Box::new(replica.for_node(limits.clone(), C::weight)))
@@ -371,7 +371,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             if let Stage::Active(replica) = &mut self.stage
                 && !is_recovering
             {
-                replica.set_commands_delivered(self.timer.awaits_echo(now));
+                replica.are_commands_delivered = self.timer.awaits_echo(now);
                 self.prevote.update(now, replica);
                 self.needs_pings = self.timer.suspects_leader(replica);
                 let may_begin_term = self.prevote.is_won(now, replica);

@@ -54,7 +54,7 @@ pub fn is_costly_vote<C: Item, S: Item>(message: &Message<C, S>, limits: &Limits
 }
 
 /// What a voter has learned since it started waiting.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct PreVote {
     voters: usize,
     own: usize,
@@ -73,10 +73,7 @@ impl PreVote {
         PreVote {
             voters,
             own,
-            progress: None,
-            since: Instant::ZERO,
-            held_until: Instant::ZERO,
-            round_trips: OrdMap::new(),
+            ..PreVote::default()
         }
     }
 

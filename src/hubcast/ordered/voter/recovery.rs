@@ -27,7 +27,7 @@ const MIN_RETRY_DELAY: Duration = Duration::from_millis(300);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(3);
 
 /// The state of a restarted voter's recovery check.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct RecoveryCheck {
     /// Whether a majority has verified the journal. Until then, the voter stays out of all terms.
     pub has_majority: bool,
@@ -42,19 +42,6 @@ pub(super) struct RecoveryCheck {
     verified_by: BTreeSet<usize>,
 }
 
-impl RecoveryCheck {
-    pub fn new() -> RecoveryCheck {
-        RecoveryCheck {
-            has_majority: false,
-            log_term: None,
-            ends_at: None,
-            retry_at: Instant::ZERO,
-            retry_delay: MIN_RETRY_DELAY,
-            verified_by: BTreeSet::new(),
-        }
-    }
-}
-
 impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Replies to a hello. If its sender has restarted, the reply says whether its journal is
     /// complete, and echoes a `memory` that is not.
@@ -64,14 +51,12 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             !matches!(&self.stage, Stage::Active(replica)
                 if replica.has_more_than(from, memory, wire::checksum))
         });
-        self.send(
-            from,
-            Letter::Hello {
-                asks: false,
-                memory: memory.filter(|_| is_complete == Some(false)).cloned(),
-                is_complete,
-            },
-        );
+        let reply = Letter::Hello {
+            asks: false,
+            memory: memory.filter(|_| is_complete == Some(false)).cloned(),
+            is_complete,
+        };
+        self.send(from, reply);
     }
 
     /// Asks the other voters whether this one's journal is complete.
@@ -85,21 +70,18 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             return;
         };
         recovery.ends_at.get_or_insert(now + MAX_CHECK_TIME);
+        recovery.retry_delay = (recovery.retry_delay * 2).clamp(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
         recovery.retry_at = now + recovery.retry_delay;
-        recovery.retry_delay = (recovery.retry_delay * 2).min(MAX_RETRY_DELAY);
         let is_asked =
             |voter: &usize| *voter != self.node.index && !recovery.verified_by.contains(voter);
         let asked: Vec<usize> = (0..self.voters).filter(is_asked).collect();
+        let request = Letter::Hello {
+            asks: true,
+            memory: Some(memory),
+            is_complete: None,
+        };
         for voter in asked {
-            let memory = Some(memory.clone());
-            self.send(
-                voter,
-                Letter::Hello {
-                    asks: true,
-                    memory,
-                    is_complete: None,
-                },
-            );
+            self.send(voter, request.clone());
         }
     }
 
@@ -145,10 +127,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Starts participating, using the state from the journal.
     fn resume(&mut self) {
-        if let Some(recovery) = self
-            .recovery
-            .as_mut()
-            .filter(|recovery| !recovery.has_majority)
+        if let Some(recovery) = &mut self.recovery
+            && !recovery.has_majority
             && let Stage::Active(replica) = &mut self.stage
         {
             recovery.has_majority = true;
