@@ -100,6 +100,20 @@ mod tests {
         }
     }
 
+    /// A returning voter's commands congest the leader, and then the candidate.
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn transfers_cause_no_series_of_elections() {
+        assert_eq!(run(&Plan::draw(8_400_361)).map(|_| ()), Ok(()));
+    }
+
+    /// In this run, the only node of another cluster is restored from a copy without an ID.
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn a_node_serves_again_after_a_conflict_has_vanished() {
+        assert_eq!(run(&Plan::draw(9_001_783)).map(|_| ()), Ok(()));
+    }
+
     /// In this run, the first voter has caught up while large entries are uncommitted.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]

@@ -60,7 +60,10 @@ impl Run<'_> {
     /// Checks a node's new events. It must not reject any message from another node.
     fn check_events(&mut self, index: usize) -> Result<(), String> {
         while let Some(event) = self.cluster.poll_event(index) {
-            let may_reject = || !self.plan.has_large_state || self.has_several_clusters();
+            // A node learns only in its next census round that a conflict is over.
+            let had_conflict = self.statistics[Counter::Conflicts] > 0;
+            let may_reject =
+                || !self.plan.has_large_state || had_conflict || self.has_several_clusters();
             match event {
                 Event::Torn(..) => self.statistics[Counter::DamagedJournals] += 1,
                 Event::Raised(..) => self.statistics[Counter::RaisedEpochs] += 1,
