@@ -14,19 +14,28 @@ use crate::tests::in_scratch_dir;
 /// The minimum number of operations per run. Half of them are broadcasts.
 const MIN_OPERATIONS: f64 = 1000.0;
 
-/// Returns each run's messages per operation, median latency and maximum latency.
-fn run_all(settings: impl IntoIterator<Item = Options>) -> Vec<(f64, u64, u64)> {
-    let run = |options: Options| {
-        let result = in_scratch_dir(|dir| measure(&options, dir).unwrap());
-        assert_eq!(result.validity, Validity::Valid, "{options:?}");
-        let (messages, [median, _, max]) = metrics(&result);
-        (messages, median, max)
-    };
-    settings.into_iter().map(run).collect()
+/// What a run cost, and its stable latencies in milliseconds.
+#[derive(Clone, Copy)]
+struct Metrics {
+    /// Per operation.
+    messages: f64,
+    median: u64,
+    max: u64,
+}
+
+fn run(options: Options) -> Metrics {
+    let result = in_scratch_dir(|dir| measure(&options, dir).unwrap());
+    assert_eq!(result.validity, Validity::Valid, "{options:?}");
+    let (messages, [median, _, max]) = metrics(&result);
+    Metrics {
+        messages,
+        median,
+        max,
+    }
 }
 
 fn assert_no_failures(failures: &[String]) {
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    assert!(failures.is_empty(), "out of bounds: {failures:#?}");
 }
 
 /// A short run on a healthy network, with a round trip no longer than the target or one second.
@@ -105,19 +114,18 @@ fn default_pacing_costs_about_as_much_as_the_better_batch_mode() {
     let rates = [5.0, 30.0, 100.0, 300.0, 1000.0];
     for &rate in full_or_reduced(&rates[..], &rates[2..3]) {
         for target_ms in [350, 400, 600, 1700] {
-            let modes = ["", "--pace lazy", "--pace timetable"].map(|pace| {
+            let [default, lazy, scheduled] = ["", "--pace lazy", "--pace timetable"].map(|pace| {
                 let mut options = efficient(&format!("--within-ms {target_ms} {pace}"));
                 options.load.rate = rate;
                 options.load.time_limit =
                     Duration::from_secs_f64((MIN_OPERATIONS / rate).max(20.0));
-                options
+                run(options)
             });
-            let runs = run_all(modes);
-            let ((messages, _, max), lazy, scheduled) = (runs[0], runs[1], runs[2]);
-            let ratio = messages / lazy.0.min(scheduled.0);
+            let Metrics { messages, max, .. } = default;
+            let ratio = messages / lazy.messages.min(scheduled.messages);
             let row = format!(
                 "{rate:>4} {target_ms:>5} ms {max:>5} {messages:>9.3} {:>7.3} {:>6.3} {ratio:>6.2}",
-                lazy.0, scheduled.0
+                lazy.messages, scheduled.messages
             );
             println!("{row}");
             if max > target_ms || ratio > MAX_RATIO {
@@ -133,7 +141,7 @@ fn default_pacing_costs_about_as_much_as_the_better_batch_mode() {
 fn batching_amortises_messages_at_a_high_rate() {
     let mut options = efficient("--within-ms 400");
     options.load.rate = 1000.0;
-    let (messages, _, max) = run_all([options])[0];
+    let Metrics { messages, max, .. } = run(options);
     assert!(
         messages <= 0.28 && max <= 400,
         "expected at most 0.28 msgs/op and 400 ms, got {messages} and {max} ms"
@@ -148,13 +156,13 @@ fn a_faster_network_meets_the_target_with_fewer_messages() {
     println!("latency  worst max  messages, mean of ten seeds");
     let latencies = [10, 50, 200, 400];
     for &latency in full_or_reduced(&latencies[..], &latencies[2..]) {
-        let runs = run_all((1..=10).map(|seed| {
+        let runs = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map(|seed| {
             let mut options = efficient("--within-ms 1000");
             options.network.latency = Duration::from_millis(latency);
-            Options { seed, ..options }
-        }));
-        let messages = runs.iter().map(|run| run.0).sum::<f64>() / 10.0;
-        let max = runs.iter().map(|run| run.2).max().unwrap();
+            run(Options { seed, ..options })
+        });
+        let messages = runs.iter().map(|run| run.messages).sum::<f64>() / 10.0;
+        let max = runs.iter().map(|run| run.max).max().unwrap();
         let row = format!("{latency:>4} ms {max:>10} {messages:>9.3}");
         println!("{row}");
         if max > 1000 || messages <= before {
@@ -172,13 +180,13 @@ fn slow_inboxes_cost_at_most_a_tenth_more_messages() {
     println!(" target  service   max  messages  of those without");
     for target_ms in [400, 585, 1700] {
         let services = [0, 500, 1000];
-        let runs = run_all(services.map(|service| {
+        let runs = services.map(|service| {
             let mut options = efficient(&format!("--within-ms {target_ms}"));
             options.network.service = Duration::from_micros(service);
-            options
-        }));
-        for (service, &(messages, _, max)) in services.into_iter().zip(&runs) {
-            let ratio = messages / runs[0].0;
+            run(options)
+        });
+        for (service, Metrics { messages, max, .. }) in services.into_iter().zip(runs) {
+            let ratio = messages / runs[0].messages;
             let row =
                 format!("{target_ms:>4} ms {service:>5} us {max:>5} {messages:>9.3} {ratio:>6.2}");
             println!("{row}");
@@ -199,14 +207,14 @@ fn the_target_costs_no_more_than_fixed_waits_under_jitter() {
     );
     let rows = full_or_reduced(&FIXED_WAITS[..], &FIXED_WAITS[3..5]);
     for &(latency_dist, loss, before, old_median, old_max) in rows {
-        let runs = run_all([1, 2, 3].map(|seed| {
+        let runs = [1, 2, 3].map(|seed| {
             let mut options = efficient("");
             (options.network.latency_dist, options.network.loss) = (latency_dist, loss);
-            Options { seed, ..options }
-        }));
-        let messages = runs.iter().map(|run| run.0).sum::<f64>() / 3.0;
-        let median = runs.iter().map(|run| run.1).sum::<u64>() / 3;
-        let max = runs.iter().map(|run| run.2).sum::<u64>() / 3;
+            run(Options { seed, ..options })
+        });
+        let messages = runs.iter().map(|run| run.messages).sum::<f64>() / 3.0;
+        let median = runs.iter().map(|run| run.median).sum::<u64>() / 3;
+        let max = runs.iter().map(|run| run.max).sum::<u64>() / 3;
         let name = latency_dist.name();
         let row = format!(
             "{name:>12} {loss:>5} {before:>22.2} {old_median:>7} {old_max:>5} {messages:>15.2} {median:>7} {max:>5}"

@@ -133,7 +133,7 @@ fn check_layers(directory: &str, root: &str) {
             );
         }
     }
-    assert_eq!(find_cycles(&imports), [""; 0]);
+    assert_eq!(find_cycles(&imports), [""; 0], "these import each other");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 
 mod latency_target;
 mod layers;
+mod lines;
 pub mod misbehaving;
 mod random_node;
 pub mod scenarios;
@@ -13,6 +14,9 @@ use std::fs;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use crate::cli::{self, Command};
+use crate::run::options::Options;
+
 /// Calls `run` with a fresh temporary path, and deletes that directory afterwards.
 pub fn in_scratch_dir<T>(run: impl FnOnce(&Path) -> T) -> T {
     // Tests run concurrently in one process.
@@ -22,4 +26,16 @@ pub fn in_scratch_dir<T>(run: impl FnOnce(&Path) -> T) -> T {
     let result = run(&dir);
     let _ = fs::remove_dir_all(&dir);
     result
+}
+
+fn words(line: &str) -> Vec<String> {
+    line.split_whitespace().map(String::from).collect()
+}
+
+/// Parses the command line of a run.
+fn parse_run(line: &str) -> Options {
+    match cli::parse_line(line) {
+        Ok(Command::Run(options)) => *options,
+        other => panic!("`{line}` should start a run, but parses as {other:?}"),
+    }
 }

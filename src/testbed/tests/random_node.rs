@@ -9,7 +9,6 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use crate::cli::{self, Command};
 use crate::explain::ExplainedRun;
 use crate::explain::causes;
 use crate::recording::reader::Files;
@@ -19,7 +18,8 @@ use crate::run::options::Options;
 use crate::run::run;
 use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::support::rng::Rng;
-use crate::tests::in_scratch_dir;
+use crate::tests::lines::{addresses, field, send, text};
+use crate::tests::{in_scratch_dir, parse_run};
 
 /// The addresses that the network accepts in a three-node cluster.
 const NAMES: &str = "n0 n1 n2 c0 c1 c2 c6 c9 c11 c01 c+1 seq-kv lin-kv lww-kv lin-tso";
@@ -129,23 +129,12 @@ impl RandomNode {
 impl Node for RandomNode {
     fn handle_line(&mut self, _now: Instant, line: &[u8], out: &mut Vec<u8>) {
         let message = Json::parse(line).unwrap();
-        let text = |json: &Json<'_>, name| {
-            json.get(name)
-                .and_then(Json::as_str)
-                .unwrap_or_default()
-                .to_owned()
-        };
-        let (src, node_id) = (text(&message, "src"), text(&message, "dest"));
-        let body = message.get("body").unwrap();
-        let kind = text(body, "type");
-        let mut send = |src: &str, dest: &str, fields: &[String]| {
-            let body = fields.join(",");
-            out.extend(
-                format!("{{\"src\":\"{src}\",\"dest\":\"{dest}\",\"body\":{{{body}}}}}\n").bytes(),
-            );
-        };
+        let [src, node_id] = addresses(&message);
+        let (body, kind) = (message.get("body").unwrap(), text(field(&message, "type")));
+        let mut send =
+            |src: &str, dest: &str, fields: &[String]| send(out, src, dest, &fields.join(","));
         if src.starts_with('c') {
-            let id = body.get("msg_id").unwrap_or(&Json::Null);
+            let id = field(&message, "msg_id");
             let mut fields = vec![format!("\"type\":\"{kind}_ok\",\"in_reply_to\":{id}")];
             // Setup must succeed, or the run would end before testing anything.
             if matches!(&*kind, "init" | "topology") {
@@ -187,10 +176,7 @@ fn draw_options(seed: u64) -> Options {
         "{command} {workload} --bin ./random-node --node-count 3 --concurrency 2n --rate 40 \
          --time-limit 2 --latency 5 --nemesis-interval 0.3 {faults} --seed {seed}"
     );
-    match cli::parse_line(&line) {
-        Ok(Command::Run(options)) => *options,
-        other => panic!("{line}: {other:?}"),
-    }
+    parse_run(&line)
 }
 
 /// Runs, analyses and reports. Returns whether the run got as far as a verdict.
@@ -210,7 +196,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
         Err(failure) => {
             assert!(
                 failure.node.is_some_and(|node| node < options.nodes.count),
-                "{failure}"
+                "the failure should blame a node: {failure}"
             );
             page::write_failure(&options, &failure.text, dir).unwrap();
             return false;

@@ -12,14 +12,8 @@ use hubcast::time::Instant;
 
 /// The sentences of the default story's transcript, one per line.
 fn default_text() -> String {
-    let story = DEFAULT_STORY.parse().unwrap();
-    let transcript = in_scratch_dir(|dir| run_story(&story, dir));
-    transcript
-        .unwrap()
-        .sentences
-        .into_iter()
-        .map(|sentence| sentence.words + "\n")
-        .collect()
+    let sentences = narrate(DEFAULT_STORY).into_iter();
+    sentences.map(|sentence| sentence.words + "\n").collect()
 }
 
 #[test]

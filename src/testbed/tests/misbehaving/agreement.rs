@@ -38,7 +38,7 @@ pub fn check_headline(result: &ExplainedRun) {
             assert_eq!(
                 cause.why.contains("add up to"),
                 cause.why.contains(&total),
-                "{cause}"
+                "the cause should quote the checker's sum: {cause}"
             );
         }
     }
@@ -49,7 +49,7 @@ fn check_increments(facts: &[String], total: i64) {
     let is_complete_list = |fact: &&String| fact.starts_with("Sum of") && !fact.contains("...");
     for fact in facts.iter().filter(is_complete_list) {
         let sums = fact.split(['=', ',', '.']).flat_map(str::parse::<i64>);
-        assert_eq!(sums.sum::<i64>(), total, "{fact}");
+        assert_eq!(sums.sum::<i64>(), total, "wrong total in: {fact}");
     }
 }
 

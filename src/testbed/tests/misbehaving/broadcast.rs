@@ -5,7 +5,7 @@ use std::time::Duration;
 use hubcast::json::Json;
 
 use super::Bug::{Sends, Stateful};
-use super::{ALL, Case, Effect, Fail, LATER, Message, Pass, StatefulBug, check, maelstrom, strict};
+use super::{ALL, Case, Effect, LATER, Message, StatefulBug, check, maelstrom, strict};
 
 /// 25-node runs with enough values that some end in 07: fault-free, with packet loss, and with
 /// partitions.
@@ -22,174 +22,92 @@ const WITH_LATENCY_LIMITS: &str =
 /// The period, measured from `init`, when a node hides values it has already returned.
 const HIDDEN: std::ops::Range<Duration> = LATER..Duration::from_secs(5);
 
+/// What a run prints if a node loses values. If the hub, n0, does, the others miss them too.
+const LOST_AT_N0: &[&str] = &[" is missing ", "n0 received it from*never returned it"];
+const LOST_AT_N3: &[&str] = &["n3 is missing ", "n3 received it from*never returned it"];
+const LOST_AT_N24: &[&str] = &["n24 is missing ", "n24 received it from*never returned it"];
+
+/// What a run prints if it exceeds the latency limits.
+const TOO_SLOW: &[&str] = &[
+    "stable latency, maximum* 600 ms over* 2000 ms over",
+    "FAIL: * latency of * ms, over the limit of",
+];
+
 const CASES: &[Case] = &[
     Case {
         behaviour: "loses each value that ends in 07",
         bug: Stateful(|| Box::new(LosesValues::default())),
         runs: &[
-            strict(
-                Fail,
-                "n0",
-                MANY_VALUES,
-                &[" is missing ", "n0 received it from*never returned it"],
-            ),
-            strict(
-                Fail,
-                "n3",
-                MANY_VALUES,
-                &["n3 is missing ", "n3 received it from*never returned it"],
-            ),
-            strict(
-                Fail,
-                "n24",
-                MANY_VALUES,
-                &["n24 is missing ", "n24 received it from*never returned it"],
-            ),
-            strict(
-                Fail,
-                "n0",
-                MANY_VALUES_WITH_LOSS,
-                &[" is missing ", "n0 received it from*never returned it"],
-            ),
-            strict(
-                Fail,
-                "n3",
-                MANY_VALUES_WITH_LOSS,
-                &["n3 is missing ", "n3 received it from*never returned it"],
-            ),
-            strict(
-                Fail,
-                "n24",
-                MANY_VALUES_WITH_LOSS,
-                &["n24 is missing ", "n24 received it from*never returned it"],
-            ),
-            strict(
-                Fail,
-                "n0",
-                MANY_VALUES_WITH_PARTITIONS,
-                &[" is missing ", "n0 received it from*never returned it"],
-            ),
-            strict(
-                Fail,
-                "n3",
-                MANY_VALUES_WITH_PARTITIONS,
-                &["n3 is missing ", "n3 received it from*never returned it"],
-            ),
-            strict(
-                Fail,
-                "n24",
-                MANY_VALUES_WITH_PARTITIONS,
-                &["n24 is missing ", "n24 received it from*never returned it"],
-            ),
+            strict("n0", MANY_VALUES).fails_with(LOST_AT_N0),
+            strict("n3", MANY_VALUES).fails_with(LOST_AT_N3),
+            strict("n24", MANY_VALUES).fails_with(LOST_AT_N24),
+            strict("n0", MANY_VALUES_WITH_LOSS).fails_with(LOST_AT_N0),
+            strict("n3", MANY_VALUES_WITH_LOSS).fails_with(LOST_AT_N3),
+            strict("n24", MANY_VALUES_WITH_LOSS).fails_with(LOST_AT_N24),
+            strict("n0", MANY_VALUES_WITH_PARTITIONS).fails_with(LOST_AT_N0),
+            strict("n3", MANY_VALUES_WITH_PARTITIONS).fails_with(LOST_AT_N3),
+            strict("n24", MANY_VALUES_WITH_PARTITIONS).fails_with(LOST_AT_N24),
         ],
     },
     Case {
         behaviour: "no longer shows a value that it has shown",
         bug: Sends(&["read_ok"], |reply| {
-            if reply.age > LATER {
-                deliver_values(reply, |values| values.retain(|&value| !ends_in_07(value)))
-            } else {
-                reply.deliver()
-            }
+            let is_hidden = |value: &Json<'_>| reply.age > LATER && ends_in_07(value);
+            reply.change_list("messages", |values| values.retain(|it| !is_hidden(it)))
         }),
         runs: &[
-            strict(
-                Fail,
-                "n3",
-                "partition",
-                &[
-                    "n3 is missing 1 value that was acknowledged or seen: 7",
-                    "value 7: n3 received it from n0 in a*never returned it in a read",
-                ],
-            ),
-            maelstrom(Fail, "n3", "partition", &["Maelstrom may accept this run"]),
+            strict("n3", "partition").fails_with(&[
+                "n3 is missing 1 value that was acknowledged or seen: 7",
+                "value 7: n3 received it from n0 in a*never returned it in a read",
+            ]),
+            maelstrom("n3", "partition").fails_with(&["Maelstrom may accept this run"]),
         ],
     },
     Case {
         behaviour: "shows no values for a while",
         bug: Sends(&["read_ok"], |reply| {
-            if HIDDEN.contains(&reply.age) {
-                deliver_values(reply, Vec::clear)
-            } else {
-                reply.deliver()
-            }
+            let empty = reply.change_list("messages", Vec::clear);
+            reply.deliver_unless(HIDDEN.contains(&reply.age), empty)
         }),
-        runs: &[strict(
-            Fail,
-            "n3",
-            WITH_LATENCY_LIMITS,
-            &[
-                "stable latency, maximum* 600 ms over* 2000 ms over",
-                "FAIL: * latency of * ms, over the limit of",
-            ],
-        )],
+        runs: &[strict("n3", WITH_LATENCY_LIMITS).fails_with(TOO_SLOW)],
     },
     Case {
         behaviour: "shows a value twice",
         bug: Sends(&["read_ok"], |reply| {
-            deliver_values(reply, |values| values.extend(values.first().copied()))
+            reply.change_list("messages", |values| values.extend(values.first().cloned()))
         }),
         runs: &[
-            strict(Fail, "n1", "partition", &["a read at n1 returned 1 twice"]),
-            maelstrom(
-                Pass,
-                "n1",
-                "partition",
-                &["this run fails: a read at n1 returned 1 twice"],
-            ),
+            strict("n1", "partition").fails_with(&["a read at n1 returned 1 twice"]),
+            maelstrom("n1", "partition")
+                .passes_with(&["this run fails: a read at n1 returned 1 twice"]),
         ],
     },
     Case {
         behaviour: "shows a value that no client sent",
         bug: Sends(&["read_ok"], |reply| {
-            deliver_values(reply, |values| values.push(1_000_000))
+            reply.change_list("messages", |values| values.push(Json::Int(1_000_000)))
         }),
         runs: &[
-            strict(
-                Fail,
-                "n1",
-                "partition",
-                &["a read at n1 returned 1000000, which no client sent"],
-            ),
-            maelstrom(
-                Pass,
-                "n1",
-                "partition",
-                &["this run fails: a read at n1 returned 1000000, which no client sent"],
-            ),
+            strict("n1", "partition")
+                .fails_with(&["a read at n1 returned 1000000, which no client sent"]),
+            maelstrom("n1", "partition").passes_with(&[
+                "this run fails: a read at n1 returned 1000000, which no client sent",
+            ]),
         ],
     },
     Case {
         behaviour: "shows null among the values",
         bug: Sends(&["read_ok"], |reply| {
-            let shown = reply
-                .list("messages")
-                .iter()
-                .map(Json::to_static)
-                .chain([Json::Null])
-                .collect();
-            reply.deliver_with("messages", Json::Array(shown))
+            reply.change_list("messages", |values| values.push(Json::Null))
         }),
-        runs: &[maelstrom(
-            Pass,
-            "n1",
-            "partition",
-            &["this run fails: a read at n1 returned null, which no client sent"],
-        )],
+        runs: &[maelstrom("n1", "partition")
+            .passes_with(&["this run fails: a read at n1 returned null, which no client sent"])],
     },
     Case {
         behaviour: "forwards each value 1.2 s late",
         // Two such delays exceed challenge 3e's limit.
         bug: Sends(&["delta"], |delta| delta.delay(Duration::from_millis(1200))),
-        runs: &[strict(
-            Fail,
-            ALL,
-            WITH_LATENCY_LIMITS,
-            &[
-                "stable latency, maximum* 600 ms over* 2000 ms over",
-                "FAIL: * latency of * ms, over the limit of",
-            ],
-        )],
+        runs: &[strict(ALL, WITH_LATENCY_LIMITS).fails_with(TOO_SLOW)],
     },
 ];
 
@@ -199,20 +117,8 @@ fn a_node_that_loses_invents_or_delays_values_fails() {
 }
 
 /// Selects one value in a hundred.
-fn ends_in_07(value: i64) -> bool {
-    value % 100 == 7
-}
-
-/// Delivers a `read_ok` with modified values.
-pub fn deliver_values(reply: &Message<'_>, change: impl FnOnce(&mut Vec<i64>)) -> Effect {
-    let mut values = reply
-        .list("messages")
-        .iter()
-        .filter_map(Json::as_int)
-        .collect();
-    change(&mut values);
-    let values = values.into_iter().map(Json::Int).collect();
-    reply.deliver_with("messages", Json::Array(values))
+fn ends_in_07(value: &Json<'_>) -> bool {
+    value.as_int().is_some_and(|value| value % 100 == 7)
 }
 
 /// Replaces each value that ends in 07 with a duplicate, so it is lost without disturbing the
@@ -229,24 +135,16 @@ impl StatefulBug for LosesValues {
             return delta.deliver();
         }
         let values = delta.list("values");
-        let is_lost = |value: &Json<'_>| value.as_int().is_some_and(ends_in_07);
-        let kept = values.iter().find(|value| !is_lost(value));
+        let kept = values.iter().find(|value| !ends_in_07(value));
         self.present = kept.and_then(Json::as_int).or(self.present);
         let Some(present) = self.present else {
             // There is no duplicate to use yet, so drop the message as the network might.
-            return if values.iter().any(is_lost) {
-                Effect::Drop
-            } else {
-                delta.deliver()
-            };
+            return delta.deliver_unless(values.iter().any(ends_in_07), Effect::Drop);
         };
-        let values = values.iter().map(|value| {
-            if is_lost(value) {
-                Json::Int(present)
-            } else {
-                value.to_static()
+        delta.change_list("values", |values| {
+            for value in values.iter_mut().filter(|value| ends_in_07(value)) {
+                *value = Json::Int(present);
             }
-        });
-        delta.deliver_with("values", Json::Array(values.collect()))
+        })
     }
 }

@@ -41,6 +41,13 @@ pub trait StatefulBug {
     }
 }
 
+/// A closure alters outgoing messages.
+impl<F: FnMut(&Message<'_>) -> Effect> StatefulBug for F {
+    fn send(&mut self, message: &Message<'_>) -> Effect {
+        self(message)
+    }
+}
+
 /// A hubcast node whose input and output pass through a bug.
 pub struct MisbehavingNode {
     node: Box<dyn AnyNode>,

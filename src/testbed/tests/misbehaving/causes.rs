@@ -2,115 +2,76 @@
 
 use hubcast::json::Json;
 
-use super::Bug::{Receives, Sends, Stateful};
-use super::message::Members;
-use super::{ALL, Case, Effect, Fail, Message, Pass, StatefulBug, check, maelstrom};
+use super::Bug::{Receives, Sends};
+use super::logs::change_logs;
+use super::{ALL, Case, Effect, Message, check, maelstrom};
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "returns the values as texts",
         bug: Sends(&["read_ok"], |reply| {
-            let strings = reply
-                .list("messages")
-                .iter()
-                .map(|value| Json::String(value.to_string().into()));
-            reply.deliver_with("messages", Json::Array(strings.collect()))
+            let quote = |value: &mut Json<'_>| *value = Json::String(value.to_string().into());
+            reply.change_list("messages", |values| values.iter_mut().for_each(quote))
         }),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "test -w broadcast",
-            &["first problem: n* returned strings where clients sent numbers, such as \"0\""],
-        )],
+        runs: &[maelstrom(ALL, "test -w broadcast").fails_with(&[
+            "first problem: n* returned strings where clients sent numbers, such as \"0\"",
+        ])],
     },
     Case {
         behaviour: "shows messages as objects instead of pairs",
         bug: Sends(&["poll_ok"], |reply| {
-            let entry = |entry: &Json<'_>| {
-                let [offset, message] = entry.as_array().unwrap_or_default() else {
-                    return entry.to_static();
-                };
-                let members = [("offset", offset), ("msg", message)];
-                let members = members.map(|(name, value)| (name.into(), value.to_static()));
-                Json::Object(members.into())
+            let to_object = |entry: &mut Json<'static>| {
+                if let Json::Array(pair) = entry {
+                    let names = ["offset".into(), "msg".into()].into_iter();
+                    *entry = Json::Object(names.zip(pair.drain(..)).collect());
+                }
             };
-            let logs: Members = match reply.copy("msgs") {
-                Json::Object(logs) => logs,
-                _ => Vec::new(),
-            };
-            let logs = logs.into_iter().map(|(key, entries)| {
-                let entries = entries.as_array().unwrap_or_default().iter();
-                (key, Json::Array(entries.map(entry).collect()))
-            });
-            reply.deliver_with("msgs", Json::Object(logs.collect()))
+            change_logs(reply, |entries| entries.iter_mut().for_each(to_object))
         }),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "test -w kafka --rate 100",
-            &[
-                "first problem: n* returned {\"offset\":*,\"msg\":*} in a poll instead of an \
+        runs: &[maelstrom(ALL, "test -w kafka --rate 100").fails_with(&[
+            "first problem: n* returned {\"offset\":*,\"msg\":*} in a poll instead of an \
                  [offset, message] pair: *; Maelstrom rejects this reply",
-            ],
-        )],
+        ])],
     },
     Case {
         behaviour: "never sends another node a message",
         bug: Sends(&["delta", "sync", "ack"], |_| Effect::Drop),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "test -w broadcast",
-            &["first problem: the nodes sent no messages, so nothing was replicated"],
-        )],
+        runs: &[maelstrom(ALL, "test -w broadcast")
+            .fails_with(&["first problem: the nodes sent no messages, so nothing was replicated"])],
     },
     Case {
         behaviour: "sends its init_ok to itself",
-        bug: Sends(&["init_ok"], |reply| reply.deliver_to("n0")),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "test -w echo --node-count 1",
-            &[
-                "n0 did not reply to init within 10 s: n0 sent its init_ok to n0, but the request \
+        bug: Sends(&["init_ok"], send_to_n0),
+        runs: &[maelstrom(ALL, "test -w echo --node-count 1").fails_with(&[
+            "n0 did not reply to init within 10 s: n0 sent its init_ok to n0, but the request \
                came from c0",
-            ],
-        )],
+        ])],
     },
     Case {
         behaviour: "sends its broadcast_ok to itself",
-        bug: Sends(&["broadcast_ok"], |reply| reply.deliver_to("n0")),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "test -w broadcast --node-count 1 --rate 50",
-            &[
+        bug: Sends(&["broadcast_ok"], send_to_n0),
+        runs: &[
+            maelstrom(ALL, "test -w broadcast --node-count 1 --rate 50").fails_with(&[
                 "first problem: no broadcast succeeded, of *: n0 sent its broadcast_ok to n0, but \
                  the request came from c0",
-            ],
-        )],
+            ]),
+        ],
     },
     Case {
         behaviour: "sends more messages than any protocol needs",
-        bug: Stateful(|| Box::new(Storm)),
-        runs: &[maelstrom(
-            Pass,
-            ALL,
-            "test -w broadcast",
-            &[
-                "warning: * messages per operation; 20 are enough for each node to send each operation",
-            ],
-        )],
+        bug: Sends(&["delta"], |delta| {
+            let copies = [delta.line, b"\n"].concat().repeat(200);
+            Effect::Deliver(copies.trim_ascii().into())
+        }),
+        runs: &[maelstrom(ALL, "test -w broadcast").passes_with(&[
+            "warning: * messages per operation; 20 are enough for each node to send each operation",
+        ])],
     },
     Case {
         behaviour: "exits at a broadcast",
         bug: Receives(&["broadcast"], |_| Effect::Exit),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "test -w broadcast",
-            &["the last message sent to it was {\"id\":*\"type\":\"broadcast\""],
-        )],
+        runs: &[maelstrom(ALL, "test -w broadcast")
+            .fails_with(&["the last message sent to it was {\"id\":*\"type\":\"broadcast\""])],
     },
 ];
 
@@ -119,17 +80,6 @@ fn the_first_problem_names_the_bug() {
     check(CASES);
 }
 
-/// Sends 200 copies of each delta.
-struct Storm;
-
-impl StatefulBug for Storm {
-    fn send(&mut self, message: &Message<'_>) -> Effect {
-        match message.kind {
-            "delta" => {
-                let copies = [message.line, b"\n"].concat().repeat(200);
-                Effect::Deliver(copies.trim_ascii().into())
-            }
-            _ => message.deliver(),
-        }
-    }
+fn send_to_n0(reply: &Message<'_>) -> Effect {
+    reply.deliver_with_address("dest", "n0")
 }

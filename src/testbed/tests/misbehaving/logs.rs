@@ -3,7 +3,7 @@
 use hubcast::json::Json;
 
 use super::Bug::{Receives, Sends};
-use super::{ALL, Case, Effect, Fail, Message, Pass, VALID, check, maelstrom, strict};
+use super::{ALL, Case, Effect, Message, check, maelstrom, strict};
 
 const CASES: &[Case] = &[
     Case {
@@ -13,21 +13,12 @@ const CASES: &[Case] = &[
             change_logs(reply, |entries| entries.retain(is_kept))
         }),
         runs: &[
-            strict(
-                Fail,
-                "n1",
-                "workload kafka",
-                &[
-                    "problem: n1 is missing ",
-                    " (message 2) and returned offset ",
-                ],
-            ),
-            strict(
-                Fail,
-                ALL,
-                "workload kafka --rate 400",
-                &["message 2 is lost: it was acknowledged at offset "],
-            ),
+            strict("n1", "workload kafka").fails_with(&[
+                "problem: n1 is missing ",
+                " (message 2) and returned offset ",
+            ]),
+            strict(ALL, "workload kafka --rate 400")
+                .fails_with(&["message 2 is lost: it was acknowledged at offset "]),
         ],
     },
     Case {
@@ -35,12 +26,8 @@ const CASES: &[Case] = &[
         bug: Sends(&["send_ok"], |reply| {
             reply.deliver_with("offset", Json::Int(1_700_000_000_000 + reply.int("offset")))
         }),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "workload kafka",
-            &["not decided: offset 17* is too large for Maelstrom"],
-        )],
+        runs: &[maelstrom(ALL, "workload kafka")
+            .fails_with(&["not decided: offset 17* is too large for Maelstrom"])],
     },
     Case {
         behaviour: "shows only the first three messages of each log",
@@ -48,36 +35,21 @@ const CASES: &[Case] = &[
             let is_old = |entry: &Json<'_>| pair(entry).is_some_and(|[offset, _]| offset < Some(3));
             change_logs(reply, |entries| entries.retain(is_old))
         }),
-        runs: &[maelstrom(
-            Pass,
-            "n1",
-            "workload kafka",
-            &["this run fails: n1 is missing "],
-        )],
+        runs: &[maelstrom("n1", "workload kafka").passes_with(&["this run fails: n1 is missing "])],
     },
     Case {
         behaviour: "appends messages twice",
         bug: Receives(&["send"], |request| {
             Effect::Duplicate(request.line.to_vec())
         }),
-        runs: &[strict(
-            Fail,
-            "n1",
-            "workload kafka",
-            &[" has two offsets, "],
-        )],
+        runs: &[strict("n1", "workload kafka").fails_with(&[" has two offsets, "])],
     },
     Case {
         behaviour: "shows logs backwards",
         bug: Sends(&["poll_ok"], |reply| {
             change_logs(reply, |entries| entries.reverse())
         }),
-        runs: &[strict(
-            Fail,
-            "n1",
-            "workload kafka",
-            &["a poll at n1 returned offset "],
-        )],
+        runs: &[strict("n1", "workload kafka").fails_with(&["a poll at n1 returned offset "])],
     },
     Case {
         behaviour: "shows a message that no client sent to the log",
@@ -85,12 +57,9 @@ const CASES: &[Case] = &[
             let entry = Json::Array(vec![Json::Int(1_000_000), Json::Int(1_000_000)]);
             change_logs(reply, |entries| entries.push(entry.clone()))
         }),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "workload kafka",
-            &[" returned message 1000000 for key "],
-        )],
+        runs: &[
+            maelstrom(ALL, "workload kafka").fails_with(&[" returned message 1000000 for key "])
+        ],
     },
     Case {
         behaviour: "shows an empty log of a key that no client used",
@@ -99,12 +68,8 @@ const CASES: &[Case] = &[
             let logs = logs(reply).into_iter().chain([more]);
             reply.deliver_with("msgs", Json::Object(logs.collect()))
         }),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "workload kafka",
-            &["polls returned key 1000000 with no messages"],
-        )],
+        runs: &[maelstrom(ALL, "workload kafka")
+            .fails_with(&["polls returned key 1000000 with no messages"])],
     },
     Case {
         behaviour: "has null for a log without entries",
@@ -115,17 +80,12 @@ const CASES: &[Case] = &[
             });
             reply.deliver_with("msgs", Json::Object(logs.collect()))
         }),
-        runs: &[maelstrom(Pass, ALL, "workload kafka", VALID)],
+        runs: &[maelstrom(ALL, "workload kafka").passes()],
     },
     Case {
         behaviour: "has null for all logs",
         bug: Sends(&["poll_ok"], |reply| reply.deliver_with("msgs", Json::Null)),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "workload kafka",
-            &["problem: no poll succeeded, of "],
-        )],
+        runs: &[maelstrom(ALL, "workload kafka").fails_with(&["problem: no poll succeeded, of "])],
     },
     Case {
         behaviour: "loses committed offsets",
@@ -133,18 +93,10 @@ const CASES: &[Case] = &[
             reply.deliver_with("offsets", Json::Object(Vec::new()))
         }),
         runs: &[
-            strict(
-                Fail,
-                "n1",
-                "workload kafka",
-                &[" but had already acknowledged or listed offset "],
-            ),
-            maelstrom(
-                Pass,
-                "n1",
-                "workload kafka --rate 400",
-                &["this run fails: n1 listed no committed offset for key"],
-            ),
+            strict("n1", "workload kafka")
+                .fails_with(&[" but had already acknowledged or listed offset "]),
+            maelstrom("n1", "workload kafka --rate 400")
+                .passes_with(&["this run fails: n1 listed no committed offset for key"]),
         ],
     },
     Case {
@@ -153,7 +105,7 @@ const CASES: &[Case] = &[
             Some(Json::Object(keys)) if keys.is_empty() => Effect::Exit,
             _ => request.deliver(),
         }),
-        runs: &[maelstrom(Fail, ALL, "workload kafka", &[" died; "])],
+        runs: &[maelstrom(ALL, "workload kafka").fails_with(&[" died; "])],
     },
     Case {
         behaviour: "refuses polls that name keys",
@@ -161,33 +113,23 @@ const CASES: &[Case] = &[
             Some(Json::Object(keys)) if keys.is_empty() => request.deliver(),
             _ => request.reject(11),
         }),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "workload kafka",
-            &["was acknowledged but never polled"],
-        )],
+        runs: &[maelstrom(ALL, "workload kafka").fails_with(&["was acknowledged but never polled"])],
     },
     Case {
         // A client commits after each poll, so a rejected commit fails the poll too.
         behaviour: "refuses commits",
         bug: Receives(&["commit_offsets"], |request| request.reject(11)),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "workload kafka",
-            &[
-                "no commit_offsets succeeded, of *: n* replied with {\"type\":\"error\"",
-                "was acknowledged but never polled",
-                "c* -> n*  commit_offsets offsets=",
-                "n* -> c*  error code=11",
-            ],
-        )],
+        runs: &[maelstrom(ALL, "workload kafka").fails_with(&[
+            "no commit_offsets succeeded, of *: n* replied with {\"type\":\"error\"",
+            "was acknowledged but never polled",
+            "c* -> n*  commit_offsets offsets=",
+            "n* -> c*  error code=11",
+        ])],
     },
     Case {
         behaviour: "does not support list_committed_offsets",
         bug: Receives(&["list_committed_offsets"], |request| request.reject(10)),
-        runs: &[maelstrom(Pass, ALL, "workload kafka", VALID)],
+        runs: &[maelstrom(ALL, "workload kafka").passes()],
     },
 ];
 
@@ -213,7 +155,7 @@ fn logs(reply: &Message<'_>) -> super::message::Members {
 }
 
 /// Delivers a `poll_ok` after applying `change` to each log.
-fn change_logs(reply: &Message<'_>, change: impl Fn(&mut Vec<Json<'static>>)) -> Effect {
+pub fn change_logs(reply: &Message<'_>, change: impl Fn(&mut Vec<Json<'static>>)) -> Effect {
     let mut logs = logs(reply);
     for (_, entries) in &mut logs {
         if let Json::Array(entries) = entries {

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 
+use crate::tests::lines::{addresses, send};
+
 /// A message that a node receives or sends.
 pub struct Message<'a> {
     pub line: &'a [u8],
@@ -77,6 +79,11 @@ impl<'a> Message<'a> {
         Effect::Deliver(self.line.to_vec())
     }
 
+    /// Applies `effect` if the bug is triggered, and otherwise delivers the message unchanged.
+    pub fn deliver_unless(&self, is_triggered: bool, effect: Effect) -> Effect {
+        if is_triggered { effect } else { self.deliver() }
+    }
+
     pub fn delay(&self, time: Duration) -> Effect {
         Effect::Delay(time, self.line.to_vec())
     }
@@ -86,6 +93,13 @@ impl<'a> Message<'a> {
         with_field(self.json, field, value).into()
     }
 
+    /// Delivers the message after applying `change` to an array in its body.
+    pub fn change_list(&self, field: &str, change: impl FnOnce(&mut Vec<Json<'static>>)) -> Effect {
+        let mut list = self.list(field).iter().map(Json::to_static).collect();
+        change(&mut list);
+        self.deliver_with(field, Json::Array(list))
+    }
+
     /// Delivers the message with `start` in place of its opening brace.
     pub fn deliver_with_prefix(&self, start: &str) -> Effect {
         Effect::Deliver([start.as_bytes(), &self.line[1..]].concat())
@@ -93,28 +107,19 @@ impl<'a> Message<'a> {
 
     /// Replies with an error, without passing the request to the node.
     pub fn reject(&self, code: i64) -> Effect {
-        let name = |field| self.json.get(field).and_then(Json::as_str).unwrap_or("");
-        let (src, dest, id) = (name("dest"), name("src"), self.int("msg_id"));
-        let reply = format!(
-            r#"{{"src":"{src}","dest":"{dest}","body":{{"type":"error","in_reply_to":{id},"code":{code},"text":"no"}}}}"#
-        );
-        Effect::Write(reply.into_bytes())
+        let ([client, node], id) = (addresses(self.json), self.int("msg_id"));
+        let fields = format!(r#""type":"error","in_reply_to":{id},"code":{code},"text":"no""#);
+        let mut reply = Vec::new();
+        send(&mut reply, &node, &client, &fields);
+        Effect::Write(reply.trim_ascii_end().into())
     }
 
-    /// Delivers the message after applying `change` to its body.
-    pub fn deliver_modified(&self, change: impl FnOnce(&mut Members)) -> Effect {
-        change_body(self.json, change).into()
+    pub fn deliver_without(&self, field: &str) -> Effect {
+        change_body(self.json, |body| body.retain(|(name, _)| name != field)).into()
     }
 
-    pub fn deliver_from(&self, sender: &str) -> Effect {
-        self.deliver_with_address("src", sender)
-    }
-
-    pub fn deliver_to(&self, receiver: &str) -> Effect {
-        self.deliver_with_address("dest", receiver)
-    }
-
-    fn deliver_with_address(&self, field: &str, address: &str) -> Effect {
+    /// Delivers the message with another `src` or `dest`.
+    pub fn deliver_with_address(&self, field: &str, address: &str) -> Effect {
         let Json::Object(mut members) = self.json.to_static() else {
             panic!("a message should be an object");
         };

@@ -1,82 +1,54 @@
 //! Nodes that never reply, or reply after the client has given up.
 
 use super::Bug::{Receives, Sends};
-use super::{ALL, Case, Effect, Fail, LATE, MIDDLE, Pass, VALID, check, maelstrom, strict};
+use super::{ALL, Case, Effect, LATE, MIDDLE, check, maelstrom, strict};
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "answers no broadcast and no read",
         bug: Sends(&["read_ok", "broadcast_ok"], |_| Effect::Drop),
         runs: &[
-            strict(
-                Fail,
-                ALL,
-                "partition",
-                &["problem: no broadcast succeeded, of *: no reply came within 5 s"],
-            ),
-            strict(
-                Fail,
-                "n2",
-                "partition",
-                &["n2 did not reply to its final read within 5 s"],
-            ),
+            strict(ALL, "partition")
+                .fails_with(&["problem: no broadcast succeeded, of *: no reply came within 5 s"]),
+            strict("n2", "partition")
+                .fails_with(&["n2 did not reply to its final read within 5 s"]),
         ],
     },
     Case {
         behaviour: "does not answer one echo",
         bug: Receives(&["echo"], |request| {
-            if request.received == MIDDLE {
-                Effect::Drop
-            } else {
-                request.deliver()
-            }
+            request.deliver_unless(request.received == MIDDLE, Effect::Drop)
         }),
-        runs: &[maelstrom(Pass, "n1", "workload echo --rate 200", VALID)],
+        runs: &[maelstrom("n1", "workload echo --rate 200").passes()],
     },
     Case {
         behaviour: "answers broadcasts and reads after 5.3 s",
         bug: Sends(&["read_ok", "broadcast_ok"], |reply| reply.delay(LATE)),
-        runs: &[strict(
-            Fail,
-            ALL,
-            "efficient",
-            &["problem: no read succeeded, of "],
-        )],
+        runs: &[strict(ALL, "efficient").fails_with(&["problem: no read succeeded, of "])],
     },
     Case {
         behaviour: "answers broadcasts after 5.3 s",
         bug: Sends(&["broadcast_ok"], |reply| reply.delay(LATE)),
         runs: &[
-            strict(Pass, "n1", "partition", VALID),
-            strict(
-                Fail,
-                "n1",
-                "efficient",
-                &["efficient requires 100% of operations to succeed"],
-            ),
+            strict("n1", "partition").passes(),
+            strict("n1", "efficient")
+                .fails_with(&["efficient requires 100% of operations to succeed"]),
             maelstrom(
-                Pass,
                 "n1",
                 "workload broadcast --nemesis partition --time-limit 7 --rate 100",
-                &["warning: requests to n1: Like Maelstrom, the testbed ignored n1's output from "],
-            ),
-            strict(
-                Fail,
-                "n1",
-                "partition --accidents no --time-limit 7 --rate 100",
-                &[" when the client had already given up; Maelstrom would stop reading its output"],
-            ),
+            )
+            .passes_with(&[
+                "warning: requests to n1: Like Maelstrom, the testbed ignored n1's output from ",
+            ]),
+            strict("n1", "partition --accidents no --time-limit 7 --rate 100").fails_with(&[
+                " when the client had already given up; Maelstrom would stop reading its output",
+            ]),
         ],
     },
     Case {
         behaviour: "answers topology after 5.3 s",
         bug: Sends(&["topology_ok"], |reply| reply.delay(LATE)),
-        runs: &[maelstrom(
-            Fail,
-            "n1",
-            "efficient",
-            &["did not reply to topology within 5 s"],
-        )],
+        runs: &[maelstrom("n1", "efficient").fails_with(&["did not reply to topology within 5 s"])],
     },
 ];
 

@@ -35,7 +35,6 @@ mod transactions;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use crate::cli::{self, Command};
 use crate::commands::challenges::tests::show_as_challenge;
 use crate::explain::ExplainedRun;
 use crate::recording::writer::Recording;
@@ -43,7 +42,7 @@ use crate::run::options::{self, Options};
 use crate::run::run;
 use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::support::failure::Failure;
-use crate::tests::in_scratch_dir;
+use crate::tests::{in_scratch_dir, parse_run, words};
 use bug::{Bug, MIDDLE, MisbehavingNode, StatefulBug};
 use message::{Effect, Message};
 
@@ -57,7 +56,8 @@ struct Case {
 
 /// A testbed run with misbehaving nodes, and its expected result.
 struct Run {
-    rules: Rules,
+    /// Whether the testbed's own rules count too (`--strict`), and not only Maelstrom's.
+    is_strict: bool,
     verdict: Verdict,
     /// The name of the node that misbehaves, or [`ALL`].
     node: &'static str,
@@ -78,46 +78,24 @@ enum Verdict {
 }
 use Verdict::{Fail, Pass};
 
-/// The rules that determine the verdict.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Rules {
-    /// Maelstrom's rules and the testbed's own, which are stricter (`--strict`).
-    Strict,
-    /// Only Maelstrom's rules.
-    Maelstrom,
-}
-
-/// A run under [`Rules::Strict`].
-const fn strict(
-    verdict: Verdict,
-    node: &'static str,
-    command: &'static str,
-    patterns: &'static [&'static str],
-) -> Run {
+/// A run under Maelstrom's rules, in which `node` misbehaves.
+const fn maelstrom(node: &'static str, command: &'static str) -> Run {
     Run {
-        rules: Rules::Strict,
-        verdict,
+        is_strict: false,
+        verdict: Pass,
         node,
         command,
-        patterns,
+        patterns: &[],
     }
 }
 
-/// A run under [`Rules::Maelstrom`].
-const fn maelstrom(
-    verdict: Verdict,
-    node: &'static str,
-    command: &'static str,
-    patterns: &'static [&'static str],
-) -> Run {
+/// The same under the testbed's stricter rules.
+const fn strict(node: &'static str, command: &'static str) -> Run {
     Run {
-        rules: Rules::Maelstrom,
-        ..strict(verdict, node, command, patterns)
+        is_strict: true,
+        ..maelstrom(node, command)
     }
 }
-
-/// What a clean run prints.
-const VALID: &[&str] = &["PASS: "];
 
 /// How long after `init` some bugs take effect.
 const LATER: Duration = Duration::from_millis(700);
@@ -131,7 +109,7 @@ const DEFAULT_OPTIONS: &str =
 
 /// The latency target is short because network latency is only a few milliseconds here, and runs
 /// with faults should recover within two seconds.
-const SETTINGS: [&str; 2] = ["--within-ms", "20"];
+const SETTINGS: &str = "--within-ms 20";
 
 /// Runs a cluster in virtual time, calling `start` to create each node.
 fn run_nodes(
@@ -162,29 +140,41 @@ fn seeds(default: u64) -> RangeInclusive<u64> {
 
 /// Checks that every case gets the expected verdicts.
 fn check(cases: &'static [Case]) {
-    let failures: Vec<String> = cases
-        .iter()
-        .flat_map(|case| {
-            case.runs
-                .iter()
-                .flat_map(move |run| seeds(1).map(move |seed| (case, run, seed)))
-        })
-        .filter(|(case, run, seed)| !run.has_expected_result(case, *seed))
-        .map(|(case, run, seed)| run.describe(case, seed))
-        .collect();
+    let mut failures = Vec::new();
+    for case in cases {
+        for run in case.runs {
+            let wrong = seeds(1).filter(|&seed| !run.has_expected_result(case, seed));
+            failures.extend(wrong.map(|seed| run.describe(case, seed)));
+        }
+    }
     assert!(failures.is_empty(), "wrong verdicts: {failures:#?}");
 }
 
 impl Run {
+    const fn passes(self) -> Run {
+        self.passes_with(&["PASS: "])
+    }
+
+    const fn passes_with(mut self, patterns: &'static [&'static str]) -> Run {
+        (self.verdict, self.patterns) = (Pass, patterns);
+        self
+    }
+
+    const fn fails_with(mut self, patterns: &'static [&'static str]) -> Run {
+        (self.verdict, self.patterns) = (Fail, patterns);
+        self
+    }
+
     /// Describes the expected result as a sentence.
     fn describe(&self, case: &Case, seed: u64) -> String {
         let verdict = match self.verdict {
             Pass => "passes",
             Fail => "fails",
         };
-        let rules = match self.rules {
-            Rules::Strict => "",
-            Rules::Maelstrom => " by Maelstrom's rules",
+        let rules = if self.is_strict {
+            ""
+        } else {
+            " by Maelstrom's rules"
         };
         let node = match self.node {
             ALL => "each node",
@@ -233,24 +223,16 @@ impl Run {
         // The defaults go after the command or workload name.
         let end = self.command.find(" --").unwrap_or(self.command.len());
         let (command, overrides) = self.command.split_at(end);
-        let rules = match self.rules {
-            Rules::Strict => "--strict",
-            Rules::Maelstrom => "",
-        };
+        let rules = if self.is_strict { "--strict" } else { "" };
         let line = format!("{command} {DEFAULT_OPTIONS}{overrides} {rules} --seed {seed}");
-        match cli::parse_line(&line) {
-            Ok(Command::Run(options)) => *options,
-            other => panic!("{line}: {other:?}"),
-        }
+        parse_run(&line)
     }
 
     /// Returns the run's verdict and report.
     fn execute(&self, case: &'static Case, seed: u64) -> (Verdict, String) {
         let options = self.options(seed);
-        let mut settings = vec!["--workload", options.workload.name()];
-        settings.extend(SETTINGS);
-        let settings: Vec<String> = settings.into_iter().map(String::from).collect();
-        let config = options::node_config(&settings).expect("the settings should be valid");
+        let settings = format!("--workload {} {SETTINGS}", options.workload.name());
+        let config = options::node_config(&words(&settings)).unwrap();
         let at = self.node;
         let start = move || -> Box<dyn Node> {
             match case.bug {
@@ -278,12 +260,12 @@ const CORRECT: &[Case] = &[Case {
     behaviour: "follows the protocol",
     bug: Bug::None,
     runs: &[
-        strict(Pass, ALL, "efficient", VALID),
-        strict(Pass, ALL, "workload g-counter", VALID),
-        strict(Pass, ALL, "workload pn-counter", VALID),
-        strict(Pass, ALL, "workload unique-ids", VALID),
-        strict(Pass, ALL, "workload kafka", VALID),
-        strict(Pass, ALL, "workload txn-rw-register", VALID),
+        strict(ALL, "efficient").passes(),
+        strict(ALL, "workload g-counter").passes(),
+        strict(ALL, "workload pn-counter").passes(),
+        strict(ALL, "workload unique-ids").passes(),
+        strict(ALL, "workload kafka").passes(),
+        strict(ALL, "workload txn-rw-register").passes(),
     ],
 }];
 

@@ -2,102 +2,62 @@
 //! is indefinite, so it may.
 
 use super::Bug::{Receives, Stateful};
-use super::broadcast::deliver_values;
-use super::{
-    ALL, Case, Effect, Fail, LATER, Message, Pass, StatefulBug, VALID, check, maelstrom, strict,
-};
+use super::{ALL, Case, Effect, LATER, Message, StatefulBug, check, maelstrom, strict};
 use hubcast::collections::OrdSet;
+use hubcast::json::Json;
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "refuses every third request",
         bug: Stateful(|| Box::new(RejectsSome::new(11, false))),
         runs: &[
-            strict(Pass, ALL, "partition", VALID),
-            strict(
-                Fail,
-                ALL,
-                "efficient",
-                &["FAIL: efficient requires 100% of operations"],
-            ),
-            maelstrom(
-                Fail,
-                "n1",
-                "workload echo",
-                &["failed with definite error 11, but every echo must succeed"],
-            ),
+            strict(ALL, "partition").passes(),
+            strict(ALL, "efficient").fails_with(&["FAIL: efficient requires 100% of operations"]),
+            maelstrom("n1", "workload echo")
+                .fails_with(&["failed with definite error 11, but every echo must succeed"]),
         ],
     },
     Case {
         behaviour: "refuses every third request and executes it",
         bug: Stateful(|| Box::new(RejectsSome::new(11, true))),
         runs: &[
-            strict(
-                Fail,
-                ALL,
-                "partition",
-                &["although its broadcast failed with definite error 11"],
-            ),
-            maelstrom(
-                Pass,
-                ALL,
-                "partition",
-                &[" was returned by a read, although its broadcast failed with definite error 11"],
-            ),
-            strict(
-                Fail,
-                ALL,
-                "workload g-counter --rate 100",
-                &["but without the increments that failed with a definite error, the sum is "],
-            ),
-            maelstrom(
-                Pass,
-                ALL,
-                "workload g-counter --rate 100",
-                &[" final read returned "],
-            ),
+            strict(ALL, "partition")
+                .fails_with(&["although its broadcast failed with definite error 11"]),
+            maelstrom(ALL, "partition").passes_with(&[
+                " was returned by a read, although its broadcast failed with definite error 11",
+            ]),
+            strict(ALL, "workload g-counter --rate 100").fails_with(&[
+                "but without the increments that failed with a definite error, the sum is ",
+            ]),
+            maelstrom(ALL, "workload g-counter --rate 100").passes_with(&[" final read returned "]),
         ],
     },
     Case {
         behaviour: "answers every third request with the indefinite error 13 and executes it",
         bug: Stateful(|| Box::new(RejectsSome::new(13, true))),
         runs: &[
-            strict(Pass, ALL, "partition", VALID),
-            maelstrom(Pass, "n1", "workload echo", VALID),
+            strict(ALL, "partition").passes(),
+            maelstrom("n1", "workload echo").passes(),
         ],
     },
     Case {
         behaviour: "refuses all broadcasts",
         bug: Receives(&["broadcast"], |request| request.reject(11)),
-        runs: &[strict(
-            Fail,
-            ALL,
-            "partition",
-            &[
-                r#"problem: no broadcast succeeded, of *replied with {"type":"error","in_reply_to":"#,
-            ],
-        )],
+        runs: &[strict(ALL, "partition").fails_with(&[
+            r#"problem: no broadcast succeeded, of *replied with {"type":"error","in_reply_to":"#,
+        ])],
     },
     Case {
         behaviour: "refuses its final read",
         bug: Receives(&["read"], |request| {
-            if request.age > LATER * 2 {
-                request.reject(11)
-            } else {
-                request.deliver()
-            }
+            request.deliver_unless(request.age > LATER * 2, request.reject(11))
         }),
-        runs: &[strict(
-            Fail,
-            "n1",
-            "partition",
-            &["n1 replied to its final read with"],
-        )],
+        runs: &[strict("n1", "partition").fails_with(&["n1 replied to its final read with"])],
     },
     Case {
         behaviour: "refuses some values, shows them, and drops them",
         bug: Stateful(|| Box::new(DropsRejectedValues::default())),
-        runs: &[maelstrom(Fail, ALL, "partition", &[" values were lost: "])],
+        runs: &[maelstrom(ALL, "partition").fails_with(&[" values were lost: "])],
     },
 ];
 
@@ -160,16 +120,13 @@ struct DropsRejectedValues {
     rejected: OrdSet<i64>,
 }
 
-impl DropsRejectedValues {
-    fn is_rejected(value: i64) -> bool {
-        value % 3 == 0
-    }
+fn is_rejected(value: &Json<'_>) -> bool {
+    value.as_int().is_some_and(|value| value % 3 == 0)
 }
 
 impl StatefulBug for DropsRejectedValues {
     fn receive(&mut self, message: &Message<'_>) -> Effect {
-        let value = message.get("message").and_then(|value| value.as_int());
-        if message.kind == "broadcast" && value.is_some_and(Self::is_rejected) {
+        if message.kind == "broadcast" && message.get("message").is_some_and(is_rejected) {
             self.rejected.insert(message.int("msg_id"));
         }
         message.deliver()
@@ -177,8 +134,8 @@ impl StatefulBug for DropsRejectedValues {
 
     fn send(&mut self, message: &Message<'_>) -> Effect {
         match message.kind {
-            "read_ok" if message.age > LATER => deliver_values(message, |values| {
-                values.retain(|&value| !Self::is_rejected(value));
+            "read_ok" if message.age > LATER => message.change_list("messages", |values| {
+                values.retain(|value| !is_rejected(value));
             }),
             "broadcast_ok" if self.rejected.remove(&message.int("in_reply_to")) => {
                 message.deliver_as_error(11)

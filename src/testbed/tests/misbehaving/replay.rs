@@ -46,5 +46,5 @@ pub fn check_recording(options: &Options, result: &RunResult, dir: &Path) {
     let replayed = replay(&run, models);
     let [live, recorded] =
         [&result.verdict, &replayed].map(|verdict| contradictions(&run, verdict));
-    assert_eq!(live, recorded);
+    assert_eq!(live, recorded, "a replay should find the same problems");
 }

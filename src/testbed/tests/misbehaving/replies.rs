@@ -3,7 +3,7 @@
 use hubcast::json::Json;
 
 use super::Bug::{Sends, Stateful};
-use super::{ALL, Case, Effect, Fail, Message, Pass, StatefulBug, VALID, check, maelstrom, strict};
+use super::{ALL, Case, Message, StatefulBug, check, maelstrom, strict};
 
 const CASES: &[Case] = &[
     Case {
@@ -11,27 +11,17 @@ const CASES: &[Case] = &[
         bug: Sends(&["read_ok"], |reply| {
             reply.deliver_with("in_reply_to", Json::Null)
         }),
-        runs: &[maelstrom(
-            Pass,
-            "n1",
-            "workload broadcast --nemesis partition",
-            &["n1 sent c1 *, which has no in_reply_to, so the client cannot match it to a request"],
-        )],
+        runs: &[maelstrom("n1", "workload broadcast --nemesis partition").passes_with(&["n1 sent c1 *, which has no in_reply_to, so the client cannot match it to a request"])],
     },
     Case {
         behaviour: "has null for in_reply_to in all replies",
         bug: Sends(&["read_ok", "broadcast_ok"], |reply| {
             reply.deliver_with("in_reply_to", Json::Null)
         }),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "partition",
-            &[
+        runs: &[maelstrom(ALL, "partition").fails_with(&[
                 "problem: no broadcast succeeded, of *, which has no in_reply_to, so the client \
                  cannot match it",
-            ],
-        )],
+            ])],
     },
     Case {
         behaviour: "has the in_reply_to of another request",
@@ -39,12 +29,7 @@ const CASES: &[Case] = &[
             let other = reply.int("in_reply_to") + 1000;
             reply.deliver_with("in_reply_to", Json::Int(other))
         }),
-        runs: &[strict(
-            Fail,
-            "n1",
-            "efficient",
-            &["n1 replied with in_reply_to 100"],
-        )],
+        runs: &[strict("n1", "efficient").fails_with(&["n1 replied with in_reply_to 100"])],
     },
     Case {
         behaviour: "has an in_reply_to that is not an integer",
@@ -52,57 +37,37 @@ const CASES: &[Case] = &[
             let text = reply.int("in_reply_to").to_string();
             reply.deliver_with("in_reply_to", Json::String(text.into()))
         }),
-        runs: &[strict(
-            Fail,
-            "n1",
-            "efficient",
-            &["which is not an integer"],
-        )],
+        runs: &[strict("n1", "efficient").fails_with(&["which is not an integer"])],
     },
     Case {
         behaviour: "has a msg_id that is not an integer",
         bug: Sends(&["broadcast_ok"], |reply| {
             reply.deliver_with("msg_id", Json::String("1".into()))
         }),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "efficient",
-            &[r#" sent a broadcast_ok whose msg_id, "1", is not an integer"#],
-        )],
+        runs: &[maelstrom(ALL, "efficient").fails_with(&[r#" sent a broadcast_ok whose msg_id, "1", is not an integer"#])],
     },
     Case {
         behaviour: "has a msg_id above 2^63",
         bug: Sends(&["broadcast_ok", "topology_ok"], |reply| {
             reply.deliver_with("msg_id", Json::Number("13021272457183853949".into()))
         }),
-        runs: &[maelstrom(Pass, ALL, "efficient", &[])],
+        runs: &[maelstrom(ALL, "efficient").passes()],
     },
     Case {
         behaviour: "answers a broadcast with another type",
         bug: Sends(&["broadcast_ok"], |reply| {
             reply.deliver_with("type", Json::String("fine".into()))
         }),
-        runs: &[strict(
-            Fail,
-            "n1",
-            "partition",
-            &["where broadcast_ok was expected"],
-        )],
+        runs: &[strict("n1", "partition").fails_with(&["where broadcast_ok was expected"])],
     },
     Case {
         behaviour: "leaves out the type of its replies",
         bug: Sends(&["echo_ok"], |reply| {
-            reply.deliver_modified(|body| body.retain(|(name, _)| name != "type"))
+            reply.deliver_without("type")
         }),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "workload echo",
-            &[
+        runs: &[maelstrom(ALL, "workload echo").fails_with(&[
                 "problem: no echo succeeded, of *: n*sent a reply without a type where echo_ok was expected",
-            ],
-        )],
+            ])],
     },
     Case {
         behaviour: "answers a read with a number instead of a list",
@@ -110,13 +75,8 @@ const CASES: &[Case] = &[
             reply.deliver_with("messages", Json::Int(1))
         }),
         runs: &[
-            strict(
-                Fail,
-                "n1",
-                "partition",
-                &["replied to a read without a messages list"],
-            ),
-            maelstrom(Fail, ALL, "efficient", &["problem: no read succeeded, of "]),
+            strict("n1", "partition").fails_with(&["replied to a read without a messages list"]),
+            maelstrom(ALL, "efficient").fails_with(&["problem: no read succeeded, of "]),
         ],
     },
     Case {
@@ -128,8 +88,8 @@ const CASES: &[Case] = &[
             _ => reply.deliver(),
         }),
         runs: &[
-            maelstrom(Pass, ALL, "efficient", VALID),
-            strict(Pass, ALL, "efficient", VALID),
+            maelstrom(ALL, "efficient").passes(),
+            strict(ALL, "efficient").passes(),
         ],
     },
     Case {
@@ -137,59 +97,39 @@ const CASES: &[Case] = &[
         bug: Sends(&["broadcast_ok"], |reply| {
             reply.deliver_with("message", Json::Int(1))
         }),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "efficient",
-            &[
+        runs: &[maelstrom(ALL, "efficient").fails_with(&[
                 "problem: no broadcast succeeded, of ",
                 " sent a broadcast_ok with the unexpected field message (disallowed-key)",
-            ],
-        )],
+            ])],
     },
     Case {
         behaviour: "leaves the message in one broadcast_ok",
-        bug: Stateful(|| Box::new(EchoesMessageOnce::default())),
-        runs: &[maelstrom(
-            Pass,
-            "n1",
-            "partition",
-            &[
+        bug: Stateful(echo_message_once),
+        runs: &[maelstrom("n1", "partition").passes_with(&[
                 "n1 sent a broadcast_ok with the unexpected field message*; Maelstrom rejects this \
                reply",
-            ],
-        )],
+            ])],
     },
     Case {
         behaviour: "has an additional field in its init_ok",
         bug: Sends(&["init_ok"], |reply| {
             reply.deliver_with("version", Json::Int(1))
         }),
-        runs: &[maelstrom(Pass, ALL, "efficient", VALID)],
+        runs: &[maelstrom(ALL, "efficient").passes()],
     },
     Case {
         behaviour: "leaves out the type of its topology_ok",
         bug: Sends(&["topology_ok"], |reply| {
-            reply.deliver_modified(|body| body.retain(|(name, _)| name != "type"))
+            reply.deliver_without("type")
         }),
-        runs: &[maelstrom(
-            Fail,
-            "n1",
-            "efficient",
-            &["n1 replied with *, which has no type, where topology_ok was expected"],
-        )],
+        runs: &[maelstrom("n1", "efficient").fails_with(&["n1 replied with *, which has no type, where topology_ok was expected"])],
     },
     Case {
         behaviour: "has an additional field in its topology_ok",
         bug: Sends(&["topology_ok"], |reply| {
             reply.deliver_with("version", Json::Int(1))
         }),
-        runs: &[maelstrom(
-            Fail,
-            "n1",
-            "efficient",
-            &["n1 sent a topology_ok with the unexpected field version"],
-        )],
+        runs: &[maelstrom("n1", "efficient").fails_with(&["n1 sent a topology_ok with the unexpected field version"])],
     },
 ];
 
@@ -199,17 +139,11 @@ fn replies_with_wrong_fields_are_treated_as_in_maelstrom() {
 }
 
 /// Echoes the `message` field in the first `broadcast_ok`.
-#[derive(Default)]
-struct EchoesMessageOnce {
-    has_echoed: bool,
-}
-
-impl StatefulBug for EchoesMessageOnce {
-    fn send(&mut self, message: &Message<'_>) -> Effect {
-        if message.kind != "broadcast_ok" || self.has_echoed {
-            return message.deliver();
-        }
-        self.has_echoed = true;
-        message.deliver_with("message", Json::Int(1))
-    }
+fn echo_message_once() -> Box<dyn StatefulBug> {
+    let mut has_echoed = false;
+    Box::new(move |reply: &Message<'_>| {
+        let is_first = reply.kind == "broadcast_ok" && !has_echoed;
+        has_echoed |= is_first;
+        reply.deliver_unless(is_first, reply.deliver_with("message", Json::Int(1)))
+    })
 }

@@ -1,7 +1,7 @@
 //! Nodes that fail when a request arrives before `init`, as it can after a restart.
 
 use super::Bug::ReceivesAny;
-use super::{ALL, Case, Effect, Fail, Message, check, maelstrom};
+use super::{ALL, Case, Effect, Message, check, maelstrom};
 
 /// A run with enough restarts for some request to overtake an `init`.
 const KILLS: &str = "workload echo --node-count 1 --time-limit 10 --rate 60 --concurrency 50n \
@@ -17,37 +17,23 @@ const ADVICE: &str = " before init, as it can in Maelstrom: until init, a node m
 const CASES: &[Case] = &[
     Case {
         behaviour: "exits at a request before its init",
-        bug: ReceivesAny(|message| {
-            if is_early(message) {
-                Effect::Exit
-            } else {
-                message.deliver()
-            }
-        }),
-        runs: &[maelstrom(Fail, ALL, KILLS, &["n0 died; ", ADVICE])],
+        bug: ReceivesAny(|message| message.deliver_unless(is_early(message), Effect::Exit)),
+        runs: &[maelstrom(ALL, KILLS).fails_with(&["n0 died; ", ADVICE])],
     },
     Case {
         behaviour: "answers a request before its init without its name",
         bug: ReceivesAny(|message| {
-            if is_early(message) {
-                Effect::Write(br#"{"src":"","dest":"c0","body":{}}"#.to_vec())
-            } else {
-                message.deliver()
-            }
+            let line = r#"{"src":"","dest":"c0","body":{}}"#;
+            message.deliver_unless(is_early(message), Effect::Write(line.into()))
         }),
         runs: &[
-            maelstrom(Fail, ALL, KILLS, &["n0 wrote a malformed line: ", ADVICE]),
+            maelstrom(ALL, KILLS).fails_with(&["n0 wrote a malformed line: ", ADVICE]),
             // The node replies to `init`, but nobody reads the reply.
-            maelstrom(
-                Fail,
-                ALL,
-                TEST_KILLS,
-                &[
-                    "n0 did not reply to init after a restart within 10 s: Maelstrom would stop \
+            maelstrom(ALL, TEST_KILLS).fails_with(&[
+                "n0 did not reply to init after a restart within 10 s: Maelstrom would stop \
                      reading n0's output at *, because n0 wrote a malformed line: ",
-                    ADVICE,
-                ],
-            ),
+                ADVICE,
+            ]),
         ],
     },
 ];

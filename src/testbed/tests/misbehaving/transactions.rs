@@ -4,7 +4,7 @@ use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 
 use super::Bug::{Sends, Stateful};
-use super::{ALL, Case, Effect, Fail, Message, Pass, StatefulBug, check, maelstrom, strict};
+use super::{ALL, Case, Effect, Message, StatefulBug, check, maelstrom, strict};
 
 /// A run with enough transactions for some to write to a key twice.
 const BUSY_RUN: &str = "workload txn-rw-register --rate 400 --time-limit 3";
@@ -14,54 +14,45 @@ const CASES: &[Case] = &[
         behaviour: "shows only one of the writes of a transaction",
         bug: Stateful(|| Box::new(ShowsOneWrite::default())),
         runs: &[
-            strict(Fail, ALL, BUSY_RUN, &[" is torn: it saw T"]),
-            maelstrom(Pass, ALL, BUSY_RUN, &["this run fails: T"]),
+            strict(ALL, BUSY_RUN).fails_with(&[" is torn: it saw T"]),
+            maelstrom(ALL, BUSY_RUN).passes_with(&["this run fails: T"]),
         ],
     },
     Case {
         behaviour: "shows an intermediate value",
         bug: Stateful(|| Box::new(DropsLastWrite::default())),
         runs: &[
-            strict(Fail, "n1", BUSY_RUN, &[" before it finished (G1b)"]),
-            maelstrom(Fail, "n1", BUSY_RUN, &[" before it finished (G1b)"]),
+            strict("n1", BUSY_RUN).fails_with(&[" before it finished (G1b)"]),
+            maelstrom("n1", BUSY_RUN).fails_with(&[" before it finished (G1b)"]),
         ],
     },
     Case {
         behaviour: "reads objects instead of integers",
         bug: Sends(&["txn_ok"], |reply| {
-            change_reads(reply, 2, Json::Object(Vec::new()))
+            change_reads(reply, 2, Json::Object(Vec::new()), |_| true)
         }),
         runs: &[maelstrom(
-            Pass,
             ALL,
             "workload txn-rw-register --rate 400 --consistency-models read-uncommitted",
-            &["this run fails: T* that is not an integer"],
-        )],
+        )
+        .passes_with(&["this run fails: T* that is not an integer"])],
     },
     Case {
         behaviour: "calls its reads appends",
         bug: Sends(&["txn_ok"], |reply| {
-            change_reads(reply, 0, Json::String("append".into()))
+            change_reads(reply, 0, Json::String("append".into()), |_| true)
         }),
-        runs: &[maelstrom(
-            Pass,
-            ALL,
-            "workload txn-list-append",
-            &["this run fails: n* with different steps: *[\"append\",*,..]"],
-        )],
+        runs: &[maelstrom(ALL, "workload txn-list-append")
+            .passes_with(&["this run fails: n* with different steps: *[\"append\",*,..]"])],
     },
     Case {
         behaviour: "stores nothing",
         bug: Sends(&["txn_ok"], |reply| {
-            let mut steps = copy_steps(reply);
-            for step in &mut steps {
-                clear_read(step, |_| true);
-            }
-            reply.deliver_with("txn", Json::Array(steps))
+            change_reads(reply, 2, Json::Null, |_| true)
         }),
         runs: &[
-            maelstrom(Pass, ALL, BUSY_RUN, &["this run fails: T"]),
-            strict(Fail, ALL, BUSY_RUN, &[" and then read nothing from it"]),
+            maelstrom(ALL, BUSY_RUN).passes_with(&["this run fails: T"]),
+            strict(ALL, BUSY_RUN).fails_with(&[" and then read nothing from it"]),
         ],
     },
 ];
@@ -71,21 +62,23 @@ fn a_partly_visible_transaction_fails() {
     check(CASES);
 }
 
-fn copy_steps(message: &Message<'_>) -> Vec<Json<'static>> {
-    message.list("txn").iter().map(Json::to_static).collect()
-}
-
-/// Replaces one element of each read step.
-fn change_reads(reply: &Message<'_>, index: usize, value: Json<'static>) -> Effect {
-    let mut steps = copy_steps(reply);
-    for step in &mut steps {
-        if let Json::Array(step) = step
-            && step[0].as_str() == Some("r")
-        {
-            step[index] = value.clone();
+/// Replaces one element of each step that reads a chosen key.
+fn change_reads(
+    reply: &Message<'_>,
+    index: usize,
+    value: Json<'static>,
+    is_chosen: impl Fn(i64) -> bool,
+) -> Effect {
+    reply.change_list("txn", |steps| {
+        for step in steps {
+            if let Json::Array(step) = step
+                && step[0].as_str() == Some("r")
+                && step[1].as_int().is_some_and(&is_chosen)
+            {
+                step[index] = value.clone();
+            }
         }
-    }
-    reply.deliver_with("txn", Json::Array(steps))
+    })
 }
 
 struct Write {
@@ -109,16 +102,6 @@ fn writes(message: &Message<'_>) -> Vec<Write> {
             _ => None,
         })
         .collect()
-}
-
-/// Sets the step's result to null if it reads one of the chosen keys.
-fn clear_read(step: &mut Json<'static>, is_chosen: impl Fn(i64) -> bool) {
-    if let Json::Array(parts) = step
-        && parts[0].as_str() == Some("r")
-        && parts[1].as_int().is_some_and(is_chosen)
-    {
-        parts[2] = Json::Null;
-    }
 }
 
 /// Hides a write if the reply shows another write from the same transaction.
@@ -147,8 +130,8 @@ impl StatefulBug for ShowsOneWrite {
         if message.kind != "txn_ok" {
             return message.deliver();
         }
-        let mut steps = copy_steps(message);
-        let mut hidden: OrdSet<i64> = steps
+        let mut hidden: OrdSet<i64> = message
+            .list("txn")
             .iter()
             .filter_map(|step| match step.as_array() {
                 Some([_, Json::Int(key), Json::Int(value)]) => self.other_keys.get(&(*key, *value)),
@@ -159,10 +142,7 @@ impl StatefulBug for ShowsOneWrite {
         for write in writes(message) {
             hidden.remove(&write.key);
         }
-        for step in &mut steps {
-            clear_read(step, |key| hidden.contains(&key));
-        }
-        message.deliver_with("txn", Json::Array(steps))
+        change_reads(message, 2, Json::Null, |key| hidden.contains(&key))
     }
 }
 
@@ -179,14 +159,14 @@ impl StatefulBug for DropsLastWrite {
         if message.kind != "txn" {
             return message.deliver();
         }
-        let mut steps = copy_steps(message);
-        if let Some((last, earlier)) = writes(message).split_last()
-            && earlier.iter().any(|write| write.key == last.key)
-        {
-            let dropped = (last.step, steps.remove(last.step));
-            self.dropped.insert(message.int("msg_id"), dropped);
-        }
-        message.deliver_with("txn", Json::Array(steps))
+        message.change_list("txn", |steps| {
+            if let Some((last, earlier)) = writes(message).split_last()
+                && earlier.iter().any(|write| write.key == last.key)
+            {
+                let dropped = (last.step, steps.remove(last.step));
+                self.dropped.insert(message.int("msg_id"), dropped);
+            }
+        })
     }
 
     fn send(&mut self, message: &Message<'_>) -> Effect {
@@ -194,8 +174,6 @@ impl StatefulBug for DropsLastWrite {
         let Some((index, step)) = dropped.filter(|_| message.kind == "txn_ok") else {
             return message.deliver();
         };
-        let mut steps = copy_steps(message);
-        steps.insert(index, step);
-        message.deliver_with("txn", Json::Array(steps))
+        message.change_list("txn", |steps| steps.insert(index, step))
     }
 }

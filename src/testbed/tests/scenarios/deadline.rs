@@ -1,9 +1,8 @@
 //! `lin-kv` gives up on a request just before its client does. On a slow but healthy network, it
 //! must not give up on one that the client would still have accepted.
 
-use crate::cli::{Command, parse};
-use crate::commands::series::measure;
-use crate::tests::in_scratch_dir;
+use super::run_options;
+use crate::tests::parse_run;
 
 #[test]
 fn the_lin_kv_deadline_preserves_availability_on_a_slow_network() {
@@ -16,12 +15,7 @@ fn the_lin_kv_deadline_preserves_availability_on_a_slow_network() {
         let line = format!(
             "workload lin-kv --virtual --node-count 5 --time-limit 30 --rate 10 --seed {seed} {network}"
         );
-        let args: Vec<String> = line.split(' ').map(String::from).collect();
-        let Ok(Command::Run(options)) = parse(&args) else {
-            panic!("{line}");
-        };
-        let result = in_scratch_dir(|dir| measure(&options, dir).expect(&line));
-        let availability = result.availability.unwrap();
+        let availability = run_options(&parse_run(&line)).availability.unwrap();
         assert!(availability >= bound, "{line}: {availability}");
     }
 }

@@ -120,5 +120,5 @@ fn rare_coincidences_do_not_delay_a_failover() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_value_spreads_within_3_s_in_thousands_of_failovers() {
-    check_failovers(crate::test_size::full_or_reduced(20_000, 1000));
+    check_failovers(full_or_reduced(20_000, 1000));
 }

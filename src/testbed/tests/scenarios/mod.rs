@@ -27,17 +27,16 @@ use hubcast::message::Message;
 use hubcast::time::Instant;
 use hubcast::workload::broadcast::Broadcast;
 
-use crate::sim::nodes::cluster::{self, Cluster, Next};
-use crate::workloads::quantile;
-
-use crate::recording::writer::Recording;
+use crate::commands::series::measure;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
-use crate::run::run_virtual;
+use crate::sim::nodes::cluster::{self, Cluster, Next};
 use crate::sim::world::nemesis::FaultType;
-use crate::sim::world::network::{Distribution, Network, NetworkConfig};
+use crate::sim::world::network::{Distribution, Network};
 use crate::support::rng::Rng;
+use crate::test_size::full_or_reduced;
 use crate::tests::in_scratch_dir;
+use crate::workloads::quantile;
 
 const fn secs(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
@@ -104,18 +103,18 @@ struct Scenario {
 impl Scenario {
     /// Creates a cluster with the given mean latency.
     fn new(nodes: usize, latency: Duration, distribution: Distribution) -> Scenario {
-        Scenario::with_config(nodes, latency, distribution, Config::default())
+        Scenario::build(nodes, latency, distribution, Config::default())
     }
 
-    fn with_config(
-        nodes: usize,
-        latency: Duration,
-        distribution: Distribution,
-        config: Config,
-    ) -> Scenario {
+    /// Creates a cluster with a constant latency of 100 ms.
+    fn with_config(nodes: usize, config: Config) -> Scenario {
+        Scenario::build(nodes, ms(100), Distribution::Constant, config)
+    }
+
+    fn build(nodes: usize, latency: Duration, spread: Distribution, config: Config) -> Scenario {
         let mut options = Options::new(Job::Efficient);
         (options.nodes.count, options.network.latency) = (nodes, latency);
-        options.network.latency_dist = distribution;
+        options.network.latency_dist = spread;
         let config = Config {
             log: Level::Debug,
             ..config
@@ -145,6 +144,13 @@ impl Scenario {
     fn start(&mut self, node: usize) {
         self.cluster.start(node);
         self.cluster.init_one(node);
+    }
+
+    /// Kills a node, and starts it again after `downtime`.
+    fn restart(&mut self, node: usize, downtime: Duration) {
+        self.cluster.kill(node, 0);
+        self.run_for(downtime);
+        self.start(node);
     }
 
     fn nodes(&self) -> usize {
@@ -259,10 +265,8 @@ impl Scenario {
         }
         self.last_message = now;
         for delay in self.network.send().into_iter().flatten() {
-            self.cluster.schedule(
-                self.last_message + delay,
-                TestEvent::Line(src, dest, line.clone()),
-            );
+            self.cluster
+                .schedule(now + delay, TestEvent::Line(src, dest, line.clone()));
         }
     }
 
@@ -285,6 +289,18 @@ impl Scenario {
             assert!(self.now() < limit, "the cluster should fall silent");
             self.step();
         }
+    }
+
+    /// Runs until there are no more events, and checks that every node has every value.
+    #[track_caller]
+    fn settle(&mut self) {
+        self.run_until_quiet();
+        assert_eq!(self.count_incomplete(), 0, "no node should miss a value");
+    }
+
+    /// Runs until every node has every value sent so far, and returns how long that took.
+    fn converge(&mut self) -> Duration {
+        self.run_until_complete(&self.all_nodes(), &self.all_values.clone())
     }
 
     /// Runs until each of `nodes` has all of `values`, and returns how long that took.
@@ -347,8 +363,7 @@ impl Scenario {
 fn after_load() -> Scenario {
     let mut test = Scenario::standard();
     test.add_load(50, secs(10), 0..25);
-    test.run_until_quiet();
-    assert_eq!(test.count_incomplete(), 0);
+    test.settle();
     test
 }
 
@@ -357,10 +372,7 @@ const HUB: usize = 0;
 
 /// Runs in virtual time, and deletes the run's files afterwards.
 fn run_options(options: &Options) -> RunResult {
-    let (result, _) = in_scratch_dir(|dir| {
-        let recording = Recording::create(dir).unwrap();
-        run_virtual(options, recording, None, false).unwrap()
-    });
-    assert!(result.verdict.lost.is_empty(), "seed {}", options.seed);
+    let result = in_scratch_dir(|dir| measure(options, dir).unwrap());
+    assert_eq!(result.verdict.lost, [], "lost with seed {}", options.seed);
     result
 }

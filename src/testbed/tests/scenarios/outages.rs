@@ -1,11 +1,10 @@
 //! Partitions and hub outages.
 
 use super::*;
-use crate::test_size::full_or_reduced;
 
 /// Cuts these directed links for 60 s at 50 values per second. Returns the message counts when the
 /// links heal and when the cluster is idle again.
-fn run_partition(nodes: usize, cut_links: &[(usize, usize)]) -> (u64, u64) {
+fn run_partition(nodes: usize, cut_links: &[(usize, usize)]) -> [u64; 2] {
     let mut test = Scenario::new(nodes, ms(100), Distribution::Constant);
     test.add_load(50, secs(80), 0..nodes);
     test.run_for(secs(10));
@@ -14,9 +13,8 @@ fn run_partition(nodes: usize, cut_links: &[(usize, usize)]) -> (u64, u64) {
     test.run_for(secs(60));
     let during_outage = test.count_all_sent().messages();
     test.network.heal(cut_links);
-    test.run_until_quiet();
-    assert_eq!(test.count_incomplete(), 0);
-    (during_outage, test.count_all_sent().messages())
+    test.settle();
+    [during_outage, test.count_all_sent().messages()]
 }
 
 /// Checks that a one-way partition between the hub and its leaves costs at most 50% more messages
@@ -27,18 +25,15 @@ fn check_one_way_partitions(nodes: usize) {
     let both = run_partition(nodes, &[from_hub.clone(), to_hub.clone()].concat());
     for (name, cut_links) in [("from the hub", from_hub), ("to the hub", to_hub)] {
         let one = run_partition(nodes, &cut_links);
-        let ratio = one.0 as f64 / both.0 as f64;
-        let total_ratio = one.1 as f64 / both.1 as f64;
-        println!(
-            "{nodes} nodes, no messages {name}: {} messages in 60 s; cut in both directions: {}; \
-             ratio {ratio:.2} (bound 1.5)",
-            one.0, both.0
-        );
-        println!(
-            "until the cluster is idle again: {} and {}; ratio {total_ratio:.2} (bound 1.5)",
-            one.1, both.1
-        );
-        assert!(ratio <= 1.5 && total_ratio <= 1.5, "{ratio} {total_ratio}");
+        for (at, period) in ["in 60 s", "until idle again"].iter().enumerate() {
+            let (one, both) = (one[at], both[at]);
+            let ratio = one as f64 / both as f64;
+            println!(
+                "{nodes} nodes, no messages {name}: {one} messages {period}; cut in both \
+                 directions: {both}; ratio {ratio:.2} (bound 1.5)"
+            );
+            assert!(ratio <= 1.5, "{ratio}");
+        }
     }
 }
 
@@ -58,45 +53,44 @@ fn a_one_way_partition_of_hundreds_of_nodes_costs_at_most_50_percent_more() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn values_reach_all_connected_nodes_quickly_during_a_fault() {
-    // The bounds for an even split, and for every other fault.
-    let halves = ms(2500);
-    let others = ms(1500);
-    for (fault_type, kind, bound) in [
-        (FaultType::Partition, "one", others),
-        (FaultType::Kill, "one", others),
-        (FaultType::Pause, "one", others),
-        (FaultType::Partition, "hub", others),
-        (FaultType::Kill, "hub", others),
-        (FaultType::Pause, "hub", others),
-        (FaultType::Partition, "first-three", others),
-        (FaultType::Kill, "first-three", others),
-        (FaultType::Pause, "first-three", others),
-        (FaultType::Partition, "hub-unheard", others),
-        (FaultType::Partition, "hub-deaf", others),
-        (FaultType::Partition, "majority", halves),
-        (FaultType::Partition, "majorities-ring", halves),
-    ] {
-        let mut options = Options::new(match fault_type {
-            FaultType::Partition => Job::Partition,
-            FaultType::Kill | FaultType::Pause => Job::Crash,
-        });
-        (options.faults.types, options.faults.kind) = (vec![fault_type], Some(kind));
-        // Half of the operations add a value. The first fault lasts 8.9 s.
-        (options.load.rate, options.load.time_limit) = (40.0, secs(20));
-        (options.faults.interval, options.seed) = (secs(8), 8);
-        options.nodes.data_dir = (fault_type != FaultType::Partition).then(|| "memory".into());
-        let counts = run_options(&options).counts;
-        let fault = counts.faults.first().unwrap();
-        let (reached, accepted) = (fault.spread_times.len(), fault.accepted);
-        let [median, maximum] = [0.5, 1.0].map(|p| quantile(&fault.spread_times, p).unwrap());
-        let name = fault_type.name();
-        println!(
-            "{name} {kind}: {reached} of {accepted} values, median {median:?} (bound 800 ms), maximum \
-             {maximum:?} (bound {bound:?})"
-        );
-        assert!(accepted > 50 && reached == accepted, "{name} {kind}");
-        assert!(median <= ms(800) && maximum <= bound, "{name} {kind}");
+    let partitions = ["one", "hub", "first-three", "hub-unheard", "hub-deaf"];
+    let even_splits = ["majority", "majorities-ring"];
+    let victims = ["one", "hub", "first-three"];
+    let faults = [
+        (FaultType::Partition, &partitions[..], ms(1500)),
+        (FaultType::Partition, &even_splits, ms(2500)),
+        (FaultType::Kill, &victims, ms(1500)),
+        (FaultType::Pause, &victims, ms(1500)),
+    ];
+    for (fault_type, kinds, bound) in faults {
+        for &kind in kinds {
+            check_spread_during(fault_type, kind, bound);
+        }
     }
+}
+
+/// Checks that values reach all connected nodes within `bound` during a fault.
+fn check_spread_during(fault_type: FaultType, kind: &'static str, bound: Duration) {
+    let mut options = Options::new(match fault_type {
+        FaultType::Partition => Job::Partition,
+        FaultType::Kill | FaultType::Pause => Job::Crash,
+    });
+    (options.faults.types, options.faults.kind) = (vec![fault_type], Some(kind));
+    // Half of the operations add a value. The first fault lasts 8.9 s.
+    (options.load.rate, options.load.time_limit) = (40.0, secs(20));
+    (options.faults.interval, options.seed) = (secs(8), 8);
+    options.nodes.data_dir = (fault_type != FaultType::Partition).then(|| "memory".into());
+    let counts = run_options(&options).counts;
+    let fault = counts.faults.first().unwrap();
+    let (reached, accepted) = (fault.spread_times.len(), fault.accepted);
+    let [median, maximum] = [0.5, 1.0].map(|p| quantile(&fault.spread_times, p).unwrap());
+    let name = fault_type.name();
+    println!(
+        "{name} {kind}: {reached} of {accepted} values, median {median:?} (bound 800 ms), maximum \
+             {maximum:?} (bound {bound:?})"
+    );
+    assert!(accepted > 50 && reached == accepted, "{name} {kind}");
+    assert!(median <= ms(800) && maximum <= bound, "{name} {kind}");
 }
 
 /// The links between the hub and its 24 leaves, in both directions.
@@ -110,19 +104,14 @@ fn hub_links() -> Vec<(usize, usize)> {
 /// off for `time`.
 fn after_hub_outage(is_killed: bool, time: Duration) -> Scenario {
     let mut test = Scenario::standard();
-    let cut_links = hub_links();
     test.add_load(20, secs(20) + time, 1..25);
     test.run_for(secs(5));
     if is_killed {
-        test.cluster.kill(HUB, 0);
+        test.restart(HUB, time);
     } else {
-        test.network.cut(&cut_links);
-    }
-    test.run_for(time);
-    if is_killed {
-        test.start(HUB);
-    } else {
-        test.network.heal(&cut_links);
+        test.network.cut(&hub_links());
+        test.run_for(time);
+        test.network.heal(&hub_links());
     }
     test
 }
@@ -157,7 +146,7 @@ fn idle_leaves_get_new_values_while_their_lower_hub_is_down() {
         hubs: Some(5),
         ..Config::default()
     };
-    let mut test = Scenario::with_config(25, ms(100), Distribution::Constant, config);
+    let mut test = Scenario::with_config(25, config);
     test.add_load(20, secs(5), 0..25);
     test.run_until_quiet();
     let lower_hub = 1;

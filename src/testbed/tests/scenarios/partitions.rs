@@ -14,10 +14,10 @@ use crate::run::engine::Engine;
 use crate::run::options::{Job, Options};
 use crate::run::result::{RunResult, Validity};
 use crate::run::run_virtual;
-use crate::sim::nodes::cluster::line;
 use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::test_size::full_or_reduced;
-use crate::tests::in_scratch_dir;
+use crate::tests::lines::{addresses, field, list, send, text};
+use crate::tests::{in_scratch_dir, words};
 
 /// A broadcast node that sends each value to every other node once, and never retries.
 #[derive(Default)]
@@ -29,49 +29,36 @@ struct SendOnce {
 impl Node for SendOnce {
     fn handle_line(&mut self, _now: Instant, input: &[u8], out: &mut Vec<u8>) {
         let message = Json::parse(input).unwrap();
-        let [src, me] =
-            ["src", "dest"].map(|key| message.get(key).and_then(Json::as_str).expect(key));
-        let body = message.get("body").unwrap();
-        let kind = body.get("type").and_then(Json::as_str).unwrap();
-        let mut send = |line: Vec<u8>| {
-            out.extend(line.trim_ascii_end());
-            out.push(b'\n');
-        };
-        if let Some(Json::Array(ids)) = body.get("node_ids") {
-            self.node_ids = ids
-                .iter()
-                .filter_map(Json::as_str)
-                .map(String::from)
-                .collect();
+        let ([src, me], kind) = (addresses(&message), text(field(&message, "type")));
+        if kind == "init" {
+            self.node_ids = list(field(&message, "node_ids")).iter().map(text).collect();
         }
-        if let Some(value) = body.get("message").and_then(Json::as_int) {
+        if let Some(value) = field(&message, "message").as_int() {
             self.values.insert(value);
             if kind == "copy" {
                 return;
             }
-            for peer in self.node_ids.iter().filter(|id| *id != me) {
-                send(line(me, peer, |copy| {
-                    copy.word("type", "copy");
-                    copy.int("message", value);
-                }));
+            for peer in self.node_ids.iter().filter(|id| **id != me) {
+                send(
+                    out,
+                    &me,
+                    peer,
+                    &format!(r#""type":"copy","message":{value}"#),
+                );
             }
         }
-        let id = body.get("msg_id").and_then(Json::as_int).unwrap();
-        send(line(me, src, |reply| {
-            reply.text("type", &format!("{kind}_ok"));
-            reply.int("in_reply_to", id);
-            if kind == "read" {
-                reply.list("messages", &self.values, |value, out| {
-                    out.extend(value.to_string().bytes())
-                });
-            }
-        }));
+        let id = field(&message, "msg_id");
+        let mut reply = format!(r#""type":"{kind}_ok","in_reply_to":{id}"#);
+        if kind == "read" {
+            let values = Json::Array(self.values.iter().copied().map(Json::Int).collect());
+            reply += &format!(r#","messages":{values}"#);
+        }
+        send(out, &me, &src, &reply);
     }
 }
 
 fn parse(job: Job, args: &str) -> Options {
-    let args: Vec<String> = args.split_whitespace().map(String::from).collect();
-    Options::new(job).with(&args).unwrap()
+    Options::new(job).with(&words(args)).unwrap()
 }
 
 fn run_with(run: impl Fn(Recording) -> (RunResult, Recording)) -> ExplainedRun {
@@ -111,17 +98,12 @@ fn check_challenges(seeds: RangeInclusive<u64>) {
                 options
             };
             let broken = run_send_once(&options("--bin star"));
-            assert!(
-                !broken.passes() && !broken.verdict.lost.is_empty(),
-                "{id}, seed {seed}"
-            );
+            let is_caught = !broken.passes() && !broken.verdict.lost.is_empty();
+            assert!(is_caught, "{id}, seed {seed}: values should be lost");
             for bin in ["--bin star", ""] {
                 let correct = run_built_in(&options(bin));
-                assert!(
-                    correct.passes(),
-                    "{id}, seed {seed} {bin}: {}",
-                    correct.verdict_line()
-                );
+                let verdict = correct.verdict_line();
+                assert!(correct.passes(), "{id}, seed {seed} {bin}: {verdict}");
                 assert_eq!(correct.counts.separations, 2, "{id}, seed {seed}");
             }
         }

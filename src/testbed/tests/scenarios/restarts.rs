@@ -2,14 +2,22 @@
 
 use super::*;
 
+/// Checks that an idle cluster is back to normal: new values reach every node in time.
+fn check_new_values_spread(test: &mut Scenario) {
+    for node in [LEAF, HUB, 3] {
+        test.send_value(node);
+    }
+    let time = test.converge();
+    println!("all nodes have three new values after {time:?} (bound 0.6 s)");
+    assert!(time <= ms(600), "{time:?}");
+}
+
 #[test]
 fn a_restarted_node_catches_up_within_2500_ms_when_idle() {
     for (name, node) in [("leaf", LEAF), ("hub", HUB)] {
         for age in [5, 600] {
             let mut test = after_load();
-            test.cluster.kill(node, 0);
-            test.run_for(secs(age));
-            test.start(node);
+            test.restart(node, secs(age));
             let values = test.all_values.clone();
             let time = test.run_until_complete(&[node], &values);
             println!(
@@ -18,13 +26,7 @@ fn a_restarted_node_catches_up_within_2500_ms_when_idle() {
             );
             assert!(time <= ms(2500), "{time:?}");
             test.run_until_quiet();
-            for node in [LEAF, HUB, 3] {
-                test.send_value(node);
-            }
-            let values = test.all_values.clone();
-            let time = test.run_until_complete(&test.all_nodes(), &values);
-            println!("all nodes have three new values after {time:?} (bound 0.6 s)");
-            assert!(time <= ms(600), "{time:?}");
+            check_new_values_spread(&mut test);
         }
     }
 }
@@ -38,9 +40,7 @@ fn a_restarted_node_catches_up_within_1_s_under_load() {
             let mut test = Scenario::standard();
             test.add_load(50, secs(60), 1..25);
             test.run_for(secs(10));
-            test.cluster.kill(node, 0);
-            test.run_for(ms(down));
-            test.start(node);
+            test.restart(node, ms(down));
             // If the hub is the one restarting, some of these values exist only on one leaf.
             let values = test.all_values.clone();
             let time = test.run_until_complete(&[node], &values);
@@ -50,8 +50,7 @@ fn a_restarted_node_catches_up_within_1_s_under_load() {
                  all nodes {all:?} later"
             );
             worst = worst.max(time);
-            test.run_until_quiet();
-            assert_eq!(test.count_incomplete(), 0);
+            test.settle();
         }
         println!("busy cluster, {name}: maximum {worst:?} (bound 1 s)");
         assert!(worst <= secs(1), "{name} {worst:?}");
@@ -62,34 +61,23 @@ fn a_restarted_node_catches_up_within_1_s_under_load() {
 #[ignore = "slow: ./run.sh test-long"]
 fn values_held_only_by_a_restarted_node_reach_all_others() {
     for node in [LEAF, HUB] {
-        for (is_busy, wait) in [
-            (false, 0),
-            (false, 50),
-            (false, 500),
-            (false, 1150),
-            (false, 1250),
-            (true, 0),
-            (true, 50),
-            (true, 500),
-        ] {
+        let idle = [0, 50, 500, 1150, 1250].map(|wait| (false, wait));
+        let busy = [0, 50, 500].map(|wait| (true, wait));
+        for (is_busy, wait) in idle.into_iter().chain(busy) {
             let mut test = after_load();
             if is_busy {
                 test.add_load(50, secs(20), 1..25);
             }
-            test.cluster.kill(node, 0);
-            test.run_for(secs(3));
-            test.start(node);
+            test.restart(node, secs(3));
             test.run_for(ms(wait));
             test.send_value(node);
-            let values = test.all_values.clone();
-            let time = test.run_until_complete(&test.all_nodes(), &values);
+            let time = test.converge();
             println!(
                 "n{node}, busy {is_busy}, a value {wait} ms after its start: on all nodes after \
                  {time:?}"
             );
             assert!(time <= ms(2500), "{time:?}");
-            test.run_until_quiet();
-            assert_eq!(test.count_incomplete(), 0);
+            test.settle();
         }
     }
 }
@@ -98,7 +86,7 @@ fn values_held_only_by_a_restarted_node_reach_all_others() {
 #[ignore = "slow: ./run.sh test-long"]
 fn the_cluster_converges_after_a_leaf_and_the_hub_restart() {
     for is_busy in [false, true] {
-        for is_hub_first in [false, true] {
+        for (first, second) in [(LEAF, HUB), (HUB, LEAF)] {
             for gap in [0, 100, 1000, 4000] {
                 let mut test = after_load();
                 if is_busy {
@@ -108,23 +96,16 @@ fn the_cluster_converges_after_a_leaf_and_the_hub_restart() {
                 test.run_for(ms(gap));
                 test.cluster.kill(HUB, 0);
                 test.run_for(ms(3000));
-                let (first, second) = if is_hub_first {
-                    (HUB, LEAF)
-                } else {
-                    (LEAF, HUB)
-                };
                 test.start(first);
                 test.run_for(ms(gap));
                 test.start(second);
-                let values = test.all_values.clone();
-                let time = test.run_until_complete(&test.all_nodes(), &values);
+                let time = test.converge();
                 println!(
-                    "busy {is_busy}, hub first {is_hub_first}, gap {gap} ms: all nodes have all \
+                    "busy {is_busy}, n{first} first, gap {gap} ms: all nodes have all \
                      values after {time:?}"
                 );
                 assert!(time <= ms(3500), "{time:?}");
-                test.run_until_quiet();
-                assert_eq!(test.count_incomplete(), 0);
+                test.settle();
             }
         }
     }
@@ -157,7 +138,7 @@ fn restart_with_earlier_clocks(
         data_dir: (journals != Journals::None).then(|| "memory".into()),
         ..Config::default()
     };
-    let mut test = Scenario::with_config(25, ms(100), Distribution::Constant, config);
+    let mut test = Scenario::with_config(25, config);
     test.add_load(50, secs(10), 0..25);
     test.run_until_quiet();
     if is_busy {
@@ -175,19 +156,9 @@ fn restart_with_earlier_clocks(
     if has_new_value {
         test.send_value(nodes[0]);
     }
-    let values = test.all_values.clone();
-    let time = test.run_until_complete(&test.all_nodes(), &values);
-    test.run_until_quiet();
-    assert_eq!(test.count_incomplete(), 0);
-    for node in [LEAF, HUB, 3] {
-        test.send_value(node);
-    }
-    let values = test.all_values.clone();
-    let later = test.run_until_complete(&test.all_nodes(), &values);
-    assert!(
-        later <= ms(600),
-        "three new values should spread within 600 ms, but took {later:?}"
-    );
+    let time = test.converge();
+    test.settle();
+    check_new_values_spread(&mut test);
     test.run_until_quiet();
     (time, test.raised_epochs)
 }
@@ -235,11 +206,8 @@ fn no_leaf_value_is_lost_no_matter_when_the_hub_is_killed() {
                     test.send_value(LEAF);
                 }
                 test.run_for(ms(kill_time));
-                test.cluster.kill(HUB, 0);
-                test.run_for(ms(down));
-                test.start(HUB);
-                let values = test.all_values.clone();
-                worst = worst.max(test.run_until_complete(&test.all_nodes(), &values));
+                test.restart(HUB, ms(down));
+                worst = worst.max(test.converge());
                 test.run_until_quiet();
             }
         }
@@ -257,8 +225,7 @@ fn with_100_000_values() -> Scenario {
     for _ in 0..100_000 {
         test.send_value(HUB);
     }
-    test.run_until_quiet();
-    assert_eq!(test.count_incomplete(), 0);
+    test.settle();
     test
 }
 
@@ -283,8 +250,7 @@ fn after_a_restart_nodes_exchange_only_missing_values() {
             test.start(node);
             let values = test.all_values.clone();
             let time = test.run_until_complete(&[node], &values);
-            test.run_until_quiet();
-            assert_eq!(test.count_incomplete(), 0);
+            test.settle();
             let to_node = test.count_sent(|_, dest| dest == node).values;
             let to_others = test.count_sent(|_, dest| dest != node).values;
             let total = test.all_values.len();
@@ -301,7 +267,7 @@ fn after_a_restart_nodes_exchange_only_missing_values() {
                  values after {time:?}; {} syncs",
                 test.count_all_sent().syncs,
             );
-            assert!(to_node * 10 <= total * 11, "{to_node}");
+            assert!(to_node * 10 <= total * 11, "{to_node} of {total} values");
             assert!(
                 to_others <= needed + 300,
                 "{to_others} values went to nodes that needed at most {needed}"

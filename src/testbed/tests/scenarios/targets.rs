@@ -1,7 +1,7 @@
 //! The latency target: how soon a value must reach every node.
 
 use super::*;
-use crate::test_size::full_or_reduced;
+use crate::tests::words;
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
@@ -38,7 +38,7 @@ fn a_long_target_is_met_from_the_start_on_slow_networks() {
             let mut options = Options::new(Job::Efficient);
             (options.network.latency, options.seed, options.load.rate) = (ms(latency), seed, 5.0);
             let args = format!("--within-ms {within} --hubs {hubs}");
-            options.nodes.args = args.split(' ').map(String::from).collect();
+            options.nodes.args = words(&args);
             let result = run_options(&options);
             let slowest = quantile(&result.verdict.stable_latencies(), 1.0).unwrap();
             assert!(
@@ -66,20 +66,14 @@ fn p99_latency_is_under_a_second_with_5_percent_loss() {
 /// Enough seeds to give about 35 late values in 40,000, so one or two extra can't flip the result.
 const SEEDS: u64 = 40;
 
-/// Runs `efficient` with [`SEEDS`] seeds, on stalling machines with JVM-like delays. Returns the
-/// messages per operation, the late and total value counts, and the longest latency in
-/// milliseconds.
-fn run_on_stalling_machines(within: u64) -> (f64, usize, usize, u64) {
+/// Runs `efficient` with [`SEEDS`] seeds, on stalling machines with JVM-like delays. Returns a
+/// summary if the runs miss the target too often or exceed `bound` messages per operation.
+fn find_violation_with_stalls(within: u64, bound: f64) -> Option<String> {
     let (mut messages, mut late, mut values, mut longest) = (0.0, 0, 0, 0);
     for seed in 1..=SEEDS {
-        let defaults = Options::new(Job::Efficient);
-        let network = NetworkConfig {
-            latency_dist: Distribution::Jvm,
-            ..defaults.network
-        };
-        let mut options = defaults;
+        let mut options = Options::new(Job::Efficient);
         options.faults.stall = ms(25);
-        options.network = network;
+        options.network.latency_dist = Distribution::Jvm;
         options.seed = seed;
         options.nodes.args = vec!["--within-ms".into(), within.to_string()];
         let result = run_options(&options);
@@ -97,7 +91,12 @@ fn run_on_stalling_machines(within: u64) -> (f64, usize, usize, u64) {
         (late, values) = (late + run_late, values + times.len());
         longest = longest.max(run_longest);
     }
-    (messages, late, values, longest)
+    let text = format!(
+        "{within} ms: {messages:.3} messages per operation (bound {bound}), {late} of {values} \
+         values late, at most {longest} ms"
+    );
+    println!("{text}");
+    (messages > bound || late * 1000 > values || longest > within + 50).then_some(text)
 }
 
 #[test]
@@ -106,15 +105,7 @@ fn stalls_make_at_most_1_in_1000_values_late_and_by_at_most_50_ms() {
     let mut violations = Vec::new();
     let targets = [(400, 1.72), (585, 1.12), (1700, 0.39)];
     for &(within, bound) in full_or_reduced(&targets[..], &targets[..1]) {
-        let (messages, late, values, longest) = run_on_stalling_machines(within);
-        let text = format!(
-            "{within} ms: {messages:.3} messages per operation (bound {bound}), {late} of \
-             {values} values late, at most {longest} ms"
-        );
-        println!("{text}");
-        if messages > bound || late * 1000 > values || longest > within + 50 {
-            violations.push(text);
-        }
+        violations.extend(find_violation_with_stalls(within, bound));
     }
     assert!(violations.is_empty(), "{violations:#?}");
 }
@@ -127,7 +118,7 @@ fn run_changing_load(nodes: usize, hubs: usize, within: Duration) -> Duration {
         hubs: Some(hubs),
         ..Config::default()
     };
-    let mut test = Scenario::with_config(nodes, ms(100), Distribution::Constant, config);
+    let mut test = Scenario::with_config(nodes, config);
     for (rate, time) in [
         (5, 20),
         (500, 10),
@@ -140,8 +131,7 @@ fn run_changing_load(nodes: usize, hubs: usize, within: Duration) -> Duration {
         test.add_load(rate, secs(time), 0..nodes);
         test.run_for(secs(time));
     }
-    test.run_until_quiet();
-    assert_eq!(test.count_incomplete(), 0);
+    test.settle();
     test.longest_spread_time()
 }
 

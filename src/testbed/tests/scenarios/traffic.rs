@@ -9,8 +9,7 @@ fn run_burst(distribution: Distribution) -> (u64, Duration) {
     for _ in 0..100_000 {
         test.send_value(LEAF);
     }
-    let values = test.all_values.clone();
-    let time = test.run_until_complete(&test.all_nodes(), &values);
+    let time = test.converge();
     test.run_until_quiet();
     (test.count_all_sent().values, time)
 }
@@ -37,10 +36,10 @@ fn heavy_load_with_2_s_of_jitter_needs_few_retransmissions() {
     let mut test = Scenario::new(25, secs(1), Distribution::Uniform);
     test.add_load(10_000, secs(10), 1..25);
     test.run_for(secs(10));
-    let values = test.all_values.clone();
-    let time = test.run_until_complete(&test.all_nodes(), &values);
+    let total = test.all_values.len();
+    let time = test.converge();
     test.run_until_quiet();
-    let needed = 24 * values.len();
+    let needed = 24 * total;
     let sent = test.count_all_sent();
     let ratio = sent.values as f64 / needed as f64;
     println!(
@@ -59,8 +58,7 @@ fn constant_latency_never_causes_retransmissions() {
     for latency in [10, 100, 300, 1000, 2000] {
         let mut test = Scenario::new(25, ms(latency), Distribution::Constant);
         test.add_load(50, secs(30), 0..25);
-        test.run_until_quiet();
-        assert_eq!(test.count_incomplete(), 0);
+        test.settle();
         // Acknowledging the first delta takes a round trip plus the ack delay. Acknowledging the
         // items sent in the meantime takes as long again.
         let early = ms(latency) * 4 + secs(1);
@@ -79,7 +77,7 @@ fn constant_latency_never_causes_retransmissions() {
             failed.push(latency);
         }
     }
-    assert!(failed.is_empty(), "{failed:?}");
+    assert_eq!(failed, [], "these latencies caused late retransmissions");
 }
 
 #[test]

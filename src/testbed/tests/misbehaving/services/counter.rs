@@ -5,7 +5,7 @@ use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start};
 use crate::tests::misbehaving::Bug::Program;
-use crate::tests::misbehaving::{ALL, Case, Fail, Pass, VALID, check, maelstrom, strict};
+use crate::tests::misbehaving::{ALL, Case, check, maelstrom, strict};
 
 /// A shortened challenge 4. It needs a quiet phase, because some nodes only poll their sum.
 const CHALLENGE_4: &str = "workload g-counter --node-count 3 --rate 100 --latency 0 \
@@ -15,69 +15,53 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "adds to one sum in seq-kv, and reads it now and then",
         bug: Program(|| start(Counter::new(Variant::OneKey))),
-        runs: &[strict(Pass, ALL, CHALLENGE_4, VALID)],
+        runs: &[strict(ALL, CHALLENGE_4).passes()],
     },
     Case {
         behaviour: "has a sum of its own in seq-kv, and reads all sums now and then",
         bug: Program(|| start(Counter::new(Variant::KeyPerNode))),
-        runs: &[strict(Pass, ALL, CHALLENGE_4, VALID)],
+        runs: &[strict(ALL, CHALLENGE_4).passes()],
     },
     Case {
         behaviour: "adds to one sum in seq-kv, and writes before it reads it",
         bug: Program(|| start(Counter::new(Variant::WriteBeforeRead))),
-        runs: &[strict(Pass, ALL, CHALLENGE_4, VALID)],
+        runs: &[strict(ALL, CHALLENGE_4).passes()],
     },
     Case {
         behaviour: "reads its sum from seq-kv only when a client requests it",
         bug: Program(|| start(Counter::new(Variant::ReadOnRequest))),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            "workload g-counter --node-count 10 --rate 100",
-            &[
+        runs: &[
+            maelstrom(ALL, "workload g-counter --node-count 10 --rate 100").fails_with(&[
                 "FAIL: *'s final read returned ",
                 "seq-kv -> n*  read_ok value=*  (stale: * since ",
                 "seq-kv may do this",
-            ],
-        )],
+            ]),
+        ],
     },
     Case {
         behaviour: "treats a failed cas as a successful one",
         bug: Program(|| start(Counter::new(Variant::IgnoreFailedCas))),
-        runs: &[strict(
-            Fail,
-            ALL,
-            CHALLENGE_4,
-            &[
-                "'s final read returned ",
-                "seq-kv -> n*  error code=22",
-                "seq-kv rejected * cas calls (error 22).",
-            ],
-        )],
+        runs: &[strict(ALL, CHALLENGE_4).fails_with(&[
+            "'s final read returned ",
+            "seq-kv -> n*  error code=22",
+            "seq-kv rejected * cas calls (error 22).",
+        ])],
     },
     Case {
         behaviour: "reads the sum and writes a new one, without a cas",
         bug: Program(|| start(Counter::new(Variant::BlindWrite))),
-        runs: &[strict(
-            Fail,
-            ALL,
-            CHALLENGE_4,
-            &[
-                "'s final read returned ",
-                "seq-kv -> n*  read_ok value=",
-                "n* -> seq-kv  write key=\"sum\" value=*  (replaces *, which n* had not read)",
-            ],
-        )],
+        runs: &[strict(ALL, CHALLENGE_4).fails_with(&[
+            "'s final read returned ",
+            "seq-kv -> n*  read_ok value=",
+            "n* -> seq-kv  write key=\"sum\" value=*  (replaces *, which n* had not read)",
+        ])],
     },
     Case {
         behaviour: "uses a service that does not exist",
         bug: Program(|| start(Counter::new(Variant::UnknownService))),
-        runs: &[strict(
-            Fail,
-            ALL,
-            CHALLENGE_4,
-            &["dest is not a node, client or service (lin-kv, seq-kv, lww-kv, lin-tso)"],
-        )],
+        runs: &[strict(ALL, CHALLENGE_4).fails_with(&[
+            "dest is not a node, client or service (lin-kv, seq-kv, lww-kv, lin-tso)",
+        ])],
     },
 ];
 
@@ -130,22 +114,21 @@ impl Counter {
                 let sum = self.sums.entry(node.name.clone()).or_default();
                 *sum += delta;
                 let (name, sum) = (node.name.clone(), Json::Int(*sum));
-                node.write("seq-kv", &name, &sum).await;
+                node.write(&name, &sum).await;
                 return;
             }
             Variant::IgnoreFailedCas => {
-                let before = node.read("seq-kv", &["sum".into()]).await.remove(0);
+                let before = node.read("sum").await;
                 let after = increase(&before);
-                node.compare_and_set("seq-kv", "sum", &before, &after).await;
+                node.compare_and_set("sum", &before, &after).await;
                 before
             }
             Variant::BlindWrite => {
-                let before = node.read("seq-kv", &["sum".into()]).await.remove(0);
-                node.write("seq-kv", "sum", &increase(&before)).await;
+                let before = node.read("sum").await;
+                node.write("sum", &increase(&before)).await;
                 before
             }
-            Variant::UnknownService => node.update("big-kv", "sum", increase).await,
-            _ => node.update("seq-kv", "sum", increase).await,
+            _ => node.update("sum", increase).await,
         };
         self.sums.insert("sum".into(), int(&before) + delta);
     }
@@ -154,16 +137,11 @@ impl Counter {
     async fn read(&mut self, node: &mut Node) -> i64 {
         match self.variant {
             Variant::OneKey | Variant::KeyPerNode => {}
-            Variant::ReadOnRequest => {
-                return int(&node.read("seq-kv", &["sum".into()]).await[0]);
-            }
-            Variant::WriteBeforeRead
-            | Variant::IgnoreFailedCas
-            | Variant::BlindWrite
-            | Variant::UnknownService => {
+            Variant::ReadOnRequest => return int(&node.read("sum").await),
+            _ => {
                 // A fresh write forces even `seq-kv` to show this node the latest state.
                 let (key, unique) = (format!("barrier-{}", node.name), node.last_id);
-                node.write("seq-kv", &key, &Json::Int(unique)).await;
+                node.write(&key, &Json::Int(unique)).await;
                 self.refresh(node).await;
             }
         }
@@ -186,18 +164,20 @@ impl Solution for Counter {
         }
     }
 
+    fn service(&self) -> &'static str {
+        match self.variant {
+            Variant::UnknownService => "big-kv",
+            _ => "seq-kv",
+        }
+    }
+
     async fn refresh(&mut self, node: &mut Node) {
         let keys = match self.variant {
-            Variant::OneKey
-            | Variant::WriteBeforeRead
-            | Variant::IgnoreFailedCas
-            | Variant::BlindWrite => {
-                vec!["sum".to_owned()]
-            }
             Variant::KeyPerNode => node.nodes.clone(),
             Variant::ReadOnRequest | Variant::UnknownService => return,
+            _ => vec!["sum".to_owned()],
         };
-        let values = node.read("seq-kv", &keys).await;
+        let values = node.read_all(&keys).await;
         for (key, value) in keys.into_iter().zip(values) {
             let sum = self.sums.entry(key).or_default();
             *sum = int(&value).max(*sum);

@@ -3,50 +3,45 @@
 use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
-use super::{Node, Solution, field, int, start, text};
+use super::{Node, Solution, appended, field, int, list, start, text};
 use crate::tests::misbehaving::Bug::Program;
-use crate::tests::misbehaving::{ALL, Case, Fail, Pass, VALID, check, maelstrom, strict};
+use crate::tests::misbehaving::{ALL, Case, check, maelstrom, strict};
 
 /// A shortened challenge 5b.
 const CHALLENGE_5B: &str = "workload kafka --node-count 2 --concurrency 2n --rate 1000 \
                             --latency 0 --time-limit 2";
 
+/// A run with some latency. Without it, no other node could get between a read and a write.
+const WITH_LATENCY: &str =
+    "workload kafka --node-count 2 --concurrency 2n --rate 200 --time-limit 2";
+
 const CASES: &[Case] = &[
     Case {
         behaviour: "has a key in lin-kv for each entry of a log",
         bug: Program(|| start(Log::new(Variant::KeyPerEntry))),
-        runs: &[strict(Pass, ALL, CHALLENGE_5B, VALID)],
+        runs: &[strict(ALL, CHALLENGE_5B).passes()],
     },
     Case {
         behaviour: "has a key in lin-kv for each log",
         bug: Program(|| start(Log::new(Variant::KeyPerLog))),
-        runs: &[strict(Pass, ALL, CHALLENGE_5B, VALID)],
+        runs: &[strict(ALL, CHALLENGE_5B).passes()],
     },
     Case {
         behaviour: "ignores a message with the same number as one in another log",
         bug: Program(|| start(Log::new(Variant::IgnoreRepeatedNumbers))),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            CHALLENGE_5B,
-            &[" is lost: it was acknowledged at offset "],
-        )],
+        runs: &[
+            maelstrom(ALL, CHALLENGE_5B).fails_with(&[" is lost: it was acknowledged at offset "])
+        ],
     },
     Case {
         behaviour: "reads a log and writes a longer one, without a cas",
         bug: Program(|| start(Log::new(Variant::BlindWrite))),
-        runs: &[maelstrom(
-            Fail,
-            ALL,
-            // With zero latency, no other node could get between the read and the write.
-            "workload kafka --node-count 2 --concurrency 2n --rate 200 --time-limit 2",
-            &[
-                "was assigned twice: to messages ",
-                "n0 -> lin-kv  write key=\"log/",
-                "n1 -> lin-kv  write key=\"log/",
-                "(replaces [*, which n* had not read",
-            ],
-        )],
+        runs: &[maelstrom(ALL, WITH_LATENCY).fails_with(&[
+            "was assigned twice: to messages ",
+            "n0 -> lin-kv  write key=\"log/",
+            "n1 -> lin-kv  write key=\"log/",
+            "(replaces [*, which n* had not read",
+        ])],
     },
 ];
 
@@ -102,30 +97,21 @@ impl Log {
             self.seen.insert(message.to_string(), 0);
         }
         if self.variant != Variant::KeyPerEntry {
-            let append = |log: &Json<'static>| {
-                let log = log.as_array().unwrap_or(&[]).iter().chain([message]);
-                Json::Array(log.cloned().collect())
-            };
+            let append = |log: &Json<'static>| appended(log, message);
             let key = format!("log/{key}");
             let before = match self.variant {
                 Variant::BlindWrite => {
-                    let before = node
-                        .read("lin-kv", std::slice::from_ref(&key))
-                        .await
-                        .remove(0);
-                    node.write("lin-kv", &key, &append(&before)).await;
+                    let before = node.read(&key).await;
+                    node.write(&key, &append(&before)).await;
                     before
                 }
-                _ => node.update("lin-kv", &key, append).await,
+                _ => node.update(&key, append).await,
             };
-            return before.as_array().unwrap_or(&[]).len() as i64;
+            return list(&before).len() as i64;
         }
         let increment = |next: &Json<'_>| Json::Int(int(next) + 1);
-        let offset = int(&node
-            .update("lin-kv", &format!("next/{key}"), increment)
-            .await);
-        node.write("lin-kv", &format!("log/{key}/{offset}"), message)
-            .await;
+        let offset = int(&node.update(&format!("next/{key}"), increment).await);
+        node.write(&format!("log/{key}/{offset}"), message).await;
         offset
     }
 
@@ -148,11 +134,11 @@ impl Log {
 /// Polls logs that are each stored as a single value.
 async fn read_logs(node: &mut Node, offsets: &[(String, i64)]) -> Vec<Vec<Json<'static>>> {
     let keys = offsets.iter().map(|(key, _)| format!("log/{key}"));
-    let logs = node.read("lin-kv", &keys.collect::<Vec<_>>()).await;
+    let logs = node.read_all(&keys.collect::<Vec<_>>()).await;
     logs.iter()
         .zip(offsets)
         .map(|(log, (_, from))| {
-            let log = log.as_array().unwrap_or(&[]).iter().cloned();
+            let log = list(log).iter().cloned();
             (0..)
                 .zip(log)
                 .filter(|(offset, _)| offset >= from)
@@ -172,7 +158,7 @@ async fn read_entries(node: &mut Node, offsets: &[(String, i64)]) -> Vec<Vec<Jso
             let (key, from) = &offsets[log];
             format!("log/{key}/{}", from + step)
         });
-        let found = node.read("lin-kv", &keys.collect::<Vec<_>>()).await;
+        let found = node.read_all(&keys.collect::<Vec<_>>()).await;
         let found: Vec<_> = open
             .into_iter()
             .zip(found)
@@ -191,17 +177,16 @@ async fn commit(node: &mut Node, offsets: &Json<'static>) {
     for (key, offset) in offsets.as_object().unwrap_or(&[]) {
         let offset = int(offset);
         let advance = |before: &Json<'_>| Json::Int(offset.max(int(before)));
-        node.update("lin-kv", &format!("commit/{key}"), advance)
-            .await;
+        node.update(&format!("commit/{key}"), advance).await;
     }
 }
 
 async fn list_committed(node: &mut Node, keys: &Json<'static>) -> Json<'static> {
-    let keys: Vec<String> = keys.as_array().unwrap_or(&[]).iter().map(text).collect();
+    let keys: Vec<String> = list(keys).iter().map(text).collect();
     let stored: Vec<String> = keys.iter().map(|key| format!("commit/{key}")).collect();
     let offsets = keys
         .into_iter()
-        .zip(node.read("lin-kv", &stored).await)
+        .zip(node.read_all(&stored).await)
         .filter(|(_, offset)| *offset != Json::Null);
     Json::Object(offsets.map(|(key, offset)| (key.into(), offset)).collect())
 }

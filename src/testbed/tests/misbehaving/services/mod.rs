@@ -17,6 +17,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use crate::sim::nodes::sans_io;
+use crate::tests::lines::{self, field, int, list, text};
 
 /// How often an idle node rereads its state. Any read from `seq-kv` may be stale, but at 20 reads
 /// per second the latest state soon shows up.
@@ -27,6 +28,11 @@ trait Solution: 'static {
     /// Handles a client's request. Returns the fields of the reply's body except `in_reply_to`, or
     /// `None` if the node does not support the request.
     async fn handle(&mut self, node: &mut Node, request: &Json<'static>) -> Option<String>;
+
+    /// The service that holds the state.
+    fn service(&self) -> &'static str {
+        "lin-kv"
+    }
 
     /// Rereads the state while the node is idle.
     async fn refresh(&mut self, _node: &mut Node) {}
@@ -44,8 +50,10 @@ struct Pipes {
 }
 
 /// A node that handles one request at a time.
+#[derive(Default)]
 struct Node {
     pipes: Rc<RefCell<Pipes>>,
+    service: &'static str,
     name: String,
     nodes: Vec<String>,
     /// Requests that arrived while the node waited for a service.
@@ -64,10 +72,8 @@ fn start(solution: impl Solution) -> Box<dyn sans_io::Node> {
     let pipes = Rc::<RefCell<Pipes>>::default();
     let node = Node {
         pipes: Rc::clone(&pipes),
-        name: String::new(),
-        nodes: Vec::new(),
-        waiting: VecDeque::new(),
-        last_id: 0,
+        service: solution.service(),
+        ..Node::default()
     };
     let code = Box::pin(node.run(solution));
     Box::new(Program { pipes, code })
@@ -94,26 +100,18 @@ impl sans_io::Node for Program {
     }
 }
 
-/// Returns a body field, or null.
-fn field<'a>(message: &'a Json<'static>, name: &str) -> &'a Json<'static> {
-    let body = message.get("body").unwrap();
-    body.get(name).unwrap_or(&Json::Null)
-}
-
-fn text(json: &Json<'_>) -> String {
-    json.as_str().unwrap_or_default().to_owned()
-}
-
-fn int(json: &Json<'_>) -> i64 {
-    json.as_int().unwrap_or(0)
+/// Returns a stored list with one more element.
+fn appended(stored: &Json<'static>, element: &Json<'static>) -> Json<'static> {
+    Json::Array(list(stored).iter().chain([element]).cloned().collect())
 }
 
 impl Node {
     async fn run(mut self, mut solution: impl Solution) {
         loop {
+            let end = self.pipes.borrow().now + REFRESH_AFTER;
             let request = match self.waiting.pop_front() {
                 Some(request) => Some(request),
-                None => self.receive_within(REFRESH_AFTER).await,
+                None => self.receive_until(Some(end)).await,
             };
             match request {
                 Some(request) => self.handle_request(&mut solution, &request).await,
@@ -135,32 +133,17 @@ impl Node {
         .await
     }
 
-    async fn receive(&self) -> Json<'static> {
-        let message = self.receive_until(None).await;
-        message.expect("a wait with no deadline should yield a message")
-    }
-
-    /// Waits up to `time` for the next message.
-    async fn receive_within(&self, time: Duration) -> Option<Json<'static>> {
-        let now = self.pipes.borrow().now;
-        self.receive_until(Some(now + time)).await
-    }
-
     /// Sends a message. `fields` are the members of its body.
     fn send(&self, dest: &str, fields: &str) {
-        let name = &self.name;
-        let line = format!(r#"{{"src":"{name}","dest":"{dest}","body":{{{fields}}}}}"#);
         let output = &mut self.pipes.borrow_mut().output;
-        output.extend_from_slice(line.as_bytes());
-        output.push(b'\n');
+        lines::send(output, &self.name, dest, fields);
     }
 
     async fn handle_request(&mut self, solution: &mut impl Solution, request: &Json<'static>) {
         let reply = match field(request, "type").as_str() {
             Some("init") => {
                 self.name = text(field(request, "node_id"));
-                let nodes = field(request, "node_ids").as_array().unwrap_or(&[]);
-                self.nodes = nodes.iter().map(text).collect();
+                self.nodes = list(field(request, "node_ids")).iter().map(text).collect();
                 Some(r#""type":"init_ok""#.into())
             }
             _ => solution.handle(self, request).await,
@@ -172,17 +155,20 @@ impl Node {
         }
     }
 
-    /// Sends requests to a service concurrently, and returns the replies in request order.
-    async fn request(&mut self, service: &str, requests: &[String]) -> Vec<Json<'static>> {
+    /// Sends requests to the service concurrently, and returns the replies in request order.
+    async fn request(&mut self, requests: &[String]) -> Vec<Json<'static>> {
         let first = self.last_id + 1;
         for fields in requests {
             self.last_id += 1;
-            self.send(service, &format!(r#"{fields},"msg_id":{}"#, self.last_id));
+            self.send(
+                self.service,
+                &format!(r#"{fields},"msg_id":{}"#, self.last_id),
+            );
         }
         let mut replies: Vec<Json<'static>> = vec![Json::Null; requests.len()];
         let mut missing = requests.len();
         while missing > 0 {
-            let message = self.receive().await;
+            let message = self.receive_until(None).await.unwrap();
             match field(&message, "in_reply_to").as_int() {
                 Some(id) => {
                     replies[(id - first) as usize] = message;
@@ -195,52 +181,49 @@ impl Node {
     }
 
     /// Returns each key's value, or null if it has none.
-    async fn read(&mut self, service: &str, keys: &[String]) -> Vec<Json<'static>> {
+    async fn read_all(&mut self, keys: &[String]) -> Vec<Json<'static>> {
         let requests = keys
             .iter()
             .map(|key| format!(r#""type":"read","key":"{key}""#));
-        let replies = self.request(service, &requests.collect::<Vec<_>>()).await;
+        let replies = self.request(&requests.collect::<Vec<_>>()).await;
         replies
             .iter()
             .map(|reply| field(reply, "value").clone())
             .collect()
     }
 
-    async fn write(&mut self, service: &str, key: &str, value: &Json<'_>) {
+    async fn read(&mut self, key: &str) -> Json<'static> {
+        self.read_all(&[key.to_owned()]).await.remove(0)
+    }
+
+    async fn write(&mut self, key: &str, value: &Json<'_>) {
         let write = format!(r#""type":"write","key":"{key}","value":{value}"#);
-        self.request(service, &[write]).await;
+        self.request(&[write]).await;
     }
 
     /// Replaces the value if it is still `from`, and returns whether it did.
-    async fn compare_and_set(
-        &mut self,
-        service: &str,
-        key: &str,
-        from: &Json<'_>,
-        to: &Json<'_>,
-    ) -> bool {
+    async fn compare_and_set(&mut self, key: &str, from: &Json<'_>, to: &Json<'_>) -> bool {
         let cas = format!(
             r#""type":"cas","key":"{key}","from":{from},"to":{to},"create_if_not_exists":true"#
         );
-        let reply = self.request(service, &[cas]).await.remove(0);
+        let reply = self.request(&[cas]).await.remove(0);
         match field(&reply, "code").as_int() {
             None => true,
             Some(22) => false,
-            Some(code) => panic!("{service} replied with error {code}"),
+            Some(code) => panic!("a cas should fail only with error 22, not {code}"),
         }
     }
 
     /// Applies `change` to a value, retrying on conflict. Returns the previous value.
     async fn update(
         &mut self,
-        service: &str,
         key: &str,
         change: impl Fn(&Json<'static>) -> Json<'static>,
     ) -> Json<'static> {
         loop {
-            let before = self.read(service, &[key.to_owned()]).await.remove(0);
+            let before = self.read(key).await;
             let after = change(&before);
-            if self.compare_and_set(service, key, &before, &after).await {
+            if self.compare_and_set(key, &before, &after).await {
                 return before;
             }
         }
