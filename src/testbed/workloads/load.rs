@@ -69,6 +69,11 @@ impl Operation {
         }
     }
 
+    /// When the operation began and ended.
+    pub fn marks(&self) -> [Mark; 2] {
+        [self.begun, self.ended]
+    }
+
     /// The fields to record in the history, excluding the operation's kind.
     pub fn recorded_fields(&self) -> &[(&'static str, Json<'static>)] {
         self.recorded.as_ref().unwrap_or(&self.fields)

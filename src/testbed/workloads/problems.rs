@@ -51,6 +51,10 @@ pub struct CheckId {
 }
 
 impl CheckId {
+    fn is_one_of(self, kinds: &[AnomalyKind]) -> bool {
+        self.anomaly.is_some_and(|kind| kinds.contains(&kind))
+    }
+
     #[track_caller]
     fn here(rule: Rule, anomaly: Option<AnomalyKind>) -> CheckId {
         let site = Location::caller();
@@ -200,7 +204,7 @@ impl Problems {
     /// Promotes these anomalies to Maelstrom rules, so that they always fail the run.
     pub fn enforce(&mut self, kinds: &[AnomalyKind]) {
         for Group { check, .. } in &mut self.groups {
-            if check.anomaly.is_some_and(|kind| kinds.contains(&kind)) {
+            if check.is_one_of(kinds) {
                 check.rule = Rule::Maelstrom;
             }
         }
@@ -208,12 +212,8 @@ impl Problems {
 
     /// Whether these anomalies account for every violation of these rules.
     pub fn has_only(&self, rules: &[Rule], kinds: &[AnomalyKind]) -> bool {
-        self.groups_of(rules).all(|group| {
-            group
-                .check
-                .anomaly
-                .is_some_and(|kind| kinds.contains(&kind))
-        })
+        self.groups_of(rules)
+            .all(|group| group.check.is_one_of(kinds))
     }
 
     /// Removes problems that just mean there was too little data to check.
@@ -346,10 +346,7 @@ mod tests {
     #[test]
     fn a_summary_is_found_only_by_the_contradiction_it_quotes() {
         let kind = AnomalyKind::WrongEcho;
-        let by = |client| OperationId {
-            client,
-            ..OperationId::default()
-        };
+        let by = OperationId::by;
         let mut problems = Problems::default();
         for client in [2, 1] {
             let text = format!("c{client} got a wrong echo");
@@ -421,18 +418,9 @@ mod tests {
     fn a_problem_concerns_only_the_client_that_got_the_wrong_reply() {
         let mut problems = Problems::default();
         for client in [1, 10] {
-            let read = OperationId {
-                client,
-                ..OperationId::default()
-            };
+            let (kind, read) = (AnomalyKind::WrongSum, OperationId::by(client));
             let text = format!("n{client}'s final read returned 3");
-            problems.add_about(Contradiction::new(
-                "sum",
-                AnomalyKind::WrongSum,
-                [],
-                read,
-                text,
-            ));
+            problems.add_about(Contradiction::new("sum", kind, [], read, text));
         }
         assert!(problems.concerns(|client| client == 1));
         assert!(!problems.concerns(|client| client == 2));

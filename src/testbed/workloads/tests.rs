@@ -1,4 +1,4 @@
-//! Test helpers that run a load without the engine.
+//! Test helpers that build operations, run a load without the engine, and check its verdict.
 
 use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
@@ -29,14 +29,50 @@ pub fn encode_body(kind: &'static str, fields: impl FnOnce(&mut Object<'_>)) -> 
     out
 }
 
-/// Marks an operation as executed by client 0 at n0, from 1 to 2 ms.
-pub fn executed(operation: Operation) -> Operation {
-    Operation {
-        node: "n0".into(),
-        begun: Mark::at(1),
-        ended: Mark::at(2),
-        ..operation
+impl OperationId {
+    /// An operation of `client`, for tests in which its time does not matter.
+    pub fn by(client: usize) -> OperationId {
+        let begun = Mark::default();
+        OperationId { begun, client }
     }
+}
+
+impl Operation {
+    /// Marks the operation as executed at `node` by the client with the same number. It begins at
+    /// `millis` and takes 1 ms.
+    pub fn at(self, node: &str, millis: u64) -> Operation {
+        Operation {
+            client: node[1..].parse().unwrap(),
+            node: node.into(),
+            begun: Mark::at(millis),
+            ended: Mark::at(millis + 1),
+            ..self
+        }
+    }
+}
+
+impl Verdict {
+    /// Asserts that these are all the problems, whichever rules they break.
+    #[track_caller]
+    pub fn assert_problems(&self, expected: &[&str]) {
+        assert_eq!(self.problems.all(), expected);
+    }
+
+    /// Asserts that there is one problem, and that it breaks this kind of rule.
+    #[track_caller]
+    pub fn assert_breaks(&self, rule: Rule, expected: &str) {
+        self.assert_problems(&[expected]);
+        let selected = self.problems.select(&[rule]);
+        assert_eq!(
+            selected,
+            [expected],
+            "expected a {rule:?} rule to be broken"
+        );
+    }
+}
+
+pub fn json(text: &str) -> Json<'static> {
+    Json::parse(text.as_bytes()).unwrap().to_static()
 }
 
 /// Runs `load` against three nodes that reply instantly, and returns the problems. `reply` maps a
@@ -71,9 +107,9 @@ pub fn problems(
         load.handle_begin(&operation);
         let mut send = |kind: &'static str, sent: &Operation| {
             let request = encode_body(kind, |body| {
-                sent.fields
-                    .iter()
-                    .for_each(|(name, value)| body.value(name, value));
+                for (name, value) in &sent.fields {
+                    body.value(name, value);
+                }
             });
             reply(client, &Json::parse(&request).unwrap())
         };

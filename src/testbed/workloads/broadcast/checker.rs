@@ -48,8 +48,7 @@ use hubcast::json::Json;
 use hubcast::message::clip;
 
 use super::element::{Element, Fate};
-use crate::support::words::times;
-use crate::support::words::{name_some, plural, was_or_were};
+use crate::support::words::{name_some, plural, times, was_or_were};
 use crate::workloads::{
     AnomalyKind, Contradiction, FinalRead, Mark, OperationId, Problems, Rule, StableItem, Verdict,
 };
@@ -225,15 +224,8 @@ impl Set {
     }
 
     /// Reports and returns the known values that are missing from a final read.
-    fn check_final_read(
-        &self,
-        FinalRead {
-            id: read,
-            node,
-            returned,
-        }: &FinalRead<IntervalSet>,
-        problems: &mut Problems,
-    ) -> Vec<i64> {
+    fn check_final_read(&self, read: &FinalRead<IntervalSet>, problems: &mut Problems) -> Vec<i64> {
+        let FinalRead { id, node, returned } = read;
         let missing: Vec<i64> = self
             .elements
             .iter()
@@ -247,7 +239,7 @@ impl Set {
                 was_or_were(missing.len()),
                 name_some(&missing)
             );
-            problems.add_about(self.build_contradiction(first, Some(*read), text));
+            problems.add_about(self.build_contradiction(first, Some(*id), text));
         }
         missing
     }
@@ -280,11 +272,16 @@ mod tests {
         Mark::at(millis)
     }
 
+    /// Broadcasts a value, which is acknowledged at 100 ms.
+    fn acknowledge(checker: &mut Set, value: i64) {
+        checker.begin_broadcast(OperationId::default(), value);
+        checker.handle_broadcast_ok(ms(100), value);
+    }
+
     /// A history in which the broadcast of 7 was acknowledged at 100 ms.
     fn known_at_100() -> Set {
         let mut checker = Set::default();
-        checker.begin_broadcast(OperationId::default(), 7);
-        checker.handle_broadcast_ok(ms(100), 7);
+        acknowledge(&mut checker, 7);
         checker
     }
 
@@ -333,8 +330,7 @@ mod tests {
     fn a_value_missing_from_any_final_read_is_lost() {
         let mut checker = Set::default();
         for value in 0..9 {
-            checker.begin_broadcast(OperationId::default(), value);
-            checker.handle_broadcast_ok(ms(100), value);
+            acknowledge(&mut checker, value);
         }
         let everything: Vec<i64> = (0..9).collect();
         read(&mut checker, 200, &[0, 8]);
@@ -362,8 +358,7 @@ mod tests {
     #[test]
     fn maelstrom_fails_the_run_if_every_final_read_is_incomplete() {
         let mut checker = known_at_100();
-        checker.begin_broadcast(OperationId::default(), 8);
-        checker.handle_broadcast_ok(ms(100), 8);
+        acknowledge(&mut checker, 8);
         checker.handle_final_read(OperationId::default(), "n1", &[7]);
         checker.handle_final_read(OperationId::default(), "n2", &[8]);
         let verdict = checker.verdict();
@@ -385,7 +380,7 @@ mod tests {
         read(&mut checker, 200, &[7]);
         checker.handle_final_read(OperationId::default(), "n1", &[7]);
         let verdict = checker.verdict();
-        assert_eq!(verdict.problems.all(), Vec::<String>::new());
+        assert_eq!(verdict.problems.all(), [""; 0]);
         assert_eq!((verdict.lost.len(), verdict.never_read), (0, 1));
     }
 
@@ -394,11 +389,9 @@ mod tests {
         let mut checker = rejected_8();
         read(&mut checker, 300, &[7, 8]);
         let verdict = checker.verdict();
-        assert_eq!(verdict.problems.select(&[Rule::Maelstrom]), [""; 0]);
-        assert_eq!(
-            verdict.problems.select(&[Rule::Stricter]),
-            ["8 was returned by a read, although its broadcast failed with definite error 11"]
-        );
+        let expected =
+            "8 was returned by a read, although its broadcast failed with definite error 11";
+        verdict.assert_breaks(Rule::Stricter, expected);
         assert_eq!((verdict.lost.len(), verdict.stable.len()), (0, 2));
     }
 
@@ -412,17 +405,14 @@ mod tests {
         let problems = checker.verdict().problems.select(&[Rule::Maelstrom]);
         let expected = [
             "1 value was lost: 8",
-            "n1 is missing 1 value that was acknowledged or \
-                                                seen: 8",
+            "n1 is missing 1 value that was acknowledged or seen: 8",
         ];
         assert_eq!(problems, expected);
     }
 
     #[test]
     fn a_read_started_before_a_value_was_known_may_omit_it() {
-        let mut checker = Set::default();
-        checker.begin_broadcast(OperationId::default(), 7);
-        checker.handle_broadcast_ok(ms(100), 7);
+        let mut checker = known_at_100();
         checker.handle_read([ms(90), ms(300)], (1, "n1"), vec![]);
         let verdict = checker.verdict();
         assert_eq!((verdict.lost.len(), verdict.never_read), (0, 1));

@@ -143,9 +143,8 @@ impl Load for SetLoad {
             self.checker
                 .handle_final_read(read, &operation.node, &values);
         }
-        let when = [operation.begun, operation.ended];
         let reader = (operation.client, operation.node.as_str());
-        self.checker.handle_read(when, reader, values);
+        self.checker.handle_read(operation.marks(), reader, values);
         Ok(())
     }
 
@@ -224,7 +223,7 @@ impl Recovery for SetLoad {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workloads::tests::{encode_body, executed, problems};
+    use crate::workloads::tests::{encode_body, json, problems};
 
     #[test]
     fn recovery_requires_all_accepted_values_in_any_order() {
@@ -232,10 +231,7 @@ mod tests {
             required: vec![3, 7],
             ..SetLoad::new(&G_SET)
         };
-        let has_required = |text: &str| {
-            let body = Json::parse(text.as_bytes()).unwrap();
-            load.has_required(&body)
-        };
+        let has_required = |body| load.has_required(&json(body));
         assert_eq!(has_required(r#"{"value":[9,7,3]}"#), Some(true));
         assert_eq!(has_required(r#"{"value":[7,9]}"#), Some(false));
         assert_eq!(
@@ -272,11 +268,8 @@ mod tests {
         let text = Json::String("zero".into());
         for element in [Json::Null, text, Json::Array(Vec::new()), Json::Int(-1)] {
             let unknown = format!("a read at n1 returned {element}, which no client sent");
-            let [broadcast, set] = [
-                problems_with(&BROADCAST, &element),
-                problems_with(&G_SET, &element),
-            ];
-            assert_eq!(broadcast, set);
+            let set = problems_with(&G_SET, &element);
+            assert_eq!(problems_with(&BROADCAST, &element), set);
             let [maelstrom_problems, strict_problems] = set;
             assert_eq!(maelstrom_problems, [""; 0]);
             assert_eq!(strict_problems[0], unknown);
@@ -287,9 +280,8 @@ mod tests {
     fn each_wrong_format_is_reported_once_as_an_unusable_reply() {
         let mut load = SetLoad::new(&BROADCAST);
         let mut read = |elements: &str| {
-            let body = format!(r#"{{"messages":{elements}}}"#);
-            let body = Json::parse(body.as_bytes()).unwrap().to_static();
-            let read = executed(load.read());
+            let body = json(&format!(r#"{{"messages":{elements}}}"#));
+            let read = load.read().at("n0", 1);
             load.handle_ok(&read, &body).unwrap();
             load.verdict().problems
         };
@@ -306,8 +298,7 @@ mod tests {
     fn a_read_without_a_list_is_rejected() {
         let mut load = SetLoad::new(&BROADCAST);
         for body in [r#"{"messages":{}}"#, r#"{"messages":"x"}"#, "{}"] {
-            let body = Json::parse(body.as_bytes()).unwrap();
-            let rejection = load.handle_ok(&executed(load.read()), &body);
+            let rejection = load.handle_ok(&load.read().at("n0", 1), &json(body));
             let why = "replied to a read without a messages list";
             assert_eq!(rejection, Err(why.into()));
         }

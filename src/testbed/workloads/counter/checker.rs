@@ -32,8 +32,10 @@ type Additions = OrdMap<i64, u64>;
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Counter {
-    /// The totals of the negative and positive additions, excluding rejected ones.
-    begun: (i64, i64),
+    /// The total of the negative additions, excluding rejected ones.
+    min: i64,
+    /// The same for the positive ones.
+    max: i64,
     /// The sum of the acknowledged additions.
     sum: i64,
     /// Additions that were neither acknowledged nor rejected.
@@ -49,8 +51,8 @@ pub struct Counter {
 
 impl Counter {
     pub fn begin_add(&mut self, delta: i64) {
-        self.begun.0 += delta.min(0);
-        self.begun.1 += delta.max(0);
+        self.min += delta.min(0);
+        self.max += delta.max(0);
         *self.open.entry(delta).or_default() += 1;
     }
 
@@ -61,8 +63,8 @@ impl Counter {
 
     /// Records that an addition failed with a definite error.
     pub fn handle_rejection(&mut self, delta: i64) {
-        self.begun.0 -= delta.min(0);
-        self.begun.1 -= delta.max(0);
+        self.min -= delta.min(0);
+        self.max -= delta.max(0);
         self.close(delta);
         *self.rejected.entry(delta).or_default() += 1;
     }
@@ -74,7 +76,7 @@ impl Counter {
     }
 
     pub fn handle_read(&mut self, [begun, replied]: [Mark; 2], node: &str, value: i64) {
-        let (min, max) = self.begun;
+        let (min, max) = (self.min, self.max);
         if !(min..=max).contains(&value) {
             self.problems.add_stricter(format!(
                 "a read at {node} returned {value}, but the increments started so far allow only \
@@ -133,8 +135,8 @@ impl Counter {
             } else if !strict.iter().any(has_value) {
                 let sums = format_sums(self.sum, &strict);
                 problems.add_stricter(format!(
-                    "{returned} without the increments that failed with a definite error, the sum is \
-                     {sums}"
+                    "{returned} without the increments that failed with a definite error, the sum \
+                     is {sums}"
                 ));
             }
         }
@@ -220,22 +222,22 @@ mod tests {
         counter.handle_read([at, at + 1].map(Mark::at), node, value);
     }
 
-    /// Ends the history with one final read per node, and returns the problems.
-    fn final_problems(mut counter: Counter, values: &[i64]) -> Vec<String> {
+    /// Ends the history with one final read per node.
+    fn finish(mut counter: Counter, values: &[i64]) -> Verdict {
         for (index, &value) in values.iter().enumerate() {
             counter.handle_final_read(OperationId::default(), &format!("n{index}"), value);
         }
-        counter.verdict().problems.all()
+        counter.verdict()
     }
 
     #[test]
     fn final_reads_of_the_acknowledged_sum_are_valid() {
-        assert_eq!(final_problems(acknowledged(&[5, -2, 4]), &[7, 7]), [""; 0]);
+        finish(acknowledged(&[5, -2, 4]), &[7, 7]).assert_problems(&[]);
     }
 
     #[test]
     fn reports_a_final_read_that_misses_an_addition() {
-        let problems = final_problems(acknowledged(&[5, 2]), &[5, 5]);
+        let problems = finish(acknowledged(&[5, 2]), &[5, 5]).problems.all();
         assert_eq!(
             problems[0],
             "n0's final read returned 5, but the acknowledged increments add up to 7"
@@ -246,20 +248,22 @@ mod tests {
     #[test]
     fn wrong_final_reads_are_sorted_by_node_not_reply_order() {
         let mut counter = acknowledged(&[5, 2]);
-        for node in ["n10", "n2", "n0"] {
-            counter.handle_final_read(OperationId::default(), node, 5);
+        for client in [10, 2, 0] {
+            counter.handle_final_read(OperationId::by(client), &format!("n{client}"), 5);
         }
-        let problems = counter.verdict().problems.all();
-        let nodes = problems.iter().filter_map(|text| text.split('\'').next());
-        assert_eq!(nodes.collect::<Vec<_>>(), ["n0", "n2", "n10"]);
+        let problems = counter.verdict().problems;
+        let reads = problems
+            .contradictions()
+            .iter()
+            .map(|it| it.operations[0].client);
+        assert_eq!(reads.collect::<Vec<_>>(), [0, 2, 10]);
     }
 
     #[test]
     fn reports_a_final_read_that_counts_an_addition_twice() {
-        assert_eq!(
-            final_problems(acknowledged(&[4]), &[8]),
-            ["n0's final read returned 8, but the acknowledged increments add up to 4"]
-        );
+        finish(acknowledged(&[4]), &[8]).assert_problems(&[
+            "n0's final read returned 8, but the acknowledged increments add up to 4",
+        ]);
     }
 
     #[test]
@@ -271,25 +275,20 @@ mod tests {
             counter
         };
         for sum in [19, 20, 24, 25] {
-            assert_eq!(final_problems(history(), &[sum]), [""; 0], "{sum}");
+            finish(history(), &[sum]).assert_problems(&[]);
         }
-        assert_eq!(
-            final_problems(history(), &[22]),
-            [
-                "n0's final read returned 22, but the acknowledged increments add up to 20 \
-                 (counting indeterminate ones: 19 to 20 or 24 to 25)"
-            ]
-        );
+        finish(history(), &[22]).assert_problems(&[
+            "n0's final read returned 22, but the acknowledged increments add up to 20 (counting \
+             indeterminate ones: 19 to 20 or 24 to 25)",
+        ]);
     }
 
     #[test]
     fn an_indeterminate_addition_must_count_at_all_nodes_or_none() {
         let mut counter = acknowledged(&[20]);
         counter.begin_add(5);
-        assert_eq!(
-            final_problems(counter, &[20, 25, 25]),
-            ["final reads differ: n0 returned 20, n1 returned 25"]
-        );
+        finish(counter, &[20, 25, 25])
+            .assert_problems(&["final reads differ: n0 returned 20, n1 returned 25"]);
     }
 
     #[test]
@@ -298,20 +297,15 @@ mod tests {
             let mut counter = acknowledged(&[3]);
             counter.begin_add(4);
             counter.handle_rejection(4);
-            counter.handle_final_read(OperationId::default(), "n0", value);
-            let problems = counter.verdict().problems;
-            [
-                problems.select(&[Rule::Maelstrom]),
-                problems.select(&[Rule::Stricter]),
-            ]
+            finish(counter, &[value])
         };
-        assert_eq!(verdict(3), [vec![""; 0], vec![]]);
+        verdict(3).assert_problems(&[]);
         let strict = "n0's final read returned 7, but without the increments that failed with a \
                     definite error, the sum is 3";
-        assert_eq!(verdict(7), [vec![], vec![strict]]);
+        verdict(7).assert_breaks(Rule::Stricter, strict);
         let maelstrom = "n0's final read returned 5, but the acknowledged increments add up to 3 \
                           (counting indeterminate ones: 3 or 7)";
-        assert_eq!(verdict(5), [vec![maelstrom], vec![]]);
+        verdict(5).assert_breaks(Rule::Maelstrom, maelstrom);
     }
 
     #[test]
@@ -322,10 +316,9 @@ mod tests {
         read(&mut counter, 20, "n1", 3);
         read(&mut counter, 30, "n1", 0);
         read(&mut counter, 40, "n1", 4);
-        assert_eq!(
-            final_problems(counter, &[1]),
-            ["a read at n1 returned 4, but the increments started so far allow only -2 to 3"]
-        );
+        finish(counter, &[1]).assert_problems(&[
+            "a read at n1 returned 4, but the increments started so far allow only -2 to 3",
+        ]);
     }
 
     #[test]
@@ -335,10 +328,8 @@ mod tests {
         read(&mut counter, 60, "n2", 3);
         read(&mut counter, 70, "n2", 4);
         read(&mut counter, 80, "n1", 3);
-        assert_eq!(
-            final_problems(counter, &[7]),
-            ["reads at n1 decreased from 7 to 3, but nothing was subtracted"]
-        );
+        finish(counter, &[7])
+            .assert_problems(&["reads at n1 decreased from 7 to 3, but nothing was subtracted"]);
     }
 
     #[test]
@@ -346,7 +337,7 @@ mod tests {
         let mut counter = acknowledged(&[3, 4]);
         read(&mut counter, 90, "n1", 7);
         counter.handle_read([80, 100].map(Mark::at), "n1", 3);
-        assert_eq!(final_problems(counter, &[7]), [""; 0]);
+        finish(counter, &[7]).assert_problems(&[]);
     }
 
     #[test]
@@ -354,16 +345,12 @@ mod tests {
         let mut counter = acknowledged(&[3, -1]);
         read(&mut counter, 100, "n1", 3);
         read(&mut counter, 110, "n1", 2);
-        assert_eq!(final_problems(counter, &[2]), [""; 0]);
+        finish(counter, &[2]).assert_problems(&[]);
     }
 
     #[test]
     fn a_history_without_final_reads_breaks_only_a_stricter_rule() {
-        let problems = acknowledged(&[1]).verdict().problems;
-        assert_eq!(problems.select(&[Rule::Maelstrom]), [""; 0]);
-        assert_eq!(
-            problems.select(&[Rule::Stricter]),
-            ["no node replied to its final read"]
-        );
+        let verdict = acknowledged(&[1]).verdict();
+        verdict.assert_breaks(Rule::Stricter, "no node replied to its final read");
     }
 }

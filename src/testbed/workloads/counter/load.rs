@@ -108,7 +108,7 @@ impl Load for Sum {
             self.checker.handle_final_read(read, &operation.node, sum);
         }
         self.checker
-            .handle_read([operation.begun, operation.ended], &operation.node, sum);
+            .handle_read(operation.marks(), &operation.node, sum);
         Ok(())
     }
 
@@ -175,10 +175,7 @@ mod tests {
     fn a_node_that_counts_an_addition_twice_is_caught() {
         let twice = |added| if added % 7 == 3 { 2 } else { 1 };
         let problems = run(NON_NEGATIVE, twice, |sum| sum);
-        assert!(
-            problems[0].starts_with("n0's final read returned "),
-            "{problems:?}"
-        );
+        problems[0].assert_starts_with("n0's final read returned ");
     }
 
     fn share(deltas: Deltas) -> f64 {
@@ -198,11 +195,6 @@ mod tests {
     fn errors_and_timeouts_leave_the_outcome_unknown() {
         let mut load = Sum::new(NON_NEGATIVE);
         assert!(!load.profile().has_definite_errors);
-        assert!(
-            !load
-                .final_operation(0, 0)
-                .expect("there should be a final read")
-                .is_idempotent
-        );
+        assert!(!load.final_operation(0, 0).unwrap().is_idempotent);
     }
 }

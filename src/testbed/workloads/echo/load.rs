@@ -90,11 +90,10 @@ fn request(text: String) -> Operation {
 mod tests {
     use super::*;
     use crate::workloads::Rule;
-    use crate::workloads::tests::executed;
+    use crate::workloads::tests::json;
 
     fn reply(load: &mut Echo, body: &str) -> Result<(), String> {
-        let body = Json::parse(body.as_bytes()).unwrap();
-        load.handle_ok(&executed(request("hello".into())), &body)
+        load.handle_ok(&request("hello".into()).at("n0", 1), &json(body))
     }
 
     #[test]
@@ -103,11 +102,8 @@ mod tests {
         for body in [r#"{"echo":"hello"}"#, r#"{"echo":["hello"]}"#] {
             reply(&mut load, body).unwrap();
         }
-        let problems = load.verdict().problems.select(&[Rule::Maelstrom]);
-        assert_eq!(
-            problems,
-            [r#"n0 replied to the echo of "hello" with ["hello"]"#]
-        );
+        let expected = r#"n0 replied to the echo of "hello" with ["hello"]"#;
+        load.verdict().assert_breaks(Rule::Maelstrom, expected);
     }
 
     #[test]
@@ -122,10 +118,9 @@ mod tests {
     fn a_definite_error_makes_the_run_invalid() {
         let mut load = Echo::default();
         load.handle_rejection(&request("hello".into()), 11);
-        assert_eq!(
-            load.verdict().problems.select(&[Rule::Maelstrom]),
-            ["the echo of \"hello\" failed with definite error 11, but every echo must succeed"]
-        );
+        let expected =
+            r#"the echo of "hello" failed with definite error 11, but every echo must succeed"#;
+        load.verdict().assert_breaks(Rule::Maelstrom, expected);
     }
 
     #[test]

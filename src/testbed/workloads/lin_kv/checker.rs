@@ -33,8 +33,10 @@ pub struct Registers {
     written: OrdMap<i64, Mark>,
     /// When each key's last successful change ended, and the value it set.
     newest: OrdMap<i64, (Mark, i64)>,
-    /// How many reads returned an integer, and how many returned null.
-    returned: [usize; 2],
+    /// Whether any read returned an integer.
+    has_checked_read: bool,
+    /// How many reads returned null.
+    nulls: usize,
     /// Whether searches stop after [`REPLAY_STEPS`].
     is_limited: bool,
     problems: Problems,
@@ -61,7 +63,7 @@ impl Registers {
     pub fn handle_ok(&mut self, number: i64, at: Mark, returned: Option<i64>) {
         let record = &mut self.records[number as usize];
         match returned {
-            Some(_) => self.returned[0] += 1,
+            Some(_) => self.has_checked_read = true,
             None => drop(self.written.entry(record.key).or_insert(at)),
         }
         record.action = returned.map(Action::Read).or(record.action);
@@ -73,7 +75,7 @@ impl Registers {
 
     /// Records that a read returned null.
     pub fn handle_null(&mut self, number: i64) {
-        self.returned[1] += 1;
+        self.nulls += 1;
         self.check_existence(number, "returned null for");
     }
 
@@ -119,9 +121,8 @@ impl Registers {
         let mut keys: Vec<(i64, Vec<&Record>)> = keys.into_iter().collect();
         keys.order_by_key(|(_, records)| records.len());
         let mut verdict = self.problems.verdict();
-        if let [0, nulls] = self.returned
-            && nulls > 0
-        {
+        if !self.has_checked_read && self.nulls > 0 {
+            let nulls = self.nulls;
             verdict.warnings.push(format!(
                 "no read was checked: all {nulls} returned null, which Maelstrom accepts as any \
                  value"
@@ -209,8 +210,8 @@ mod tests {
             (3, Read(4), 90, 95),
             (1, Read(2), 96, 99),
         ]);
-        let expected = "key 7 is not linearizable: c3 read 4 at n3 (0.090 to 0.095 s), when its value can \
-                only have been 2";
+        let expected = "key 7 is not linearizable: c3 read 4 at n3 (0.090 to 0.095 s), when its \
+                        value can only have been 2";
         assert_eq!(found.problems.all(), [expected]);
         assert_eq!(
             found.linearizability_violations[0].text(),

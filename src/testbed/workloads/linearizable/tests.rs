@@ -82,7 +82,7 @@ fn the_search_agrees_with_brute_force() {
     }
     assert!(
         (HISTORIES / 10..HISTORIES / 2).contains(&linearizable_count),
-        "{linearizable_count}"
+        "both verdicts should be common, but {linearizable_count} are linearizable"
     );
 }
 

@@ -84,8 +84,24 @@ pub fn cycle(edges: &[Vec<usize>], component: &[usize]) -> Vec<usize> {
 }
 
 #[cfg(test)]
-mod tests {
+pub mod tests {
     use super::*;
+
+    /// Whether each node reaches each other one, by the Floyd-Warshall algorithm.
+    pub fn closure(count: usize, edges: &[(usize, usize)]) -> Vec<Vec<bool>> {
+        let mut reaches = vec![vec![false; count]; count];
+        edges
+            .iter()
+            .for_each(|&(from, to)| reaches[from][to] = true);
+        for via in 0..count {
+            for from in 0..count {
+                for to in 0..count {
+                    reaches[from][to] |= reaches[from][via] && reaches[via][to];
+                }
+            }
+        }
+        reaches
+    }
 
     fn graph(nodes: usize, pairs: &[(usize, usize)]) -> Vec<Vec<usize>> {
         let mut edges = vec![Vec::new(); nodes];
@@ -135,17 +151,7 @@ mod tests {
             let nodes = 2 + rng.below(7) as usize;
             let mut draw = || rng.below(nodes as u64) as usize;
             let pairs: Vec<_> = (0..nodes + 2).map(|_| (draw(), draw())).collect();
-            let mut reaches = vec![vec![false; nodes]; nodes];
-            for &(from, to) in &pairs {
-                reaches[from][to] = true;
-            }
-            for via in 0..nodes {
-                for from in 0..nodes {
-                    for to in 0..nodes {
-                        reaches[from][to] |= reaches[from][via] && reaches[via][to];
-                    }
-                }
-            }
+            let reaches = closure(nodes, &pairs);
             let both = |a: usize, b: usize| a == b || reaches[a][b] && reaches[b][a];
             let mut expected: Vec<Vec<usize>> = (0..nodes)
                 .map(|node| (0..nodes).filter(|&other| both(node, other)).collect())

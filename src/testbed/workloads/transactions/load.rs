@@ -16,7 +16,7 @@ use crate::workloads::{
 
 /// A workload's checker. Operations must be reported in the order they happen. Transactions are
 /// numbered from 0.
-pub trait Checker: Debug {
+pub trait Checker: Debug + 'static {
     type Step;
     /// The name of the write step.
     const WRITE: &'static str;
@@ -65,6 +65,11 @@ impl<C: Checker> Transactions<C> {
             checker: C::new(consistency),
             problems: Problems::default(),
         }
+    }
+
+    /// Creates the load for an [`Entry`](crate::workloads::Entry).
+    pub fn create(models: Consistency, keys: KeyDistribution, _nodes: usize) -> Box<dyn Load> {
+        Box::new(Self::new(models, keys))
     }
 
     /// Begins a transaction. Each step is a key and, for a write, a value.

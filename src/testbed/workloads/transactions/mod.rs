@@ -20,6 +20,8 @@ pub mod graph;
 pub mod load;
 pub mod models;
 pub mod steps;
+#[cfg(test)]
+pub mod tests;
 
 use super::{AnomalyKind, Problems, Rule};
 pub use models::Consistency;

@@ -10,13 +10,5 @@ use super::transactions::load::Transactions;
 
 pub const TXN_LIST_APPEND: Entry = Entry {
     consistency: Some(Consistency::STRICT_SERIALIZABLE),
-    ..Entry::new(
-        |consistency, distribution, _| {
-            Box::new(Transactions::<checker::Lists>::new(
-                consistency,
-                distribution,
-            ))
-        },
-        "command",
-    )
+    ..Entry::new(Transactions::<checker::Lists>::create, "command")
 };

@@ -4,7 +4,8 @@ use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use super::checker::{ListOp, Lists};
-use crate::workloads::tests::{encode_body, executed, problems};
+use crate::test_text::Text;
+use crate::workloads::tests::{encode_body, json, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
 use crate::workloads::{KeyDistribution, Load, Rule};
@@ -26,12 +27,8 @@ fn run(view: impl Fn(&State, &State) -> State) -> Vec<String> {
         let steps = steps::decode(request, Lists::decode_step).unwrap().steps;
         let done = steps::encode(steps.iter().map(|step| match step {
             ListOp::Read(key, _) => {
-                let list = seen.get(key).cloned().unwrap_or_default();
-                (
-                    "r",
-                    *key,
-                    Json::Array(list.into_iter().map(Json::Int).collect()),
-                )
+                let list = seen.get(key).into_iter().flatten().copied();
+                ("r", *key, Json::Array(list.map(Json::Int).collect()))
             }
             ListOp::Append(key, element) => {
                 seen.entry(*key).or_default().push(*element);
@@ -54,8 +51,9 @@ fn serial_execution_is_valid() {
 #[test]
 fn a_node_that_misses_the_last_transaction_is_caught() {
     let problems = run(|_, before| before.clone());
-    let is_stale = |problem: &String| problem.starts_with("stale read (G-single-item-realtime): ");
-    assert!(problems.iter().any(is_stale), "{problems:#?}");
+    problems
+        .join("\n")
+        .assert_contains("stale read (G-single-item-realtime): ");
 }
 
 #[test]
@@ -65,8 +63,9 @@ fn a_node_that_loses_a_key_is_caught() {
         lists.remove(&9);
         lists
     });
-    let is_lost = |problem: &String| problem.starts_with("n1's final read of key ");
-    assert!(problems.iter().any(is_lost), "{problems:#?}");
+    problems
+        .join("\n")
+        .assert_contains("n1's final read of key ");
 }
 
 /// Replies with `txn` to a read of key 1. Returns the result and the problems under Maelstrom's
@@ -76,10 +75,9 @@ fn reply(txn: &str) -> (Result<(), String>, Vec<String>) {
     let mut load = Transactions::<Lists>::new(models, KeyDistribution::default());
     let mut result = Ok(());
     for body in [txn, r#"[["append",1,1]]"#, r#"[["r",1,[1]]]"#] {
-        let operation = executed(load.begin(0, vec![(1, None)]));
+        let operation = load.begin(0, vec![(1, None)]).at("n0", 1);
         let body = format!(r#"{{"txn":{body}}}"#);
-        let body = Json::parse(body.as_bytes()).unwrap();
-        result = result.and(load.handle_ok(&operation, &body));
+        result = result.and(load.handle_ok(&operation, &json(&body)));
     }
     (result, load.verdict().problems.select(&[Rule::Maelstrom]))
 }

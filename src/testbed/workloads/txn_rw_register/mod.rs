@@ -10,13 +10,5 @@ use super::transactions::load::Transactions;
 
 pub const TXN_RW_REGISTER: Entry = Entry {
     consistency: Some(Consistency::READ_COMMITTED),
-    ..Entry::new(
-        |consistency, distribution, _| {
-            Box::new(Transactions::<checker::Registers>::new(
-                consistency,
-                distribution,
-            ))
-        },
-        "transaction",
-    )
+    ..Entry::new(Transactions::<checker::Registers>::create, "transaction")
 };

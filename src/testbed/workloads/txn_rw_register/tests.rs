@@ -5,10 +5,15 @@ use hubcast::json::Json;
 
 use super::checker::{RegisterOp, Registers};
 use crate::support::rng::Rng;
-use crate::workloads::tests::{encode_body, executed, problems};
+use crate::test_text::Text;
+use crate::workloads::tests::{encode_body, json, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
 use crate::workloads::{KeyDistribution, Load, Rule};
+
+fn create_load() -> Transactions<Registers> {
+    Transactions::new(Consistency::READ_COMMITTED, KeyDistribution::default())
+}
 
 fn encode_steps(steps: &[RegisterOp]) -> Json<'static> {
     let value = |value: Option<i64>| value.map_or(Json::Null, Json::Int);
@@ -26,34 +31,28 @@ fn run(
 ) -> Vec<String> {
     let (mut state, mut partial) = (OrdMap::new(), OrdMap::new());
     let mut count = 0;
-    problems(
-        &mut Transactions::<Registers>::new(
-            Consistency::READ_COMMITTED,
-            KeyDistribution::default(),
-        ),
-        |node, request| {
-            let decoded = steps::decode(request, Registers::decode_step);
-            let mut steps = decoded.unwrap().steps;
-            let mut seen = match node {
-                1 => view(count, &state, &partial),
-                _ => state.clone(),
-            };
-            count += 1;
-            for step in &mut steps {
-                match step {
-                    RegisterOp::Read(key, value) => *value = seen.get(key).copied(),
-                    RegisterOp::Write(key, value) => {
-                        partial = state.clone();
-                        let value = value.unwrap();
-                        seen.insert(*key, value);
-                        state.insert(*key, value);
-                    }
-                    RegisterOp::Other(_) => panic!("requests should have only integers"),
+    problems(&mut create_load(), |node, request| {
+        let decoded = steps::decode(request, Registers::decode_step);
+        let mut steps = decoded.unwrap().steps;
+        let mut seen = match node {
+            1 => view(count, &state, &partial),
+            _ => state.clone(),
+        };
+        count += 1;
+        for step in &mut steps {
+            match step {
+                RegisterOp::Read(key, value) => *value = seen.get(key).copied(),
+                RegisterOp::Write(key, value) => {
+                    partial = state.clone();
+                    let value = value.unwrap();
+                    seen.insert(*key, value);
+                    state.insert(*key, value);
                 }
+                RegisterOp::Other(_) => panic!("requests should have only integers"),
             }
-            encode_body("txn_ok", |body| body.value("txn", &encode_steps(&steps)))
-        },
-    )
+        }
+        encode_body("txn_ok", |body| body.value("txn", &encode_steps(&steps)))
+    })
 }
 
 #[test]
@@ -65,14 +64,8 @@ fn transactions_respect_the_step_limit() {
     let mut txn = Transactions::<Registers>::new(Consistency::READ_COMMITTED, distribution);
     let mut rng = Rng::new(1, "clients");
     let longest = (0..100).map(|_| {
-        let body = Json::Object(vec![(
-            "txn".into(),
-            txn.next_operation(0, &mut rng).fields[0].1.clone(),
-        )]);
-        steps::decode(&body, Registers::decode_step)
-            .unwrap()
-            .steps
-            .len()
+        let fields = txn.next_operation(0, &mut rng).fields;
+        fields[0].1.as_array().unwrap().len()
     });
     assert_eq!(longest.max(), Some(2));
 }
@@ -85,10 +78,8 @@ fn serial_execution_is_valid() {
 #[test]
 fn a_node_that_exposes_part_of_a_transaction_is_caught() {
     let problems = run(|count, state, partial| if count < 900 { partial } else { state }.clone());
-    let torn = |problem: &String| problem.contains(" is torn: it saw T");
-    let intermediate = |problem: &String| problem.ends_with("before it finished (G1b)");
-    assert!(problems.iter().any(torn), "{problems:?}");
-    assert!(problems.iter().any(intermediate), "{problems:?}");
+    let problems = problems.join("\n");
+    problems.assert_contains_all(&[" is torn: it saw T", "before it finished (G1b)"]);
 }
 
 #[test]
@@ -98,24 +89,19 @@ fn a_node_that_loses_a_key_is_caught() {
         state.retain(|key, _| *key != 9);
         state
     });
-    let differs =
-        |problem: &String| problem.starts_with("final reads of key 9 differ: n0 returned ");
-    assert!(problems.iter().any(differs), "{problems:?}");
+    problems
+        .join("\n")
+        .assert_contains("final reads of key 9 differ: n0 returned ");
 }
 
 /// Replies with `txn` to a read of key 1. Returns the result and the problems that the reply causes
 /// under Maelstrom's rules.
 fn reply(txn: &str) -> (Result<(), String>, Vec<String>) {
-    let mut load =
-        Transactions::<Registers>::new(Consistency::READ_COMMITTED, KeyDistribution::default());
-    let operation = executed(load.begin(0, vec![(1, None)]));
-    assert!(
-        !operation.is_idempotent,
-        "a transaction should not be idempotent"
-    );
+    let mut load = create_load();
+    let operation = load.begin(0, vec![(1, None)]).at("n0", 1);
+    assert!(!operation.is_idempotent);
     let body = format!(r#"{{"txn":{txn}}}"#);
-    let body = Json::parse(body.as_bytes()).unwrap();
-    let result = load.handle_ok(&operation, &body);
+    let result = load.handle_ok(&operation, &json(&body));
     let mut problems = load.verdict().problems;
     problems.ignore_inconclusive();
     (result, problems.select(&[Rule::Maelstrom]))

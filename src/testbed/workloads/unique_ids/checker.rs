@@ -129,26 +129,22 @@ fn value(json: &Json<'_>) -> Option<f64> {
 mod tests {
     use super::*;
     use crate::workloads::Rule;
+    use crate::workloads::tests::json;
 
     fn problems(replies: &[(&str, &str)]) -> Vec<String> {
         let mut ids = Ids::default();
         for (node, id) in replies {
-            let id = Json::parse(id.as_bytes()).unwrap();
-            ids.handle_id(OperationId::default(), node, &id);
+            ids.handle_id(OperationId::default(), node, &json(id));
         }
         ids.verdict().problems.select(&[Rule::Maelstrom])
     }
 
-    fn is_valid(ids: &str) -> bool {
-        let ids = Json::parse(ids.as_bytes()).unwrap();
-        let ids: Vec<String> = ids
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(Json::to_string)
-            .collect();
-        let replies: Vec<_> = ids.iter().map(|id| ("n0", id.as_str())).collect();
-        problems(&replies).is_empty()
+    fn is_valid(list: &str) -> bool {
+        let mut ids = Ids::default();
+        for id in json(list).as_array().unwrap() {
+            ids.handle_id(OperationId::default(), "n0", id);
+        }
+        ids.verdict().problems.select(&[Rule::Maelstrom]).is_empty()
     }
 
     #[test]

@@ -8,7 +8,7 @@
 //! Only the highest offsets are stored for each key: one per node, and two overall.
 
 use super::Offsets;
-use crate::workloads::{AnomalyKind, Mark, Peak, Problems, Rule};
+use crate::workloads::{AnomalyKind, Operation, Peak, Problems, Rule};
 use hubcast::collections::OrdMap;
 
 #[derive(Debug, Default)]
@@ -34,26 +34,25 @@ impl Committed {
         }
     }
 
-    pub fn handle_commit_ok(&mut self, when: [Mark; 2], node: &str, offsets: &Offsets) {
+    pub fn handle_commit_ok(&mut self, commit: &Operation, offsets: &Offsets) {
         for (&key, &offset) in offsets {
             let commits = self.keys.entry(key).or_default();
             commits.acknowledged = commits.acknowledged.max(Some(offset));
             // A lower offset is fine here, since clients may commit in any order.
-            let peak = commits.listed.entry(node.to_owned()).or_default();
-            let _ = Peak::update(peak, when, offset);
+            let peak = commits.listed.entry(commit.node.clone()).or_default();
+            let _ = Peak::update(peak, commit.marks(), offset);
         }
     }
 
-    /// Checks the offset that `node` listed for `key`. `is_final` is set if the request followed
-    /// all other operations.
+    /// Checks the offset that a node listed for `key`.
     pub fn handle_list_ok(
         &mut self,
-        when: [Mark; 2],
-        (node, is_final): (&str, bool),
+        list: &Operation,
         key: i64,
         offset: Option<i64>,
         problems: &mut Problems,
     ) {
+        let node = &list.node;
         let commits = self.keys.entry(key).or_default();
         let prefix = match offset {
             Some(offset) => format!("{node} listed offset {offset} of key {key} as committed"),
@@ -68,10 +67,10 @@ impl Committed {
         }
         let peak = commits.listed.entry(node.to_owned()).or_default();
         // Offsets are never negative, so -1 means none.
-        if let Some(before) = Peak::update(peak, when, offset.unwrap_or(-1)) {
+        if let Some(before) = Peak::update(peak, list.marks(), offset.unwrap_or(-1)) {
             let text = format!("{prefix}, but had already acknowledged or listed offset {before}");
             problems.add_anomaly(Rule::Stricter, AnomalyKind::ForgottenCommit, text);
-        } else if let Some(highest) = commits.acknowledged.filter(|_| is_final)
+        } else if let Some(highest) = commits.acknowledged.filter(|_| list.is_final)
             && offset < Some(highest)
         {
             problems.add_stricter(format!(

@@ -1,6 +1,8 @@
 //! One key's log, reconstructed from the entries in all replies.
 
-use crate::workloads::{AnomalyKind, Contradiction, Mark, OperationId, Problems, Verdict};
+use crate::workloads::{
+    AnomalyKind, Contradiction, Mark, Operation, OperationId, Problems, Verdict,
+};
 use hubcast::collections::OrdMap;
 
 #[derive(Debug, Default)]
@@ -98,12 +100,12 @@ impl KeyLog {
     /// Records one entry from a poll's reply.
     pub fn handle_poll(
         &mut self,
-        replied: Mark,
-        (poll, node): (OperationId, &str),
+        poll: &Operation,
         key: i64,
         entry: Entry,
         problems: &mut Problems,
     ) {
+        let (id, node) = (poll.operation_id(), &poll.node);
         let Entry { offset, message } = entry;
         self.highest_polled = self.highest_polled.max(Some(offset));
         let Some(sent) = self.messages.get_mut(&message) else {
@@ -112,11 +114,11 @@ impl KeyLog {
                  sent"
             );
             let (item, kind) = (item(key, message), AnomalyKind::UnknownMessage);
-            return problems.add_about(Contradiction::new(item, kind, [], poll, text));
+            return problems.add_about(Contradiction::new(item, kind, [], id, text));
         };
-        sent.known.get_or_insert(replied);
+        sent.known.get_or_insert(poll.ended);
         sent.is_polled = true;
-        self.insert(poll, key, entry, problems);
+        self.insert(id, key, entry, problems);
     }
 
     /// Records that a poll's reply stopped short of `offset`.

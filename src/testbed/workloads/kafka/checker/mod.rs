@@ -47,7 +47,7 @@ mod key;
 mod order;
 
 use crate::support::words::{name_some, plural};
-use crate::workloads::{Mark, OperationId, Problems, Verdict};
+use crate::workloads::{Operation, OperationId, Problems, Verdict};
 use committed::Committed;
 use final_polls::FinalPolls;
 use hubcast::collections::{OrdMap, Sort};
@@ -84,17 +84,10 @@ impl KafkaChecker {
         order.add_send(last, send, key, message);
     }
 
-    pub fn handle_send_ok(
-        &mut self,
-        replied: Mark,
-        client: usize,
-        key: i64,
-        message: i64,
-        offset: i64,
-    ) {
-        let log = self.keys.entry(key).or_default();
-        if log.handle_send_ok(replied, key, Entry { offset, message }, &mut self.problems) {
-            let last = self.clients.entry(client).or_default();
+    pub fn handle_send_ok(&mut self, send: &Operation, key: i64, message: i64, offset: i64) {
+        let (log, entry) = (self.keys.entry(key).or_default(), Entry { offset, message });
+        if log.handle_send_ok(send.ended, key, entry, &mut self.problems) {
+            let last = self.clients.entry(send.client).or_default();
             last.sent.insert(key, message);
         }
     }
@@ -137,14 +130,8 @@ impl KafkaChecker {
     }
 
     /// Records that a poll from the `requested` offsets returned the entries in `returned`.
-    pub fn handle_poll_ok(
-        &mut self,
-        [begun, replied]: [Mark; 2],
-        (client, node): (usize, &str),
-        requested: &Offsets,
-        returned: &Entries,
-    ) {
-        let poll = OperationId { begun, client };
+    pub fn handle_poll_ok(&mut self, poll: &Operation, requested: &Offsets, returned: &Entries) {
+        let (id, node) = (poll.operation_id(), &poll.node);
         for (&key, entries) in returned {
             let log = self.keys.entry(key).or_default();
             if !requested.contains_key(&key) {
@@ -156,20 +143,21 @@ impl KafkaChecker {
             log.was_empty |= entries.is_empty();
             for &(offset, message) in entries {
                 let entry = Entry { offset, message };
-                log.handle_poll(replied, (poll, node), key, entry, &mut self.problems);
+                log.handle_poll(poll, key, entry, &mut self.problems);
             }
-            let last = self.clients.entry(client).or_default();
+            let last = self.clients.entry(poll.client).or_default();
             let order = self.orders.entry(key).or_default();
             let from = requested.get(&key).copied();
-            order.add_poll(last, (poll, node), key, from, entries);
+            order.add_poll(last, (id, node), key, from, entries);
         }
         for (&key, &from) in requested {
-            self.keys.entry(key).or_default().add_request(from, poll);
+            let log = self.keys.entry(key).or_default();
+            log.add_request(from, id);
             let entries = returned.get(&key).map_or(&[][..], Vec::as_slice);
             let highest = entries.iter().map(|(offset, _)| *offset).max();
             if entries.is_empty() || entries.len() < self.longest {
                 let end = highest.map_or(from, |offset| offset.saturating_add(1));
-                self.keys.entry(key).or_default().add_end(end, begun);
+                log.add_end(end, poll.begun);
             }
             self.longest = self.longest.max(entries.len());
         }
@@ -189,24 +177,16 @@ impl KafkaChecker {
         self.committed.begin_commit(offsets);
     }
 
-    pub fn handle_commit_ok(&mut self, when: [Mark; 2], node: &str, offsets: &Offsets) {
-        self.committed.handle_commit_ok(when, node, offsets);
+    pub fn handle_commit_ok(&mut self, commit: &Operation, offsets: &Offsets) {
+        self.committed.handle_commit_ok(commit, offsets);
     }
 
-    /// Checks the committed offsets that `node` listed for `keys`. A key missing from `listed` has
-    /// no commit. `is_final` is set if the request followed all other operations.
-    pub fn handle_list_ok(
-        &mut self,
-        when: [Mark; 2],
-        (node, is_final): (&str, bool),
-        keys: impl Iterator<Item = i64>,
-        listed: &Offsets,
-    ) {
+    /// Checks the committed offsets that a node listed for `keys`. A key missing from `listed` has
+    /// no commit.
+    pub fn handle_list_ok(&mut self, list: &Operation, keys: &[i64], listed: &Offsets) {
         for key in keys {
-            let offset = listed.get(&key).copied();
-            let problems = &mut self.problems;
-            self.committed
-                .handle_list_ok(when, (node, is_final), key, offset, problems);
+            let (offset, problems) = (listed.get(key).copied(), &mut self.problems);
+            self.committed.handle_list_ok(list, *key, offset, problems);
         }
     }
 

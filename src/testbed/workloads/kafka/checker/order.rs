@@ -134,8 +134,8 @@ impl Order {
             if second_position <= first_position {
                 let text = match pair {
                     Pair::Sends => format!(
-                        "{name} sent message {first} to key {key} before message {second}, but their \
-                         offsets are {first_offset} and {second_offset}"
+                        "{name} sent message {first} to key {key} before message {second}, but \
+                         their offsets are {first_offset} and {second_offset}"
                     ),
                     Pair::WithinPoll if first == second => {
                         format!("a poll at {name} returned message {first} of key {key} twice")

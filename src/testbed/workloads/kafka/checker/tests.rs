@@ -1,57 +1,44 @@
 use super::*;
 use crate::test_text::Text;
-use crate::workloads::Rule;
-use crate::workloads::{AnomalyKind, Pair};
+use crate::workloads::{AnomalyKind, Kind, Pair, Rule};
 
-/// A client that only sends.
-const SENDER: usize = 9;
+/// The node whose client only sends.
+const SENDER: &str = "n9";
 
-const NONE: [&str; 0] = [];
-
-/// A history in which [`SENDER`] sent messages to key 1. Message 10 + i was acknowledged at offset
+/// A history in which [`SENDER`] got messages for key 1. Message 10 + i was acknowledged at offset
 /// i, at 10 + i ms.
 fn acknowledged(messages: i64) -> KafkaChecker {
     let mut log = KafkaChecker::default();
     for index in 0..messages {
-        log.begin_send(send_of(SENDER), 1, 10 + index);
-        log.handle_send_ok(Mark::at(10 + index as u64), SENDER, 1, 10 + index, index);
+        send(&mut log, 9 + index as u64, SENDER, 1, (index, 10 + index));
     }
     log
 }
 
-fn send_of(client: usize) -> OperationId {
-    OperationId {
-        client,
-        ..OperationId::default()
-    }
+/// Begins a send that gets no reply.
+fn begin_send(log: &mut KafkaChecker, key: i64, message: i64) {
+    log.begin_send(OperationId::by(9), key, message);
+}
+
+/// A 1 ms send, starting at `at`, whose message is acknowledged at `offset`.
+fn send(log: &mut KafkaChecker, at: u64, node: &str, key: i64, (offset, message): (i64, i64)) {
+    let send = Operation::new(Kind::Send).at(node, at);
+    log.begin_send(send.operation_id(), key, message);
+    log.handle_send_ok(&send, key, message, offset);
 }
 
 fn key_1(entries: &[(i64, i64)]) -> Entries {
     Entries::from([(1, entries.to_vec())])
 }
 
-/// The client that polls this node. The two share a number.
-fn client(node: &str) -> usize {
-    node[1..].parse().unwrap()
-}
-
 /// A 1 ms poll of key 1 from offset `from`, starting at `at`.
 fn poll(log: &mut KafkaChecker, at: u64, node: &str, from: i64, entries: &[(i64, i64)]) {
-    let when = [at, at + 1].map(Mark::at);
-    let requested = Offsets::from([(1, from)]);
-    log.handle_poll_ok(when, (client(node), node), &requested, &key_1(entries));
+    let poll = Operation::new(Kind::Poll).at(node, at);
+    log.handle_poll_ok(&poll, &Offsets::from([(1, from)]), &key_1(entries));
 }
 
 fn problems(log: &KafkaChecker) -> Vec<String> {
     log.verdict().problems.all()
-}
-
-fn problems_by_rules(log: &KafkaChecker) -> [Vec<String>; 2] {
-    let problems = log.verdict().problems;
-    [
-        problems.select(&[Rule::Maelstrom]),
-        problems.select(&[Rule::Stricter]),
-    ]
 }
 
 const THREE: [(i64, i64); 3] = [(0, 10), (1, 11), (2, 12)];
@@ -68,7 +55,7 @@ fn polls_that_return_everything_in_order_are_valid() {
         log.handle_final_poll(node, &key_1(&THREE[1..]));
     }
     let verdict = log.verdict();
-    assert_eq!(verdict.problems.all(), NONE);
+    verdict.assert_problems(&[]);
     assert_eq!((verdict.lost, verdict.never_read), (vec![], 0));
 }
 
@@ -78,14 +65,11 @@ fn an_acknowledged_message_skipped_by_polls_is_lost() {
     poll(&mut log, 100, "n1", 0, &THREE[..1]);
     poll(&mut log, 110, "n1", 2, &THREE[2..]);
     let verdict = log.verdict();
-    assert_eq!(
-        verdict.problems.all(),
-        [
-            "message 11 is lost: it was acknowledged at offset 1 of key 1, but no poll returned \
-             it, although polls reached offset 2",
-            "a poll at n1 skipped offset 1 of key 1 (message 11) and returned offset 2"
-        ]
-    );
+    verdict.assert_problems(&[
+        "message 11 is lost: it was acknowledged at offset 1 of key 1, but no poll returned it, \
+         although polls reached offset 2",
+        "a poll at n1 skipped offset 1 of key 1 (message 11) and returned offset 2",
+    ]);
     assert_eq!(verdict.lost, [11]);
 }
 
@@ -106,12 +90,7 @@ fn contradictions(log: &KafkaChecker) -> Vec<(AnomalyKind, Vec<u64>)> {
 fn contradictions_name_the_conflicting_operations() {
     let mut log = KafkaChecker::default();
     for (at, message, offset) in [(1, 10, 0), (3, 11, 1), (5, 12, 1), (7, 13, 2)] {
-        let send = OperationId {
-            begun: Mark::at(at),
-            client: SENDER,
-        };
-        log.begin_send(send, 1, message);
-        log.handle_send_ok(Mark::at(at + 1), SENDER, 1, message, offset);
+        send(&mut log, at, SENDER, 1, (offset, message));
     }
     poll(&mut log, 100, "n1", 0, &[(0, 10), (2, 13)]);
     poll(&mut log, 110, "n1", 3, &[]);
@@ -143,13 +122,12 @@ fn an_unpolled_message_is_lost_even_at_the_end_of_the_log() {
 fn the_same_message_may_appear_under_two_keys() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE);
-    log.begin_send(send_of(SENDER), 2, 10);
-    log.handle_send_ok(Mark::at(50), SENDER, 2, 10, 0);
+    send(&mut log, 49, SENDER, 2, (0, 10));
     assert_eq!(log.verdict().lost, [10]);
-    let when = [110, 111].map(Mark::at);
+    let poll = Operation::new(Kind::Poll).at("n1", 110);
     let returned = Entries::from([(2, vec![(0, 10)])]);
-    log.handle_poll_ok(when, (1, "n1"), &Offsets::from([(2, 0)]), &returned);
-    assert_eq!(problems(&log), NONE);
+    log.handle_poll_ok(&poll, &Offsets::from([(2, 0)]), &returned);
+    log.verdict().assert_problems(&[]);
 }
 
 #[test]
@@ -158,25 +136,23 @@ fn incomplete_final_polls_at_one_node_break_only_a_stricter_rule() {
     poll(&mut log, 100, "n1", 0, &THREE);
     log.handle_final_poll("n1", &key_1(&THREE));
     log.handle_final_poll("n2", &key_1(&THREE[..2]));
-    let missing = "n2 is missing 1 message that was acknowledged or seen: 12 of key 1".to_owned();
-    assert_eq!(problems_by_rules(&log), [vec![], vec![missing]]);
+    let missing = "n2 is missing 1 message that was acknowledged or seen: 12 of key 1";
+    log.verdict().assert_breaks(Rule::Stricter, missing);
     assert_eq!(log.verdict().lost, []);
 }
 
 #[test]
 fn an_unacknowledged_message_is_not_required_until_polled() {
     let mut log = acknowledged(2);
-    log.begin_send(send_of(SENDER), 1, 12);
+    begin_send(&mut log, 1, 12);
     poll(&mut log, 90, "n1", 0, &THREE[..2]);
     log.handle_final_poll("n1", &key_1(&THREE[..2]));
     let verdict = log.verdict();
-    assert_eq!(verdict.problems.all(), NONE);
+    verdict.assert_problems(&[]);
     assert_eq!(verdict.never_read, 1);
     poll(&mut log, 100, "n2", 0, &THREE);
-    assert_eq!(
-        problems(&log),
-        ["n1 is missing 1 message that was acknowledged or seen: 12 of key 1"]
-    );
+    log.verdict()
+        .assert_problems(&["n1 is missing 1 message that was acknowledged or seen: 12 of key 1"]);
 }
 
 #[test]
@@ -184,7 +160,7 @@ fn one_message_at_two_offsets_is_a_duplicate() {
     let mut log = acknowledged(2);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (1, 11), (2, 10)]);
     poll(&mut log, 110, "n2", 0, &[(0, 10), (1, 11), (2, 10)]);
-    let twice = "message 10 of key 1 has two offsets, 0 and 2".to_owned();
+    let twice = "message 10 of key 1 has two offsets, 0 and 2";
     let problems = problems(&log);
     assert_eq!(problems.iter().filter(|text| **text == twice).count(), 1);
 }
@@ -192,31 +168,28 @@ fn one_message_at_two_offsets_is_a_duplicate() {
 #[test]
 fn nodes_must_agree_on_the_message_at_each_offset() {
     let mut log = acknowledged(1);
-    log.begin_send(send_of(SENDER), 1, 11);
-    log.begin_send(send_of(SENDER), 1, 12);
+    begin_send(&mut log, 1, 11);
+    begin_send(&mut log, 1, 12);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (1, 11)]);
     poll(&mut log, 110, "n2", 0, &[(0, 10), (1, 12)]);
-    assert_eq!(
-        problems(&log),
-        ["offset 1 of key 1 has two messages: 11 in a poll, and 12 in a poll"]
-    );
+    log.verdict()
+        .assert_problems(&["offset 1 of key 1 has two messages: 11 in a poll, and 12 in a poll"]);
 }
 
 #[test]
 fn acknowledging_the_same_offset_twice_is_inconsistent() {
     let mut log = acknowledged(1);
-    log.begin_send(send_of(3), 1, 11);
-    log.handle_send_ok(Mark::at(50), 3, 1, 11, 0);
-    let conflict = "offset 0 of key 1 was assigned twice: to messages 10 and 11".to_owned();
-    assert!(problems(&log).contains(&conflict));
+    send(&mut log, 49, "n3", 1, (0, 11));
+    let conflict = "offset 0 of key 1 was assigned twice: to messages 10 and 11";
+    problems(&log).join("\n").assert_contains(conflict);
 }
 
 #[test]
 fn offsets_within_a_reply_must_increase() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (2, 12), (1, 11)]);
-    let out_of_order = "a poll at n1 returned offset 2 of key 1 before offset 1".to_owned();
-    assert!(problems(&log).contains(&out_of_order));
+    let out_of_order = "a poll at n1 returned offset 2 of key 1 before offset 1";
+    problems(&log).join("\n").assert_contains(out_of_order);
 }
 
 #[test]
@@ -224,8 +197,8 @@ fn a_client_must_not_receive_a_message_twice() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
     poll(&mut log, 110, "n1", 2, &THREE[1..]);
-    let out_of_order = "a poll at n1 asked for key 1 from offset 2, but got offset 1".to_owned();
-    assert_eq!(problems_by_rules(&log), [vec![out_of_order], vec![]]);
+    let out_of_order = "a poll at n1 asked for key 1 from offset 2, but got offset 1";
+    log.verdict().assert_breaks(Rule::Maelstrom, out_of_order);
 }
 
 #[test]
@@ -233,10 +206,11 @@ fn starting_at_the_wrong_offset_breaks_only_a_stricter_rule() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 1, &THREE);
     poll(&mut log, 100, "n2", 0, &THREE[1..]);
-    let out_of_order = "a poll at n1 asked for key 1 from offset 1, but got offset 0".to_owned();
-    let skip =
-        "a poll at n2 skipped offset 0 of key 1 (message 10) and returned offset 1".to_owned();
-    assert_eq!(problems_by_rules(&log), [vec![], vec![skip, out_of_order]]);
+    let out_of_order = "a poll at n1 asked for key 1 from offset 1, but got offset 0";
+    let skip = "a poll at n2 skipped offset 0 of key 1 (message 10) and returned offset 1";
+    let verdict = log.verdict();
+    verdict.assert_problems(&[skip, out_of_order]);
+    assert_eq!(verdict.problems.select(&[Rule::Maelstrom]), [""; 0]);
 }
 
 #[test]
@@ -247,31 +221,29 @@ fn a_reassigned_or_replaced_client_may_get_messages_again() {
     poll(&mut log, 110, "n1", 0, &THREE);
     log.handle_replacement(1);
     poll(&mut log, 120, "n1", 0, &THREE);
-    assert_eq!(problems(&log), NONE);
+    log.verdict().assert_problems(&[]);
     log.handle_assign(1, &Offsets::from([(1, 3)]));
     poll(&mut log, 130, "n1", 3, &THREE);
-    assert_eq!(
-        problems(&log),
-        ["a poll at n1 asked for key 1 from offset 3, but got offset 0"]
-    );
+    log.verdict()
+        .assert_problems(&["a poll at n1 asked for key 1 from offset 3, but got offset 0"]);
 }
 
 #[test]
 fn a_poll_must_not_skip_an_entry_that_becomes_known_later() {
     let mut log = acknowledged(1);
-    log.begin_send(send_of(SENDER), 1, 11);
-    log.begin_send(send_of(SENDER), 1, 12);
+    begin_send(&mut log, 1, 11);
+    begin_send(&mut log, 1, 12);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (2, 12)]);
-    assert_eq!(problems(&log), NONE, "offset 1 should be accepted as a gap");
+    // So far, offset 1 is just a gap.
+    log.verdict().assert_problems(&[]);
     assert_eq!(
         log.verdict().notes,
         ["1 offset skipped, leaving gaps in the log"]
     );
     poll(&mut log, 110, "n2", 0, &THREE);
-    assert_eq!(
-        problems(&log),
-        ["a poll at n1 skipped offset 1 of key 1 (message 11) and returned offset 2"]
-    );
+    log.verdict().assert_problems(&[
+        "a poll at n1 skipped offset 1 of key 1 (message 11) and returned offset 2",
+    ]);
 }
 
 #[test]
@@ -280,65 +252,59 @@ fn a_poll_must_not_skip_the_entry_after_the_previous_poll() {
     poll(&mut log, 100, "n1", 0, &THREE[..1]);
     poll(&mut log, 110, "n1", 1, &THREE[2..]);
     poll(&mut log, 120, "n2", 0, &THREE);
-    assert_eq!(
-        problems(&log),
-        ["a poll at n1 skipped offset 1 of key 1 (message 11) and returned offset 2"]
-    );
+    log.verdict().assert_problems(&[
+        "a poll at n1 skipped offset 1 of key 1 (message 11) and returned offset 2",
+    ]);
 }
 
 #[test]
 fn sends_from_one_client_must_get_increasing_offsets() {
     let mut log = acknowledged(2);
     for (message, offset) in [(12, 3), (13, 2)] {
-        log.begin_send(send_of(1), 1, message);
-        log.handle_send_ok(Mark::at(50), 1, 1, message, offset);
+        send(&mut log, 49, "n1", 1, (offset, message));
     }
     let all = [(0, 10), (1, 11), (2, 13), (3, 12)];
     poll(&mut log, 100, "n2", 0, &all);
-    assert_eq!(
-        problems(&log),
-        ["c1 sent message 12 to key 1 before message 13, but their offsets are 3 and 2"]
-    );
+    log.verdict().assert_problems(&[
+        "c1 sent message 12 to key 1 before message 13, but their offsets are 3 and 2",
+    ]);
 }
 
 #[test]
 fn a_poll_must_not_return_a_rejected_message() {
     let mut log = acknowledged(1);
-    log.begin_send(send_of(SENDER), 1, 11);
+    begin_send(&mut log, 1, 11);
     log.handle_rejection(1, 11, 11);
     poll(&mut log, 100, "n1", 0, &THREE[..1]);
     log.handle_final_poll("n1", &key_1(&THREE[..1]));
-    assert_eq!(problems(&log), NONE);
+    log.verdict().assert_problems(&[]);
     poll(&mut log, 110, "n2", 0, &THREE[..2]);
-    assert_eq!(
-        problems(&log),
-        [
-            "message 11 of key 1 was returned by a poll, although its send failed with definite \
-             error 11"
-        ]
-    );
+    log.verdict().assert_problems(&[
+        "message 11 of key 1 was returned by a poll, although its send failed with definite error \
+         11",
+    ]);
 }
 
 #[test]
 fn reports_a_message_that_was_never_sent_to_the_key() {
     let mut log = acknowledged(1);
-    log.begin_send(send_of(SENDER), 2, 77);
+    begin_send(&mut log, 2, 77);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (1, 77)]);
-    let unknown = "a poll at n1 returned message 77 for key 1, which no client had sent".to_owned();
-    assert_eq!(problems_by_rules(&log), [vec![unknown], vec![]]);
+    let unknown = "a poll at n1 returned message 77 for key 1, which no client had sent";
+    log.verdict().assert_breaks(Rule::Maelstrom, unknown);
 }
 
 #[test]
 fn an_unrequested_key_fails_maelstrom_only_if_it_is_empty() {
     let mut log = acknowledged(1);
-    let when = [100, 101].map(Mark::at);
-    log.handle_poll_ok(when, (1, "n1"), &Offsets::new(), &key_1(&[]));
-    let [maelstrom, strict] = problems_by_rules(&log);
-    maelstrom[1].assert_contains("crashes Maelstrom's checker");
-    let unrequested = "a poll at n1 returned key 1, which was not requested".to_owned();
-    assert_eq!(strict, std::slice::from_ref(&unrequested));
+    let unrequested = Operation::new(Kind::Poll).at("n1", 100);
+    log.handle_poll_ok(&unrequested, &Offsets::new(), &key_1(&[]));
+    let problems = log.verdict().problems;
+    problems.select(&[Rule::Maelstrom])[1].assert_contains("crashes Maelstrom's checker");
+    let expected = "a poll at n1 returned key 1, which was not requested";
+    assert_eq!(problems.select(&[Rule::Stricter]), [expected]);
     poll(&mut log, 110, "n1", 0, &THREE[..1]);
-    assert_eq!(problems_by_rules(&log), [vec![], vec![unrequested]]);
+    log.verdict().assert_breaks(Rule::Stricter, expected);
 }
 
 #[test]
@@ -346,23 +312,28 @@ fn an_empty_requested_key_only_adds_a_note() {
     let mut log = KafkaChecker::default();
     poll(&mut log, 100, "n1", 0, &[]);
     let verdict = log.verdict();
-    assert_eq!(verdict.problems.all(), NONE);
+    verdict.assert_problems(&[]);
     verdict.notes[0].assert_contains("leave keys with no messages out");
 }
 
 /// Simulates listing key 1's committed offset at time `at`, with `offset` as the result.
 fn list(log: &mut KafkaChecker, at: u64, node: &str, offset: Option<i64>) {
     let listed = offset.map(|offset| (1, offset)).into_iter().collect();
-    let when = [at, at + 1].map(Mark::at);
-    log.handle_list_ok(when, (node, false), [1].into_iter(), &listed);
+    let list = Operation::new(Kind::ListCommittedOffsets).at(node, at);
+    log.handle_list_ok(&list, &[1], &listed);
+}
+
+/// Commits `offset` for key 1 at n1, starting at `at`.
+fn commit(log: &mut KafkaChecker, at: u64, offset: i64) {
+    let offsets = Offsets::from([(1, offset)]);
+    log.begin_commit(&offsets);
+    log.handle_commit_ok(&Operation::new(Kind::CommitOffsets).at("n1", at), &offsets);
 }
 
 /// A history in which n1 acknowledged a commit of `offset` for key 1 at 20 ms.
 fn committed(offset: i64) -> KafkaChecker {
     let mut log = KafkaChecker::default();
-    let offsets = Offsets::from([(1, offset)]);
-    log.begin_commit(&offsets);
-    log.handle_commit_ok([19, 20].map(Mark::at), "n1", &offsets);
+    commit(&mut log, 19, offset);
     log
 }
 
@@ -373,7 +344,7 @@ fn committed_offsets_may_advance_and_other_nodes_may_lag() {
     list(&mut log, 40, "n1", Some(5));
     log.begin_commit(&Offsets::from([(1, 7)]));
     list(&mut log, 50, "n2", Some(7));
-    assert_eq!(problems(&log), NONE);
+    log.verdict().assert_problems(&[]);
 }
 
 #[test]
@@ -381,64 +352,45 @@ fn a_node_must_list_the_commits_that_it_acknowledged() {
     let mut log = committed(5);
     list(&mut log, 30, "n1", Some(4));
     list(&mut log, 40, "n1", None);
-    assert_eq!(
-        problems(&log),
-        [
-            "n1 listed offset 4 of key 1 as committed, but had already acknowledged or listed \
-             offset 5",
-            "n1 listed no committed offset for key 1, but had already acknowledged or listed \
-             offset 5"
-        ]
-    );
+    log.verdict().assert_problems(&[
+        "n1 listed offset 4 of key 1 as committed, but had already acknowledged or listed offset 5",
+        "n1 listed no committed offset for key 1, but had already acknowledged or listed offset 5",
+    ]);
 }
 
 #[test]
 fn a_lower_commit_does_not_lower_the_committed_offset() {
     let mut log = committed(5);
-    let lower = Offsets::from([(1, 3)]);
-    log.begin_commit(&lower);
-    log.handle_commit_ok([30, 31].map(Mark::at), "n1", &lower);
+    commit(&mut log, 30, 3);
     list(&mut log, 40, "n1", Some(5));
-    assert_eq!(problems(&log), NONE);
+    log.verdict().assert_problems(&[]);
     list(&mut log, 50, "n1", Some(3));
-    assert_eq!(
-        problems(&log),
-        [
-            "n1 listed offset 3 of key 1 as committed, but had already acknowledged or listed offset \
-          5"
-        ]
-    );
+    log.verdict().assert_problems(&[
+        "n1 listed offset 3 of key 1 as committed, but had already acknowledged or listed offset 5",
+    ]);
 }
 
 #[test]
 fn a_listed_offset_must_not_exceed_the_highest_commit() {
     let mut log = committed(5);
     list(&mut log, 30, "n2", Some(6));
-    assert_eq!(
-        problems(&log),
-        ["n2 listed offset 6 of key 1 as committed, but the highest commit was 5"]
-    );
+    log.verdict().assert_problems(&[
+        "n2 listed offset 6 of key 1 as committed, but the highest commit was 5",
+    ]);
 }
 
 #[test]
 fn every_node_must_eventually_list_each_acknowledged_commit() {
     let mut log = committed(5);
-    let when = [30, 31].map(Mark::at);
     for (node, offset) in [("n1", 5), ("n2", 4)] {
-        log.handle_list_ok(
-            when,
-            (node, true),
-            [1].into_iter(),
-            &Offsets::from([(1, offset)]),
-        );
+        let mut list = Operation::new(Kind::ListCommittedOffsets).at(node, 30);
+        list.is_final = true;
+        log.handle_list_ok(&list, &[1], &Offsets::from([(1, offset)]));
     }
-    assert_eq!(
-        problems(&log),
-        [
-            "n2 listed offset 4 of key 1 as committed at the end of the run, but a node had \
-             acknowledged offset 5"
-        ]
-    );
+    log.verdict().assert_problems(&[
+        "n2 listed offset 4 of key 1 as committed at the end of the run, but a node had \
+         acknowledged offset 5",
+    ]);
 }
 
 #[test]

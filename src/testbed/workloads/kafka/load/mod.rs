@@ -140,8 +140,7 @@ impl Kafka {
             return Err("replied to a send without an integer offset".into());
         };
         let (key, message) = sent_entry(operation);
-        self.checker
-            .handle_send_ok(operation.ended, operation.client, key, message, offset);
+        self.checker.handle_send_ok(operation, key, message, offset);
         self.known.handle_send(key, offset);
         raise(&mut self.accepted, key, offset);
         Ok(())
@@ -160,15 +159,12 @@ impl Kafka {
             });
         };
         let from = requested_offsets(operation);
-        let when = [operation.begun, operation.ended];
         for item in unknown_items(body) {
             self.checker.handle_unknown_item(&operation.node, &item);
         }
-        self.checker
-            .handle_poll_ok(when, (operation.client, &operation.node), &from, &returned);
+        self.checker.handle_poll_ok(operation, &from, &returned);
         let committed = offsets_to_commit(&returned);
-        self.checker
-            .handle_commit_ok(when, &operation.node, &committed);
+        self.checker.handle_commit_ok(operation, &committed);
         let highest = highest_offsets(&returned);
         let targets = &mut self.clients.entry(operation.client).or_default().targets;
         targets.retain(|key, target| highest.get(key).is_none_or(|offset| offset < target));
@@ -200,10 +196,7 @@ impl Kafka {
             .iter()
             .filter_map(|key| key.as_str()?.parse().ok())
             .collect();
-        let when = [operation.begun, operation.ended];
-        let node = (operation.node.as_str(), operation.is_final);
-        self.checker
-            .handle_list_ok(when, node, keys.iter().copied(), &listed);
+        self.checker.handle_list_ok(operation, &keys, &listed);
         let positions = &mut self.clients.entry(operation.client).or_default().positions;
         *positions = keys
             .iter()
@@ -343,9 +336,8 @@ impl Load for Kafka {
             Kind::Send => self.handle_send_ok(operation, body),
             Kind::Poll => self.handle_poll_ok(operation, body),
             Kind::CommitOffsets => {
-                let (when, node) = ([operation.begun, operation.ended], &operation.node);
-                self.checker
-                    .handle_commit_ok(when, node, &requested_offsets(operation));
+                let offsets = requested_offsets(operation);
+                self.checker.handle_commit_ok(operation, &offsets);
                 Ok(())
             }
             _ => self.handle_assign_ok(operation, body),

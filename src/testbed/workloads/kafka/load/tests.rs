@@ -1,6 +1,7 @@
 use super::bodies::*;
 use super::*;
-use crate::workloads::tests::{encode_body, executed, problems};
+use crate::test_text::Text;
+use crate::workloads::tests::{encode_body, json, problems};
 
 /// Logs and committed offsets that all nodes share.
 #[derive(Default)]
@@ -115,7 +116,7 @@ fn a_node_that_loses_a_message_is_caught() {
         }
     });
     let lost = "message 7 is lost: it was acknowledged at offset 6 of key ";
-    assert!(problems[0].starts_with(lost), "{problems:?}");
+    problems[0].assert_starts_with(lost);
 }
 
 #[test]
@@ -128,7 +129,7 @@ fn a_send_that_is_stored_twice_is_caught() {
             done = true;
         }
     });
-    assert!(problems[0].contains(" has two offsets, "), "{problems:?}");
+    problems[0].assert_contains(" has two offsets, ");
 }
 
 #[test]
@@ -140,13 +141,13 @@ fn a_node_that_loses_committed_offsets_is_caught() {
         }
     });
     let expected = ", but had already acknowledged or listed offset ";
-    assert!(problems[0].contains(expected), "{problems:?}");
+    problems[0].assert_contains(expected);
 }
 
 /// Replies to one of client 0's operations, and returns the follow-up request.
 fn reply(load: &mut Kafka, operation: &Operation, text: &str) -> Option<Operation> {
-    let body = Json::parse(text.as_bytes()).unwrap();
-    let operation = executed(operation.clone());
+    let body = json(text);
+    let operation = operation.clone().at("n0", 1);
     let follow_up = load.next_request(&operation, &body);
     load.handle_ok(&operation, &body).unwrap();
     follow_up
@@ -159,6 +160,11 @@ fn next(load: &mut Kafka, rng: &mut Rng, kind: Kind) -> Operation {
         .unwrap()
 }
 
+/// The JSON of a request's keys or offsets.
+fn argument(operation: &Operation) -> String {
+    operation.fields[0].1.to_string()
+}
+
 #[test]
 fn new_and_crashed_clients_have_no_keys_to_poll() {
     let (mut load, mut rng) = (Kafka::default(), Rng::new(1, "clients"));
@@ -168,14 +174,9 @@ fn new_and_crashed_clients_have_no_keys_to_poll() {
     let listed = r#"{"type":"list_committed_offsets_ok","offsets":{"9":5}}"#;
     assert!(reply(&mut load, &assign, listed).is_none());
     let key = assign.fields[0].1.as_array().unwrap()[0].clone();
-    let from_0 = Json::Object(vec![(
-        key.as_str().unwrap().to_owned().into(),
-        Json::Int(0),
-    )]);
-    assert_eq!(
-        next(&mut load, &mut rng, Kind::Poll).fields,
-        [("offsets", from_0)]
-    );
+    let from_0 = json(&format!("{{{key}:0}}"));
+    let poll = next(&mut load, &mut rng, Kind::Poll);
+    assert_eq!(poll.fields, [("offsets", from_0)]);
     load.handle_replacement(0);
     assert_eq!(next(&mut load, &mut rng, Kind::Poll).fields, none);
 }
@@ -187,13 +188,11 @@ fn a_poll_commits_the_last_offset_of_each_nonempty_key() {
     let returned = r#"{"type":"poll_ok","msgs":{"1":[[3,1],[4,2]],"2":[]}}"#;
     let commit = reply(&mut load, &poll, returned).unwrap();
     assert_eq!(commit.kind, Kind::CommitOffsets);
-    assert_eq!(commit.fields[0].1.to_string(), r#"{"1":4}"#);
+    assert_eq!(argument(&commit), r#"{"1":4}"#);
     let empty = r#"{"type":"poll_ok","msgs":{"1":[],"2":null}}"#;
     assert!(reply(&mut load, &poll, empty).is_none());
     assert_eq!(
-        next(&mut load, &mut rng, Kind::Poll).fields[0]
-            .1
-            .to_string(),
+        argument(&next(&mut load, &mut rng, Kind::Poll)),
         r#"{"1":5,"2":0}"#
     );
 }
@@ -205,11 +204,7 @@ fn an_assign_may_include_keys_with_unseen_messages() {
     load.known.handle_send(71, 3);
     load.known.handle_poll(71, 3);
     let names: Vec<String> = (0..50)
-        .map(|_| {
-            next(&mut load, &mut rng, Kind::ListCommittedOffsets).fields[0]
-                .1
-                .to_string()
-        })
+        .map(|_| argument(&next(&mut load, &mut rng, Kind::ListCommittedOffsets)))
         .collect();
     assert!(names.iter().any(|keys| keys.contains("\"70\"")));
     assert!(!names.iter().any(|keys| keys.contains("\"71\"")));
@@ -218,20 +213,18 @@ fn an_assign_may_include_keys_with_unseen_messages() {
 #[test]
 fn final_polls_stop_at_the_highest_known_offsets() {
     let mut load = Kafka::default();
-    assert!(
-        load.final_operation(0, 0).is_none(),
-        "there should be no final poll without a key"
-    );
+    // Without a key, there is nothing to poll.
+    assert!(load.final_operation(0, 0).is_none());
     load.known.handle_send(1, 4);
     let crash = load.final_operation(0, 0).unwrap();
     assert_eq!(crash.local_end, Some(LocalEnd::Crash));
     let assign = load.final_operation(0, 1).unwrap();
     assert_eq!(assign.local_end, Some(LocalEnd::Done));
     let poll = load.final_operation(0, 2).unwrap();
-    assert_eq!(poll.fields[0].1.to_string(), r#"{"1":0}"#);
+    assert_eq!(argument(&poll), r#"{"1":0}"#);
     reply(&mut load, &poll, r#"{"msgs":{"1":[[0,1]]}}"#);
     let poll = load.final_operation(0, 3).unwrap();
-    assert_eq!(poll.fields[0].1.to_string(), r#"{"1":1}"#);
+    assert_eq!(argument(&poll), r#"{"1":1}"#);
     reply(&mut load, &poll, r#"{"msgs":{"1":[[4,2]]}}"#);
     assert!(load.final_operation(0, 4).is_none());
 }
@@ -242,18 +235,11 @@ fn recovery_requires_the_last_accepted_entry_for_each_key() {
         required: Offsets::from([(1, 4), (2, 0)]),
         ..Kafka::default()
     };
-    let has_required = |text: &str| {
-        let body = Json::parse(text.as_bytes()).unwrap();
-        load.has_required(&body)
-    };
-    assert_eq!(
-        has_required(r#"{"msgs":{"1":[[4,9],[5,8]],"2":[[0,3]]}}"#),
-        Some(true)
-    );
-    assert_eq!(
-        has_required(r#"{"msgs":{"1":[[4,9]],"2":[]}}"#),
-        Some(false)
-    );
+    let has_required = |body| load.has_required(&json(body));
+    let complete = r#"{"msgs":{"1":[[4,9],[5,8]],"2":[[0,3]]}}"#;
+    assert_eq!(has_required(complete), Some(true));
+    let one_empty = r#"{"msgs":{"1":[[4,9]],"2":[]}}"#;
+    assert_eq!(has_required(one_empty), Some(false));
     assert_eq!(has_required(r#"{"msgs":{"1":[[4,9]]}}"#), Some(false));
     assert_eq!(has_required(r#"{"type":"error"}"#), None);
 }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::workloads::tests::executed;
+use crate::workloads::tests::json;
 
 fn next_operations(load: &mut LinKv, clients: &[usize]) -> Vec<(Kind, i64)> {
     let mut rng = Rng::new(1, "clients");
@@ -14,20 +14,11 @@ fn next_operations(load: &mut LinKv, clients: &[usize]) -> Vec<(Kind, i64)> {
 fn only_the_first_half_of_the_first_group_reads() {
     let mut load = LinKv::new(3);
     let all = next_operations(&mut load, &[0, 1, 2].repeat(100));
-    assert!(
-        all.iter().all(|operation| *operation == (Kind::Read, 0)),
-        "{all:?}"
-    );
+    assert_eq!(all, [(Kind::Read, 0); 300]);
     for (client, key) in [(3, 0), (5, 0), (6, 1), (11, 1)] {
         let all = next_operations(&mut load, &[client; 900]);
-        let writes = all
-            .iter()
-            .filter(|operation| **operation == (Kind::Write, key))
-            .count();
-        let cas = all
-            .iter()
-            .filter(|operation| **operation == (Kind::Cas, key))
-            .count();
+        let count = |kind| all.iter().filter(|it| **it == (kind, key)).count();
+        let (writes, cas) = (count(Kind::Write), count(Kind::Cas));
         assert_eq!(
             writes + cas,
             900,
@@ -45,28 +36,22 @@ fn a_key_is_retired_after_more_than_20_clients() {
     for (nodes, outcomes) in [(5, 11), (10, 1), (25, 11)] {
         let mut load = LinKv::new(nodes);
         for _ in 0..outcomes {
-            assert_eq!(
-                next_operations(&mut load, &[0]),
-                [(Kind::Read, 0)],
-                "wrong first key with {nodes} nodes"
-            );
+            let next = next_operations(&mut load, &[0]);
+            assert_eq!(next, [(Kind::Read, 0)], "retired early with {nodes} nodes");
             load.handle_replacement(0);
         }
-        assert_eq!(
-            next_operations(&mut load, &[0]),
-            [(Kind::Read, 1)],
-            "wrong next key with {nodes} nodes"
-        );
+        let next = next_operations(&mut load, &[0]);
+        assert_eq!(next, [(Kind::Read, 1)], "not retired with {nodes} nodes");
     }
 }
 
 /// Replies to a read of an unused key, and returns the result and the run's problems.
 fn after_read(reply: &str) -> (Result<(), String>, Vec<String>) {
     let mut load = LinKv::new(1);
-    let operation = executed(load.next_operation(0, &mut Rng::new(1, "clients")));
+    let mut rng = Rng::new(1, "clients");
+    let operation = load.next_operation(0, &mut rng).at("n0", 1);
     load.handle_begin(&operation);
-    let reply = Json::parse(reply.as_bytes()).unwrap();
-    let result = load.handle_ok(&operation, &reply);
+    let result = load.handle_ok(&operation, &json(reply));
     (result, load.verdict().problems.all())
 }
 

@@ -1,5 +1,6 @@
 use super::*;
 use crate::support::rng::Rng;
+use crate::workloads::transactions::graph::tests::closure;
 use crate::workloads::{OperationId, Problems};
 
 struct NoDescription;
@@ -21,21 +22,6 @@ fn has_cycle(dependencies: &Dependencies<()>, models: &str) -> bool {
     let mut problems = Problems::default();
     anomalies.report(&mut problems, |_| OperationId::default());
     !problems.all().is_empty()
-}
-
-fn closure(count: usize, edges: &[(usize, usize)]) -> Vec<Vec<bool>> {
-    let mut reaches = vec![vec![false; count]; count];
-    edges
-        .iter()
-        .for_each(|&(from, to)| reaches[from][to] = true);
-    for via in 0..count {
-        for from in 0..count {
-            for to in 0..count {
-                reaches[from][to] |= reaches[from][via] && reaches[via][to];
-            }
-        }
-    }
-    reaches
 }
 
 #[test]
@@ -105,15 +91,12 @@ fn forbidden_cycles_agree_with_brute_force() {
         ];
         let forbidden = models.map(|model| has_cycle(&dependencies, model));
         assert_eq!(forbidden[..], expected, "{dependencies:?}");
-        found
-            .iter_mut()
-            .zip(forbidden)
-            .for_each(|(count, forbidden)| *count += usize::from(forbidden));
+        for (count, is_forbidden) in found.iter_mut().zip(forbidden) {
+            *count += usize::from(is_forbidden);
+        }
     }
-    assert!(
-        found.iter().all(|found| (30..970).contains(found)),
-        "{found:?}"
-    );
+    let is_mixed = found.iter().all(|found| (30..970).contains(found));
+    assert!(is_mixed, "each model should pass and fail often: {found:?}");
 }
 
 #[test]

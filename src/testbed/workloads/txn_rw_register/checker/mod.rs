@@ -184,8 +184,32 @@ impl Checker for Registers {
     }
 
     fn handle_ok(&mut self, operation: &Operation, steps: Vec<RegisterOp>) {
-        let (when, number) = ([operation.begun, operation.ended], operation.id as usize);
-        self.handle_txn_ok(when, &operation.node, operation.is_final, number, steps);
+        let (node, number) = (&operation.node, operation.id as usize);
+        let ended = self.txns.len();
+        let txn = &mut self.txns[number];
+        let is_same = |(requested, done): (&RegisterOp, &RegisterOp)| match (requested, done) {
+            (
+                RegisterOp::Read(key, _),
+                RegisterOp::Read(returned, _) | RegisterOp::Other(returned),
+            ) => key == returned,
+            (requested, done) => requested == done,
+        };
+        let steps_match =
+            steps.len() == txn.steps.len() && txn.steps.iter().zip(&steps).all(is_same);
+        if !steps_match && !self.has_other_keys {
+            self.problems.add_stricter(format!(
+                "{node} replied to T{number}, {}, with different steps: {}",
+                format_steps(&txn.steps),
+                format_steps(&steps)
+            ));
+        }
+        txn.steps = steps;
+        txn.outcome = TxnState::Done(Reply {
+            node: node.to_owned(),
+            when: operation.marks(),
+            ended,
+            is_final: operation.is_final,
+        });
     }
 
     fn handle_rejection(&mut self, number: usize, code: i64) {
@@ -221,45 +245,6 @@ impl Checker for Registers {
             verdict.warnings.push(NOTHING_READ.into());
         }
         verdict
-    }
-}
-
-impl Registers {
-    /// Records an acknowledgement. `is_final` marks a final read, which comes after all other
-    /// transactions.
-    pub fn handle_txn_ok(
-        &mut self,
-        when: [Mark; 2],
-        node: &str,
-        is_final: bool,
-        number: usize,
-        steps: Vec<RegisterOp>,
-    ) {
-        let ended = self.txns.len();
-        let txn = &mut self.txns[number];
-        let is_same = |(requested, done): (&RegisterOp, &RegisterOp)| match (requested, done) {
-            (
-                RegisterOp::Read(key, _),
-                RegisterOp::Read(returned, _) | RegisterOp::Other(returned),
-            ) => key == returned,
-            (requested, done) => requested == done,
-        };
-        let steps_match =
-            steps.len() == txn.steps.len() && txn.steps.iter().zip(&steps).all(is_same);
-        if !steps_match && !self.has_other_keys {
-            self.problems.add_stricter(format!(
-                "{node} replied to T{number}, {}, with different steps: {}",
-                format_steps(&txn.steps),
-                format_steps(&steps)
-            ));
-        }
-        txn.steps = steps;
-        txn.outcome = TxnState::Done(Reply {
-            node: node.to_owned(),
-            when,
-            ended,
-            is_final,
-        });
     }
 }
 

@@ -1,59 +1,25 @@
+//! Histories use the [shorthand](crate::workloads::transactions::tests).
+
 mod random;
 
 use super::*;
+use crate::test_text::Text;
 use crate::workloads::Rule;
+use crate::workloads::transactions::tests::{assert_forbidden, find_problems, parse_steps, record};
 
 const NONE: [&str; 0] = [];
 
-/// Parses shorthand for steps: `ax1` appends 1 to key x, and `rx12` reads [1, 2] from it. The keys
-/// x, y and z are 0, 1 and 2.
 fn steps(text: &str) -> Vec<ListOp> {
-    let step = |word: &str| {
-        let mut bytes = word.bytes();
-        let kind = bytes.next();
-        let key = i64::from(bytes.next().unwrap() - b'x');
-        let elements: Vec<i64> = bytes.map(|digit| i64::from(digit - b'0')).collect();
-        match kind {
-            Some(b'r') => ListOp::Read(key, elements),
-            _ => ListOp::Append(key, elements[0]),
-        }
-    };
-    text.split_whitespace().map(step).collect()
-}
-
-/// Checks a history written in shorthand. `;` separates sequential transactions, and `|` concurrent
-/// ones. A trailing `!` means rejected, and `?` means no reply. Transactions that start with `:`
-/// come from client c0, and the rest each have their own client.
-fn verdict(models: &str, history: &str) -> Verdict {
-    let mut lists = Lists::new(Consistency::parse(models).unwrap());
-    for group in history.split(';') {
-        let begun = group.split('|').map(str::trim).map(|txn| {
-            let all = steps(txn.trim_matches([':', '!', '?', ' ']));
-            let client = if txn.starts_with(':') {
-                0
-            } else {
-                lists.txns.len() + 1
-            };
-            (lists.begin_txn(client, all.clone()), all, txn)
-        });
-        for (number, all, txn) in begun.collect::<Vec<_>>() {
-            match txn.bytes().last() {
-                Some(b'!') => lists.handle_rejection(number, 30),
-                Some(b'?') => (),
-                _ => lists.handle_txn_ok("n1", number, &all),
-            }
-        }
-    }
-    lists.verdict()
+    parse_steps::<Lists>(text)
 }
 
 fn problems(models: &str, history: &str) -> Vec<String> {
-    verdict(models, history).problems.select(&[Rule::Maelstrom])
+    find_problems::<Lists>(models, history)
 }
 
 #[test]
 fn each_model_forbids_exactly_the_expected_anomalies() {
-    // One column per model, weakest first. An x means that the model forbids the history.
+    // Weakest first.
     let models = [
         "read-uncommitted",
         "read-committed",
@@ -73,108 +39,29 @@ fn each_model_forbids_exactly_the_expected_anomalies() {
         "strict-serializable",
     ];
     let cases = [
-        (
-            "one transaction after another",
-            "ax1; rx1 ax2; rx12 ay1; ry1",
-            "................",
-        ),
-        (
-            "overlapping transactions with an order",
-            "ax1 | rx ay1 | rx1 ry1",
-            "................",
-        ),
-        ("an element twice", "ax1; rx11", "xxxxxxxxxxxxxxxx"),
-        ("an unknown element", "ax1; rx12", "xxxxxxxxxxxxxxxx"),
-        (
-            "dirty write (G0)",
-            "ax1 ay2 | ax2 ay1 | rx12 ry12",
-            "xxxxxxxxxxxxxxxx",
-        ),
-        (
-            "aborted read (G1a)",
-            "ax1!; rx1; rx1 ay1; ry1",
-            ".xxxxxxxxxxx.xxx",
-        ),
-        (
-            "intermediate read (G1b)",
-            "ax1 ax2 | rx1 | rx12",
-            ".xxxxxxxxxxx.xxx",
-        ),
-        (
-            "circular information flow (G1c)",
-            "ax1 ry1 | ay1 rx1",
-            ".xxxxxxxxxxx.xxx",
-        ),
-        (
-            "incompatible orders",
-            "ax1 | ax2 | rx12 | rx21",
-            ".xxxxxxxxxxx.xxx",
-        ),
-        (
-            "a read of its own later append",
-            "rx1 ax1; rx1",
-            ".xxxxxxxxxxx.xxx",
-        ),
-        (
-            "a read without the own append",
-            "ax1; rx1 ax2 rx1; rx12",
-            "...xx.x.x.xx..xx",
-        ),
-        (
-            "read skew (G-single-item)",
-            "ax1 ay1 | rx1 ry | ry1",
-            ".....xxxx.xx..xx",
-        ),
-        (
-            "lost update",
-            "ax1; rx1 ax2 | rx1 ax3; rx123",
-            "..x.xxxxx.xx..xx",
-        ),
-        (
-            "long fork (G-nonadjacent-item)",
-            "ax1 | ay1 | rx1 ry | rx ry1",
-            "......xxx.xx..xx",
-        ),
-        (
-            "write skew (G2-item)",
-            "rx ay1 | ry ax1 | rx1 ry1",
-            ".......xx..x...x",
-        ),
-        (
-            "a client does not see its own append",
-            ":ax1; :rx; rx1",
-            "..........xx..xx",
-        ),
-        (
-            "a client sees an older list",
-            "ax1 | :rx1; :rx",
-            "..........xx..xx",
-        ),
-        (
-            "a stale read of another client",
-            "ax1; rx; rx1",
-            "..............xx",
-        ),
-        ("a lost append", "ax1; rx", "..............xx"),
-        (
-            "writes against real time",
-            "ax2; ax1; rx12",
-            "............xxxx",
-        ),
-        (
-            "a client's writes in another order",
-            ":ax2; :ax1; rx12",
-            ".........xxxxxxx",
-        ),
+        ("................", "ax1; rx1 ax2; rx12 ay1; ry1"), // one transaction after another
+        ("................", "ax1 | rx ay1 | rx1 ry1"), // overlapping transactions with an order
+        ("xxxxxxxxxxxxxxxx", "ax1; rx11"),              // an element twice
+        ("xxxxxxxxxxxxxxxx", "ax1; rx12"),              // an unknown element
+        ("xxxxxxxxxxxxxxxx", "ax1 ay2 | ax2 ay1 | rx12 ry12"), // dirty write (G0)
+        (".xxxxxxxxxxx.xxx", "ax1!; rx1; rx1 ay1; ry1"), // aborted read (G1a)
+        (".xxxxxxxxxxx.xxx", "ax1 ax2 | rx1 | rx12"),   // intermediate read (G1b)
+        (".xxxxxxxxxxx.xxx", "ax1 ry1 | ay1 rx1"),      // circular information flow (G1c)
+        (".xxxxxxxxxxx.xxx", "ax1 | ax2 | rx12 | rx21"), // incompatible orders
+        (".xxxxxxxxxxx.xxx", "rx1 ax1; rx1"),           // a read of its own later append
+        ("...xx.x.x.xx..xx", "ax1; rx1 ax2 rx1; rx12"), // a read without the own append
+        (".....xxxx.xx..xx", "ax1 ay1 | rx1 ry | ry1"), // read skew (G-single-item)
+        ("..x.xxxxx.xx..xx", "ax1; rx1 ax2 | rx1 ax3; rx123"), // lost update
+        ("......xxx.xx..xx", "ax1 | ay1 | rx1 ry | rx ry1"), // long fork (G-nonadjacent-item)
+        (".......xx..x...x", "rx ay1 | ry ax1 | rx1 ry1"), // write skew (G2-item)
+        ("..........xx..xx", ":ax1; :rx; rx1"),         // a client does not see its own append
+        ("..........xx..xx", "ax1 | :rx1; :rx"),        // a client sees an older list
+        ("..............xx", "ax1; rx; rx1"),           // a stale read of another client
+        ("..............xx", "ax1; rx"),                // a lost append
+        ("............xxxx", "ax2; ax1; rx12"),         // writes against real time
+        (".........xxxxxxx", ":ax2; :ax1; rx12"),       // a client's writes in another order
     ];
-    for (name, history, expected) in cases {
-        let forbidden = models.map(|model| match problems(model, history)[..] {
-            [] => '.',
-            _ => 'x',
-        });
-        let forbidden: String = forbidden.iter().collect();
-        assert_eq!(forbidden, expected, "{name}: {history}");
-    }
+    assert_forbidden::<Lists>(&models, &cases);
 }
 
 #[test]
@@ -182,7 +69,8 @@ fn each_anomaly_names_its_transactions() {
     let cases = [
         (
             "ax1; rx11",
-            "element twice (duplicate-elements): T1 at n1 read 1 twice in one list of key 0, but it was appended once",
+            "element twice (duplicate-elements): T1 at n1 read 1 twice in one list of key 0, but \
+             it was appended once",
         ),
         (
             "ax1; rx12",
@@ -200,7 +88,8 @@ fn each_anomaly_names_its_transactions() {
         ),
         (
             "ax1 ax2 | rx1 | rx12",
-            "intermediate read (G1b): T1 read key 0 between two appends of T0: 1 is in the list, and 2 is not",
+            "intermediate read (G1b): T1 read key 0 between two appends of T0: 1 is in the list, \
+             and 2 is not",
         ),
         (
             "ax1 | ax2 | rx12 | rx21",
@@ -212,7 +101,8 @@ fn each_anomaly_names_its_transactions() {
         ),
         (
             "ax1; ax2 rx1; rx12",
-            "own steps (internal): T1 at n1 read [1] from key 0, but its own earlier steps require a list that ends with [2]",
+            "own steps (internal): T1 at n1 read [1] from key 0, but its own earlier steps require \
+             a list that ends with [2]",
         ),
         (
             "ax1; rx1 ax2 | rx1 ax3; rx123",
@@ -248,19 +138,19 @@ fn each_anomaly_names_its_transactions() {
         ),
         (
             ":ax1; :rx",
-            "stale read (G-single-item-realtime): T0 ended before T1 began, but T1 read key 0 without \
-             T0's 1, so T1 came before T0. \
-             T0 was [[\"append\",0,1]] at n1. T1 was [[\"r\",0,[]]] at n1",
+            "stale read (G-single-item-realtime): T0 ended before T1 began, but T1 read key 0 \
+             without T0's 1, so T1 came before T0. T0 was [[\"append\",0,1]] at n1. T1 was \
+             [[\"r\",0,[]]] at n1",
         ),
     ];
     for (history, expected) in cases {
         let problems = problems("strict-serializable", history);
         let is_reported = problems.iter().any(|problem| problem == expected);
-        assert!(is_reported, "{history}: {problems:#?}");
+        assert!(is_reported, "{history}: no {expected:?} in {problems:#?}");
     }
     let session = problems("strong-session-serializable", ":ax1; :rx");
     let expected = "stale read (G-single-item-process): one client sent T0 before T1, but ";
-    assert!(session[0].starts_with(expected), "{session:?}");
+    session[0].assert_starts_with(expected);
 }
 
 #[test]
@@ -274,10 +164,7 @@ fn a_timed_out_transaction_may_or_may_not_have_happened() {
         assert_eq!(problems("strict-serializable", history), NONE, "{history}");
     }
     let half = problems("serializable", "ax1 ay1?; rx1 ry; ry1");
-    assert!(
-        half[0].starts_with("read skew (G-single-item): "),
-        "{half:?}"
-    );
+    half[0].assert_starts_with("read skew (G-single-item): ");
 }
 
 #[test]
@@ -287,23 +174,11 @@ fn a_rejected_transaction_has_no_effect() {
 
 #[test]
 fn a_final_read_must_include_every_acknowledged_append() {
-    let mut lists = Lists::new(Consistency::STRICT_SERIALIZABLE);
-    for text in ["ax1", "ax2 ay1"] {
-        let all = steps(text);
-        let number = lists.begin_txn(1, all.clone());
-        lists.handle_txn_ok("n1", number, &all);
-    }
-    let last = steps("rx1 ry1");
-    let number = lists.begin_txn(1, last.clone());
-    lists.handle_final_read("n2", number, last);
-    let verdict = lists.verdict();
-    assert_eq!(
-        verdict.problems.select(&[Rule::Maelstrom]),
-        NONE,
-        "final reads should not matter to Maelstrom"
-    );
+    let mut lists: Lists = record("strict-serializable", ":ax1; :ax2 ay1");
+    let number = lists.begin_txn(0, steps("rx ry"));
+    lists.handle_final_read("n2", number, steps("rx1 ry1"));
     let expected = "n2's final read of key 0 is missing 2, which T1 appended";
-    assert_eq!(verdict.problems.select(&[Rule::Stricter]), [expected]);
+    lists.verdict().assert_breaks(Rule::Stricter, expected);
 }
 
 #[test]

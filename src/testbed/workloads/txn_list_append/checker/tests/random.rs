@@ -1,6 +1,5 @@
 //! The checker must agree with a brute-force search on random histories.
 
-use crate::workloads::Rule;
 use hubcast::collections::OrdMap;
 
 use super::*;
@@ -10,9 +9,10 @@ use crate::support::rng::Rng;
 #[derive(Clone, Debug)]
 struct SimpleTxn {
     steps: Vec<ListOp>,
-    /// How many transactions had begun when this one started, and when it ended.
-    span: [usize; 2],
-    is_done: bool,
+    /// How many transactions had begun when this one started.
+    begun: usize,
+    /// The same when it ended, or `None` if it was not acknowledged.
+    ended: Option<usize>,
 }
 
 /// A node with random bugs: it reads old versions and loses appends.
@@ -45,9 +45,14 @@ impl Node {
     }
 }
 
-/// Runs `count` transactions on `node`, up to three at a time. Some are rejected, and some get no
-/// reply.
-fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<SimpleTxn>) {
+/// Runs `count` transactions on a [`Node`], up to three at a time. Some are rejected, and some get
+/// no reply.
+fn run(count: usize, rng: Rng, bug_rate: f64, models: &str) -> (Lists, Vec<SimpleTxn>) {
+    let mut node = Node {
+        lists: OrdMap::new(),
+        rng,
+        bug_rate,
+    };
     let mut lists = Lists::new(Consistency::parse(models).unwrap());
     let mut all: Vec<SimpleTxn> = Vec::new();
     let mut open: Vec<usize> = Vec::new();
@@ -68,12 +73,11 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<SimpleTxn>) {
                 })
                 .collect();
             open.push(lists.begin_txn(all.len(), steps.clone()));
-            let span = [all.len(), usize::MAX];
-            let is_done = true;
+            let (begun, ended) = (all.len(), None);
             all.push(SimpleTxn {
                 steps,
-                span,
-                is_done,
+                begun,
+                ended,
             });
             continue;
         }
@@ -88,13 +92,12 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<SimpleTxn>) {
                 if node.rng.chance(0.5) {
                     node.execute(&mut steps);
                 }
-                all[number].is_done = false;
             }
             _ => {
                 node.execute(&mut steps);
                 lists.handle_txn_ok("n1", number, &steps);
                 all[number].steps = steps;
-                all[number].span[1] = all.len();
+                all[number].ended = Some(all.len());
             }
         }
     }
@@ -104,13 +107,13 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<SimpleTxn>) {
 /// Whether some order of these transactions explains all reads. A transaction without a reply may
 /// be left out.
 fn has_order(remaining: &[SimpleTxn], lists: &OrdMap<i64, Vec<i64>>, in_real_time: bool) -> bool {
-    if remaining.iter().all(|txn| !txn.is_done) {
+    if remaining.iter().all(|txn| txn.ended.is_none()) {
         return true;
     }
     (0..remaining.len()).any(|position| {
         let mut remaining = remaining.to_vec();
         let next = remaining.remove(position);
-        let is_late = |txn: &SimpleTxn| txn.is_done && txn.span[1] <= next.span[0];
+        let is_late = |txn: &SimpleTxn| txn.ended.is_some_and(|ended| ended <= next.begun);
         if in_real_time && remaining.iter().any(is_late) {
             return false;
         }
@@ -120,7 +123,7 @@ fn has_order(remaining: &[SimpleTxn], lists: &OrdMap<i64, Vec<i64>>, in_real_tim
                 ListOp::Append(key, element) => lists.entry(*key).or_default().push(*element),
                 ListOp::Read(key, returned) => {
                     let list = lists.get(key).map_or(&[][..], Vec::as_slice);
-                    if next.is_done && list != returned {
+                    if next.ended.is_some() && list != returned {
                         return false;
                     }
                 }
@@ -136,20 +139,11 @@ fn serializability_verdicts_agree_with_brute_force() {
     for (models, in_real_time) in [("serializable", false), ("strict-serializable", true)] {
         let mut counts = [0; 2];
         for seed in 0..600 {
-            let mut node = Node {
-                lists: OrdMap::new(),
-                rng: Rng::new(seed, models),
-                bug_rate: 0.1,
-            };
-            let (lists, all) = run(6, &mut node, models);
+            let (lists, all) = run(6, Rng::new(seed, models), 0.1, models);
             let expected = has_order(&all, &OrdMap::new(), in_real_time);
-            let problems: Vec<_> = lists
-                .verdict()
-                .problems
-                .select(&[Rule::Maelstrom])
-                .into_iter()
-                .filter(|problem| !problem.ends_with("(empty-transaction-graph)"))
-                .collect();
+            let mut problems = lists.verdict().problems;
+            problems.ignore_inconclusive();
+            let problems = problems.select(&[Rule::Maelstrom]);
             assert_eq!(
                 problems.is_empty(),
                 expected,
@@ -157,7 +151,8 @@ fn serializability_verdicts_agree_with_brute_force() {
             );
             counts[usize::from(expected)] += 1;
         }
-        assert!(counts.iter().all(|&count| count > 100), "{counts:?}");
+        let is_mixed = counts.iter().all(|&count| count > 100);
+        assert!(is_mixed, "both verdicts should be common: {counts:?}");
     }
 }
 
@@ -165,12 +160,7 @@ fn serializability_verdicts_agree_with_brute_force() {
 #[ignore = "slow: ./run.sh test-long"]
 fn long_serial_histories_are_valid() {
     for seed in 0..8 {
-        let mut node = Node {
-            lists: OrdMap::new(),
-            rng: Rng::new(seed, "honest"),
-            bug_rate: 0.0,
-        };
-        let (lists, _) = run(1000, &mut node, "strict-serializable");
+        let (lists, _) = run(1000, Rng::new(seed, "honest"), 0.0, "strict-serializable");
         let verdict = lists.verdict();
         assert_eq!(verdict.problems.select(Rule::STRICT), NONE, "seed {seed}");
         assert_eq!(verdict.undecided, NONE);
