@@ -217,7 +217,8 @@ fn the_target_costs_no_more_than_fixed_waits_under_jitter() {
         let max = runs.iter().map(|run| run.max).sum::<u64>() / 3;
         let name = latency_dist.name();
         let row = format!(
-            "{name:>12} {loss:>5} {before:>22.2} {old_median:>7} {old_max:>5} {messages:>15.2} {median:>7} {max:>5}"
+            "{name:>12} {loss:>5} {before:>22.2} {old_median:>7} {old_max:>5} {messages:>15.2} \
+             {median:>7} {max:>5}"
         );
         println!("{row}");
         if messages > before * MAX_RATIO {

@@ -29,8 +29,8 @@ const CASES: &[Case] = &[
             change_logs(reply, |entries| entries.iter_mut().for_each(to_object))
         }),
         runs: &[maelstrom(ALL, "test -w kafka --rate 100").fails_with(&[
-            "first problem: n* returned {\"offset\":*,\"msg\":*} in a poll instead of an \
-                 [offset, message] pair: *; Maelstrom rejects this reply",
+            "first problem: n* returned {\"offset\":*,\"msg\":*} in a poll instead of an [offset, \
+             message] pair: *; Maelstrom rejects this reply",
         ])],
     },
     Case {
@@ -43,8 +43,8 @@ const CASES: &[Case] = &[
         behaviour: "sends its init_ok to itself",
         bug: Sends(&["init_ok"], send_to_n0),
         runs: &[maelstrom(ALL, "test -w echo --node-count 1").fails_with(&[
-            "n0 did not reply to init within 10 s: n0 sent its init_ok to n0, but the request \
-               came from c0",
+            "n0 did not reply to init within 10 s: n0 sent its init_ok to n0, but the request came \
+             from c0",
         ])],
     },
     Case {

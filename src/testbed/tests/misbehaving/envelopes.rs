@@ -20,8 +20,8 @@ const CASES: &[Case] = &[
         behaviour: "writes a line that is not JSON",
         bug: ReceivesAny(|message| write_midway(message, "I am fine")),
         runs: &[strict("n1", "partition").fails_with(&[
-            "n1 wrote a malformed line: not JSON at byte 0*; stdout is for messages only, so \
-                 log to stderr",
+            "n1 wrote a malformed line: not JSON at byte 0*; stdout is for messages only, so log \
+             to stderr",
             "the line was: I am fine",
         ])],
     },

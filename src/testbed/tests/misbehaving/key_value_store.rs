@@ -48,8 +48,7 @@ const CASES: &[Case] = &[
         bug: Program(|| Store::start(Variant::NullReads)),
         runs: &[
             maelstrom(ALL, BUSY_RUN).passes_with(&[
-                "no read was checked: all * returned null, which Maelstrom accepts as any \
-                     value",
+                "no read was checked: all * returned null, which Maelstrom accepts as any value",
                 "this run fails: n* returned null for key 0 after a write",
             ]),
             strict(ALL, BUSY_RUN).fails_with(&[

@@ -5,6 +5,8 @@ use hubcast::json::Json;
 use super::Bug::{Receives, Sends};
 use super::{ALL, Case, Effect, Message, check, maelstrom, strict};
 
+const KAFKA: &str = "workload kafka";
+
 const CASES: &[Case] = &[
     Case {
         behaviour: "does not show message 2",
@@ -13,7 +15,7 @@ const CASES: &[Case] = &[
             change_logs(reply, |entries| entries.retain(is_kept))
         }),
         runs: &[
-            strict("n1", "workload kafka").fails_with(&[
+            strict("n1", KAFKA).fails_with(&[
                 "problem: n1 is missing ",
                 " (message 2) and returned offset ",
             ]),
@@ -26,7 +28,7 @@ const CASES: &[Case] = &[
         bug: Sends(&["send_ok"], |reply| {
             reply.deliver_with("offset", Json::Int(1_700_000_000_000 + reply.int("offset")))
         }),
-        runs: &[maelstrom(ALL, "workload kafka")
+        runs: &[maelstrom(ALL, KAFKA)
             .fails_with(&["not decided: offset 17* is too large for Maelstrom"])],
     },
     Case {
@@ -35,21 +37,21 @@ const CASES: &[Case] = &[
             let is_old = |entry: &Json<'_>| pair(entry).is_some_and(|[offset, _]| offset < Some(3));
             change_logs(reply, |entries| entries.retain(is_old))
         }),
-        runs: &[maelstrom("n1", "workload kafka").passes_with(&["this run fails: n1 is missing "])],
+        runs: &[maelstrom("n1", KAFKA).passes_with(&["this run fails: n1 is missing "])],
     },
     Case {
         behaviour: "appends messages twice",
         bug: Receives(&["send"], |request| {
             Effect::Duplicate(request.line.to_vec())
         }),
-        runs: &[strict("n1", "workload kafka").fails_with(&[" has two offsets, "])],
+        runs: &[strict("n1", KAFKA).fails_with(&[" has two offsets, "])],
     },
     Case {
         behaviour: "shows logs backwards",
         bug: Sends(&["poll_ok"], |reply| {
             change_logs(reply, |entries| entries.reverse())
         }),
-        runs: &[strict("n1", "workload kafka").fails_with(&["a poll at n1 returned offset "])],
+        runs: &[strict("n1", KAFKA).fails_with(&["a poll at n1 returned offset "])],
     },
     Case {
         behaviour: "shows a message that no client sent to the log",
@@ -57,9 +59,7 @@ const CASES: &[Case] = &[
             let entry = Json::Array(vec![Json::Int(1_000_000), Json::Int(1_000_000)]);
             change_logs(reply, |entries| entries.push(entry.clone()))
         }),
-        runs: &[
-            maelstrom(ALL, "workload kafka").fails_with(&[" returned message 1000000 for key "])
-        ],
+        runs: &[maelstrom(ALL, KAFKA).fails_with(&[" returned message 1000000 for key "])],
     },
     Case {
         behaviour: "shows an empty log of a key that no client used",
@@ -68,8 +68,7 @@ const CASES: &[Case] = &[
             let logs = logs(reply).into_iter().chain([more]);
             reply.deliver_with("msgs", Json::Object(logs.collect()))
         }),
-        runs: &[maelstrom(ALL, "workload kafka")
-            .fails_with(&["polls returned key 1000000 with no messages"])],
+        runs: &[maelstrom(ALL, KAFKA).fails_with(&["polls returned key 1000000 with no messages"])],
     },
     Case {
         behaviour: "has null for a log without entries",
@@ -80,12 +79,12 @@ const CASES: &[Case] = &[
             });
             reply.deliver_with("msgs", Json::Object(logs.collect()))
         }),
-        runs: &[maelstrom(ALL, "workload kafka").passes()],
+        runs: &[maelstrom(ALL, KAFKA).passes()],
     },
     Case {
         behaviour: "has null for all logs",
         bug: Sends(&["poll_ok"], |reply| reply.deliver_with("msgs", Json::Null)),
-        runs: &[maelstrom(ALL, "workload kafka").fails_with(&["problem: no poll succeeded, of "])],
+        runs: &[maelstrom(ALL, KAFKA).fails_with(&["problem: no poll succeeded, of "])],
     },
     Case {
         behaviour: "loses committed offsets",
@@ -93,8 +92,7 @@ const CASES: &[Case] = &[
             reply.deliver_with("offsets", Json::Object(Vec::new()))
         }),
         runs: &[
-            strict("n1", "workload kafka")
-                .fails_with(&[" but had already acknowledged or listed offset "]),
+            strict("n1", KAFKA).fails_with(&[" but had already acknowledged or listed offset "]),
             maelstrom("n1", "workload kafka --rate 400")
                 .passes_with(&["this run fails: n1 listed no committed offset for key"]),
         ],
@@ -105,7 +103,7 @@ const CASES: &[Case] = &[
             Some(Json::Object(keys)) if keys.is_empty() => Effect::Exit,
             _ => request.deliver(),
         }),
-        runs: &[maelstrom(ALL, "workload kafka").fails_with(&[" died; "])],
+        runs: &[maelstrom(ALL, KAFKA).fails_with(&[" died; "])],
     },
     Case {
         behaviour: "refuses polls that name keys",
@@ -113,13 +111,13 @@ const CASES: &[Case] = &[
             Some(Json::Object(keys)) if keys.is_empty() => request.deliver(),
             _ => request.reject(11),
         }),
-        runs: &[maelstrom(ALL, "workload kafka").fails_with(&["was acknowledged but never polled"])],
+        runs: &[maelstrom(ALL, KAFKA).fails_with(&["was acknowledged but never polled"])],
     },
     Case {
         // A client commits after each poll, so a rejected commit fails the poll too.
         behaviour: "refuses commits",
         bug: Receives(&["commit_offsets"], |request| request.reject(11)),
-        runs: &[maelstrom(ALL, "workload kafka").fails_with(&[
+        runs: &[maelstrom(ALL, KAFKA).fails_with(&[
             "no commit_offsets succeeded, of *: n* replied with {\"type\":\"error\"",
             "was acknowledged but never polled",
             "c* -> n*  commit_offsets offsets=",
@@ -129,7 +127,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "does not support list_committed_offsets",
         bug: Receives(&["list_committed_offsets"], |request| request.reject(10)),
-        runs: &[maelstrom(ALL, "workload kafka").passes()],
+        runs: &[maelstrom(ALL, KAFKA).passes()],
     },
 ];
 

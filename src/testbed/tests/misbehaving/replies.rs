@@ -11,7 +11,12 @@ const CASES: &[Case] = &[
         bug: Sends(&["read_ok"], |reply| {
             reply.deliver_with("in_reply_to", Json::Null)
         }),
-        runs: &[maelstrom("n1", "workload broadcast --nemesis partition").passes_with(&["n1 sent c1 *, which has no in_reply_to, so the client cannot match it to a request"])],
+        runs: &[
+            maelstrom("n1", "workload broadcast --nemesis partition").passes_with(&[
+                "n1 sent c1 *, which has no in_reply_to, so the client cannot match it to a \
+                 request",
+            ]),
+        ],
     },
     Case {
         behaviour: "has null for in_reply_to in all replies",
@@ -19,9 +24,9 @@ const CASES: &[Case] = &[
             reply.deliver_with("in_reply_to", Json::Null)
         }),
         runs: &[maelstrom(ALL, "partition").fails_with(&[
-                "problem: no broadcast succeeded, of *, which has no in_reply_to, so the client \
-                 cannot match it",
-            ])],
+            "problem: no broadcast succeeded, of *, which has no in_reply_to, so the client cannot \
+             match it",
+        ])],
     },
     Case {
         behaviour: "has the in_reply_to of another request",
@@ -44,7 +49,8 @@ const CASES: &[Case] = &[
         bug: Sends(&["broadcast_ok"], |reply| {
             reply.deliver_with("msg_id", Json::String("1".into()))
         }),
-        runs: &[maelstrom(ALL, "efficient").fails_with(&[r#" sent a broadcast_ok whose msg_id, "1", is not an integer"#])],
+        runs: &[maelstrom(ALL, "efficient")
+            .fails_with(&[r#" sent a broadcast_ok whose msg_id, "1", is not an integer"#])],
     },
     Case {
         behaviour: "has a msg_id above 2^63",
@@ -62,12 +68,11 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "leaves out the type of its replies",
-        bug: Sends(&["echo_ok"], |reply| {
-            reply.deliver_without("type")
-        }),
+        bug: Sends(&["echo_ok"], |reply| reply.deliver_without("type")),
         runs: &[maelstrom(ALL, "workload echo").fails_with(&[
-                "problem: no echo succeeded, of *: n*sent a reply without a type where echo_ok was expected",
-            ])],
+            "problem: no echo succeeded, of *: n*sent a reply without a type where echo_ok was \
+             expected",
+        ])],
     },
     Case {
         behaviour: "answers a read with a number instead of a list",
@@ -98,17 +103,17 @@ const CASES: &[Case] = &[
             reply.deliver_with("message", Json::Int(1))
         }),
         runs: &[maelstrom(ALL, "efficient").fails_with(&[
-                "problem: no broadcast succeeded, of ",
-                " sent a broadcast_ok with the unexpected field message (disallowed-key)",
-            ])],
+            "problem: no broadcast succeeded, of ",
+            " sent a broadcast_ok with the unexpected field message (disallowed-key)",
+        ])],
     },
     Case {
         behaviour: "leaves the message in one broadcast_ok",
         bug: Stateful(echo_message_once),
         runs: &[maelstrom("n1", "partition").passes_with(&[
-                "n1 sent a broadcast_ok with the unexpected field message*; Maelstrom rejects this \
-               reply",
-            ])],
+            "n1 sent a broadcast_ok with the unexpected field message*; Maelstrom rejects this \
+             reply",
+        ])],
     },
     Case {
         behaviour: "has an additional field in its init_ok",
@@ -119,17 +124,17 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "leaves out the type of its topology_ok",
-        bug: Sends(&["topology_ok"], |reply| {
-            reply.deliver_without("type")
-        }),
-        runs: &[maelstrom("n1", "efficient").fails_with(&["n1 replied with *, which has no type, where topology_ok was expected"])],
+        bug: Sends(&["topology_ok"], |reply| reply.deliver_without("type")),
+        runs: &[maelstrom("n1", "efficient")
+            .fails_with(&["n1 replied with *, which has no type, where topology_ok was expected"])],
     },
     Case {
         behaviour: "has an additional field in its topology_ok",
         bug: Sends(&["topology_ok"], |reply| {
             reply.deliver_with("version", Json::Int(1))
         }),
-        runs: &[maelstrom("n1", "efficient").fails_with(&["n1 sent a topology_ok with the unexpected field version"])],
+        runs: &[maelstrom("n1", "efficient")
+            .fails_with(&["n1 sent a topology_ok with the unexpected field version"])],
     },
 ];
 

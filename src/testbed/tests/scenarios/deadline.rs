@@ -13,7 +13,8 @@ fn the_lin_kv_deadline_preserves_availability_on_a_slow_network() {
         ("--latency 600", 2, 0.31),
     ] {
         let line = format!(
-            "workload lin-kv --virtual --node-count 5 --time-limit 30 --rate 10 --seed {seed} {network}"
+            "workload lin-kv --virtual --node-count 5 --time-limit 30 --rate 10 --seed {seed} \
+             {network}"
         );
         let availability = run_options(&parse_run(&line)).availability.unwrap();
         assert!(availability >= bound, "{line}: {availability}");

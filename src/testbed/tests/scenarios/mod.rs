@@ -27,9 +27,10 @@ use hubcast::message::Message;
 use hubcast::time::Instant;
 use hubcast::workload::broadcast::Broadcast;
 
-use crate::commands::series::measure;
+use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
+use crate::run::run_virtual;
 use crate::sim::nodes::cluster::{self, Cluster, Next};
 use crate::sim::world::nemesis::FaultType;
 use crate::sim::world::network::{Distribution, Network};
@@ -111,10 +112,10 @@ impl Scenario {
         Scenario::build(nodes, ms(100), Distribution::Constant, config)
     }
 
-    fn build(nodes: usize, latency: Duration, spread: Distribution, config: Config) -> Scenario {
+    fn build(nodes: usize, latency: Duration, dist: Distribution, config: Config) -> Scenario {
         let mut options = Options::new(Job::Efficient);
         (options.nodes.count, options.network.latency) = (nodes, latency);
-        options.network.latency_dist = spread;
+        options.network.latency_dist = dist;
         let config = Config {
             log: Level::Debug,
             ..config
@@ -372,7 +373,10 @@ const HUB: usize = 0;
 
 /// Runs in virtual time, and deletes the run's files afterwards.
 fn run_options(options: &Options) -> RunResult {
-    let result = in_scratch_dir(|dir| measure(options, dir).unwrap());
+    let (result, _) = in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        run_virtual(options, recording, None, false).unwrap()
+    });
     assert_eq!(result.verdict.lost, [], "lost with seed {}", options.seed);
     result
 }

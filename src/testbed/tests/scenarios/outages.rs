@@ -87,7 +87,7 @@ fn check_spread_during(fault_type: FaultType, kind: &'static str, bound: Duratio
     let name = fault_type.name();
     println!(
         "{name} {kind}: {reached} of {accepted} values, median {median:?} (bound 800 ms), maximum \
-             {maximum:?} (bound {bound:?})"
+         {maximum:?} (bound {bound:?})"
     );
     assert!(accepted > 50 && reached == accepted, "{name} {kind}");
     assert!(median <= ms(800) && maximum <= bound, "{name} {kind}");
@@ -205,8 +205,8 @@ fn the_hub_catches_up_within_3_s_of_a_ten_minute_partition() {
     }
     let count = values.len();
     println!(
-        "{count} values; {unacknowledged} unacknowledged items on all links (bound 2000); the hub has all \
-         values after {time} ms (bound 3000)"
+        "{count} values; {unacknowledged} unacknowledged items on all links (bound 2000); the hub \
+         has all values after {time} ms (bound 3000)"
     );
     assert!(count > 30_000 && unacknowledged < 2000 && time < 3000);
 }

@@ -39,12 +39,8 @@ impl Node for SendOnce {
                 return;
             }
             for peer in self.node_ids.iter().filter(|id| **id != me) {
-                send(
-                    out,
-                    &me,
-                    peer,
-                    &format!(r#""type":"copy","message":{value}"#),
-                );
+                let copy = format!(r#""type":"copy","message":{value}"#);
+                send(out, &me, peer, &copy);
             }
         }
         let id = field(&message, "msg_id");

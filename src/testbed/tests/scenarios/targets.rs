@@ -83,8 +83,8 @@ fn find_violation_with_stalls(within: u64, bound: f64) -> Option<String> {
         let run_late = times.iter().filter(|&&time| time > within).count();
         let run_longest = times.last().copied().unwrap_or_default();
         println!(
-            "{within} ms, seed {seed}: {run_messages:.3} messages per operation, {run_late} of {} values \
-             late, at most {run_longest} ms",
+            "{within} ms, seed {seed}: {run_messages:.3} messages per operation, {run_late} of {} \
+             values late, at most {run_longest} ms",
             times.len()
         );
         messages += run_messages / SEEDS as f64;

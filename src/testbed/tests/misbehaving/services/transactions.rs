@@ -23,50 +23,55 @@ const CASES: &[Case] = &[
         bug: Program(|| start(Transactions::new(Variant::StaleReads))),
         runs: &[
             maelstrom(ALL, LIGHT).fails_with(&[
-                    "problem: stale read (G-single-item-realtime): T* ended before T*, but T* read key * without T",
-                    "T*: stale read (G-single-item-realtime): T*, so T* came before T",
-                ]),
-            maelstrom(ALL, "workload txn-list-append --rate 80 --consistency-models serializable").passes(),
+                "problem: stale read (G-single-item-realtime): T* ended before T*, but T* read key \
+                 * without T",
+                "T*: stale read (G-single-item-realtime): T*, so T* came before T",
+            ]),
+            maelstrom(
+                ALL,
+                "workload txn-list-append --rate 80 --consistency-models serializable",
+            )
+            .passes(),
         ],
     },
     Case {
         behaviour: "refuses transactions that it has stored",
         bug: Program(|| start(Transactions::new(Variant::RejectsStored))),
         runs: &[maelstrom(ALL, LIGHT).fails_with(&[
-                "problem: aborted read (G1a): T* appended, although T* failed with definite error \
-                 30",
-                "(cas_ok at ",
-                "n* -> c*  error code=30 *(T",
-            ])],
+            "problem: aborted read (G1a): T* appended, although T* failed with definite error 30",
+            "(cas_ok at ",
+            "n* -> c*  error code=30 *(T",
+        ])],
     },
     Case {
         behaviour: "acknowledges appends that it does not store",
         bug: Program(|| start(Transactions::new(Variant::LosesAppends))),
         runs: &[
             maelstrom(ALL, LIGHT).fails_with(&[
-                    "problem: * (G*): T",
-                    "n* -> lin-kv  cas key=",
-                    "n* -> c*  txn_ok",
-                ]),
-            strict(ALL, LIGHT).fails_with(&["problem: n*'s final read of key * is missing *, which T* appended"]),
+                "problem: * (G*): T",
+                "n* -> lin-kv  cas key=",
+                "n* -> c*  txn_ok",
+            ]),
+            strict(ALL, LIGHT)
+                .fails_with(&["problem: n*'s final read of key * is missing *, which T* appended"]),
         ],
     },
     Case {
         behaviour: "executes each step as a transaction of its own",
         bug: Program(|| start(Transactions::new(Variant::SeparateSteps))),
         runs: &[maelstrom(ALL, CONTENDED).fails_with(&[
-                "problem: own steps (internal): T",
-                "problem: intermediate read (G1b): T",
-                "lin-kv rejected * cas calls (error 22).",
-            ])],
+            "problem: own steps (internal): T",
+            "problem: intermediate read (G1b): T",
+            "lin-kv rejected * cas calls (error 22).",
+        ])],
     },
     Case {
         behaviour: "does not notice that a list has changed since it was read",
         bug: Program(|| start(Transactions::new(Variant::SeparateLists))),
         runs: &[maelstrom(ALL, CONTENDED).fails_with(&[
-                "problem: * skew (G*-item): T*, so T* came before T*, but T",
-                "n* -> lin-kv  cas key=",
-            ])],
+            "problem: * skew (G*-item): T*, so T* came before T*, but T",
+            "n* -> lin-kv  cas key=",
+        ])],
     },
 ];
 
