@@ -7,14 +7,15 @@ use hubcast::time::Instant;
 /// The maximum number of values listed in a problem. The rest are only counted.
 pub const MAX_NAMED: usize = 5;
 
+/// Joins the items, with `separator` between them.
+pub fn join(items: impl IntoIterator<Item = impl ToString>, separator: &str) -> String {
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    items.join(separator)
+}
+
 /// Lists up to [`MAX_NAMED`] values and counts the rest: "1, 2, 3, 4, 5 and 7 more".
 pub fn name_some(values: &[impl ToString]) -> String {
-    let named = values
-        .iter()
-        .take(MAX_NAMED)
-        .map(ToString::to_string)
-        .collect::<Vec<_>>()
-        .join(", ");
+    let named = join(values.iter().take(MAX_NAMED).map(ToString::to_string), ", ");
     match values.len().saturating_sub(MAX_NAMED) {
         0 => named,
         more => format!("{named} and {more} more"),

@@ -86,11 +86,7 @@ mod tests {
                 let expected: Vec<usize> = (0..ranges.len())
                     .filter(|&message| ranges[message].contains(&item))
                     .collect();
-                assert_eq!(
-                    index.get(item),
-                    expected,
-                    "wrong messages for item {item} of {items}"
-                );
+                assert_eq!(index.get(item), expected, "item {item} of {items}");
             }
         }
     }

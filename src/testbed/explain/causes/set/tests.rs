@@ -1,9 +1,11 @@
 //! Causes of lost values. Recordings use [the usual shorthand](super::super::tests).
 
 use std::fs;
+use std::path::Path;
 
 use crate::explain::causes::tests::{conclusion, files};
 use crate::explain::causes::{causes, explain};
+use crate::sim::nodes::log_path;
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 
@@ -11,6 +13,14 @@ use crate::tests::in_scratch_dir;
 fn check(recording: &str, expected: &str) {
     assert_eq!(conclusion(recording), expected, "{recording}");
 }
+
+/// The start of a run in which 5 reaches n2 via n1, and then n0 gets 6.
+const FIVE_THEN_SIX: &str = r#"
+    100 c0 n0 broadcast 5
+    100 n0 n1 {"type":"gossip","value":5}
+    120 n1 n2 {"type":"gossip","value":5}
+    300 c0 n0 broadcast 6
+"#;
 
 #[test]
 fn shows_what_the_sender_did_after_a_drop_it_never_retried() {
@@ -29,10 +39,8 @@ fn shows_what_the_sender_did_after_a_drop_it_never_retried() {
     let next = "n0's next message was `gossip` {\"value\":7} to n1 at 0.350 s.";
     check(text, &format!("{sent} {next}"));
     let killed = text.replace("350 c0", "320 kill 0\n340 start 0\n350 c0");
-    check(
-        &killed,
-        &format!("{sent} The testbed killed n0 at 0.320 s."),
-    );
+    let kill = "The testbed killed n0 at 0.320 s.";
+    check(&killed, &format!("{sent} {kill}"));
     // Now no dropped message is retransmitted.
     let never = text
         .replace("200 n0 n1", "200 n0 n2")
@@ -92,29 +100,18 @@ fn a_matching_counter_is_not_mistaken_for_a_retransmission() {
 
 #[test]
 fn a_value_is_lost_when_all_its_holders_are_killed() {
-    let text = r#"
-        100 c0 n0 broadcast 5
-        100 n0 n1 {"type":"gossip","value":5}
-        120 n1 n2 {"type":"gossip","value":5}
-        300 c0 n0 broadcast 6
+    let text = FIVE_THEN_SIX.to_owned()
+        + "
         310 kill 0
         400 start 0
         900 c0 n0 read []
         900 c1 n1 read [[5,5]]
-        900 c2 n2 read [[5,5]]
-    "#;
-    check(
-        text,
-        "the testbed killed every node that had it; n0 was last, at 0.310 s.",
-    );
-    let both = text.replace(
-        "310 kill 0",
-        "300 n0 n1 {\"type\":\"gossip\",\"value\":6}\n330 kill 0 1",
-    );
-    check(
-        &both,
-        "the testbed killed every node that had it; n0 and n1 were last, at 0.330 s.",
-    );
+        900 c2 n2 read [[5,5]]";
+    let all = "the testbed killed every node that had it";
+    check(&text, &format!("{all}; n0 was last, at 0.310 s."));
+    let sent = "300 n0 n1 {\"type\":\"gossip\",\"value\":6}\n330 kill 0 1";
+    let both = text.replace("310 kill 0", sent);
+    check(&both, &format!("{all}; n0 and n1 were last, at 0.330 s."));
     let one = both
         .replace("330 kill 0 1", "330 kill 0")
         .replace("n1 read [[5,5]]", "n1 read [[5,6]]")
@@ -126,30 +123,19 @@ fn a_value_is_lost_when_all_its_holders_are_killed() {
 
 #[test]
 fn shows_what_a_node_sent_instead_of_the_value() {
-    let run = |sent: &str| {
-        let text = r#"
-            100 c0 n0 broadcast 5
-            100 n0 n1 {"type":"gossip","msg_id":1,"value":5}
-            300 c0 n0 broadcast 6
-            SENT
-            900 c0 n0 read [[5,6]]
-            900 c1 n1 read [[5,5]]
-        "#;
-        text.replace("SENT", sent)
-    };
-    for (sent, next) in [
-        (
-            "",
-            "last message was `gossip` {\"value\":5} to n1 at 0.100 s, which got no reply.",
-        ),
-        (
-            r#"400 n0 n1 {"type":"digest","count":2}"#,
-            "next message was `digest` {\"count\":2} to n1 at 0.400 s.",
-        ),
-    ] {
-        let kept = "n0 received it at 0.300 s, but never sent it to any node.";
-        check(&run(sent), &format!("{kept} n0's {next}"));
-    }
+    let text = r#"
+        100 c0 n0 broadcast 5
+        100 n0 n1 {"type":"gossip","msg_id":1,"value":5}
+        300 c0 n0 broadcast 6
+        900 c0 n0 read [[5,6]]
+        900 c1 n1 read [[5,5]]
+    "#;
+    let kept = "n0 received it at 0.300 s, but never sent it to any node.";
+    let last = "last message was `gossip` {\"value\":5} to n1 at 0.100 s, which got no reply.";
+    check(text, &format!("{kept} n0's {last}"));
+    let with_digest = text.to_owned() + r#"400 n0 n1 {"type":"digest","count":2}"#;
+    let next = "next message was `digest` {\"count\":2} to n1 at 0.400 s.";
+    check(&with_digest, &format!("{kept} n0's {next}"));
 }
 
 #[test]
@@ -172,22 +158,22 @@ fn shows_the_payload_that_a_node_did_not_forward() {
 }
 
 #[test]
-fn follows_a_value_to_a_node_without_a_final_read() {
-    let text = r#"
-        100 c0 n0 broadcast 5
-        100 n0 n1 {"type":"gossip","value":5}
-        120 n1 n2 {"type":"gossip","value":5}
-        300 c0 n0 broadcast 6
-        300 n0 n1 {"type":"gossip","value":6}
-        900 c0 n0 read [[5,6]]
-        900 c1 n1 read ?
-        900 c2 n2 read [[5,5]]
+fn names_the_node_that_did_not_forward_a_value_even_without_its_read() {
+    let forwarded = FIVE_THEN_SIX.to_owned() + r#"300 n0 n1 {"type":"gossip","value":6}"#;
+    let kept = "n1 received it at 0.320 s in {\"value\":6}, but never sent it to any node.";
+    let rest = r#"
+        400 c0 n0 broadcast 7
+        400 n0 n1 {"type":"gossip","value":7}
+        420 n1 n2 {"type":"gossip","value":7}
+        900 c0 n0 read [[5,7]]
+        900 c1 n1 read [[5,7]]
+        900 c2 n2 read [[5,5],[7,7]]
     "#;
-    check(
-        text,
-        "n1 received it at 0.320 s in {\"value\":6}, but never sent it to any node. n1's last \
-         message was `gossip` {\"value\":5} to n2 at 0.120 s.",
-    );
+    let next = "n1's next message was `gossip` {\"value\":7} to n2 at 0.420 s.";
+    check(&(forwarded.clone() + rest), &format!("{kept} {next}"));
+    let reads = "\n900 c0 n0 read [[5,6]]\n900 c1 n1 read ?\n900 c2 n2 read [[5,5]]";
+    let last = "n1's last message was `gossip` {\"value\":5} to n2 at 0.120 s.";
+    check(&(forwarded + reads), &format!("{kept} {last}"));
 }
 
 #[test]
@@ -204,27 +190,20 @@ fn names_the_nodes_that_had_a_value_but_never_forwarded_it() {
 
 #[test]
 fn shows_the_message_that_overwrote_a_nodes_state() {
-    let replaced: String = (0..4)
-        .map(|round| {
-            let (at, value) = (200 * round, 10 + round);
-            format!(
-                r#"
-            {} c0 n0 broadcast {value}
-            {} c0 n0 read [[{value},{value}]]
-            {} n1 n0 {{"type":"state","values":[5]}}
-            {} c0 n0 read [[5,5]]
-            {} n1 n0 {{"type":"state","values":[]}}
-            {} c0 n0 read []
-            "#,
-                at + 110,
-                at + 120,
-                at + 125,
-                at + 150,
-                at + 155,
-                at + 180
-            )
-        })
-        .collect();
+    let mut replaced = String::new();
+    for round in 0..4 {
+        for (at, event) in [
+            (110, "c0 n0 broadcast VALUE"),
+            (120, "c0 n0 read [[VALUE,VALUE]]"),
+            (125, r#"n1 n0 {"type":"state","values":[5]}"#),
+            (150, "c0 n0 read [[5,5]]"),
+            (155, r#"n1 n0 {"type":"state","values":[]}"#),
+            (180, "c0 n0 read []"),
+        ] {
+            let event = event.replace("VALUE", &(10 + round).to_string());
+            replaced += &format!("{} {event}\n", 200 * round + at);
+        }
+    }
     let text = format!(
         r#"
         50 c1 n1 broadcast 5
@@ -241,6 +220,14 @@ fn shows_the_message_that_overwrote_a_nodes_state() {
     );
 }
 
+/// Writes a node's log and its index into a run's directory.
+fn write_log(dir: &Path, node: &str, log: &str, times: &str) {
+    let path = log_path(dir, node);
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(&path, log).unwrap();
+    fs::write(path.with_extension("times"), times).unwrap();
+}
+
 #[test]
 fn quotes_the_error_logged_by_a_silent_node() {
     in_scratch_dir(|dir| {
@@ -252,10 +239,7 @@ fn quotes_the_error_logged_by_a_silent_node() {
             900 c1 n1 read [[5,5]]
         "#;
         let log = "Exception in thread gossip:\nRuntimeError: Set changed size\nbye\n";
-        let logs = dir.join("node-logs");
-        fs::create_dir_all(&logs).unwrap();
-        fs::write(logs.join("n0.log"), log).unwrap();
-        fs::write(logs.join("n0.times"), "0 101000\n28 101000\n59 800000\n").unwrap();
+        write_log(dir, "n0", log, "0 101000\n28 101000\n59 800000\n");
         let mut files = files(text);
         files.directory = dir.into();
         let explanation = explain(&files.parse(), Some("6")).unwrap();
@@ -273,22 +257,17 @@ fn stderr_lines_are_either_shown_or_counted() {
             900 c0 n0 read [[5,5]]
             900 c1 n1 read [[5,5]]
         "#;
-        let logs = dir.join("node-logs");
-        fs::create_dir_all(&logs).unwrap();
         let mut files = files(text);
         files.directory = dir.into();
         let describe = |log: &str, times: &str| {
-            fs::write(logs.join("n1.log"), log).unwrap();
-            fs::write(logs.join("n1.times"), times).unwrap();
+            write_log(dir, "n1", log, times);
             let run = files.parse();
             let explanation = explain(&run, Some("5")).unwrap();
             run.describe_hidden_lines(&[explanation])
         };
         assert_eq!(describe("got 5\n", "0 101000\n"), None);
-        let hidden = format!(
-            "Not shown: 2 lines of stderr, in {} (n1.log)",
-            logs.display()
-        );
+        let logs = dir.join("node-logs").display().to_string();
+        let hidden = format!("Not shown: 2 lines of stderr, in {logs} (n1.log)");
         let log = describe("hello\ngot 5\nbye\n", "0 9000\n6 101000\n12 990000\n");
         assert_eq!(log, Some(hidden));
     });
@@ -313,15 +292,15 @@ fn shows_a_sample_message_if_no_value_is_recognised() {
 
 #[test]
 fn the_first_cause_summarises_the_other_values() {
-    let text = (0..8)
-        .map(|value| {
-            let at = 100 + 20 * value;
-            let sent = format!("{at} n0 n1 {{\"type\":\"gossip\",\"value\":{value}}}\n");
-            let sent = if value < 5 { sent } else { String::new() };
-            format!("{at} c0 n0 broadcast {value}\n{sent}")
-        })
-        .collect::<String>()
-        + "900 c0 n0 read [[0,7]]\n900 c1 n1 read [[0,4]]";
+    let mut text = String::new();
+    for value in 0..8 {
+        let at = 100 + 20 * value;
+        text += &format!("{at} c0 n0 broadcast {value}\n");
+        if value < 5 {
+            text += &format!("{at} n0 n1 {{\"type\":\"gossip\",\"value\":{value}}}\n");
+        }
+    }
+    text += "900 c0 n0 read [[0,7]]\n900 c1 n1 read [[0,4]]";
     let files = files(&text);
     for (items, title) in [
         (&["5", "6", "7"][..], "value 5, and all 2 above it"),
@@ -329,7 +308,7 @@ fn the_first_cause_summarises_the_other_values() {
     ] {
         let items: Vec<String> = items.iter().map(|item| (*item).into()).collect();
         let causes = causes(&files.parse(), &items, "trace RUN");
-        assert!(causes[0].to_string().starts_with(title), "{causes:?}");
+        causes[0].to_string().assert_starts_with(title);
     }
 }
 

@@ -14,85 +14,55 @@
 pub mod sample;
 
 use super::*;
-use crate::recording::reader::Files;
+use crate::recording::event::Trigger;
+use crate::recording::reader::{Files, Unread};
 use crate::recording::stream::Stream;
+use crate::support::words::join;
 use crate::test_text::Text;
-use hubcast::collections::Sort;
+use sample::Sample;
 
 /// The network latency, in milliseconds.
 const LATENCY: u64 = 20;
 
 /// Builds a three-node recording from the shorthand.
 pub fn files(text: &str) -> Files {
-    let init = r#"{"type":"init","node_id":"n0","node_ids":["n0","n1","n2"]}"#;
-    let mut messages = vec![(0, send(0, 0, "c0", "n0", init))];
-    let mut history = String::new();
+    let mut sample = Sample::new(&["n0", "n1", "n2"]);
     for (id, line) in (1..).zip(text.lines().map(str::trim).filter(|line| !line.is_empty())) {
-        let (at, rest) = line.split_once(' ').unwrap();
-        let at: u64 = at.parse().unwrap();
-        let words: Vec<&str> = rest.splitn(4, ' ').collect();
-        match words[..] {
+        let (head, body) = line.split_once('{').unwrap_or((line, ""));
+        let body = body.strip_suffix('}').unwrap_or(body);
+        let words: Vec<&str> = head.split_whitespace().collect();
+        let at: u64 = words[0].parse().expect("a line should start with a time");
+        match words[1..] {
+            [src, dest] if !body.is_empty() => sample.send([at, at + LATENCY], src, dest, body),
+            [src, dest, why] if !body.is_empty() => {
+                let id = sample.begin_send(at, src, dest, body);
+                sample.add_event(at + LATENCY, "drop", &format!(r#"{id},"why":"{why}""#));
+            }
             [client, node, kind, value] if client.starts_with('c') => {
+                let op = match kind {
+                    "read" => r#""op":"read""#.into(),
+                    _ => format!(r#""op":"{kind}","value":{value}"#),
+                };
+                let request = format!(r#""type":"{kind}","msg_id":{id}"#);
+                sample.begin_send(at, client, node, &request);
+                sample.add_to_history(at, client, "invoke", &op);
+                if value == "?" {
+                    sample.add_to_history(at, client, "info", &op);
+                    continue;
+                }
+                let reply = format!(r#""type":"{kind}_ok","in_reply_to":{id}"#);
+                sample.begin_send(at, node, client, &reply);
                 let field = if kind == "read" { "ranges" } else { "value" };
-                let request = format!("{{\"type\":\"{kind}\",\"msg_id\":{id}}}");
-                let reply = format!("{{\"type\":\"{kind}_ok\",\"in_reply_to\":{id}}}");
-                messages.push((at, send(at, 2 * id, client, node, &request)));
-                let events: &[&str] = match value {
-                    "?" => &["invoke", "info"],
-                    _ => &["invoke", "ok"],
-                };
-                if value != "?" {
-                    messages.push((at, send(at, 2 * id + 1, node, client, &reply)));
-                }
-                for event in events {
-                    let (t, is_shown) = (at * 1000, kind != "read" || *event == "ok");
-                    let value = if is_shown {
-                        format!(",\"{field}\":{value}")
-                    } else {
-                        String::new()
-                    };
-                    history += &format!(
-                        "{{\"t\":{t},\"client\":\"{client}\",\"event\":\"{event}\",\"op\":\"{kind}\"{value}}}\n"
-                    );
-                }
-            }
-            [src, dest, ..] if dest.starts_with('n') => {
-                let body = &rest[rest.find('{').unwrap()..];
-                messages.push((at, send(at, 2 * id, src, dest, body)));
-                let end = at + LATENCY;
-                let (event, why) = match words[2] {
-                    "partition" | "loss" | "down" => ("drop", format!(",\"why\":\"{}\"", words[2])),
-                    _ => ("recv", String::new()),
-                };
-                let t = end * 1000;
-                messages.push((
-                    end,
-                    format!("{{\"t\":{t},\"event\":\"{event}\",\"id\":{}{why}}}", 2 * id),
-                ));
-            }
-            [node, client, ..] if client.starts_with('c') => {
-                let body = &rest[rest.find('{').unwrap()..];
-                messages.push((at, send(at, 2 * id, node, client, body)));
+                let result = format!(r#""op":"{kind}","{field}":{value}"#);
+                sample.add_to_history(at, client, "ok", &result);
             }
             [event, ref nodes @ ..] => {
-                let (t, nodes) = (at * 1000, nodes.join(","));
-                messages.push((
-                    at,
-                    format!("{{\"t\":{t},\"event\":\"{event}\",\"nodes\":[{nodes}]}}"),
-                ));
+                sample.add_event(at, event, &format!(r#""nodes":[{}]"#, nodes.join(",")));
             }
-            [] => unreachable!("every line has words"),
+            [] => panic!("expected an event after the time in {line:?}"),
         }
     }
-    messages.order_by_key(|(at, _)| *at);
-    let messages: Vec<String> = messages.into_iter().map(|(_, line)| line).collect();
-    Files::from_text(messages.join("\n"), history)
-}
-
-fn send(at: u64, id: u64, src: &str, dest: &str, body: &str) -> String {
-    let t = at * 1000;
-    let message = format!("{{\"src\":\"{src}\",\"dest\":\"{dest}\",\"body\":{body}}}");
-    format!("{{\"t\":{t},\"event\":\"send\",\"id\":{id},\"message\":{message}}}")
+    sample.into_files()
 }
 
 fn explanation(text: &str, item: &str) -> Explanation {
@@ -101,11 +71,7 @@ fn explanation(text: &str, item: &str) -> Explanation {
 
 /// The conclusion for value 6.
 pub fn conclusion(text: &str) -> String {
-    conclusion_of(text, "6")
-}
-
-fn conclusion_of(text: &str, item: &str) -> String {
-    explanation(text, item).conclusion
+    explanation(text, "6").conclusion
 }
 
 const SENT_ONCE: &str = r#"
@@ -150,28 +116,6 @@ fn shows_the_path_a_value_took_to_the_last_node() {
 }
 
 #[test]
-fn names_the_node_that_did_not_forward_a_value() {
-    let text = r#"
-        100 c0 n0 broadcast 5
-        100 n0 n1 {"type":"gossip","value":5}
-        120 n1 n2 {"type":"gossip","value":5}
-        300 c0 n0 broadcast 6
-        300 n0 n1 {"type":"gossip","value":6}
-        400 c0 n0 broadcast 7
-        400 n0 n1 {"type":"gossip","value":7}
-        420 n1 n2 {"type":"gossip","value":7}
-        900 c0 n0 read [[5,7]]
-        900 c1 n1 read [[5,7]]
-        900 c2 n2 read [[5,5],[7,7]]
-    "#;
-    assert_eq!(
-        conclusion(text),
-        "n1 received it at 0.320 s in {\"value\":6}, but never sent it to any node. n1's next \
-         message was `gossip` {\"value\":7} to n2 at 0.420 s."
-    );
-}
-
-#[test]
 fn reports_one_cause_when_nodes_send_no_messages() {
     let text = "
         100 c0 n0 broadcast 5
@@ -182,7 +126,7 @@ fn reports_one_cause_when_nodes_send_no_messages() {
     let files = files(text);
     let causes = causes(&files.parse(), &[], "trace RUN");
     let [cause] = &causes[..] else {
-        panic!("{causes:?}");
+        panic!("expected one cause, got {causes:?}");
     };
     assert_eq!(
         cause.to_string(),
@@ -200,14 +144,9 @@ fn run_with(body: &str) -> String {
             let body = body
                 .replace("VALUE", &value.to_string())
                 .replace("ID", &(number + 1).to_string());
-            let read = (0..=number)
-                .map(|number| format!("[{0},{0}]", 30 + 3 * number))
-                .collect::<Vec<_>>()
-                .join(",");
-            format!(
-                "{at} c0 n0 broadcast {value}\n{at} n0 n1 {body}\n{} c1 n1 read [{read}]\n",
-                at + 30
-            )
+            let ranges = (30..=value).step_by(3).map(|it| format!("[{it},{it}]"));
+            let read = format!("{} c1 n1 read [{}]", at + 30, join(ranges, ","));
+            format!("{at} c0 n0 broadcast {value}\n{at} n0 n1 {body}\n{read}\n")
         })
         .collect()
 }
@@ -223,23 +162,17 @@ fn values_are_found_in_many_encodings_but_ids_are_ignored() {
         r#"{"type":"gossip","ranges":[[VALUE,VALUE]],"round":ID}"#,
         r#"{"type":"gossip","text":"30,VALUE","round":ID}"#,
     ] {
-        let explanation = explanation(&run_with(body), "42");
-        let words: Vec<&str> = explanation
-            .sentences
-            .iter()
-            .map(|each| each.words.as_str())
-            .collect();
-        assert!(
-            words.contains(&"n1 receives it from n0"),
-            "{body}: {words:?}"
-        );
+        let rows = explanation(&run_with(body), "42").sentences;
+        let has_delivery = rows.iter().any(|row| row.words == "n1 receives it from n0");
+        assert!(has_delivery, "expected to find 42 in {body}: {rows:?}");
     }
 }
 
 #[test]
 fn a_huge_range_is_not_mistaken_for_values() {
     let text = run_with(r#"{"type":"gossip","value":VALUE,"ranges":[[-9000000000000000000,ID]]}"#);
-    conclusion_of(&text, "42").assert_contains("n0 -> n1");
+    let conclusion = explanation(&text, "42").conclusion;
+    conclusion.assert_contains("n0 -> n1");
 }
 
 #[test]
@@ -270,16 +203,10 @@ fn reads_as_much_of_a_damaged_recording_as_possible() {
         text.truncate(text.len() - 5);
         text
     };
-    let broken = Files::from_text(
-        cut(
-            b"\xff\n{}\nnull\n{\"event\":\"recv\",\"id\":99}\n",
-            &intact.messages,
-        ),
-        cut(
-            b"[]\n\n{\"event\":\"ok\",\"client\":\"c9\"}\n",
-            &intact.history,
-        ),
-    );
+    let bad_messages = b"\xff\n{}\nnull\n{\"event\":\"recv\",\"id\":99}\n";
+    let bad_history = b"[]\n\n{\"event\":\"ok\",\"client\":\"c9\"}\n";
+    let messages = cut(bad_messages, &intact.messages);
+    let broken = Files::from_text(messages, cut(bad_history, &intact.history));
     let run = broken.parse();
     assert_eq!(run.operations.len(), 5);
     let explanation = explain(&run, Some("5")).unwrap();
@@ -305,8 +232,7 @@ fn a_slow_node_is_not_told_to_flush() {
         let silences = unanswered::find_silences(&files.parse());
         silences[0].explanation.conclusion.clone()
     };
-    let buffered = failure("");
-    buffered.assert_contains("flush each line");
+    failure("").assert_contains("flush each line");
     let busy = failure(r#"8000 n0 n1 {"type":"values","values":[1]}"#);
     busy.assert_contains("kept sending other messages");
 }
@@ -317,23 +243,23 @@ fn an_ignored_node_is_not_blamed_for_its_silence() {
     let files = files(text);
     let mut run = files.parse();
     let before = causes(&run, &[], "trace");
-    assert!(before[0].why.contains("the next 2 timed out"), "{before:?}");
-    run.unread.push(crate::recording::reader::Unread {
+    before[0].why.assert_contains("the next 2 timed out");
+    run.unread.push(Unread {
         node: 0,
         start: run.messages[2].sent,
         end: None,
-        trigger: crate::recording::event::Trigger::Malformed {
+        trigger: Trigger::Malformed {
             line: "oops".into(),
             problem: "wrote a malformed line\nthe line was: oops".into(),
         },
     });
     let after = causes(&run, &[], "trace");
     let [cause] = &after[..] else {
-        panic!("{after:?}")
+        panic!("expected one cause, got {after:?}")
     };
     let expected = "Like Maelstrom, the testbed ignored n0's output from 0.100 s, because n0 wrote \
                     a malformed line; the line was: oops.";
-    assert!(cause.why.starts_with(expected), "{cause}");
+    cause.why.assert_starts_with(expected);
     let value = explain(&run, Some("6")).unwrap().conclusion;
     value.assert_contains("the testbed stopped reading");
 }
@@ -343,7 +269,7 @@ fn unsuccessful_operations_are_counted_by_reason_node_and_partition() {
     let text = "50 c0 n0 broadcast 6\n100 cut\n200 c0 n0 read ?\n300 c0 n0 read ?\n500 heal
                 600 kill 1\n700 c1 n1 read ?\n800 start 1\n900 c0 n0 read [[6,6]]";
     assert_eq!(
-        conclusion_of(text, "errors"),
+        explanation(text, "errors").conclusion,
         "2 of 3 read requests to n0 timed out, all sent during the partition from 0.100 s to \
          0.500 s. 1 of 1 read requests to n1 timed out because the testbed killed the node."
     );

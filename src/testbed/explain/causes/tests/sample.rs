@@ -1,123 +1,96 @@
 //! A builder for small test recordings.
 
 use crate::explain::causes::{Explanation, explain};
-use crate::recording::reader::{Files, Recorded};
+use crate::recording::reader::Files;
+use crate::support::words::join;
 use hubcast::collections::Sort;
 
-/// A recording under construction. All times are in milliseconds.
+/// A recording under construction. All times are in milliseconds, and bodies and fields are JSON
+/// objects without their braces.
+#[derive(Default)]
 pub struct Sample {
     /// The lines of `messages.jsonl` and `history.jsonl`, each with its time.
     messages: Vec<(u64, String)>,
     history: Vec<(u64, String)>,
 }
 
+fn line(at: u64, event: &str, fields: &str) -> (u64, String) {
+    let (t, fields) = (at * 1000, fields.trim_end_matches(','));
+    (at, format!(r#"{{"t":{t},"event":"{event}",{fields}}}"#))
+}
+
 impl Sample {
     /// An empty recording with these nodes.
     pub fn new(nodes: &[&str]) -> Sample {
-        let mut sample = Sample {
-            messages: Vec::new(),
-            history: Vec::new(),
-        };
-        let names = nodes.join("\",\"");
-        sample.send(
-            [0, 0],
-            "c0",
-            nodes[0],
-            &format!(r#""type":"init","node_ids":["{names}"]"#),
-        );
+        let mut sample = Sample::default();
+        let init = format!(r#""type":"init","node_ids":{nodes:?}"#);
+        sample.begin_send(0, "c0", nodes[0], &init);
         sample
     }
 
+    pub fn add_event(&mut self, at: u64, event: &str, fields: &str) {
+        self.messages.push(line(at, event, fields));
+    }
+
+    pub fn add_to_history(&mut self, at: u64, client: &str, event: &str, fields: &str) {
+        let fields = format!(r#""client":"{client}",{fields}"#);
+        self.history.push(line(at, event, &fields));
+    }
+
+    /// Adds a message without its arrival, and returns the field that identifies it.
+    pub fn begin_send(&mut self, at: u64, src: &str, dest: &str, body: &str) -> String {
+        let id = format!(r#""id":{}"#, self.messages.len());
+        let message = format!(r#"{{"src":"{src}","dest":"{dest}","body":{{{body}}}}}"#);
+        self.add_event(at, "send", &format!(r#"{id},"message":{message}"#));
+        id
+    }
+
     pub fn send(&mut self, [sent, arrived]: [u64; 2], src: &str, dest: &str, body: &str) {
-        let id = self.messages.len();
-        self.messages.push((
-            sent,
-            format!(
-                r#"{{"t":{},"event":"send","id":{id},"message":{{"src":"{src}","dest":"{dest}","body":{{{body}}}}}}}"#,
-                sent * 1000
-            ),
-        ));
-        let arrival = format!(r#"{{"t":{},"event":"recv","id":{id}}}"#, arrived * 1000);
-        self.messages.push((arrived, arrival));
+        let id = self.begin_send(sent, src, dest, body);
+        self.add_event(arrived, "recv", &id);
     }
 
     /// Adds a message that a partition drops.
     pub fn drop(&mut self, at: u64, src: &str, dest: &str, body: &str) {
-        self.send([at, at], src, dest, body);
-        let (_, arrival) = self.messages.last_mut().unwrap();
-        *arrival = arrival.replace("\"recv\"", "\"drop\",\"why\":\"partition\"");
+        let id = self.begin_send(at, src, dest, body);
+        self.add_event(at, "drop", &format!(r#"{id},"why":"partition""#));
     }
 
     /// Adds a node's call to a service, with an immediate reply.
     pub fn call_service(&mut self, at: u64, node: &str, service: &str, request: &str, reply: &str) {
         let id = self.messages.len();
-        self.send(
-            [at, at],
-            node,
-            service,
-            &format!(r#"{request},"msg_id":{id}"#),
-        );
-        self.send(
-            [at, at],
-            service,
-            node,
-            &format!(r#"{reply},"in_reply_to":{id}"#),
-        );
+        let request = format!(r#"{request},"msg_id":{id}"#);
+        let reply = format!(r#"{reply},"in_reply_to":{id}"#);
+        self.send([at, at], node, service, &request);
+        self.send([at, at], service, node, &reply);
     }
 
-    /// Adds a successful operation. `request` and `reply` are history fields.
+    /// Adds a successful operation. `request` and `reply` are history fields, starting with `op`.
     pub fn add_op(
-        &mut self,
-        times: [u64; 2],
-        client_and_node: (usize, &str),
-        request: &str,
-        reply: &str,
-    ) {
-        self.add_op_with_outcome(times, client_and_node, request, ("ok", reply));
-    }
-
-    /// Adds an operation that ends with `ok`, `fail` or `info`.
-    pub fn add_op_with_outcome(
         &mut self,
         [begun, ended]: [u64; 2],
         (client, node): (usize, &str),
         request: &str,
-        end: (&str, &str),
+        reply: &str,
     ) {
-        let name = format!("c{client}");
-        let kind = request
-            .split(',')
-            .find(|field| field.starts_with(r#""op":"#))
-            .unwrap()
-            .replace(r#""op""#, r#""type""#);
-        self.send([begun, begun], &name, node, &kind);
-        self.send([ended, ended], node, &name, r#""type":"answer""#);
-        for (at, event, fields) in [(begun, "invoke", request), (ended, end.0, end.1)] {
-            let fields = match fields {
-                "" => String::new(),
-                fields => format!(",{fields}"),
-            };
-            let line = format!(
-                r#"{{"t":{},"client":"{name}","event":"{event}"{fields}}}"#,
-                at * 1000
-            );
-            self.history.push((at, line));
-        }
+        let client = format!("c{client}");
+        let op = request.split(',').next().unwrap();
+        self.begin_send(begun, &client, node, &op.replace(r#""op""#, r#""type""#));
+        self.begin_send(ended, node, &client, r#""type":"answer""#);
+        self.add_to_history(begun, &client, "invoke", request);
+        self.add_to_history(ended, &client, "ok", reply);
     }
 
-    pub fn read<T>(mut self, read: impl FnOnce(&Recorded<'_>) -> T) -> T {
-        self.messages.order_by_key(|(at, _)| *at);
-        self.history.order_by_key(|(at, _)| *at);
-        let text = |lines: Vec<(u64, String)>| {
-            let lines: Vec<String> = lines.into_iter().map(|(_, line)| line).collect();
-            lines.join("\n").into_bytes()
+    pub fn into_files(self) -> Files {
+        let text = |mut lines: Vec<(u64, String)>| {
+            lines.order_by_key(|(at, _)| *at);
+            join(lines.into_iter().map(|(_, line)| line), "\n")
         };
-        let files = Files::from_text(text(self.messages), text(self.history));
-        read(&files.parse())
+        Files::from_text(text(self.messages), text(self.history))
     }
 
     /// Explains an item, or the most instructive one.
     pub fn explain(self, item: Option<&str>) -> Explanation {
-        self.read(|run| explain(run, item).unwrap())
+        explain(&self.into_files().parse(), item).unwrap()
     }
 }

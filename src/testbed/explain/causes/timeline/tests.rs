@@ -7,15 +7,14 @@ const READ: &str = r#""op":"read","key":7"#;
 
 /// The timeline of all operations, with key 7 and value 42 in focus.
 fn timeline(sample: Sample) -> Timeline {
-    sample.read(|run| {
-        let focus = Focus {
-            operations: run.operations.iter().collect(),
-            keys: vec!["7".into()],
-            values: vec!["42".into()],
-            ..Focus::default()
-        };
-        Timeline::around(&Exchanges::new(run), &focus)
-    })
+    let files = sample.into_files();
+    let run = files.parse();
+    let focus = Focus {
+        keys: vec!["7".into()],
+        values: vec!["42".into()],
+        ..Focus::on(run.operations.iter().collect())
+    };
+    Timeline::around(&Exchanges::new(&run), &focus)
 }
 
 #[test]
@@ -53,18 +52,14 @@ fn long_and_unprintable_messages_fit_the_terminal() {
     let mut sample = Sample::new(&["n0", "n1"]);
     sample.add_op([10, 90], (1, "n0"), READ, "");
     let values: Vec<i32> = (0..5000).collect();
-    let body = format!(
-        r#""type":"a\u001b[2J\nb","values":{values:?},"text":"{}""#,
-        "é".repeat(5000)
-    );
+    let long = "é".repeat(5000);
+    let body = format!(r#""type":"a\u001b[2J\nb","values":{values:?},"text":"{long}""#);
     sample.send([20, 21], "n0", "n1", &body);
     let text = timeline(sample).text(60);
     text.assert_contains("[0,1,...,42,...,4998,4999]");
-    assert!(!text.contains('\u{1b}'));
-    assert!(
-        text.lines().all(|line| line.chars().count() <= 60),
-        "{text}"
-    );
+    text.assert_lacks("\u{1b}");
+    let fits = text.lines().all(|line| line.chars().count() <= 60);
+    assert!(fits, "expected at most 60 columns:\n{text}");
 }
 
 #[test]

@@ -1,6 +1,5 @@
 use crate::explain::causes::Explanation;
 use crate::explain::causes::tests::sample::Sample;
-use crate::test_text::Text;
 
 const READ: &str = r#""op":"read""#;
 const WRITE_OK: &str = r#""type":"write_ok""#;
@@ -8,16 +7,15 @@ const WRITE_OK: &str = r#""type":"write_ok""#;
 /// Asserts that the rows and facts contain these strings, in order.
 #[track_caller]
 fn assert_shows(explanation: &Explanation, expected: &[&str]) {
-    let lines: Vec<&String> = explanation
-        .sentences
-        .iter()
-        .map(|row| &row.words)
-        .chain([&explanation.conclusion])
-        .chain(&explanation.facts)
-        .collect();
+    let rows = explanation.sentences.iter().map(|row| &row.words);
+    let below = [&explanation.conclusion]
+        .into_iter()
+        .chain(&explanation.facts);
+    let lines: Vec<&String> = rows.chain(below).collect();
     let mut rest = lines.iter();
     for text in expected {
-        assert!(rest.any(|line| line.contains(text)), "{text}: {lines:#?}");
+        let is_shown = rest.any(|line| line.contains(text));
+        assert!(is_shown, "expected {text:?} next in {lines:#?}");
     }
 }
 
@@ -30,25 +28,18 @@ fn a_wrong_sum_is_shown_with_the_first_bad_update() {
         (200, 1, 1, 3),
         (300, 1, 1, 4),
     ] {
-        let (node, add) = (
-            ["n0", "n1"][client],
-            format!(r#""op":"add","delta":{delta}"#),
-        );
+        let node = ["n0", "n1"][client];
+        let add = format!(r#""op":"add","delta":{delta}"#);
         sample.add_op([at, at + 9], (client, node), &add, "");
         let write = format!(r#""type":"write","key":"sum","value":{sum}"#);
         sample.call_service(at + 1, node, "seq-kv", &write, WRITE_OK);
     }
     sample.add_op([900, 910], (0, "n0"), READ, r#""value":4"#);
-    let (read, reply) = (
-        r#""type":"read","key":"sum""#,
-        r#""type":"read_ok","value":4"#,
-    );
-    sample.call_service(901, "n0", "seq-kv", read, reply);
+    let read = r#""type":"read","key":"sum""#;
+    sample.call_service(901, "n0", "seq-kv", read, r#""type":"read_ok","value":4"#);
     let explanation = sample.explain(None);
-    assert_shows(
-        &explanation,
-        &["n0's final read returned 4, but the acknowledged increments add up to 8."],
-    );
+    let rule = "n0's final read returned 4, but the acknowledged increments add up to 8.";
+    assert_shows(&explanation, &[rule]);
     let expected = [
         r#"n0 -> seq-kv  write key="sum" value=6  (write_ok at 0.101 s)"#,
         r#"n1 -> seq-kv  write key="sum" value=3"#,
@@ -69,10 +60,8 @@ fn a_shared_offset_is_shown_with_both_writes() {
     }
     sample.call_service(40, "n0", "lin-kv", r#""type":"write","key":"8""#, WRITE_OK);
     let explanation = sample.explain(None);
-    assert_shows(
-        &explanation,
-        &["offset 0 of key 7 was assigned twice: to messages 1 and 2."],
-    );
+    let rule = "offset 0 of key 7 was assigned twice: to messages 1 and 2.";
+    assert_shows(&explanation, &[rule]);
     let expected = ["value=[1]", "value=[2]", "(not shown: 1 write message)"];
     assert_shows(&explanation, &expected);
 }
@@ -87,13 +76,9 @@ fn names_the_last_poll_that_missed_a_message() {
     sample.add_op([60, 61], (0, "n0"), poll, r#""msgs":{"7":[[0,21]]}"#);
     let explanation = sample.explain(Some("7/21"));
     assert_eq!(explanation.failure, None);
-    assert_shows(
-        &explanation,
-        &[
-            "n0 acknowledged it, and a poll returned it 51 ms after it was sent. It is missing from \
-         n1's last poll.",
-        ],
-    );
+    let outcome = "n0 acknowledged it, and a poll returned it 51 ms after it was sent. It is \
+                   missing from n1's last poll.";
+    assert_shows(&explanation, &[outcome]);
 }
 
 #[test]
@@ -104,12 +89,8 @@ fn a_stale_read_is_shown_with_the_write_it_missed() {
         sample.add_op([at, at + 2], (0, "n0"), &write, "");
     }
     sample.drop(31, "n0", "n1", r#""type":"copy","value":2"#);
-    sample.add_op(
-        [50, 60],
-        (1, "n1"),
-        r#""op":"read","key":7"#,
-        r#""shown":1"#,
-    );
+    let read = r#""op":"read","key":7"#;
+    sample.add_op([50, 60], (1, "n1"), read, r#""shown":1"#);
     let expected = [
         "c0 -> n0",
         "copy value=2  (DROPPED: partition)",
@@ -122,11 +103,8 @@ fn a_stale_read_is_shown_with_the_write_it_missed() {
 #[test]
 fn float_hint_only_appears_for_numeric_ids_above_2_pow_53() {
     let large = "1152921504606846976";
-    for (id, has_hint) in [
-        ("5", false),
-        (large, true),
-        (&format!("\"{large}\""), false),
-    ] {
+    let quoted = format!("\"{large}\"");
+    for (id, has_hint) in [("5", false), (large, true), (&quoted, false)] {
         let mut sample = Sample::new(&["n0", "n1"]);
         for (at, client, node) in [(10, 0, "n0"), (20, 1, "n1")] {
             let id = format!(r#""id":{id}"#);
@@ -151,9 +129,7 @@ fn reports_the_transactions_in_a_cycle_and_the_weakest_model_violated() {
         sample.add_op([at, at + 5], (client, node), &request, &reply);
     }
     let explanation = sample.explain(None);
-    explanation
-        .conclusion
-        .assert_contains("This violates strict-serializable.");
+    assert_shows(&explanation, &["This violates strict-serializable."]);
     assert_shows(&explanation, &["(T0)", "(T0)", "(T1)", "(T1)"]);
 }
 
