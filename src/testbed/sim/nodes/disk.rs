@@ -320,16 +320,9 @@ impl journal::Disk for Disk {
 
 #[cfg(test)]
 mod tests {
-    use crate::test_text::Text;
-    use hubcast::collections::Sort;
-
     use super::*;
-    use crate::sim::nodes::cluster::downcast;
-    use hubcast::config::Config;
-    use hubcast::journal::{Disk as _, Journal};
-    use hubcast::node::{AnyNode, create_node};
-    use hubcast::time::Instant;
-    use hubcast::workload::broadcast::Broadcast;
+    use hubcast::collections::Sort;
+    use hubcast::journal::Disk as _;
 
     fn is_full(done: io::Result<()>) -> bool {
         done.is_err_and(|error| error.kind() == io::ErrorKind::StorageFull)
@@ -379,7 +372,7 @@ mod tests {
         });
         assert!(large.iter().all(|left| left.starts_with(&pages("a"))));
         for kept in ["a", "abcd", "a0cd", "ab0d", "abc0", "a00d", "a000"] {
-            assert!(large.contains(&pages(kept)), "{kept}");
+            assert!(large.contains(&pages(kept)), "no crash left pages {kept}");
         }
     }
 
@@ -429,93 +422,6 @@ mod tests {
         assert!((0..100).any(is_readable_then_lost));
     }
 
-    /// A node and its journal, driven as in the real process.
-    struct Process {
-        node: Box<dyn AnyNode>,
-        journal: Journal,
-    }
-
-    impl Process {
-        fn start(disk: &Disk) -> io::Result<Process> {
-            let mut node = create_node(Config {
-                data_dir: Some("memory".into()),
-                ..Config::default()
-            });
-            let init = r#"{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}"#;
-            node.handle_line(Instant::ZERO, &request(init));
-            let journal = node.open_journal(Instant::ZERO, Box::new(disk.open()), 1 << 10)?;
-            let mut process = Process { node, journal };
-            process.end_turn()?;
-            Ok(process)
-        }
-
-        /// Ends a turn and returns the output, which is now safe to send.
-        fn end_turn(&mut self) -> io::Result<String> {
-            let (mut output, mut records) = (Vec::new(), Vec::new());
-            self.node.end_turn(Instant::ZERO);
-            while self.node.poll_transmit(&mut output) {}
-            if self.node.poll_persist(&mut records) {
-                self.journal.store(&records, || self.node.short_form())?;
-            }
-            Ok(String::from_utf8(output).unwrap())
-        }
-
-        /// Broadcasts a value in one turn. Returns an error if it is not acknowledged.
-        fn broadcast(&mut self, value: i64) -> io::Result<()> {
-            let body = format!(r#"{{"type":"broadcast","msg_id":2,"message":{value}}}"#);
-            self.node.handle_line(Instant::ZERO, &request(&body));
-            let output = self.end_turn()?;
-            output.assert_contains("broadcast_ok");
-            Ok(())
-        }
-
-        fn values(&self) -> Vec<i64> {
-            let node = downcast::<Broadcast>(&*self.node);
-            node.workload().values().iter().collect()
-        }
-    }
-
-    fn request(body: &str) -> Vec<u8> {
-        format!(r#"{{"src":"c1","dest":"n0","body":{body}}}"#).into_bytes()
-    }
-
-    #[test]
-    fn acks_after_a_failed_sync_and_restart_survive_power_loss() {
-        for seed in 0..100 {
-            let disk = Disk::default();
-            let mut first = Process::start(&disk).unwrap();
-            first.broadcast(3).unwrap();
-            disk.crash_after(1);
-            assert!(first.broadcast(5).is_err(), "the sync should fail");
-            disk.crash(seed);
-            let mut second = Process::start(&disk).unwrap();
-            second.broadcast(5).unwrap();
-            second.broadcast(7).unwrap();
-            disk.crash(seed + 1);
-            let third = Process::start(&disk).unwrap();
-            assert_eq!(third.values(), [3, 5, 7]);
-        }
-    }
-
-    #[test]
-    fn a_crash_during_startup_loses_nothing() {
-        for steps in 0..10 {
-            for seed in 0..100 {
-                let disk = Disk::default();
-                let mut first = Process::start(&disk).unwrap();
-                first.broadcast(3).unwrap();
-                disk.crash_after(steps);
-                let has_started = Process::start(&disk).is_ok();
-                // Startup creates a file, writes three times, syncs it, renames it, and syncs the
-                // directory.
-                assert_eq!(has_started, steps >= 7, "{steps}");
-                disk.crash(seed);
-                let third = Process::start(&disk).unwrap();
-                assert_eq!(third.values(), [3]);
-            }
-        }
-    }
-
     #[test]
     fn the_disk_crashes_after_the_given_number_of_operations() {
         let mut disk = Disk::default();
@@ -523,9 +429,6 @@ mod tests {
         disk.append(b"a").unwrap();
         disk.sync().unwrap();
         assert!(disk.append(b"b").is_err());
-        assert!(
-            disk.sync().is_err(),
-            "no operation should succeed after a crash"
-        );
+        assert!(disk.sync().is_err(), "a crash should be permanent");
     }
 }

@@ -2,6 +2,7 @@ use super::*;
 use crate::test_text::Text;
 use hubcast::json::Json;
 use hubcast::message::Message;
+use hubcast::workload::Name;
 use hubcast::workload::broadcast::Broadcast;
 
 /// A client's `broadcast` request. It has no `msg_id`, so the node does not reply.
@@ -12,15 +13,39 @@ pub fn broadcast(node: usize, value: i64) -> Vec<u8> {
     })
 }
 
-fn cluster(nodes: usize) -> Cluster<(usize, Vec<u8>)> {
-    let mut cluster = Cluster::new(nodes, &Config::default());
+/// A cluster whose events are deliveries of a line to a node.
+type TestCluster = Cluster<(usize, Vec<u8>)>;
+
+fn cluster(nodes: usize, config: &Config) -> TestCluster {
+    let mut cluster = Cluster::new(nodes, config);
     cluster.init();
     cluster
 }
 
+fn with_journals(workload: Name) -> Config {
+    Config {
+        workload,
+        data_dir: Some("memory".into()),
+        ..Config::default()
+    }
+}
+
+fn values(cluster: &TestCluster, node: usize) -> Vec<i64> {
+    let workload = cluster.node::<Broadcast>(node).workload();
+    workload.values().iter().collect()
+}
+
+/// Expects the next step to be a line from n0, and returns it.
+fn next_line(cluster: &mut TestCluster) -> String {
+    match cluster.next() {
+        Some(Next::Sent(0, line)) => String::from_utf8(line).unwrap(),
+        other => panic!("expected n0 to send a message, got {other:?}"),
+    }
+}
+
 /// Delivers messages with 100 ms latency until the cluster is idle. Returns the number of
 /// inter-node messages, when the last one was sent, and the last reply to a client.
-fn deliver_all(cluster: &mut Cluster<(usize, Vec<u8>)>) -> (usize, Instant, String) {
+fn deliver_all(cluster: &mut TestCluster) -> (usize, Instant, String) {
     let (mut sent, mut last, mut reply) = (0, Instant::ZERO, String::new());
     while let Some(step) = cluster.next() {
         match step {
@@ -42,7 +67,7 @@ fn deliver_all(cluster: &mut Cluster<(usize, Vec<u8>)>) -> (usize, Instant, Stri
 }
 
 /// Like [`deliver_all`], but expects no replies to clients.
-fn run_until_quiet(cluster: &mut Cluster<(usize, Vec<u8>)>) -> (usize, Instant) {
+fn run_until_quiet(cluster: &mut TestCluster) -> (usize, Instant) {
     let (sent, last, reply) = deliver_all(cluster);
     assert_eq!(reply, "");
     (sent, last)
@@ -50,20 +75,12 @@ fn run_until_quiet(cluster: &mut Cluster<(usize, Vec<u8>)>) -> (usize, Instant) 
 
 #[test]
 fn one_value_takes_24_deltas_24_acks_and_4_monitoring_messages() {
-    let mut cluster = cluster(25);
+    let mut cluster = cluster(25, &Config::default());
     run_until_quiet(&mut cluster);
     let start = cluster.now();
     cluster.deliver(7, &broadcast(7, 42));
     let (sent, last) = run_until_quiet(&mut cluster);
-    let holds = |node| {
-        cluster
-            .node::<Broadcast>(node)
-            .workload()
-            .values()
-            .iter()
-            .eq([42])
-    };
-    assert!((0..25).all(holds));
+    assert!((0..25).all(|node| values(&cluster, node) == [42]));
     // Up: one delta and its ack. Down: 23 deltas and 23 acks. The value's sender and three other
     // nodes were monitoring the hub.
     assert_eq!(sent, 2 * 24 + 4);
@@ -78,9 +95,8 @@ fn one_value_takes_24_deltas_24_acks_and_4_monitoring_messages() {
 
 /// Returns a two-node cluster in which node 0 is stalled with two values queued, and the stall's
 /// end time.
-fn cluster_with_a_stall() -> (Cluster<()>, Instant) {
-    let mut cluster = Cluster::new(2, &Config::default());
-    cluster.init();
+fn cluster_with_a_stall() -> (TestCluster, Instant) {
+    let mut cluster = cluster(2, &Config::default());
     cluster.set_stalls([Duration::from_millis(40), Duration::from_secs(2)], 1);
     while !cluster.is_held(0) {
         cluster.advance_clock(cluster.now() + Duration::from_millis(1));
@@ -97,10 +113,7 @@ fn input_is_queued_until_a_stall_ends() {
     let (mut cluster, end) = cluster_with_a_stall();
     cluster.advance_clock(end);
     cluster.deliver(0, &broadcast(0, 9));
-    let Some(Next::Sent(0, line)) = cluster.next() else {
-        panic!("expected n0 to send a message");
-    };
-    String::from_utf8_lossy(&line).assert_contains("[7,8,9]");
+    next_line(&mut cluster).assert_contains("[7,8,9]");
 }
 
 #[test]
@@ -119,11 +132,7 @@ fn a_paused_or_killed_node_does_not_run_when_its_stall_ends() {
     cluster.pause(0);
     assert_eq!(cluster.timer_of[0], None);
     cluster.resume(0);
-    assert_eq!(
-        cluster.timer_of[0],
-        Some(end),
-        "the timer should wait for the end of the stall"
-    );
+    assert_eq!(cluster.timer_of[0], Some(end), "the stall should go on");
     cluster.kill(0, 0);
     cluster.advance_clock(end);
     assert_eq!(cluster.timer_of[0], None);
@@ -135,7 +144,7 @@ fn a_paused_or_killed_node_does_not_run_when_its_stall_ends() {
 
 #[test]
 fn a_pause_defers_input_and_timers() {
-    let mut cluster = cluster(2);
+    let mut cluster = cluster(2, &Config::default());
     cluster.deliver(0, &broadcast(0, 0));
     run_until_quiet(&mut cluster);
     cluster.deliver(0, &broadcast(0, 1));
@@ -144,26 +153,15 @@ fn a_pause_defers_input_and_timers() {
     assert_eq!(cluster.due(), None, "a paused node should set no timer");
     cluster.advance_clock(cluster.now() + Duration::from_millis(500));
     cluster.resume(0);
-    let Some(Next::Sent(0, line)) = cluster.next() else {
-        panic!("expected n0 to send a message");
-    };
-    String::from_utf8_lossy(&line).assert_contains("[1,2]");
-    assert!(
-        matches!(cluster.next(), Some(Next::Timer(0))),
-        "{cluster:?}"
-    );
+    next_line(&mut cluster).assert_contains("[1,2]");
+    assert!(matches!(cluster.next(), Some(Next::Timer(0))));
 }
 
 #[test]
 fn a_journal_error_is_fatal_but_a_compaction_error_is_not() {
-    let config = Config {
-        data_dir: Some("memory".into()),
-        ..Config::default()
-    };
     // A turn appends its records, syncs them, and appends a marker. A compaction has six steps.
     let run = |is_compacted: bool, step: u64| {
-        let mut cluster = Cluster::<()>::new(1, &config);
-        cluster.init();
+        let mut cluster = cluster(1, &with_journals(Name::Broadcast));
         cluster.fail_disk_after(0, step);
         if is_compacted {
             assert!(!cluster.compact_journal(0));
@@ -179,7 +177,7 @@ fn a_journal_error_is_fatal_but_a_compaction_error_is_not() {
 }
 
 /// Sends a request, runs until idle, and returns the last reply to a client.
-fn ask(cluster: &mut Cluster<(usize, Vec<u8>)>, node: usize, body: &str) -> String {
+fn ask(cluster: &mut TestCluster, node: usize, body: &str) -> String {
     let request =
         format!("{{\"src\":\"c1\",\"dest\":\"n{node}\",\"body\":{{\"msg_id\":1,{body}}}}}");
     cluster.deliver(node, request.as_bytes());
@@ -187,15 +185,56 @@ fn ask(cluster: &mut Cluster<(usize, Vec<u8>)>, node: usize, body: &str) -> Stri
     reply
 }
 
+/// Broadcasts a value at n0, and returns whether it was acknowledged.
+fn is_acknowledged(cluster: &mut TestCluster, value: i64) -> bool {
+    let body = format!(r#""type":"broadcast","message":{value}"#);
+    ask(cluster, 0, &body).contains("broadcast_ok")
+}
+
+/// Crashes n0 and starts it again. `seed` decides which unsynced data survives.
+fn restart(cluster: &mut TestCluster, seed: u64) {
+    cluster.kill(0, seed);
+    cluster.start(0);
+    cluster.init_one(0);
+}
+
+#[test]
+fn acks_after_a_failed_sync_and_restart_survive_power_loss() {
+    for seed in 0..100 {
+        let cluster = &mut cluster(1, &with_journals(Name::Broadcast));
+        assert!(is_acknowledged(cluster, 3));
+        cluster.crash_after(0, 1);
+        assert!(!is_acknowledged(cluster, 5), "the sync should fail");
+        restart(cluster, seed);
+        assert!(is_acknowledged(cluster, 5) && is_acknowledged(cluster, 7));
+        restart(cluster, seed + 1);
+        assert!(!cluster.is_down(0));
+        assert_eq!(values(cluster, 0), [3, 5, 7]);
+    }
+}
+
+#[test]
+fn a_crash_during_startup_loses_nothing() {
+    for steps in 0..10 {
+        for seed in 0..100 {
+            let cluster = &mut cluster(1, &with_journals(Name::Broadcast));
+            assert!(is_acknowledged(cluster, 3));
+            cluster.crash_after(0, steps);
+            cluster.start(0);
+            cluster.init_one(0);
+            // Startup creates a file, writes three times, syncs it, renames it, and syncs the
+            // directory.
+            assert_eq!(cluster.is_down(0), steps < 7, "crash after {steps} steps");
+            restart(cluster, seed);
+            assert!(!cluster.is_down(0));
+            assert_eq!(values(cluster, 0), [3]);
+        }
+    }
+}
+
 #[test]
 fn a_wiped_voter_recovers_the_log_when_all_nodes_restart() {
-    let config = Config {
-        workload: hubcast::workload::Name::LinKv,
-        data_dir: Some("memory".into()),
-        ..Config::default()
-    };
-    let mut cluster = Cluster::new(3, &config);
-    cluster.init();
+    let mut cluster = cluster(3, &with_journals(Name::LinKv));
     let written = ask(&mut cluster, 1, r#""type":"write","key":1,"value":5"#);
     written.assert_contains("write_ok");
     // Only the first restart leaves a copy on disk. After the second, only node 0 has it.
