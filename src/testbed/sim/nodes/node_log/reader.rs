@@ -19,53 +19,34 @@ const MIN_SHARE: usize = 16 << 10;
 /// The per-line overhead, in bytes.
 const LINE_OVERHEAD: usize = 48;
 
-/// The head and tail of a log.
-#[derive(Debug, Default)]
-pub(super) struct Excerpt {
-    head: Vec<(Instant, String)>,
-    tail: VecDeque<(Instant, String)>,
-    /// How many lines were skipped in between.
-    skipped: usize,
-}
-
-impl Excerpt {
-    /// Reads the lines written at or after `since`, up to `budget` bytes.
-    pub fn read(log: &Path, since: Instant, budget: usize) -> Excerpt {
-        let cost = |line: &str| line.len() + LINE_OVERHEAD;
-        let mut excerpt = Excerpt::default();
-        let (mut head_size, mut tail_size) = (0, 0);
-        for_each_line(log, since, |at, line| {
-            if head_size < budget / 2 {
-                head_size += cost(&line);
-                return excerpt.head.push((at, line));
-            }
-            tail_size += cost(&line);
-            while tail_size > budget / 2
-                && let Some((_, oldest)) = excerpt.tail.pop_front()
-            {
-                tail_size -= cost(&oldest);
-                excerpt.skipped += 1;
-            }
-            excerpt.tail.push_back((at, line));
-        });
-        excerpt
-    }
-
-    /// Returns the lines with control codes stripped and a note marking any gap.
-    pub fn into_lines(mut self) -> Vec<(Instant, String)> {
-        if self.skipped > 0
-            && let Some(&(at, _)) = self.tail.front()
-        {
-            let lines = plural(self.skipped, "line");
-            let note = format!("[{lines} not shown here; see node-logs/]");
-            self.head.push((at, note));
+/// Reads the lines written at or after `since`, without control codes. If they exceed `budget`
+/// bytes, a note replaces those in the middle.
+pub(super) fn read_excerpt(log: &Path, since: Instant, budget: usize) -> Vec<(Instant, String)> {
+    let cost = |line: &str| line.len() + LINE_OVERHEAD;
+    let (mut head, mut tail) = (Vec::new(), VecDeque::<(Instant, String)>::new());
+    let (mut head_size, mut tail_size, mut skipped) = (0, 0, 0);
+    for_each_line(log, since, |at, line| {
+        if head_size < budget / 2 {
+            head_size += cost(&line);
+            return head.push((at, line));
         }
-        self.head
-            .into_iter()
-            .chain(self.tail)
-            .map(|(at, line)| (at, strip_controls(&line)))
-            .collect()
+        tail_size += cost(&line);
+        while tail_size > budget / 2
+            && let Some((_, oldest)) = tail.pop_front()
+        {
+            tail_size -= cost(&oldest);
+            skipped += 1;
+        }
+        tail.push_back((at, line));
+    });
+    if let Some(&(at, _)) = tail.front().filter(|_| skipped > 0) {
+        let lines = plural(skipped, "line");
+        head.push((at, format!("[{lines} not shown here; see node-logs/]")));
     }
+    let lines = head.into_iter().chain(tail);
+    lines
+        .map(|(at, line)| (at, strip_controls(&line)))
+        .collect()
 }
 
 /// Calls `handle` for each line written at or after `since`. An unreadable log counts as empty.
@@ -111,12 +92,12 @@ fn share_of(log: &Path) -> usize {
 /// replaced with a note.
 pub fn read_log(dir: &Path, node: &str) -> Vec<(Instant, String)> {
     let log = log_path(dir, node);
-    Excerpt::read(&log, Instant::ZERO, share_of(&log)).into_lines()
+    read_excerpt(&log, Instant::ZERO, share_of(&log))
 }
 
 /// Like [`read_log`], but starts at `since` and returns few enough lines to suit polling.
 pub fn read_log_since(dir: &Path, node: &str, since: Instant) -> Vec<(Instant, String)> {
-    Excerpt::read(&log_path(dir, node), since, 16 * MIN_SHARE).into_lines()
+    read_excerpt(&log_path(dir, node), since, 16 * MIN_SHARE)
 }
 
 /// Warns if any of these nodes' logs were truncated on disk.
@@ -129,13 +110,10 @@ pub fn log_warnings(dir: &Path, nodes: &[String]) -> Vec<String> {
             truncated.push(node);
         }
     }
-    let mut warnings = Vec::new();
-    if !truncated.is_empty() {
-        warnings.push(format!(
-                "the stderr of {} was truncated: node-logs/ keeps its start and its end, and omits {} MB",
-                name_some(&truncated),
-                omitted >> 20
-            ));
-    }
-    warnings
+    let (nodes, size) = (name_some(&truncated), omitted >> 20);
+    let warning = format!(
+        "the stderr of {nodes} was truncated: node-logs/ keeps its start and its end, and omits \
+         {size} MB"
+    );
+    Vec::from_iter((!truncated.is_empty()).then_some(warning))
 }

@@ -1,7 +1,8 @@
 use std::fs;
 
-use super::reader::Excerpt;
+use super::reader::read_excerpt;
 use super::*;
+use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 
 #[test]
@@ -69,24 +70,17 @@ fn truncation_keeps_both_ends_and_counts_the_rest() {
         let (gaps, lines): (Vec<_>, Vec<_>) = read_log(dir, "n0")
             .into_iter()
             .partition(|(_, line)| line.starts_with('['));
-        assert!(
-            lines
-                .iter()
-                .all(|(at, line)| *line == at.as_micros().to_string())
-        );
+        for (at, line) in &lines {
+            assert_eq!(*line, at.as_micros().to_string());
+        }
         assert_eq!((&*lines[0].1, &*lines[lines.len() - 1].1), ("0", "4999"));
         let kept: usize = lines.iter().map(|(_, line)| line.len() + 1).sum();
         let omitted = pieces.concat().len() - kept;
         assert_eq!(gaps.len(), 1);
-        assert_eq!(
-            gaps[0].1,
-            format!("[log truncated: {omitted} bytes omitted here]")
-        );
+        let marker = format!("[log truncated: {omitted} bytes omitted here]");
+        assert_eq!(gaps[0].1, marker);
         let warnings = log_warnings(dir, &["n0".into(), "n1".into()]);
-        assert!(
-            warnings[0].starts_with("the stderr of n0 was truncated"),
-            "{warnings:?}"
-        );
+        warnings[0].assert_starts_with("the stderr of n0 was truncated");
     });
 }
 
@@ -105,37 +99,19 @@ fn an_unterminated_line_is_truncated_too() {
 fn excerpts_keep_the_first_and_last_lines_after_a_given_time() {
     in_scratch_dir(|dir| {
         write_pieces(dir, MAX_LOG, &numbered_lines(100));
-        let excerpt = Excerpt::read(&log_path(dir, "n0"), Instant::from_micros(10), 200);
-        let lines: Vec<String> = excerpt
-            .into_lines()
-            .into_iter()
-            .map(|(_, line)| line)
-            .collect();
-        assert_eq!(
-            lines,
-            [
-                "10",
-                "11",
-                "[86 lines not shown here; see node-logs/]",
-                "98",
-                "99"
-            ]
-        );
+        let excerpt = read_excerpt(&log_path(dir, "n0"), Instant::from_micros(10), 200);
+        let lines: Vec<String> = excerpt.into_iter().map(|(_, line)| line).collect();
+        let gap = "[86 lines not shown here; see node-logs/]";
+        assert_eq!(lines, ["10", "11", gap, "98", "99"]);
         assert!(log_warnings(dir, &["n0".into()]).is_empty());
     });
 }
 
 #[test]
 fn detects_log_lines_that_only_echo_a_message() {
-    for (line, expected) in [
-        (
-            r#"2026/12/25 09:00:00 Received {c1 n1 {"type":"read"}}"#,
-            true,
-        ),
-        (r#"2026/12/25 09:00:00 Sent {"src":"n1","dest":"c1"}"#, true),
-        (r#"no handler for {"type":"sync"}"#, false),
-        ("sending {11, 12}", false),
-    ] {
-        assert_eq!(super::is_echo(line), expected, "{line}");
-    }
+    let logged = |text| format!("2026/12/25 09:00:00 {text}");
+    assert!(is_echo(&logged(r#"Received {c1 n1 {"type":"read"}}"#)));
+    assert!(is_echo(&logged(r#"Sent {"src":"n1","dest":"c1"}"#)));
+    assert!(!is_echo(r#"no handler for {"type":"sync"}"#));
+    assert!(!is_echo("sending {11, 12}"));
 }
