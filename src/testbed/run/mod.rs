@@ -99,7 +99,7 @@ mod tests {
     use crate::sim::world::topology::Topology;
     use crate::tests::in_scratch_dir;
 
-    fn run_flood(job: Job, topology: Topology) -> (RunResult, Options) {
+    fn run_flood(job: Job, topology: Topology) -> RunResult {
         let mut options = Options::new(job);
         options.nodes.topology = topology;
         options.virtual_time = true;
@@ -108,13 +108,13 @@ mod tests {
             let recording = Recording::create(dir).unwrap();
             run_virtual(&options, recording, None, false).unwrap()
         });
-        (result, options)
+        result
     }
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn flood_sends_each_value_56_times_in_a_grid() {
-        let (result, _) = run_flood(Job::Efficient, Topology::Grid);
+        let result = run_flood(Job::Efficient, Topology::Grid);
         let (counts, verdict) = (&result.counts, &result.verdict);
         assert!(verdict.lost.is_empty() && counts.problems.all().is_empty());
         // There are 40 links, each with two directions. 24 nodes get the value from a neighbour and
@@ -125,16 +125,13 @@ mod tests {
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn flood_loses_the_values_that_a_partition_drops() {
-        let (result, options) = run_flood(Job::Partition, Topology::Tree(4));
+        let result = run_flood(Job::Partition, Topology::Tree(4));
         let broadcasts = result.counts.kinds[0].begun as usize;
         let lost = result.verdict.lost.len();
         assert!(
             (1..broadcasts).contains(&lost),
-            "expected to lose some of {broadcasts} values, lost {lost}"
+            "lost {lost} of {broadcasts}"
         );
-        assert!(
-            options.latency_target().is_none(),
-            "flood should have no latency target"
-        );
+        assert_eq!(result.options.latency_target(), None);
     }
 }

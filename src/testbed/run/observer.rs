@@ -117,24 +117,17 @@ mod tests {
     #[test]
     fn recovery_ends_when_the_last_node_has_all_values() {
         let mut observer = Observer::new(2);
-        assert!(
-            !observer.is_active(),
-            "the observer should be idle without a fault"
-        );
+        assert!(!observer.is_active(), "there has been no fault yet");
         observer.begin(2);
         assert_eq!(observer.next_reads(|_| true), [(0, 1), (1, 2)]);
         assert_eq!(
             observer.next_reads(|_| true),
             [],
-            "each node should have at most one read in flight"
+            "both reads are in flight"
         );
         assert!(!observer.handle_reply(0, 1, Some(false)));
         assert!(!observer.handle_reply(1, 2, Some(true)));
-        assert_eq!(
-            observer.next_reads(|_| true),
-            [(0, 3)],
-            "only the node that is behind should be read"
-        );
+        assert_eq!(observer.next_reads(|_| true), [(0, 3)], "only n0 is behind");
         assert!(observer.handle_reply(0, 3, Some(true)));
         assert!(!observer.is_active());
     }
@@ -149,7 +142,7 @@ mod tests {
         assert_eq!(observer.next_reads(|_| true), [(0, 2)]);
         assert!(
             !observer.handle_reply(0, 2, None),
-            "an error should not count as recovery"
+            "an error is no recovery"
         );
         assert_eq!(observer.next_reads(|_| true), [(0, 3)]);
         assert!(observer.handle_reply(0, 3, Some(true)));

@@ -151,9 +151,7 @@ mod tests {
     /// Component sizes among 25 nodes, with these nodes down and this kind of partition.
     fn sizes(down: &[usize], kind: Option<Kind>) -> Vec<usize> {
         let rng = &mut Rng::new(7, "test");
-        let cut = kind
-            .map(|kind| kind.directions(25, rng))
-            .unwrap_or_default();
+        let cut = kind.map_or(Vec::new(), |kind| kind.directions(25, rng));
         let up = (0..25).filter(|node| !down.contains(node)).collect();
         let components = components(up, |src, dest| !cut.contains(&(src, dest)));
         let mut sizes: Vec<usize> = components.iter().map(OrdSet::len).collect();

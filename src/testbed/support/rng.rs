@@ -81,9 +81,7 @@ mod tests {
             counts[rng.below(10) as usize] += 1;
             assert!((0.0..1.0).contains(&rng.fraction()));
         }
-        assert!(
-            counts.iter().all(|count| (850..1150).contains(count)),
-            "{counts:?}"
-        );
+        let is_uniform = counts.iter().all(|count| (850..1150).contains(count));
+        assert!(is_uniform, "expected about 1000 of each, got {counts:?}");
     }
 }

@@ -173,9 +173,7 @@ mod tests {
     /// Parses a command line and returns its node names.
     fn names(line: &str) -> Result<String, String> {
         let args: Vec<String> = line.split(' ').map(String::from).collect();
-        let options = Options::new(Job::Test)
-            .with(&args)
-            .map_err(|error| error.0)?;
+        let options = Options::new(Job::Test).with(&args).map_err(|it| it.0)?;
         assert_eq!(options.nodes.count, options.node_ids().len());
         Ok(options.node_ids().join(" "))
     }
@@ -212,8 +210,7 @@ mod tests {
             ("-n", "-n needs a value"),
             ("--nodes-file /no/such", "--nodes-file /no/such: No such"),
         ] {
-            let error = names(line).expect_err(line);
-            assert!(error.contains(part), "{line}: {error}");
+            names(line).expect_err(line).assert_contains(part);
         }
     }
 

@@ -6,7 +6,7 @@ use crate::cli::{self, Command};
 fn options(line: &str) -> Options {
     match cli::parse_line(line) {
         Ok(Command::Run(options)) => *options,
-        other => panic!("{line}: {other:?}"),
+        other => panic!("expected {line:?} to be a run, got {other:?}"),
     }
 }
 
@@ -21,10 +21,8 @@ fn arguments_after_a_double_dash_go_to_the_nodes() {
 fn partition_has_a_nemesis_and_efficient_has_none() {
     assert!(options("efficient").faults.types.is_empty());
     assert_eq!(options("partition").faults.types, [FaultType::Partition]);
-    let mixture = options("efficient --nemesis pause,partition,pause")
-        .faults
-        .types;
-    assert_eq!(mixture, [FaultType::Partition, FaultType::Pause]);
+    let mixture = options("efficient --nemesis pause,partition,pause").faults;
+    assert_eq!(mixture.types, [FaultType::Partition, FaultType::Pause]);
 }
 
 #[test]
@@ -60,22 +58,20 @@ fn crash_needs_a_data_dir_by_default() {
     }
     let mut options = options("crash -- --log debug");
     options.nodes.data_dir = Some("data".into());
-    assert_eq!(
-        options.program_args().join(" "),
-        "--log debug --data-dir data"
-    );
+    let args = options.program_args();
+    assert_eq!(args, ["--log", "debug", "--data-dir", "data"]);
 }
 
 #[test]
 fn only_hubcast_gets_its_workload_as_an_argument() {
-    assert_eq!(
-        options("workload echo").program_args(),
-        ["--workload", "echo"]
-    );
+    let args = |line| options(line).program_args().join(" ");
+    assert_eq!(args("workload echo"), "--workload echo");
     assert!(options("workload broadcast").program_args().is_empty());
     assert!(options("workload echo --bin x").program_args().is_empty());
-    let args = options("partition -w echo -- --hubs 2").program_args();
-    assert_eq!(args.join(" "), "--workload echo --hubs 2");
+    assert_eq!(
+        args("partition -w echo -- --hubs 2"),
+        "--workload echo --hubs 2"
+    );
 }
 
 #[test]
@@ -95,28 +91,20 @@ fn the_command_line_keeps_typed_options_and_adds_the_seed() {
         let again = options(command.strip_prefix("./run.sh ").unwrap());
         assert_eq!(format!("{again:?}"), format!("{:?}", options(line)));
     }
-    for (line, command) in [
-        (
-            "test --seed=7 --rate=3 --workload=echo",
-            "test -w echo --rate 3 --seed 7",
-        ),
-        (
-            "test -w echo --node-count=2 --bin my$node",
-            "test -w echo --node-count 2 --bin 'my$node' --seed 1",
-        ),
-    ] {
-        let shown = options(line).command_line();
-        assert_eq!(shown, format!("./run.sh {command}"));
-    }
+    let shown = options("test --seed=7 --rate=3 --workload=echo").command_line();
+    assert_eq!(shown, "./run.sh test -w echo --rate 3 --seed 7");
+    let shown = options("test -w echo --node-count=2 --bin my$node").command_line();
+    assert_eq!(
+        shown,
+        "./run.sh test -w echo --node-count 2 --bin 'my$node' --seed 1"
+    );
 }
 
 #[test]
 fn test_uses_maelstroms_options_and_defaults() {
     let plain = options("test -w broadcast --bin ./node");
-    assert_eq!(
-        (plain.nodes.count, plain.load.rate, plain.clients()),
-        (5, 5.0, 5)
-    );
+    assert_eq!((plain.nodes.count, plain.clients()), (5, 5));
+    assert_eq!(plain.load.rate, 5.0);
     assert_eq!(plain.load.time_limit, Duration::from_secs(60));
     assert_eq!(plain.network.latency, Duration::ZERO);
     assert!(plain.has_quirks() && plain.faults.types.is_empty());
@@ -130,29 +118,17 @@ fn test_uses_maelstroms_options_and_defaults() {
     assert_eq!(quiet.nodes.topology.name(), "tree2");
     let named = options("test -w echo --bin ./node --nodes n1,n2,n7");
     assert_eq!(named.nodes.count, 3);
-    assert_eq!(
-        named.nodes.names,
-        Some(["n1", "n2", "n7"].map(String::from).into())
-    );
+    assert_eq!(named.nodes.names.unwrap(), ["n1", "n2", "n7"]);
 }
 
 #[test]
 fn test_count_gives_each_run_its_own_seed_and_command_line() {
     let five = options("partition --seed 7 --test-count 5");
-    let lines = [0, 4].map(|index| five.nth_run(index).command_line());
-    assert_eq!(
-        lines,
-        [
-            "./run.sh partition --seed 7",
-            "./run.sh partition --seed 11"
-        ]
-    );
+    let line = |index| five.nth_run(index).command_line();
+    assert_eq!(line(0), "./run.sh partition --seed 7");
+    assert_eq!(line(4), "./run.sh partition --seed 11");
     let real = options("partition --maelstrom --test-count 5");
-    assert_eq!(
-        real.nth_run(4).seed,
-        real.seed,
-        "runs on Maelstrom should share a seed"
-    );
+    assert_eq!(real.nth_run(4).seed, real.seed, "Maelstrom has no seed");
 }
 
 #[test]
@@ -196,15 +172,11 @@ fn target(line: &str) -> Option<(f64, Option<f64>)> {
 
 #[test]
 fn the_target_is_enforced_only_on_a_fast_steady_network() {
-    let line = "efficient --virtual";
-    assert_eq!(target(line), Some((400.0, Some(400.0))));
+    assert_eq!(target("efficient --virtual"), Some((400.0, Some(400.0))));
     assert_eq!(target("efficient"), Some((400.0, Some(410.0))));
     let line = "efficient --virtual --service-ms 0.5 -- --within-ms 585";
-    assert_eq!(
-        target(line),
-        Some((585.0, Some(597.0))),
-        "the target should allow for 24 queued messages"
-    );
+    // This allows for 24 queued messages.
+    assert_eq!(target(line), Some((585.0, Some(597.0))));
     for line in [
         "partition",
         "efficient --loss 0.01",
@@ -222,13 +194,9 @@ fn the_target_is_enforced_only_on_a_fast_steady_network() {
 
 #[test]
 fn hop_count_depends_on_the_number_of_leaves_and_hubs() {
-    let network = |line: &str| {
-        options(line)
-            .latency_target()
-            .map(|p| p.network.as_millis())
-    };
-    assert_eq!(network("efficient --node-count 1"), Some(0));
-    assert_eq!(network("efficient --node-count 2"), Some(100));
-    assert_eq!(network("efficient"), Some(200));
-    assert_eq!(network("efficient -- --hubs 5"), Some(400));
+    let network = |line: &str| options(line).latency_target().unwrap().network.as_millis();
+    assert_eq!(network("efficient --node-count 1"), 0);
+    assert_eq!(network("efficient --node-count 2"), 100);
+    assert_eq!(network("efficient"), 200);
+    assert_eq!(network("efficient -- --hubs 5"), 400);
 }

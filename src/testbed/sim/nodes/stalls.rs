@@ -332,19 +332,15 @@ mod tests {
         Duration::from_millis(millis)
     }
 
+    fn stall(node: Option<usize>, end: u64, length: u64) -> Stall {
+        let (end, time) = (Instant::from_millis(end), ms(length));
+        Stall { node, end, time }
+    }
+
     #[test]
     fn reports_how_long_a_node_was_starved() {
-        let stall = |node, millis| Stall {
-            node,
-            end: Instant::ZERO,
-            time: ms(millis),
-        };
-        let stalls = [
-            stall(Some(0), 900),
-            stall(Some(0), 700),
-            stall(Some(1), 900),
-            stall(None, 5000),
-        ];
+        let waits = [(Some(0), 900), (Some(0), 700), (Some(1), 900), (None, 5000)];
+        let stalls = waits.map(|(node, length)| stall(node, 0, length));
         let expected = "; the machine is busy: the node has been starved of CPU for 1.6 s so far";
         assert_eq!(describe_waits(&stalls, 0), expected);
         assert_eq!(describe_waits(&stalls, 1), "");
@@ -358,22 +354,12 @@ mod tests {
         };
         let samples = |used: &[u64]| used.iter().copied().map(sample).collect();
         assert!(is_stall(ms(12), &samples(&[5, 80, 80]), 2));
-        let busy = &samples(&[6]);
-        assert!(
-            !is_stall(ms(12), busy, 2),
-            "busy nodes should explain a short wait"
-        );
         assert!(is_stall(ms(12), &samples(&[20]), 8));
-        assert!(
-            !is_stall(ms(10), &samples(&[0]), 2),
-            "a delay within the margin should not be a stall"
-        );
         assert!(is_stall(ms(90), &samples(&[14, 14, 14, 80]), 2));
-        let busy = &samples(&[0, 30, 30, 0]);
-        assert!(
-            !is_stall(ms(90), busy, 2),
-            "busy nodes should explain a long wait"
-        );
+        assert!(!is_stall(MARGIN, &samples(&[0]), 2));
+        // Busy nodes explain both a short wait and a long one.
+        assert!(!is_stall(ms(12), &samples(&[6]), 2));
+        assert!(!is_stall(ms(90), &samples(&[0, 30, 30, 0]), 2));
     }
 
     #[test]
@@ -407,12 +393,7 @@ mod tests {
 
     #[test]
     fn stall_start_time_allows_for_the_sample_interval() {
-        let stall = |end| Stall {
-            node: None,
-            end: Instant::from_millis(end),
-            time: ms(60),
-        };
-        assert_eq!(stall(500).start(), Instant::from_millis(400));
-        assert_eq!(stall(50).start(), Instant::ZERO);
+        assert_eq!(stall(None, 500, 60).start(), Instant::from_millis(400));
+        assert_eq!(stall(None, 50, 60).start(), Instant::ZERO);
     }
 }

@@ -623,6 +623,11 @@ fn number(name: &str, word: &str, min: u64, max: u64) -> Result<u64, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
+
+    fn actions(story: &Story) -> Vec<Action> {
+        story.actions.iter().map(|step| step.1.clone()).collect()
+    }
 
     #[test]
     fn parses_settings_comments_and_steps() {
@@ -630,17 +635,9 @@ mod tests {
             0 broadcast n1 -11\n0 lose n0 n2\n20 cut n2\n20 cut n1 n0\n30 heal\n\
             40 kill n2\n50 start n2 # again\n60 say  Hear, hear!\n70 end";
         let story: Story = text.parse().unwrap();
-        assert_eq!(
-            (story.nodes, story.has_journals, story.is_warm),
-            (3, true, true)
-        );
+        assert!(story.nodes == 3 && story.has_journals && story.is_warm);
         assert_eq!(story.latency, Duration::from_millis(50));
         assert_eq!(story.within, Duration::from_millis(200));
-        let actions: Vec<Action> = story
-            .actions
-            .iter()
-            .map(|(_, action)| action.clone())
-            .collect();
         let expected = [
             Action::Broadcast(1, -11),
             Action::Lose(0, 2, 1),
@@ -652,7 +649,7 @@ mod tests {
             Action::Say("Hear, hear!".into()),
             Action::End,
         ];
-        assert_eq!(actions, expected);
+        assert_eq!(actions(&story), expected);
         assert_eq!(story.actions[6].0, Instant::from_millis(50));
     }
 
@@ -661,12 +658,8 @@ mod tests {
         let text = "Nodes\t3\n0 Broadcast\tN1  11\n5 SAY We say Hello.\nExpect all";
         let story: Story = text.parse().unwrap();
         assert!(story.nodes == 3 && story.expects_all);
-        let actions = story.actions.iter().map(|(_, action)| action.clone());
         let caption = Action::Say("We say Hello.".into());
-        assert_eq!(
-            actions.collect::<Vec<_>>(),
-            [Action::Broadcast(1, 11), caption]
-        );
+        assert_eq!(actions(&story), [Action::Broadcast(1, 11), caption]);
     }
 
     #[test]
@@ -785,8 +778,8 @@ mod tests {
                 "line 2: 'expect all' works with broadcast, send and add",
             ),
         ] {
-            let bad = text.parse::<Story>().expect_err(text).to_string();
-            assert!(bad.contains(message), "{text}: {bad}");
+            let error = text.parse::<Story>().expect_err(text).to_string();
+            error.assert_contains(message);
         }
     }
 
@@ -794,9 +787,9 @@ mod tests {
     fn say_keeps_an_inner_hash_and_strips_control_codes() {
         let text = "#0 say no\n0 say \x1b[2JChallenge #3b # comment\n1 say b #\n2 end#comment";
         let story: Story = text.parse().unwrap();
-        let actions: Vec<Action> = story.actions.into_iter().map(|step| step.1).collect();
         let say = |text: &str| Action::Say(text.into());
-        assert_eq!(actions, [say("Challenge #3b"), say("b"), Action::End]);
+        let expected = [say("Challenge #3b"), say("b"), Action::End];
+        assert_eq!(actions(&story), expected);
         assert!(!story.text.contains('\x1b'));
     }
 }

@@ -202,37 +202,38 @@ mod tests {
         Network::new(25, config, 1)
     }
 
-    fn mean_and_max(mut network: Network) -> (f64, f64) {
-        let delays: Vec<f64> = (0..20_000)
-            .map(|_| network.send()[0].unwrap().as_secs_f64() * 1000.0)
-            .collect();
-        let max = delays.iter().copied().fold(0.0, f64::max);
-        (delays.iter().sum::<f64>() / delays.len() as f64, max)
+    /// Draws this many delays, in milliseconds.
+    fn delays(distribution: Distribution, count: usize) -> Vec<f64> {
+        let mut network = network(|o| o.latency_dist = distribution);
+        let draw = |_| network.send()[0].unwrap().as_secs_f64() * 1000.0;
+        (0..count).map(draw).collect()
+    }
+
+    fn max(delays: &[f64]) -> f64 {
+        delays.iter().copied().fold(0.0, f64::max)
     }
 
     #[test]
     fn each_distribution_has_the_configured_mean() {
-        assert_eq!(mean_and_max(network(|_| ())), (100.0, 100.0));
-        let (mean, max) = mean_and_max(network(|o| o.latency_dist = Distribution::Uniform));
-        assert!(
-            (98.0..102.0).contains(&mean) && (195.0..200.0).contains(&max),
-            "{mean} {max}"
-        );
-        let (mean, max) = mean_and_max(network(|o| o.latency_dist = Distribution::Exponential));
+        let mean_and_max = |distribution| {
+            let delays = delays(distribution, 20_000);
+            (delays.iter().sum::<f64>() / 20_000.0, max(&delays))
+        };
+        assert_eq!(mean_and_max(Distribution::Constant), (100.0, 100.0));
+        let (mean, max) = mean_and_max(Distribution::Uniform);
+        assert!((98.0..102.0).contains(&mean), "{mean}");
+        assert!((195.0..200.0).contains(&max), "{max}");
+        let (mean, max) = mean_and_max(Distribution::Exponential);
         assert!((97.0..103.0).contains(&mean) && max > 600.0, "{mean} {max}");
     }
 
     #[test]
     fn jvm_delays_are_mostly_under_2_ms_with_a_long_tail() {
-        let mut network = network(|o| o.latency_dist = Distribution::Jvm);
-        let mut delays: Vec<f64> = (0..100_000)
-            .map(|_| network.send()[0].unwrap().as_secs_f64() * 1000.0)
-            .collect();
-        let max = |run: &[f64]| run.iter().copied().fold(0.0, f64::max);
+        let mut delays = delays(Distribution::Jvm, 100_000);
         let lowest_max = delays.chunks(1000).map(max).fold(f64::MAX, f64::min);
         assert!(
             lowest_max >= 115.0,
-            "every short run should peak at 115 ms or more, got {lowest_max}"
+            "a short run peaked at only {lowest_max}"
         );
         delays.order_by(&f64::total_cmp);
         let [min, p95, p99, max] = [0, 95_000, 99_000, 99_999].map(|rank| delays[rank]);

@@ -66,18 +66,12 @@ mod tests {
             stalls
         };
         let node_3 = stalls(3);
-        assert!(
-            (900..1100).contains(&node_3.len()),
-            "expected about 1000 stalls in 2000 s, got {}",
-            node_3.len()
-        );
-        let mean = node_3.iter().map(|(_, time)| *time).sum::<Duration>() / node_3.len() as u32;
+        let count = node_3.len();
+        assert!((900..1100).contains(&count), "{count} stalls in 2000 s");
+        let mean = node_3.iter().map(|(_, time)| *time).sum::<Duration>() / count as u32;
         assert!((11..14).contains(&mean.as_millis()), "{mean:?}");
         let longest = node_3.iter().map(|(_, time)| time.as_millis()).max();
-        assert!(
-            (23..25).contains(&longest.unwrap_or_default()),
-            "{longest:?}"
-        );
+        assert!(matches!(longest, Some(23..25)), "{longest:?}");
         assert_ne!(node_3[0], stalls(4)[0]);
     }
 }

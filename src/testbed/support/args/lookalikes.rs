@@ -166,94 +166,66 @@ mod tests {
     use crate::run::options::OPTIONS;
     use crate::test_text::Text;
 
+    /// Fixes a command line. Returns its words, and whether the user is told about a change.
+    fn fix(line: &str) -> (Vec<String>, bool) {
+        let (words, change) = fix_lookalikes(OPTIONS, &split(line));
+        (words, !change.is_empty())
+    }
+
+    fn split(line: &str) -> Vec<String> {
+        line.split(' ').map(String::from).collect()
+    }
+
     #[test]
     fn lookalikes_in_option_names_are_replaced() {
-        for (typed, plain, is_changed) in [
+        for (typed, plain) in [
             // Each dash, alone and beside a hyphen.
-            (
-                &["–-nemesis", "partition"][..],
-                &["--nemesis", "partition"][..],
-                true,
-            ),
-            (
-                &["-–nemesis", "partition"],
-                &["--nemesis", "partition"],
-                true,
-            ),
-            (&["—bin", "./x"], &["--bin", "./x"], true),
-            (&["–w", "echo"], &["-w", "echo"], true),
-            (&["--node‑count", "5"], &["--node-count", "5"], true),
-            (&["−−rate=5"], &["--rate=5"], true),
-            (
-                &["‐‐strict", "—", "—log"],
-                &["--strict", "--", "—log"],
-                true,
-            ),
+            ("–-nemesis partition", "--nemesis partition"),
+            ("-–nemesis partition", "--nemesis partition"),
+            ("—bin ./x", "--bin ./x"),
+            ("–w echo", "-w echo"),
+            ("--node‑count 5", "--node-count 5"),
+            ("−−rate=5", "--rate=5"),
+            ("‐‐strict — —log", "--strict -- —log"),
+            ("--bin x -–rate 5", "--bin x --rate 5"),
             // Each kind of space.
-            (&["--rate\u{a0}10"], &["--rate", "10"], true),
-            (&["--rate\u{a0}", "10"], &["--rate", "10"], true),
-            (&["--rate 10"], &["--rate", "10"], true),
-            (&["\u{200b}--rate", "10"], &["--rate", "10"], true),
-            (&["--rate\u{feff}", "10"], &["--rate", "10"], true),
-            // With `--bin`, Maelstrom passes these words to the node.
-            (
-                &["--bin", "x", "–-rate", "5"],
-                &["--bin", "x", "–-rate", "5"],
-                false,
-            ),
-            (
-                &["--bin", "x", "--r–ate", "5"],
-                &["--bin", "x", "--r–ate", "5"],
-                false,
-            ),
-            (
-                &["--bin", "x", "-–rate", "5"],
-                &["--bin", "x", "--rate", "5"],
-                true,
-            ),
-            // Values and unknown options are left alone.
-            (&["--bin", "–w"], &["--bin", "–w"], false),
-            (&["–-what", "5"], &["–-what", "5"], false),
-            (&["–"], &["--"], false),
-            (&["--", "–w"], &["--", "–w"], false),
-            (&["-rate", "5"], &["-rate", "5"], false),
+            ("--rate\u{a0}10", "--rate 10"),
+            ("--rate\u{a0} 10", "--rate 10"),
+            ("\u{200b}--rate 10", "--rate 10"),
+            ("--rate\u{feff} 10", "--rate 10"),
         ] {
-            let plain: Vec<String> = plain.iter().map(|&arg| arg.into()).collect();
-            let typed: Vec<String> = typed.iter().map(|&arg| arg.into()).collect();
-            let (names, change) = fix_lookalikes(OPTIONS, &typed);
-            assert_eq!(
-                (names, !change.is_empty()),
-                (plain, is_changed),
-                "{typed:?}"
-            );
+            assert_eq!(fix(typed), (split(plain), true), "{typed}");
+        }
+        let (words, change) = fix_lookalikes(OPTIONS, &["--rate 10".into()]);
+        assert_eq!((words, change.is_empty()), (split("--rate 10"), false));
+        assert_eq!(fix("–"), (split("--"), false));
+    }
+
+    #[test]
+    fn values_unknown_options_and_a_nodes_arguments_are_left_alone() {
+        // With `--bin`, Maelstrom passes these words to the node.
+        let for_node = ["--bin x –-rate 5", "--bin x --r–ate 5"];
+        let others = ["--bin –w", "–-what 5", "-- –w", "-rate 5"];
+        for line in for_node.into_iter().chain(others) {
+            assert_eq!(fix(line), (split(line), false));
         }
     }
 
     #[test]
     fn errors_name_every_lookalike_character() {
         for (found, name, _) in LOOKALIKES {
-            let explained = explain(&format!("'{found}x'"));
-            explained.assert_contains(name);
+            explain(&format!("'{found}x'")).assert_contains(name);
             assert!(plain(&found.to_string()).is_ascii());
         }
-        for (text, part) in [
-            ("not '“echo”'", "; “ is a curly quote (U+201C), not \""),
-            ("not '‘2n’'", "; ‘ is a curly quote (U+2018), not '"),
-            (
-                "not '5\u{a0}x'",
-                "a non-breaking space (U+00A0), which the shell does not split on",
-            ),
-            (
-                "not '5\u{200b}'",
-                "an invisible character, a zero width space (U+200B)",
-            ),
-            ("not '5'", ""),
-        ] {
-            explain(text).assert_contains(part);
-        }
-        let words = ["x", "–-nemesis", "partition"].map(String::from);
+        explain("not '“echo”'").assert_contains("; “ is a curly quote (U+201C), not \"");
+        explain("not '‘2n’'").assert_contains("; ‘ is a curly quote (U+2018), not '");
+        let space = "a non-breaking space (U+00A0), which the shell does not split on";
+        explain("not '5\u{a0}x'").assert_contains(space);
+        let invisible = "an invisible character, a zero width space (U+200B)";
+        explain("not '5\u{200b}'").assert_contains(invisible);
+        assert_eq!(explain("not '5'"), "");
         assert_eq!(
-            describe_words(OPTIONS, &words),
+            describe_words(OPTIONS, &split("x –-nemesis partition")),
             "arguments passed to the node: x '–-nemesis' partition, as in Maelstrom. This is not the option \
              --nemesis; – is an en dash (U+2013), not -\n"
         );

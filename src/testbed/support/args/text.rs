@@ -57,12 +57,9 @@ mod tests {
             ("CRLF", TEXT.replace('\n', "\r\n").into_bytes()),
             ("CR alone", TEXT.replace('\n', "\r").into_bytes()),
             ("UTF-16 of Windows", utf16("\u{feff}", u16::to_le_bytes)),
-            (
-                "UTF-16, high byte first",
-                utf16("\u{feff}", u16::to_be_bytes),
-            ),
+            ("big-endian UTF-16", utf16("\u{feff}", u16::to_be_bytes)),
             ("UTF-16 without a mark", utf16("", u16::to_le_bytes)),
-            ("the same, high byte first", utf16("", u16::to_be_bytes)),
+            ("the same, big-endian", utf16("", u16::to_be_bytes)),
         ] {
             assert_eq!(decode(&bytes).as_deref(), Ok(TEXT), "{form}");
         }

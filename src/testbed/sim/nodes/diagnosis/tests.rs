@@ -29,13 +29,10 @@ const RUN: &str = "github.com/jepsen-io/maelstrom/demo/go.(*Node).Run@3";
 
 #[test]
 fn idle_loops_are_not_reported_as_stuck() {
+    let wait_for_handlers = ["sync.(*WaitGroup).Wait@4", RUN, "main.main@10"];
     let stacks = [
         stack(1, "syscall", &["syscall.read@4", RUN, "main.main@10"]),
-        stack(
-            1,
-            "semacquire",
-            &["sync.(*WaitGroup).Wait@4", RUN, "main.main@10"],
-        ),
+        stack(1, "semacquire", &wait_for_handlers),
         stack(2, "force gc (idle)", &["runtime.gopark@5"]),
         stack(6, "sleep", &["time.Sleep@6", "main.main.func1@20"]),
         stack(7, "chan receive", &["runtime.chanrecv2@7", "main.tick@30"]),
@@ -57,34 +54,22 @@ fn a_lone_goroutine_is_reported_if_others_may_be_waiting_for_it() {
         ("sleep", &["main.retry@30", "main.flush@9"], "sleep"),
     ];
     for (reason, frames, shown) in holders {
-        let stacks = [
-            stack(7, reason, frames),
-            stack(9, "semacquire", &lock).repeat(11),
-        ];
+        let crowd = stack(9, "semacquire", &lock).repeat(11);
         let lone = format!("1 goroutine waits in {shown} at node.go:30");
-        assert_eq!(
-            stuck(&stacks),
-            ["11 goroutines wait in Mutex.Lock at node.go:20", &lone]
-        );
+        let expected = ["11 goroutines wait in Mutex.Lock at node.go:20", &lone];
+        assert_eq!(stuck(&[stack(7, reason, frames), crowd]), expected);
     }
-    assert_eq!(
-        stuck(&[stack(7, "chan receive", &["main.flush@30"])]),
-        [""; 0]
-    );
+    assert!(stuck(&[stack(7, "chan receive", &["main.flush@30"])]).is_empty());
 }
 
 #[test]
 fn waiting_handlers_are_reported_with_or_without_the_library() {
     let with_library = stack(9, "chan receive", &["main.main.func2@20", HANDLER]);
-    assert_eq!(
-        stuck(&[with_library]),
-        ["1 goroutine waits in chan receive at node.go:20"]
-    );
+    let expected = "1 goroutine waits in chan receive at node.go:20";
+    assert_eq!(stuck(&[with_library]), [expected]);
     let without = stack(9, "select", &["main.handle@20"]).repeat(4);
-    assert_eq!(
-        stuck(&[without]),
-        ["4 goroutines wait in select at node.go:20"]
-    );
+    let expected = "4 goroutines wait in select at node.go:20";
+    assert_eq!(stuck(&[without]), [expected]);
 }
 
 #[test]
@@ -110,11 +95,8 @@ fn a_race_report_is_reduced_to_its_two_lines() {
 fn the_most_frequent_error_is_found_among_other_lines() {
     let mut stderr = String::new();
     for round in 0..300 {
-        let word: String = round
-            .to_string()
-            .bytes()
-            .map(|b| char::from(b + 49))
-            .collect();
+        let letter = |digit: u8| char::from(digit - b'0' + b'a');
+        let word: String = round.to_string().bytes().map(letter).collect();
         stderr += &format!(
             "Received {{n1 n0 {{\"type\":\"error\"}}}}\nall is well\nerr=<nil>\nerror {word}\n\
              Exception handling maelstrom.Message{{Src:\"c1\"}}:\nno key {round}\n"
@@ -122,10 +104,8 @@ fn the_most_frequent_error_is_found_among_other_lines() {
     }
     let diagnosis = diagnose(&stderr);
     let (count, line) = diagnosis.repeated_error().unwrap();
-    assert!(
-        line == "no key 0" && (290..=300).contains(&count),
-        "expected \"no key 0\" about 300 times, got {line:?} {count} times"
-    );
+    assert_eq!(line, "no key 0");
+    assert!((290..=300).contains(&count), "{count}");
     assert_eq!(diagnose(&"send failed\n".repeat(4)).repeated_error(), None);
 }
 

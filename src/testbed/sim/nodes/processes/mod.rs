@@ -479,28 +479,12 @@ mod tests {
 
     #[test]
     fn path_arguments_become_absolute() {
-        let args = [
-            "./src",
-            "Cargo.toml",
-            "src",
-            "1.5",
-            "--data-dir",
-            "journals",
-            "--data-dir=journals",
-            "--config=./src",
-        ];
-        let here = std::env::current_dir().unwrap();
-        let path = |name: &str| here.join(name).display().to_string();
-        let expected = [
-            path("src"),
-            path("Cargo.toml"),
-            "src".into(),
-            "1.5".into(),
-            "--data-dir".into(),
-            path("journals"),
-            format!("--data-dir={}", path("journals")),
-            format!("--config={}", path("src")),
-        ];
-        assert_eq!(with_absolute_paths(args.map(String::from).into()), expected);
+        let typed = "./src Cargo.toml src 1.5 --data-dir new --data-dir=new --config=./src";
+        let expected = "$PWD/src $PWD/Cargo.toml src 1.5 --data-dir $PWD/new \
+                        --data-dir=$PWD/new --config=$PWD/src";
+        let here = std::env::current_dir().unwrap().display().to_string();
+        let expand =
+            |line: &str| Vec::from_iter(line.split(' ').map(|it| it.replace("$PWD", &here)));
+        assert_eq!(with_absolute_paths(expand(typed)), expand(expected));
     }
 }

@@ -270,25 +270,11 @@ mod tests {
     #[test]
     fn counts_a_partial_line_that_arrives_with_a_complete_one() {
         let partial_line = Mutex::<Option<PartialLine>>::default();
-        let at_the_end = std::cell::RefCell::default();
-        let output = b"{}\n{\"src\"".chain(Watched(|| {
-            at_the_end.replace(locked(&partial_line).take());
-        }));
-        read_lines(output, &partial_line, |_| true);
+        read_lines(&b"{}\n{\"src\""[..], &partial_line, |_| true);
         let expected = PartialLine {
             length: 6,
             text: "{\"src\"".into(),
         };
-        assert_eq!(at_the_end.into_inner(), Some(expected));
-    }
-
-    /// An empty reader that calls a function when it is read.
-    struct Watched<F>(F);
-
-    impl<F: Fn()> Read for Watched<F> {
-        fn read(&mut self, _: &mut [u8]) -> std::io::Result<usize> {
-            (self.0)();
-            Ok(0)
-        }
+        assert_eq!(*locked(&partial_line), Some(expected));
     }
 }

@@ -282,18 +282,23 @@ mod tests {
     use super::*;
     use hubcast::collections::OrdSet;
 
-    /// How many nodes each node hears from, including itself.
-    fn count_senders(kind: Kind, nodes: usize) -> Vec<usize> {
-        let cut: OrdSet<_> = kind
-            .directions(nodes, &mut Rng::new(7, "test"))
-            .into_iter()
-            .collect();
-        let senders = |dest| {
-            (0..nodes)
-                .filter(|&src| !cut.contains(&(src, dest)))
-                .count()
-        };
-        (0..nodes).map(senders).collect()
+    const INTERVAL: Duration = Duration::from_secs(2);
+
+    fn partitions(seed: u64) -> Nemesis {
+        Nemesis::new(&[FaultType::Partition], None, INTERVAL, seed)
+    }
+
+    fn directions(kind: Kind, nodes: usize) -> Vec<(usize, usize)> {
+        kind.directions(nodes, &mut Rng::new(7, "test"))
+    }
+
+    /// The nodes that each node hears from, including itself.
+    fn senders(kind: Kind, nodes: usize) -> Vec<Vec<usize>> {
+        let mut senders = vec![Vec::from_iter(0..nodes); nodes];
+        for (src, dest) in directions(kind, nodes) {
+            senders[dest].retain(|sender| *sender != src);
+        }
+        senders
     }
 
     #[test]
@@ -305,12 +310,8 @@ mod tests {
                     Kind::MinorityThird | Kind::FirstThree => nodes >= 4,
                     _ => nodes >= 2,
                 };
-                let cut = kind.directions(nodes, &mut Rng::new(7, "test"));
-                assert_eq!(
-                    separates_nodes(nodes, &cut),
-                    expected,
-                    "wrong result for {kind:?} with {nodes} nodes"
-                );
+                let separates = separates_nodes(nodes, &directions(kind, nodes));
+                assert_eq!(separates, expected, "{kind:?} with {nodes} nodes");
             }
         }
     }
@@ -327,17 +328,12 @@ mod tests {
                     .collect();
                 let context = format!("{nodes} nodes, seed {seed}: {spans:?}");
                 let [first, last] = &spans[..] else {
-                    panic!("{context}")
+                    panic!("expected two partitions with {context}")
                 };
+                let (pause, length) = (last.start - first.end, load - last.start);
                 assert!(first.start.is_zero() && first.end >= secs(6), "{context}");
-                assert!(
-                    (first.end..=secs(20)).contains(&(last.start - first.end)),
-                    "{context}"
-                );
-                assert!(
-                    (secs(3)..=secs(4)).contains(&(load - last.start)),
-                    "{context}"
-                );
+                assert!((first.end..=secs(20)).contains(&pause), "{context}");
+                assert!((secs(3)..=secs(4)).contains(&length), "{context}");
                 assert_eq!(last.end, load, "{context}");
             }
         }
@@ -345,8 +341,7 @@ mod tests {
 
     #[test]
     fn jepsen_partitions_are_symmetric() {
-        let mut nemesis = Nemesis::new(&[FaultType::Partition], None, Duration::from_secs(2), 1)
-            .with_jepsen_partitions();
+        let mut nemesis = partitions(1).with_jepsen_partitions();
         let mut kinds = OrdSet::new();
         for _ in 0..40 {
             if let FaultStep::Begin(FaultStart::Partition(kind, cut)) = nemesis.next_step(5) {
@@ -361,39 +356,30 @@ mod tests {
     #[test]
     fn partition_sizes_match_their_names() {
         let sorted = |kind| {
-            let mut sizes = count_senders(kind, 25);
+            let mut sizes: Vec<usize> = senders(kind, 25).iter().map(Vec::len).collect();
             sizes.sort_unstable();
             sizes
         };
         assert_eq!(sorted(Kind::One)[..2], [1, 24]);
         assert_eq!(sorted(Kind::MinorityThird)[7..9], [8, 17]);
         assert_eq!(sorted(Kind::Majority)[11..13], [12, 13]);
-        assert_eq!(
-            count_senders(Kind::Hub, 25)[..2],
-            [1, 24],
-            "node 0 should be the one that is cut off"
-        );
+        let with_hub_cut_off = senders(Kind::Hub, 25);
+        assert_eq!(with_hub_cut_off[..2], [vec![0], (1..25).collect()]);
     }
 
     #[test]
     fn each_node_in_a_ring_hears_from_a_different_majority() {
         for nodes in 3..30 {
-            assert!(
-                count_senders(Kind::MajoritiesRing, nodes)
-                    .iter()
-                    .all(|&n| n == nodes / 2 + 1)
-            );
+            let views = senders(Kind::MajoritiesRing, nodes);
+            assert!(views.iter().all(|view| view.len() == nodes / 2 + 1));
         }
-        let cut = Kind::MajoritiesRing.directions(25, &mut Rng::new(7, "test"));
-        let views: OrdSet<Vec<usize>> = (0..25)
-            .map(|dest| (0..25).filter(|&src| !cut.contains(&(src, dest))).collect())
-            .collect();
+        let views: OrdSet<_> = senders(Kind::MajoritiesRing, 25).into_iter().collect();
         assert_eq!(views.len(), 25);
     }
 
     #[test]
     fn a_one_way_partition_never_cuts_both_directions() {
-        let cut = Kind::OneWay.directions(25, &mut Rng::new(7, "test"));
+        let cut = directions(Kind::OneWay, 25);
         assert_eq!(cut.len(), 12 * 13);
         assert!(cut.iter().all(|&(src, dest)| !cut.contains(&(dest, src))));
     }
@@ -401,8 +387,7 @@ mod tests {
     #[test]
     fn kinds_appear_once_per_round_and_never_twice_in_a_row() {
         for seed in 0..100 {
-            let mut nemesis =
-                Nemesis::new(&[FaultType::Partition], None, Duration::from_secs(2), seed);
+            let mut nemesis = partitions(seed);
             let kinds: Vec<&str> = (0..120)
                 .map(|_| nemesis.next_step(25))
                 .filter_map(|step| match step {
@@ -410,7 +395,7 @@ mod tests {
                     FaultStep::End(_) => None,
                 })
                 .collect();
-            assert_eq!(kinds.len(), 60, "expected 30 starts and 30 ends");
+            assert_eq!(kinds.len(), 60, "every other step should start a fault");
             for round in kinds.chunks(Kind::RANDOM_KINDS) {
                 let names: OrdSet<_> = round.iter().collect();
                 assert_eq!(names.len(), Kind::RANDOM_KINDS, "seed {seed}: {round:?}");
@@ -421,7 +406,7 @@ mod tests {
 
     #[test]
     fn pauses_average_the_interval_and_are_never_very_short() {
-        let mut nemesis = Nemesis::new(&[FaultType::Partition], None, Duration::from_secs(2), 1);
+        let mut nemesis = partitions(1);
         let pauses: Vec<f64> = (0..10_000)
             .map(|_| nemesis.draw_pause().as_secs_f64())
             .collect();
@@ -433,7 +418,7 @@ mod tests {
     #[test]
     fn partitioning_a_single_node_cluster_cuts_nothing() {
         for kind in Kind::ALL {
-            assert_eq!(kind.directions(1, &mut Rng::new(1, "test")), []);
+            assert_eq!(directions(kind, 1), []);
         }
     }
 
@@ -444,12 +429,10 @@ mod tests {
         for _ in 0..600 {
             match nemesis.next_step(25) {
                 FaultStep::Begin(fault) => {
-                    assert!(
-                        !active.contains(&fault.fault_type()),
-                        "two faults of one type should not overlap"
-                    );
-                    active.push(fault.fault_type());
-                    begun.push(fault.fault_type());
+                    let new = fault.fault_type();
+                    assert!(!active.contains(&new), "{new:?} should not overlap itself");
+                    active.push(new);
+                    begun.push(new);
                 }
                 FaultStep::End(fault_type) => active.retain(|other| *other != fault_type),
             }
@@ -459,10 +442,8 @@ mod tests {
         }
         for fault_type in FaultType::ALL {
             let count = begun.iter().filter(|other| **other == fault_type).count();
-            assert!(
-                count.abs_diff(begun.len() / 3) <= 1,
-                "{fault_type:?}: {count}"
-            );
+            let is_a_third = count.abs_diff(begun.len() / 3) <= 1;
+            assert!(is_a_third, "{count} of {} are {fault_type:?}", begun.len());
         }
         assert!(overlaps > 30, "{overlaps}");
     }
@@ -477,8 +458,7 @@ mod tests {
 
     #[test]
     fn only_the_requested_kind_is_used() {
-        let interval = Duration::from_secs(1);
-        let mut nemesis = Nemesis::new(&FaultType::ALL, Some("first-three"), interval, 1);
+        let mut nemesis = Nemesis::new(&FaultType::ALL, Some("first-three"), INTERVAL, 1);
         for _ in 0..50 {
             match nemesis.next_step(25) {
                 FaultStep::Begin(FaultStart::Partition(kind, cut)) => {

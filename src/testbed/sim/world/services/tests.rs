@@ -3,10 +3,7 @@ use crate::test_text::Text;
 
 /// Sends `body` to a service and returns the reply as JSON.
 fn ask(services: &mut Services, service: &str, client: &str, body: &str) -> String {
-    let index = NAMES
-        .iter()
-        .position(|name| *name == service)
-        .expect(service);
+    let index = NAMES.iter().position(|name| *name == service).unwrap();
     let body = Json::parse(body.as_bytes()).expect(body);
     let reply = services.reply(index, client, &body);
     let members = reply.into_iter().map(|(name, value)| (name.into(), value));
@@ -17,19 +14,22 @@ fn ask(services: &mut Services, service: &str, client: &str, body: &str) -> Stri
 fn check_replies(service: &str, history: &[(&str, &str)]) {
     let mut services = Services::new(1);
     for (body, reply) in history {
-        assert_eq!(
-            ask(&mut services, service, "n0", body),
-            *reply,
-            "{service}: {body}"
-        );
+        let actual = ask(&mut services, service, "n0", body);
+        assert_eq!(actual, *reply, "the reply of {service} to {body}");
     }
 }
 
 const READ: &str = r#"{"type":"read","key":"x"}"#;
+const WRITE_OK: &str = r#"{"type":"write_ok"}"#;
+const CAS_OK: &str = r#"{"type":"cas_ok"}"#;
 const MISSING: &str = r#"{"type":"error","code":20,"text":"key does not exist"}"#;
 
 fn write(value: i64) -> String {
     format!(r#"{{"type":"write","key":"x","value":{value}}}"#)
+}
+
+fn cas(from: i64, to: i64) -> String {
+    format!(r#"{{"type":"cas","key":"x","from":{from},"to":{to}}}"#)
 }
 
 fn read_ok(value: i64) -> String {
@@ -44,39 +44,25 @@ fn value(reply: &str) -> i64 {
 
 #[test]
 fn one_client_sees_its_own_writes_in_lin_kv_and_seq_kv() {
-    for service in ["lin-kv", "seq-kv"] {
-        check_replies(
-            service,
-            &[
-                (READ, MISSING),
-                (r#"{"type":"cas","key":"x","from":1,"to":2}"#, MISSING),
-                (
-                    r#"{"type":"write","key":"x","value":1}"#,
-                    r#"{"type":"write_ok"}"#,
-                ),
-                (READ, r#"{"type":"read_ok","value":1}"#),
-                (
-                    r#"{"type":"cas","key":"x","from":1,"to":2}"#,
-                    r#"{"type":"cas_ok"}"#,
-                ),
-                (
-                    r#"{"type":"cas","key":"x","from":1,"to":3}"#,
-                    r#"{"type":"error","code":22,"text":"current value 2 is not 1"}"#,
-                ),
-                (READ, r#"{"type":"read_ok","value":2}"#),
-            ],
-        );
-    }
+    let rejected = r#"{"type":"error","code":22,"text":"current value 2 is not 1"}"#;
+    let history = [
+        (READ, MISSING),
+        (&cas(1, 2), MISSING),
+        (&write(1), WRITE_OK),
+        (READ, &read_ok(1)),
+        (&cas(1, 2), CAS_OK),
+        (&cas(1, 3), rejected),
+        (READ, &read_ok(2)),
+    ];
+    check_replies("lin-kv", &history);
+    check_replies("seq-kv", &history);
 }
 
 #[test]
 fn cas_can_create_a_key_but_not_overwrite_one() {
     let create = r#"{"type":"cas","key":"x","from":0,"to":5,"create_if_not_exists":true}"#;
     let rejected = r#"{"type":"error","code":22,"text":"current value 5 is not 0"}"#;
-    check_replies(
-        "lin-kv",
-        &[(create, r#"{"type":"cas_ok"}"#), (create, rejected)],
-    );
+    check_replies("lin-kv", &[(create, CAS_OK), (create, rejected)]);
     let no_create = r#"{"type":"cas","key":"x","from":0,"to":5,"create_if_not_exists":false}"#;
     check_replies("lin-kv", &[(no_create, MISSING)]);
     check_replies("lww-kv", &[(create, MISSING)]);
@@ -84,51 +70,31 @@ fn cas_can_create_a_key_but_not_overwrite_one() {
 
 #[test]
 fn keys_and_values_may_be_any_json() {
-    let text = r#"{"type":"read","key":"1"}"#;
-    check_replies(
-        "lin-kv",
-        &[
-            (
-                r#"{"type":"write","key":1,"value":{"b":[1.5],"a":null}}"#,
-                r#"{"type":"write_ok"}"#,
-            ),
-            (text, MISSING),
-            (
-                r#"{"type":"cas","key":1,"from":{"a":null,"b":[1.5]},"to":null}"#,
-                r#"{"type":"cas_ok"}"#,
-            ),
-            (
-                r#"{"type":"read","key":1}"#,
-                r#"{"type":"read_ok","value":null}"#,
-            ),
-            (
-                r#"{"type":"write","key":{"k":1,"l":2},"value":7}"#,
-                r#"{"type":"write_ok"}"#,
-            ),
-            (
-                r#"{"type":"read","key":{"l":2,"k":1}}"#,
-                r#"{"type":"read_ok","value":7}"#,
-            ),
-            (r#"{"type":"write","value":8}"#, r#"{"type":"write_ok"}"#),
-            (
-                r#"{"type":"read","key":null}"#,
-                r#"{"type":"read_ok","value":8}"#,
-            ),
-        ],
-    );
+    let write_object = r#"{"type":"write","key":1,"value":{"b":[1.5],"a":null}}"#;
+    let cas_reordered = r#"{"type":"cas","key":1,"from":{"a":null,"b":[1.5]},"to":null}"#;
+    let null = r#"{"type":"read_ok","value":null}"#;
+    let history = [
+        (write_object, WRITE_OK),
+        (r#"{"type":"read","key":"1"}"#, MISSING),
+        (cas_reordered, CAS_OK),
+        (r#"{"type":"read","key":1}"#, null),
+        (
+            r#"{"type":"write","key":{"k":1,"l":2},"value":7}"#,
+            WRITE_OK,
+        ),
+        (r#"{"type":"read","key":{"l":2,"k":1}}"#, &read_ok(7)),
+        (r#"{"type":"write","value":8}"#, WRITE_OK),
+        (r#"{"type":"read","key":null}"#, &read_ok(8)),
+    ];
+    check_replies("lin-kv", &history);
 }
 
 #[test]
 fn unknown_requests_get_error_10() {
     for (service, kind) in [("lin-kv", "ts"), ("seq-kv", "delete"), ("lin-tso", "read")] {
-        let reply = ask(
-            &mut Services::new(1),
-            service,
-            "n0",
-            &format!(r#"{{"type":"{kind}"}}"#),
-        );
-        let has_names = reply.contains(service) && reply.contains(kind);
-        assert!(reply.contains(r#""code":10"#) && has_names, "{reply}");
+        let request = format!(r#"{{"type":"{kind}"}}"#);
+        let reply = ask(&mut Services::new(1), service, "n0", &request);
+        reply.assert_contains_all(&[r#""code":10"#, service, kind]);
     }
 }
 
@@ -144,10 +110,8 @@ fn lin_kv_always_returns_the_last_write() {
             }
             1 => {
                 let from = if rng.chance(0.5) { last } else { last + 1 };
-                let cas = format!(r#"{{"type":"cas","key":"x","from":{from},"to":{step}}}"#);
-                let reply = ask(&mut services, "lin-kv", &client, &cas);
-                let is_done = reply == r#"{"type":"cas_ok"}"#;
-                assert_eq!(is_done, from == last && last > 0, "{cas}: {reply}");
+                let is_done = ask(&mut services, "lin-kv", &client, &cas(from, step)) == CAS_OK;
+                assert_eq!(is_done, from == last && last > 0, "cas {from} on {last}");
                 last = if is_done { step } else { last };
             }
             _ => assert_eq!(value(&ask(&mut services, "lin-kv", &client, READ)), last),
@@ -156,64 +120,54 @@ fn lin_kv_always_returns_the_last_write() {
     assert!(last > 1000, "expected a write after step 1000");
 }
 
-#[test]
-fn seq_kv_reads_are_stale_but_monotonic() {
-    let mut services = Services::new(1);
-    let (mut shown, mut stale, mut fresh) = ([0; 3], 0, 0);
-    for step in 1..=500 {
-        ask(&mut services, "seq-kv", "writer", &write(step));
-        for (client, shown) in shown.iter_mut().enumerate() {
-            // One client reads so rarely that the states it saw have been evicted.
-            if client == 2 && step % 100 > 0 {
-                continue;
-            }
-            let now = value(&ask(&mut services, "seq-kv", &format!("n{client}"), READ));
-            assert!(now >= *shown, "n{client} read {now} after {shown}");
-            assert!(
-                now > step - STATES as i64,
-                "state {now} is too old to be read at step {step}"
-            );
-            *shown = now;
-            stale += u32::from(now < step);
-            fresh += u32::from(now == step);
-        }
-    }
-    assert!(
-        stale > 200 && fresh > 50,
-        "expected both stale and fresh reads, got {stale} and {fresh}"
-    );
+/// What a `seq-kv` client saw of an increasing key.
+#[derive(Clone, Copy, Default)]
+struct Reads {
+    last: i64,
+    stale: u32,
+    fresh: u32,
+    decreases: u32,
 }
 
-/// Counts how often two `seq-kv` clients see an increasing key go backwards. One reads after every
-/// write, the other after every 100th.
-fn decreases(services: &mut Services) -> [u32; 2] {
-    let (mut shown, mut decreases) = ([0; 2], [0; 2]);
-    for step in 1..=5000 {
-        ask(services, "seq-kv", "writer", &write(step));
-        for client in 0..2 {
-            if client == 1 && step % 100 > 0 {
-                continue;
+/// Writes the numbers up to `last`. Each client reads after every so many writes. One that reads
+/// after every 100th finds that the states it saw have been evicted.
+fn follow_writes(mut services: Services, last: i64, intervals: &[i64]) -> Vec<Reads> {
+    let mut clients = vec![Reads::default(); intervals.len()];
+    for step in 1..=last {
+        ask(&mut services, "seq-kv", "writer", &write(step));
+        for (client, reads) in clients.iter_mut().enumerate() {
+            if step % intervals[client] == 0 {
+                let now = value(&ask(&mut services, "seq-kv", &format!("n{client}"), READ));
+                assert!(
+                    now > step - STATES as i64,
+                    "{now} is too old at step {step}"
+                );
+                reads.stale += u32::from(now < step);
+                reads.fresh += u32::from(now == step);
+                reads.decreases += u32::from(now < reads.last);
+                reads.last = now;
             }
-            let now = value(&ask(services, "seq-kv", &format!("n{client}"), READ));
-            assert!(
-                now > step - STATES as i64,
-                "state {now} is too old to be read at step {step}"
-            );
-            decreases[client] += u32::from(now < shown[client]);
-            shown[client] = now;
         }
     }
-    decreases
+    clients
+}
+
+#[test]
+fn seq_kv_reads_are_stale_but_monotonic() {
+    let clients = follow_writes(Services::new(1), 500, &[1, 1, 100]);
+    assert!(clients.iter().map(|reads| reads.stale).sum::<u32>() > 200);
+    assert!(clients.iter().map(|reads| reads.fresh).sum::<u32>() > 50);
+    assert!(clients.iter().all(|reads| reads.decreases == 0));
+    let clients = follow_writes(Services::new(1), 5000, &[1, 100]);
+    assert!(clients.iter().all(|reads| reads.decreases == 0));
 }
 
 #[test]
 fn infrequent_readers_can_go_backwards_as_in_maelstrom() {
     let mut services = Services::new(1);
-    assert_eq!(decreases(&mut services), [0, 0]);
-    let mut services = Services::new(1);
     services.disable_monotonic_reads();
     // The ring wraps three times between the second client's reads, so they still increase.
-    assert_eq!(decreases(&mut services)[1], 0);
+    assert_eq!(follow_writes(services, 5000, &[1, 100])[1].decreases, 0);
     let mut regressions = 0;
     for seed in 0..200 {
         let mut services = Services::new(seed);
@@ -224,7 +178,7 @@ fn infrequent_readers_can_go_backwards_as_in_maelstrom() {
     }
     assert!(
         (50..100).contains(&regressions),
-        "expected 50 to 99 of 200 reads to go back, got {regressions}"
+        "{regressions} of 200 went back"
     );
 }
 
@@ -250,10 +204,7 @@ fn a_stale_read_is_remembered_until_the_client_catches_up() {
         };
         assert_eq!(replies, [("n0", r#""x""#, &reply)]);
     }
-    assert!(
-        stale > 20 && fresh > 20,
-        "expected both stale and fresh reads, got {stale} and {fresh}"
-    );
+    assert!(stale > 20 && fresh > 20, "{stale} stale, {fresh} fresh");
 }
 
 #[test]
@@ -265,9 +216,7 @@ fn a_seq_kv_client_catches_up_by_writing() {
         ask(&mut services, "seq-kv", "n1", &barrier);
         assert_eq!(ask(&mut services, "seq-kv", "n1", READ), read_ok(step));
         // The same holds for a client whose cas would succeed only on an old state.
-        let cas = format!(r#"{{"type":"cas","key":"x","from":{},"to":-1}}"#, step - 1);
-        let reply = ask(&mut services, "seq-kv", "n2", &cas);
-        reply.assert_lacks("cas_ok");
+        ask(&mut services, "seq-kv", "n2", &cas(step - 1, -1)).assert_lacks("cas_ok");
     }
 }
 
@@ -277,20 +226,12 @@ fn seq_kv_may_apply_a_no_op_write_to_an_old_state() {
     let outcomes = (0..100).map(|seed| {
         let mut services = Services::new(seed);
         ask(&mut services, "seq-kv", "n1", &write(1));
-        ask(
-            &mut services,
-            "seq-kv",
-            "n2",
-            r#"{"type":"cas","key":"x","from":1,"to":2}"#,
-        );
+        ask(&mut services, "seq-kv", "n2", &cas(1, 2));
         ask(&mut services, "seq-kv", "n1", &write(1));
         value(&ask(&mut services, "seq-kv", "n2", READ))
     });
     let two = outcomes.filter(|shown| *shown == 2).count();
-    assert!(
-        (20..100).contains(&two),
-        "expected 20 to 99 of 100 reads to return 2, got {two}"
-    );
+    assert!((20..100).contains(&two), "{two} of 100 reads returned 2");
 }
 
 #[test]
@@ -302,18 +243,12 @@ fn lww_kv_may_lose_writes_but_converges() {
             ask(&mut services, "lww-kv", "n0", &write(step));
         }
         // Each request merges two replicas.
-        let mut reads = (0..40).map(|_| value(&ask(&mut services, "lww-kv", "n0", READ)));
-        let (reads, last) = (reads.by_ref().take(30).last(), reads.collect::<Vec<_>>());
-        assert!(
-            last.iter().all(|shown| Some(*shown) == reads),
-            "{seed}: {last:?}"
-        );
-        lost += u32::from(reads != Some(3));
+        let read = |_| value(&ask(&mut services, "lww-kv", "n0", READ));
+        let reads: Vec<i64> = (0..40).map(read).collect();
+        assert_eq!(reads[30..], [reads[29]; 10], "seed {seed} should converge");
+        lost += u32::from(reads[29] != 3);
     }
-    assert!(
-        (5..60).contains(&lost),
-        "expected 5 to 59 of 100 runs to lose the last write, got {lost}"
-    );
+    assert!((5..60).contains(&lost), "{lost} of 100 lost the last write");
 }
 
 #[test]
