@@ -66,7 +66,7 @@ pub fn is_colored() -> bool {
 }
 
 /// A highlighting style for terminal output.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Style {
     Pass,
     Fail,
@@ -78,9 +78,11 @@ pub enum Style {
     Ack,
     /// In a trace, a dropped message.
     Dropped,
+    #[default]
+    Plain,
 }
 
-/// The escape sequence for each [`Style`], in variant order.
+/// The escape sequence for each [`Style`] but the last, in variant order.
 const STYLES: [&str; 7] = [
     "\x1b[1;32m",
     "\x1b[1;31m",
@@ -94,10 +96,10 @@ const RESET: &str = "\x1b[0m";
 
 /// Applies `style` to `text` if stdout is coloured.
 pub fn paint(style: Style, text: &str) -> String {
-    if !is_colored() {
-        return text.to_owned();
+    match STYLES.get(style as usize) {
+        Some(code) if is_colored() => format!("{code}{text}{RESET}"),
+        _ => text.to_owned(),
     }
-    format!("{}{text}{RESET}", STYLES[style as usize])
 }
 
 /// Strips escape sequences and control characters from `text`, except newlines and tabs.
@@ -150,10 +152,8 @@ fn skip_escape(chars: &mut Peekable<Chars<'_>>) {
 
 /// Skips the parameters and the final character of a sequence such as `ESC [ 1 ; 32 m`.
 fn skip_control_sequence(chars: &mut Peekable<Chars<'_>>) {
-    while chars
-        .next_if(|c| matches!(c, ' '..='?') && *c != '"')
-        .is_some()
-    {}
+    let is_parameter = |c: &char| matches!(c, ' '..='?') && *c != '"';
+    while chars.next_if(is_parameter).is_some() {}
     chars.next_if(|c| matches!(c, '@'..='~') && *c != '\\');
 }
 

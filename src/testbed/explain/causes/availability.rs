@@ -53,16 +53,10 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     // Replacements are routine, so they only matter if they are the main reason.
     let main = groups.first()?.0;
     groups.retain(|(reason, _)| *reason != Reason::Replaced || main == Reason::Replaced);
-    let mut facts: Vec<String> = groups
-        .iter()
-        .take(MAX_REASONS)
-        .map(|(reason, operations)| describe(run, *reason, operations))
-        .collect();
-    let others: usize = groups
-        .iter()
-        .skip(MAX_REASONS)
-        .map(|(_, all)| all.len())
-        .sum();
+    let (named, rest) = groups.split_at(groups.len().min(MAX_REASONS));
+    let named = named.iter().map(|(why, all)| describe(run, *why, all));
+    let mut facts: Vec<String> = named.collect();
+    let others: usize = rest.iter().map(|(_, all)| all.len()).sum();
     facts.extend((others > 0).then(|| format!("{others} more failed for other reasons.")));
     let (reason, operations) = groups.first()?;
     let first = operations[0];
@@ -148,9 +142,7 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
         1 => "the partition".into(),
         count => format!("{count} partitions, the first"),
     };
-    let (start, end) = (
-        seconds(first.start),
-        first.end.map_or("the end".into(), seconds),
-    );
+    let start = seconds(first.start);
+    let end = first.end.map_or("the end".into(), seconds);
     format!(", {share} sent during {which} from {start} to {end}")
 }

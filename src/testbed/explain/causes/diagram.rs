@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use hubcast::time::Instant;
 
-use crate::support::terminal::{self, Style, wrap};
+use crate::support::terminal::{self, Style, paint, wrap};
 
 /// The width of a lane, in columns.
 pub const LANE: usize = 5;
@@ -14,34 +14,6 @@ const CLOCK: usize = 11;
 
 /// The minimum text width, in columns. Lines overflow if the terminal is too narrow.
 const MIN_TEXT_WIDTH: usize = 12;
-
-/// How a line is styled.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub enum Tone {
-    #[default]
-    Plain,
-    /// A message that carries items.
-    Delta,
-    /// A message without items.
-    Ack,
-    /// A dropped message.
-    Loss,
-    /// A story step or an important event.
-    Bold,
-}
-
-impl Tone {
-    fn paint(self, line: &str) -> String {
-        let style = match self {
-            Tone::Plain => return line.to_owned(),
-            Tone::Delta => Style::Delta,
-            Tone::Ack => Style::Ack,
-            Tone::Loss => Style::Dropped,
-            Tone::Bold => Style::Bold,
-        };
-        terminal::paint(style, line)
-    }
-}
 
 /// Describes one event in an explanation.
 #[derive(Clone, Debug, PartialEq)]
@@ -112,18 +84,18 @@ pub fn head<'a>(names: impl IntoIterator<Item = &'a str>, words: &str) -> String
         let _ = write!(last, "{:<LANE$}", if fits { name } else { "|" });
     }
     let margin = format!("   clock   {last}");
-    above + &draw_row(&margin, last.chars().count() / LANE, words, Tone::Plain)
+    above + &draw_row(&margin, last.chars().count() / LANE, words, Style::Plain)
 }
 
-/// Draws a sentence, wrapped to the terminal's width. A mark's node index selects its lane.
-pub fn draw(lanes: usize, sentence: &Sentence, tone: Tone) -> String {
+/// Draws a sentence, wrapped to the terminal's width. `marks` are indexed by lane, not by node.
+pub fn draw(lanes: usize, marks: &[(usize, char)], sentence: &Sentence, style: Style) -> String {
     let clock = format!("{:>7.3} s  ", sentence.at.as_secs_f64());
-    let margin = clock + &draw_marks(lanes, &sentence.marks);
-    draw_row(&margin, lanes, &sentence.words, tone)
+    let margin = clock + &draw_marks(lanes, marks);
+    draw_row(&margin, lanes, &sentence.words, style)
 }
 
 /// Puts `words` to the right of `margin`, and extends the lanes down past any wrapped lines.
-fn draw_row(margin: &str, lanes: usize, words: &str, tone: Tone) -> String {
+fn draw_row(margin: &str, lanes: usize, words: &str, style: Style) -> String {
     let continued = " ".repeat(CLOCK) + &draw_marks(lanes, &[]);
     let room = terminal::width()
         .saturating_sub(margin.chars().count() + 1)
@@ -138,11 +110,9 @@ fn draw_row(margin: &str, lanes: usize, words: &str, tone: Tone) -> String {
         .flat_map(|word| word.chunks(room).chain(word.is_empty().then_some(&[][..])))
         .map(String::from_iter)
         .collect();
-    [margin]
-        .into_iter()
-        .chain(std::iter::repeat(&*continued))
-        .zip(wrap(&pieces.join(" "), room))
-        .map(|(margin, words)| tone.paint(format!("{margin} {words}").trim_end()) + "\n")
+    let margins = std::iter::once(margin).chain(std::iter::repeat(&*continued));
+    let rows = margins.zip(wrap(&pieces.join(" "), room));
+    rows.map(|(margin, words)| paint(style, format!("{margin} {words}").trim_end()) + "\n")
         .collect()
 }
 
@@ -198,7 +168,8 @@ mod tests {
         let words = format!("n0 sends {} to n1", "%".repeat(200));
         for lanes in 1..=9 {
             let sentence = Sentence::at_nodes(Instant::ZERO, &[0], 'o', words.clone());
-            let text = head(vec!["n0"; lanes], &words) + &draw(lanes, &sentence, Tone::Plain);
+            let row = draw(lanes, &sentence.marks, &sentence, Style::Plain);
+            let text = head(vec!["n0"; lanes], &words) + &row;
             assert_eq!(text.matches('%').count(), 400);
             for line in text.lines() {
                 assert!(line.len() <= 80, "{line}");

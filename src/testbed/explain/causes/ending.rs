@@ -4,12 +4,12 @@ use hubcast::collections::OrdSet;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-use super::kafka;
 use super::replay::replay;
 use super::timeline::{Exchanges, Focus, shorten_json};
+use super::witness::{kafka, successes};
 use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::sim::story::{KEY, Story};
-use crate::support::words::{duration, list, plural, seconds};
+use crate::support::words::{duration, join, list, plural, seconds, was_or_were};
 use crate::workloads::transactions::Consistency;
 
 /// The maximum number of per-node findings to list in a verdict.
@@ -79,7 +79,7 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
         warnings.push(format!(
             "only {acknowledged} of {} {} acknowledged; the nodes may lose the rest",
             plural(writes, "write"),
-            if acknowledged == 1 { "was" } else { "were" }
+            was_or_were(acknowledged)
         ));
     }
     Findings { problems, warnings }
@@ -125,12 +125,9 @@ pub fn may_be_late(story: &Story, run: &Recorded<'_>) -> bool {
     let exchanges = Exchanges::new(run);
     let ledger = exchanges.ledger();
     let has_lost_update = ledger.calls.values().any(|calls| {
-        calls
-            .iter()
-            .any(|call| run.messages[*call].kind() == "read")
-            && calls
-                .iter()
-                .any(|call| ledger.overwrites.contains_key(call))
+        let is_read = |call: &usize| run.messages[*call].kind() == "read";
+        let overwrites = |call: &usize| ledger.overwrites.contains_key(call);
+        calls.iter().any(is_read) && calls.iter().any(overwrites)
     });
     !find_missing(run).is_empty() && run.has_server_traffic() && !is_too_high && !has_lost_update
 }
@@ -185,12 +182,9 @@ pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
             list(items)
         ),
     };
-    let mut clauses: Vec<String> = groups.iter().take(MAX_CLAUSES).map(describe).collect();
-    let others: usize = groups
-        .iter()
-        .skip(MAX_CLAUSES)
-        .map(|(_, nodes)| nodes.len())
-        .sum();
+    let (named, rest) = groups.split_at(groups.len().min(MAX_CLAUSES));
+    let mut clauses: Vec<String> = named.iter().map(describe).collect();
+    let others: usize = rest.iter().map(|(_, nodes)| nodes.len()).sum();
     if others > 0 {
         clauses.push(format!("{} also failed", plural(others, "other node")));
     }
@@ -200,10 +194,7 @@ pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
 /// Checks a node's final read. `sums` are the ranges of valid counter values.
 fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<Defect> {
     let check_missing = |kind: &str, field: &str, is_shown: &dyn Fn(i64) -> bool| {
-        let missing: Vec<i64> = run
-            .operations
-            .iter()
-            .filter(|each| each.kind == kind && each.outcome == Completion::Ok)
+        let missing: Vec<i64> = successes(run, kind)
             .filter_map(|each| each.request.get(field)?.as_int())
             .filter(|item| !is_shown(*item))
             .collect();
@@ -300,6 +291,5 @@ pub fn describe_read(read: &Operation<'_>) -> Option<String> {
     if values.is_empty() {
         return Some(format!("no {noun}"));
     }
-    let values: Vec<String> = values.iter().map(i64::to_string).collect();
-    Some(values.join(" "))
+    Some(join(values, " "))
 }

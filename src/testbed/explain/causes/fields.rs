@@ -498,12 +498,8 @@ impl<'a> Search<'a> {
             let children = &self.fields[list].children;
             let all = children.get("[]");
             if all.is_some_and(|all| self.is_candidate(*all)) {
-                let positions: Vec<usize> = POSITIONS
-                    .iter()
-                    .filter_map(|name| children.get(*name))
-                    .copied()
-                    .collect();
-                self.remove(&positions);
+                let positions = POSITIONS.iter().filter_map(|name| children.get(*name));
+                self.remove(&Vec::from_iter(positions.copied()));
             }
         }
     }
@@ -624,12 +620,8 @@ impl<'a> Search<'a> {
         let mut chosen = OrdSet::new();
         while !remaining.is_empty() {
             let explains = |field: &usize| {
-                let delivered = delivered.get(field);
-                delivered
-                    .into_iter()
-                    .flatten()
-                    .filter(|each| remaining.contains(each))
-                    .count()
+                let items = delivered.get(field).into_iter().flatten();
+                items.filter(|each| remaining.contains(each)).count()
             };
             let rank = |field: &&usize| (explains(field), self.has_suggestive_name(**field));
             // Ties go to the first field.
@@ -679,10 +671,8 @@ impl<'a> Search<'a> {
             has_arrived[node][item] = true;
         }
         let received = self.received_items();
-        let unexplained = received
-            .iter()
-            .filter(|(node, item)| !has_arrived[*node][*item])
-            .count();
+        let is_unexplained = |&&(node, item): &&(usize, usize)| !has_arrived[node][item];
+        let unexplained = received.iter().filter(is_unexplained).count();
         if unexplained as f64 > received.len() as f64 * MAX_UNEXPLAINED {
             for field in &mut self.fields {
                 (field.is_candidate, field.is_mention) = (false, false);

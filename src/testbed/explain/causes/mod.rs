@@ -45,7 +45,7 @@ use crate::workloads::{CheckId, ProblemId};
 use diagram::Sentence;
 use hubcast::collections::{OrdMap, Sort};
 use timeline::Timeline;
-use witness::{Witnesses, kafka};
+use witness::Witnesses;
 
 /// The maximum number of causes reported per run.
 const MAX_CAUSES: usize = 3;

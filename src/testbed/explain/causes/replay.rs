@@ -25,12 +25,8 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
     let Some(workload) = run.workload() else {
         return Verdict::default();
     };
-    let mut load = workloads::create(
-        workload,
-        consistency,
-        KeyDistribution::default(),
-        run.nodes.len(),
-    );
+    let keys = KeyDistribution::default();
+    let mut load = workloads::create(workload, consistency, keys, run.nodes.len());
     let final_reads = find_final_reads(run, &*load);
     let mut events: Vec<Boundary> = Vec::new();
     for (index, operation) in run.operations.iter().enumerate() {

@@ -7,11 +7,11 @@ use hubcast::message::clip;
 use hubcast::time::Instant;
 
 use super::Explanation;
-use super::diagram::{self, Sentence, Tone};
+use super::diagram::{self, Sentence};
 use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
 use crate::recording::reader::{LogLine, Recorded};
 use crate::sim::nodes::{diagnosis::is_fatal, is_echo};
-use crate::support::terminal;
+use crate::support::terminal::{self, Style};
 use crate::support::words::{duration, list, plural, seconds};
 
 /// The maximum number of lanes in a diagram.
@@ -51,26 +51,19 @@ impl Explanation {
         let mut text = diagram::head(names, &self.title);
         let mut hidden = 0;
         for sentence in &self.sentences {
-            let marks: Vec<(usize, char)> = sentence
-                .marks
-                .iter()
-                .filter_map(|(node, mark)| Some((lane(*node)?, *mark)))
-                .collect();
+            let on_lane = |&(node, mark): &(usize, char)| Some((lane(node)?, mark));
+            let marks: Vec<_> = sentence.marks.iter().filter_map(on_lane).collect();
             let is_subject = |(_, mark): &(usize, char)| *mark != '|';
             if !sentence.marks.is_empty() && !marks.iter().any(is_subject) {
                 hidden += 1;
                 continue;
             }
-            let tone = match sentence.mark() {
-                'x' => Tone::Loss,
-                '#' => Tone::Bold,
-                _ => Tone::Plain,
+            let style = match sentence.mark() {
+                'x' => Style::Dropped,
+                '#' => Style::Bold,
+                _ => Style::Plain,
             };
-            let drawn = Sentence {
-                marks,
-                ..sentence.clone()
-            };
-            text += &diagram::draw(lanes.len(), &drawn, tone);
+            text += &diagram::draw(lanes.len(), &marks, sentence, style);
         }
         if hidden > 0 {
             let hidden = plural(hidden, "more event");
@@ -259,15 +252,12 @@ impl Recorded<'_> {
             .collect();
         let (mut count, mut files) = (0, Vec::new());
         for (node, name) in self.nodes.iter().enumerate() {
-            let hidden = self
-                .read_log(node)
-                .iter()
-                .filter(|line| !line.text.trim().is_empty() && !is_echo(&line.text))
-                .filter(|line| {
-                    let words = self.describe_log_line(node, line).words;
-                    !shown.contains(&(line.at, words.as_str()))
-                })
-                .count();
+            let is_hidden = |line: &&LogLine| {
+                !line.text.trim().is_empty()
+                    && !is_echo(&line.text)
+                    && !shown.contains(&(line.at, &*self.describe_log_line(node, line).words))
+            };
+            let hidden = self.read_log(node).iter().filter(is_hidden).count();
             count += hidden;
             files.extend((hidden > 0).then(|| format!("{name}.log")));
         }

@@ -275,11 +275,8 @@ impl<'a> Requests<'a> {
                 + ". Later timeouts and losses may just be consequences.";
             self.report(IGNORED, text, request.as_slice(), reply)
         };
-        let stop = Sentence::fault(
-            at,
-            &[self.node],
-            &format!("the testbed stops reading {name}"),
-        );
+        let words = format!("the testbed stops reading {name}");
+        let stop = Sentence::fault(at, &[self.node], &words);
         silence.explanation.sentences.push(stop);
         silence.since = Some(unread.start);
         silence
@@ -364,11 +361,8 @@ impl<'a> Requests<'a> {
 
     /// Detects a node that stopped replying for good.
     fn find_stop(&self) -> Option<Silence> {
-        let succeeded = self
-            .all
-            .iter()
-            .filter(|each| each.reply.is_some())
-            .max_by_key(|each| each.operation.ended);
+        let answered = self.all.iter().filter(|each| each.reply.is_some());
+        let succeeded = answered.max_by_key(|each| each.operation.ended);
         let last = succeeded.and_then(|each| each.reply);
         let is_later = |each: &&Request<'a>| Some(each.message.sent) > last.map(|last| last.sent);
         let later: Vec<&Request<'a>> = self.all.iter().filter(is_later).collect();
@@ -413,10 +407,8 @@ impl<'a> Requests<'a> {
             let count = plural(kinds.values().sum(), "message");
             let most_common = kinds.into_iter().max_by_key(|(_, count)| *count);
             let ((kind, _), at) = (most_common.unwrap_or_default(), seconds(since.time));
-            return (
-                format!(" After {at} it sent {count}, mostly `{kind}`."),
-                Vec::new(),
-            );
+            let text = format!(" After {at} it sent {count}, mostly `{kind}`.");
+            return (text, Vec::new());
         }
         let next = self
             .run

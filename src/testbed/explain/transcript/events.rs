@@ -4,7 +4,7 @@ use hubcast::event::{Direction, Event, SyncCause};
 use hubcast::link::ResendCause;
 
 use super::packet::has_items;
-use super::{Tone, Tracer, cluster};
+use super::{Style, Tracer, cluster};
 use crate::support::words::plural;
 
 impl Tracer<'_> {
@@ -18,7 +18,7 @@ impl Tracer<'_> {
                 self.describe_flush(node);
             }
             if let Some(words) = self.describe_event(node, event, &events) {
-                self.line(Tone::Plain, &[(node, '!')], &words);
+                self.line(Style::Plain, &[(node, '!')], &words);
             }
         }
         self.describe_earlier_probes(node, &events);
@@ -30,7 +30,7 @@ impl Tracer<'_> {
         let is_sent = |line| has_items(node, line);
         if self.simulation.cluster.outgoing(node).any(is_sent) {
             let words = format!("n{node}'s batch departs: one delta to each leaf that is behind");
-            self.line(Tone::Plain, &[(node, '!')], &words);
+            self.line(Style::Plain, &[(node, '!')], &words);
         }
     }
 
@@ -110,8 +110,11 @@ impl Tracer<'_> {
             _ => None,
         };
         let cause = turn.iter().find_map(for_peer).unwrap_or_default();
-        let name = cluster::name(node);
-        if !self.is_suspect(node, cluster::index(peer).unwrap_or_default()) {
+        let (name, peer_index) = (
+            cluster::name(node),
+            cluster::index(peer).unwrap_or_default(),
+        );
+        if !self.is_suspect(node, peer_index) {
             let healthy = |event: &Event| matches!(event, Event::Healthy(p) if p == peer);
             let cause = match cause {
                 _ if turn.iter().any(healthy) => format!("probably lost while {peer} was suspect"),
@@ -127,7 +130,7 @@ impl Tracer<'_> {
         let next = if node == 0 || cause == ResendCause::RoundRobin {
             self.forecast_event(node, is_resend).map(|(at, _)| at)
         } else {
-            self.forecast_probe(node, cluster::index(peer).unwrap_or_default())
+            self.forecast_probe(node, peer_index)
         };
         let next = next.map_or(String::new(), |at| {
             let seconds = (at - self.simulation.cluster.now()).as_secs_f64();
@@ -160,7 +163,7 @@ impl Tracer<'_> {
                     self.clock(next),
                     describe_cause(cause.unwrap_or_default(), &peer_name),
                 );
-                self.line(Tone::Plain, &[(node, '!')], &words);
+                self.line(Style::Plain, &[(node, '!')], &words);
             }
         }
     }

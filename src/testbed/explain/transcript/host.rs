@@ -5,7 +5,7 @@ use hubcast::message::Message;
 use hubcast::time::Instant;
 
 use super::packet::Packet;
-use super::{Cause, Tone, Tracer};
+use super::{Cause, Style, Tracer};
 use crate::sim::nodes::Host;
 use crate::sim::nodes::cluster::{self, Next};
 use crate::sim::story::Action;
@@ -26,10 +26,8 @@ impl Host for Tracer<'_> {
         loop {
             // Don't advance the clock while lines are waiting for delivery.
             let can_advance = self.arrivals.is_empty();
-            match self
-                .simulation
-                .next(if can_advance { until } else { self.now() })
-            {
+            let until = if can_advance { until } else { self.now() };
+            match self.simulation.next(until) {
                 Some(Next::Sent(node, line)) => {
                     self.describe_reply(node, &line);
                     return Ok(Some((node, line)));
@@ -131,7 +129,7 @@ impl Tracer<'_> {
             if self.queued_values.remove(&value) {
                 let item = self.item();
                 let words = format!("n{node} receives the queued {item} {value} from its client");
-                self.line(Tone::Plain, &[(node, '@')], &words);
+                self.line(Style::Plain, &[(node, '@')], &words);
             }
             return self.take_turn(node, line, None);
         }
@@ -166,7 +164,7 @@ impl Tracer<'_> {
                 None => body.text("text").unwrap_or("an error").into(),
             };
             let words = format!("n{node} replies to its client: {reply}");
-            self.line(Tone::Bold, &[(node, '@')], &words);
+            self.line(Style::Bold, &[(node, '@')], &words);
         }
     }
 

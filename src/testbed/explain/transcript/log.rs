@@ -6,7 +6,7 @@ use hubcast::event::Event;
 use hubcast::json::Json;
 use hubcast::workload::log::Log;
 
-use super::{Tone, Tracer, spaced};
+use super::{Style, Tracer, join, spaced};
 use crate::sim::story::KEY;
 
 impl Tracer<'_> {
@@ -23,7 +23,7 @@ impl Tracer<'_> {
                 _ => None,
             };
             if let Some(words) = words {
-                self.line(Tone::Plain, &[(node, '!')], &words);
+                self.line(Style::Plain, &[(node, '!')], &words);
             }
         }
     }
@@ -42,10 +42,8 @@ impl Tracer<'_> {
             .collect();
         let first = logs.first().map_or("", |(_, log)| log);
         if logs.iter().any(|(_, log)| log != first) {
-            logs.iter()
-                .map(|(node, log)| format!("n{node} has {log}"))
-                .collect::<Vec<_>>()
-                .join(", ")
+            let logs = logs.iter().map(|(node, log)| format!("n{node} has {log}"));
+            join(logs, ", ")
         } else if logs.len() == self.story.nodes {
             format!("all nodes have the log {first}")
         } else {
@@ -60,7 +58,7 @@ pub fn describe(items: &[Json<'_>], hop: usize) -> String {
         Some(to) if to != hop as i64 => format!("{} (for n{to})", describe_item(item)),
         _ => describe_item(item),
     };
-    items.iter().map(describe).collect::<Vec<_>>().join("; ")
+    join(items.iter().map(describe), "; ")
 }
 
 fn describe_item(item: &Json<'_>) -> String {

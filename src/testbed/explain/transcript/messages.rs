@@ -8,7 +8,7 @@ use hubcast::time::Instant;
 use hubcast::workload::broadcast::Broadcast;
 
 use super::packet::{Packet, read_packet};
-use super::{Cause, Kind, Tone, Tracer, Transfer, cluster};
+use super::{Cause, Kind, Style, Tracer, Transfer, cluster};
 use crate::sim::nodes::Host;
 use crate::support::failure::Failure;
 
@@ -26,7 +26,7 @@ impl Tracer<'_> {
                 ""
             };
             let words = format!("n{dest} receives {}{delay}{known}", packet.description);
-            self.describe_arrival(&packet, packet.tone, '*', &words);
+            self.describe_arrival(&packet, packet.style, '*', &words);
         }
         self.cause = Cause::Message {
             from: src,
@@ -39,7 +39,7 @@ impl Tracer<'_> {
         self.end_transfer(packet, false);
         let (dest, message) = (packet.dest, &packet.description);
         let words = format!("n{dest} does not receive {message}: {reason}");
-        self.describe_arrival(packet, Tone::Loss, 'x', &words);
+        self.describe_arrival(packet, Style::Dropped, 'x', &words);
     }
 
     /// Describes a message that is queued until its node is back up.
@@ -49,16 +49,16 @@ impl Tracer<'_> {
             self.end_transfer(&packet, false);
             let (dest, message) = (packet.dest, &packet.description);
             let words = format!("n{dest} is down, so this is queued: {message}");
-            self.describe_arrival(&packet, packet.tone, '~', &words);
+            self.describe_arrival(&packet, packet.style, '~', &words);
             self.packets.insert(id, packet);
         }
     }
 
     /// Adds a sentence about a message's arrival. Messages with no description are skipped.
-    fn describe_arrival(&mut self, packet: &Packet, tone: Tone, mark: char, words: &str) {
+    fn describe_arrival(&mut self, packet: &Packet, style: Style, mark: char, words: &str) {
         if !packet.description.is_empty() {
             let marks = [(packet.src, '|'), (packet.dest, mark)];
-            self.line_for_message(Some(packet.index), tone, &marks, words);
+            self.line_for_message(Some(packet.index), style, &marks, words);
         }
     }
 
@@ -113,7 +113,7 @@ impl Tracer<'_> {
             let words = format!(
                 "n{node} still suspects n{src}: the message proves only that n{src} can send"
             );
-            self.line(Tone::Bold, &[(node, '!')], &words);
+            self.line(Style::Bold, &[(node, '!')], &words);
         }
         // Sub-millisecond changes would not show up in the printed times.
         let has_moved = |at: &Instant| {
@@ -156,7 +156,7 @@ impl Tracer<'_> {
                 }
             };
             let (sentence, start) = (self.transcript.sentences.len(), self.transcript.text.len());
-            self.line(Tone::Plain, &[(node, '[')], &words);
+            self.line(Style::Plain, &[(node, '[')], &words);
             if node == 0 {
                 self.announcements
                     .push((sentence, start..self.transcript.text.len()));
@@ -170,7 +170,7 @@ impl Tracer<'_> {
     pub(super) fn describe_sending(&mut self, id: u64, src: usize, line: &[u8], is_lost: bool) {
         let Ok(mut packet) = read_packet(src, line, self.story.is_log()) else {
             let words = format!("n{src} sends an invalid message");
-            return self.line(Tone::Loss, &[(src, 'x')], &words);
+            return self.line(Style::Dropped, &[(src, 'x')], &words);
         };
         let dest = packet.dest;
         packet.index = self.transcript.messages.len();
@@ -199,16 +199,16 @@ impl Tracer<'_> {
             let stream_end = self.stream_ends.entry((src, dest)).or_default();
             *stream_end = end.max(*stream_end);
         }
-        let tone = if is_lost { Tone::Loss } else { packet.tone };
+        let mut style = packet.style;
         if is_lost {
             words += "; the network drops it";
+            style = Style::Dropped;
+            self.end_transfer(&packet, false);
         }
         if !packet.description.is_empty() {
-            self.line_for_message(Some(packet.index), tone, &[(src, 'o')], &words);
+            self.line_for_message(Some(packet.index), style, &[(src, 'o')], &words);
         }
-        if is_lost {
-            self.end_transfer(&packet, false);
-        } else {
+        if !is_lost {
             self.packets.insert(id, packet);
         }
     }
@@ -229,6 +229,8 @@ impl Tracer<'_> {
         let (src, dest) = (packet.src, packet.dest);
         let is_sample =
             packet.is_probe && self.has_new_items(packet) && !self.is_suspect(src, dest);
+        let is_probed =
+            matches!(self.cause, Cause::Message { from, is_probe: true } if from == dest);
         match self.cause {
             _ if !packet.is_bare_ack && is_sample => " (samples the round trip)".into(),
             _ if !packet.is_bare_ack => String::new(),
@@ -239,7 +241,7 @@ impl Tracer<'_> {
             _ if packet.is_probe && 0 < src && src < dest && packet.is_cut_off => {
                 format!(" (alerts n{dest}: n0 may be unreachable)")
             }
-            Cause::Message { from, is_probe } if packet.is_probe && is_probe && from == dest => {
+            _ if packet.is_probe && is_probed => {
                 format!(" (answers the probe, and checks that n{dest} can hear)")
             }
             _ if packet.is_probe && 0 < src && 0 < dest && !self.is_measured(src, dest) => {
@@ -249,13 +251,8 @@ impl Tracer<'_> {
                 " (delayed ack; the reply will measure the round trip)".into()
             }
             _ if packet.is_probe => format!(" (checks that n{dest} is alive)"),
-            Cause::Message { from, is_probe } if from == dest => {
-                if is_probe {
-                    " (answers the probe)".into()
-                } else {
-                    " (immediate ack)".into()
-                }
-            }
+            _ if is_probed => " (answers the probe)".into(),
+            Cause::Message { from, .. } if from == dest => " (immediate ack)".into(),
             Cause::Message { .. } if src > 0 && dest > 0 && !packet.needs_link => {
                 " (no longer needs the backup link)".into()
             }

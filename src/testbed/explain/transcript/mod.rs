@@ -36,7 +36,7 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 use hubcast::workload::broadcast::Broadcast;
 
-use crate::explain::causes::diagram::{self, Sentence, Tone};
+use crate::explain::causes::diagram::{self, Sentence};
 use crate::explain::causes::ending::Findings;
 use crate::recording::writer::Recording;
 use crate::run::engine::Engine;
@@ -46,7 +46,9 @@ use crate::sim::nodes::simulation::Simulation;
 use crate::sim::nodes::{Host, cluster};
 use crate::sim::story::{Action, Story};
 use crate::sim::world::network::NetworkConfig;
-use crate::support::{failure::Failure, terminal};
+use crate::support::failure::Failure;
+use crate::support::terminal::{self, Style};
+use crate::support::words::join;
 use crate::workloads::Operation;
 use packet::Packet;
 
@@ -107,13 +109,6 @@ pub struct Transfer {
     pub end: Option<(Instant, bool)>,
 }
 
-impl Transfer {
-    /// Whether the message was dropped or never reached its node.
-    pub fn was_dropped(&self) -> bool {
-        self.end.is_some_and(|(_, has_arrived)| !has_arrived)
-    }
-}
-
 /// The kinds of messages between nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Kind {
@@ -170,10 +165,6 @@ pub fn can_describe(story: &Story) -> bool {
 }
 
 /// Runs a story and returns its transcript. Records the run, with each node's values, in `dir`.
-///
-/// # Errors
-///
-/// [`Failure`] if a file cannot be written.
 pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
     let config = Config {
         log: Level::Debug,
@@ -262,16 +253,15 @@ pub fn findings(result: &RunResult) -> Findings {
 /// The warm-up requests for a `warm` story, one per node. Empty for other stories. They avoid the
 /// values used in the story, which would otherwise reach every node before it starts.
 pub fn warm_up(story: &Story) -> Vec<(Duration, Action)> {
-    let request = |(node, value)| {
-        if story.is_log() {
-            (Duration::ZERO, Action::Send(node, value))
-        } else {
-            (Duration::ZERO, Action::Broadcast(node, value))
-        }
+    let request = if story.is_log() {
+        Action::Send
+    } else {
+        Action::Broadcast
     };
     let unused = (1..).filter(|value| story.values().all(|used| used != *value));
     let nodes = if story.is_warm { story.nodes } else { 0 };
-    (0..nodes).zip(unused).map(request).collect()
+    let step = |(node, value)| (Duration::ZERO, request(node, value));
+    (0..nodes).zip(unused).map(step).collect()
 }
 
 /// Builds the options for a run that executes these steps and then stops.
@@ -300,8 +290,7 @@ pub fn options(story: &Story, steps: Vec<(Duration, Action)>) -> Options {
 }
 
 fn spaced(items: impl IntoIterator<Item = impl ToString>) -> String {
-    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
-    items.join(" ")
+    join(items, " ")
 }
 
 impl Tracer<'_> {
@@ -343,7 +332,7 @@ impl Tracer<'_> {
             self.describe_values()
         };
         let words = format!("{reason} after {messages} messages: {result}");
-        self.line(Tone::Bold, &[], &words);
+        self.line(Style::Bold, &[], &words);
     }
 
     /// Describes which accepted values each node has, for the closing summary.
@@ -388,15 +377,15 @@ impl Tracer<'_> {
         (at - self.simulation.began).as_micros() as f64 / 1e6
     }
 
-    fn line(&mut self, tone: Tone, marks: &[(usize, char)], words: &str) {
-        self.line_for_message(None, tone, marks, words);
+    fn line(&mut self, style: Style, marks: &[(usize, char)], words: &str) {
+        self.line_for_message(None, style, marks, words);
     }
 
     /// Adds a sentence, optionally linked to a message by its index in [`Transcript::messages`].
     fn line_for_message(
         &mut self,
         message: Option<usize>,
-        tone: Tone,
+        style: Style,
         marks: &[(usize, char)],
         words: &str,
     ) {
@@ -408,14 +397,8 @@ impl Tracer<'_> {
             words: words.into(),
         };
         self.transcript.text += &match self.story.nodes {
-            lanes @ ..=MAX_LANES => diagram::draw(lanes, &sentence, tone),
-            _ => {
-                let unmarked = Sentence {
-                    marks: Vec::new(),
-                    ..sentence.clone()
-                };
-                diagram::draw(0, &unmarked, tone)
-            }
+            lanes @ ..=MAX_LANES => diagram::draw(lanes, marks, &sentence, style),
+            _ => diagram::draw(0, &[], &sentence, style),
         };
         self.transcript.sentences.push(sentence);
     }

@@ -7,7 +7,8 @@ use hubcast::link::Segment;
 use hubcast::message::{Fields, Message};
 
 use super::log::describe;
-use super::{Kind, Tone, cluster, spaced};
+use super::{Kind, Style, cluster, spaced};
+use crate::recording::event::read_pair;
 
 /// A message in flight between two nodes, with its description.
 #[derive(Debug, Default)]
@@ -20,7 +21,7 @@ pub struct Packet {
     pub is_queued: bool,
     /// A short description: the type, the first offset, the items and the ack.
     pub description: String,
-    pub tone: Tone,
+    pub style: Style,
     pub kind: Kind,
     pub items: Vec<i64>,
     /// One past the last item's offset; `None` if it carries no stream items.
@@ -61,7 +62,7 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
     let mut packet = Packet {
         src,
         dest,
-        tone: if items == 0 { Tone::Ack } else { Tone::Delta },
+        style: if items == 0 { Style::Ack } else { Style::Delta },
         kind: match kind {
             "sync" => Kind::Digest,
             _ if items > 0 => Kind::Delta,
@@ -84,12 +85,8 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
         let need = message.body.optional("need", Fields::count)?;
         packet.needs_link = need.is_some_and(is_needed);
         let have = message.body.list("have", "a range", |range| {
-            let ends: Vec<i64> = range
-                .as_array()?
-                .iter()
-                .map(Json::as_int)
-                .collect::<Option<_>>()?;
-            Some(format!("{}-{}", ends.first()?, ends.last()?))
+            let (first, last) = read_pair(range)?;
+            Some(format!("{first}-{last}"))
         })?;
         packet.description = format!("sync [{}]", have.join(" "));
     } else {

@@ -4,8 +4,8 @@
 //! right. Each event gets a row tall enough for its sentences; idle time is skipped. The picture
 //! has its own background, and supports dark mode.
 
-use std::fmt::Write;
 use std::ops::Range;
+use std::time::Duration;
 
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::transcript::{Transcript, Transfer, spaced};
@@ -54,8 +54,8 @@ const DARK_FILTER: &str = "invert(.93) hue-rotate(180deg)";
 
 struct Picture {
     out: String,
-    /// Maps each timestamp, in microseconds, to its y position.
-    rows: OrdMap<u64, u64>,
+    /// Maps each timestamp to its y position.
+    rows: OrdMap<Instant, u64>,
     pitch: usize,
 }
 
@@ -108,7 +108,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
             }
         }
         previous = Some((at, words.len() as u64));
-        picture.rows.insert(at, y);
+        picture.rows.insert(Instant::from_micros(at), y);
         let clock = format!("{:.3} s", at as f64 / 1e6);
         picture.text(12, y + 5, "fill=\"#58616b\"", &clock);
         for (index, line) in words.iter().enumerate() {
@@ -147,44 +147,38 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     )
 }
 
+/// The style of a message's line.
+fn stroke(colour: &str, dashes: &str) -> String {
+    format!("stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"")
+}
+
 impl Picture {
     fn text(&mut self, x: usize, y: u64, style: &str, words: &str) {
         let (words, space) = (escape_html(words), if style.is_empty() { "" } else { " " });
-        let _ = writeln!(
-            self.out,
-            "<text x=\"{x}\" y=\"{y}\"{space}{style}>{words}</text>"
-        );
+        self.out += &format!("<text x=\"{x}\" y=\"{y}\"{space}{style}>{words}</text>\n");
     }
 
     fn line(&mut self, from: (usize, u64), to: (usize, u64), style: &str) {
         let ((x1, y1), (x2, y2)) = (from, to);
-        let _ = writeln!(
-            self.out,
-            "<line x1=\"{x1}\" y1=\"{y1}\" x2=\"{x2}\" y2=\"{y2}\" {style}/>"
-        );
+        self.out += &format!("<line x1=\"{x1}\" y1=\"{y1}\" x2=\"{x2}\" y2=\"{y2}\" {style}/>\n");
     }
 
     fn bar(&mut self, node: usize, rows: Range<u64>, width: usize, colour: &str) {
         let x = self.lane(node) - width / 2;
         let (y, height) = (rows.start, rows.end - rows.start);
-        let _ = writeln!(
-            self.out,
-            "<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" fill=\"{colour}\"/>"
-        );
+        let size = format!("width=\"{width}\" height=\"{height}\"");
+        self.out += &format!("<rect x=\"{x}\" y=\"{y}\" {size} fill=\"{colour}\"/>\n");
     }
 
     fn dot(&mut self, x: usize, y: u64, radius: u64, colour: &str) {
-        let _ = writeln!(
-            self.out,
-            "<circle cx=\"{x}\" cy=\"{y}\" r=\"{radius}\" fill=\"{colour}\"/>"
-        );
+        self.out += &format!("<circle cx=\"{x}\" cy=\"{y}\" r=\"{radius}\" fill=\"{colour}\"/>\n");
     }
 
     fn lane(&self, node: usize) -> usize {
         FIRST_LANE + self.pitch * node
     }
 
-    fn row(&self, at: u64) -> u64 {
+    fn row(&self, at: Instant) -> u64 {
         self.rows.get(&at).copied().unwrap_or_default()
     }
 
@@ -193,11 +187,11 @@ impl Picture {
         let mut cut = OrdSet::new();
         for (index, (at, action)) in story.actions.iter().enumerate() {
             action.change_cuts(story.nodes, &mut cut);
-            let start = self.row(at.as_micros());
+            let start = self.row(*at);
             let mut later = story.actions[index + 1..].iter();
             let mut end = |is_end: &dyn Fn(&Action) -> bool| {
                 let end = later.find(|(_, action)| is_end(action));
-                end.map_or(bottom, |(at, _)| self.row(at.as_micros()))
+                end.map_or(bottom, |(at, _)| self.row(*at))
             };
             match action {
                 action if !action.directions(story.nodes).is_empty() && !cut.is_empty() => {
@@ -231,8 +225,7 @@ impl Picture {
                 each.node() == start.node() && each.at > start.at && (flushes || each.mark() == '#')
             });
             if let Some(end) = later.next() {
-                let rows = self.row(start.at.as_micros())..self.row(end.at.as_micros());
-                self.bar(node, rows, 16, "#a9d0ec");
+                self.bar(node, self.row(start.at)..self.row(end.at), 16, "#a9d0ec");
             }
         }
     }
@@ -250,12 +243,10 @@ impl Picture {
             .collect();
         ended.order_by_key(|(_, (at, _))| *at);
         for (message, (at, has_arrived)) in ended {
-            let (sent, at) = (message.sent.as_micros(), at.as_micros());
-            let (x1, y1) = (self.lane(message.src), self.row(sent));
+            let (x1, y1) = (self.lane(message.src), self.row(message.sent));
             let (x2, y2) = (self.lane(message.dest), self.row(at));
             let (_, colour, dashes) = KINDS[message.kind as usize];
-            let style =
-                format!("stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"");
+            let style = stroke(colour, dashes);
             if has_arrived {
                 self.line((x1, y1), (x2, y2), &style);
                 self.dot(x2, y2, 4, colour);
@@ -265,7 +256,7 @@ impl Picture {
             }
             // Random drops happen at send time. Drops caused by a partition or a down node happen
             // on delivery.
-            let (part, y2) = if at - sent < latency {
+            let (part, y2) = if at < message.sent + Duration::from_micros(latency) {
                 (3, y1 + LATENCY_HEIGHT / 3)
             } else {
                 (8, y1 + (y2 - y1) * 8 / 10)
@@ -289,7 +280,7 @@ impl Picture {
             let Some(node) = sentence.node() else {
                 continue;
             };
-            let (x, y) = (self.lane(node), self.row(sentence.at.as_micros()));
+            let (x, y) = (self.lane(node), self.row(sentence.at));
             let colour = match sentence.mark() {
                 '@' => "#a2478a",
                 '#' => FAULT_COLOUR,
@@ -308,13 +299,12 @@ impl Picture {
             if messages.iter().all(|each| each.kind as usize != index) {
                 continue;
             }
-            let style =
-                format!("stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"");
-            self.line((x, y), (x + 30, y), &style);
+            self.line((x, y), (x + 30, y), &stroke(colour, dashes));
             self.text(x + 38, y + 5, "", name);
             x += 54 + name.len() * CHAR_WIDTH;
         }
-        if messages.iter().any(Transfer::was_dropped) {
+        let was_dropped = |message: &Transfer| matches!(message.end, Some((_, false)));
+        if messages.iter().any(was_dropped) {
             self.cross(x + 8, y);
             self.text(x + 22, y + 5, "", "dropped");
         }

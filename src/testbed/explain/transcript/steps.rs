@@ -1,6 +1,6 @@
 //! Describes story steps: client requests and faults.
 
-use super::{Tone, Tracer};
+use super::{Style, Tracer};
 use crate::sim::story::Action;
 
 impl Tracer<'_> {
@@ -10,7 +10,7 @@ impl Tracer<'_> {
             Action::Broadcast(node, value) | Action::Send(node, value) => {
                 return self.describe_request(*node, *value);
             }
-            Action::Say(text) => return self.line(Tone::Bold, &[], text),
+            Action::Say(text) => return self.line(Style::Bold, &[], text),
             // Stories with these requests are never transcribed.
             Action::Add(..) | Action::Read(_) | Action::Txn(..) => return,
             Action::Commit(..) | Action::Committed(_) => return,
@@ -53,7 +53,7 @@ impl Tracer<'_> {
             Action::Start(node) => (*node, format!("START: n{node} restarts")),
         };
         step.change_cuts(self.story.nodes, &mut self.cut);
-        self.line(Tone::Bold, &[(node, '#')], &words);
+        self.line(Style::Bold, &[(node, '#')], &words);
     }
 
     fn describe_request(&mut self, node: usize, value: i64) {
@@ -68,6 +68,6 @@ impl Tracer<'_> {
             self.queued_values.insert(value);
         }
         let words = format!("a client sends n{node} the {item} {value}{reply}");
-        self.line(Tone::Plain, &[(node, '@')], &words);
+        self.line(Style::Plain, &[(node, '@')], &words);
     }
 }

@@ -7,6 +7,7 @@ use hubcast::json::Json;
 
 use super::Values;
 use crate::recording::reader::Recorded;
+use crate::support::words::join;
 
 /// The maximum number of message types to name.
 const MAX_KINDS: usize = 2;
@@ -118,18 +119,14 @@ impl fmt::Display for MessageBreakdown {
         };
         let mut others: Vec<(&String, &usize)> = self.others.iter().collect();
         others.order_by_key(|(_, count)| std::cmp::Reverse(**count));
-        let kinds: Vec<&str> = others
-            .iter()
-            .take(MAX_KINDS)
-            .map(|(kind, _)| kind.as_str())
-            .collect();
+        let kinds = join(others.iter().take(MAX_KINDS).map(|(kind, _)| kind), " and ");
         let rest: usize = self.others.values().sum();
         let parts = [
             (self.useful, "delivered it".into()),
             (self.redundant, format!("were redundant{cycles}")),
             (self.dropped, "were dropped".into()),
             (self.replies, "were replies".into()),
-            (rest, format!("carried no value ({})", kinds.join(" and "))),
+            (rest, format!("carried no value ({kinds})")),
         ];
         let parts: Vec<String> = parts
             .iter()

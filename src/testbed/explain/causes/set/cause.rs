@@ -117,11 +117,8 @@ impl<'a> Spread<'a> {
     /// When a node last received the value, from a client or in one of these messages.
     fn last_receipt(&self, node: usize, messages: &[usize]) -> Option<Mark> {
         let given = self.item.given.iter().filter(|(_, to)| *to == node);
-        let last = self
-            .messages_to(node, messages)
-            .filter_map(|each| each.arrived)
-            .max();
-        given.map(|(at, _)| *at).max().max(last)
+        let arrivals = self.messages_to(node, messages).filter_map(|it| it.arrived);
+        given.map(|(at, _)| *at).chain(arrivals).max()
     }
 
     /// The first delivered message that mentions the value and was sent to `node` after `since`.
@@ -243,10 +240,8 @@ impl<'a> Spread<'a> {
             return (Progress::Unconnected, self.operation.begun.time, conclusion);
         };
         let is_from_peer = |each: &Message<'_>| each.src == Party::Node(peer);
-        let dest = self
-            .messages(&self.mentions)
-            .any(is_from_peer)
-            .then_some(node);
+        let was_forwarded = self.messages(&self.mentions).any(is_from_peer);
+        let dest = was_forwarded.then_some(node);
         let to = dest.map_or("any node", |dest| self.name(dest));
         // The payload may matter, for example if it has a hop count.
         let body = message.map_or(String::new(), |index| {

@@ -21,7 +21,7 @@ use super::replay::replay;
 use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded};
 use crate::sim::world::network::DropReason;
-use crate::support::words::{duration, plural, seconds};
+use crate::support::words::{duration, join, plural, seconds};
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
 
@@ -378,41 +378,31 @@ impl<'a> Spread<'a> {
     /// Why a message did not arrive; `None` if it did, or if the reason is unknown.
     fn find_drop(&self, message: &Message<'_>) -> Option<DropCause> {
         let (at, why) = message.dropped.as_ref()?;
-        let (subject, verbs, end) = match (why, message.dest) {
+        let mut cause = DropCause {
+            subject: "the network".into(),
+            verbs: ["drops", "dropped"],
+            end: None,
+        };
+        match (why, message.dest) {
             (DropReason::Partition, _) => {
-                let partition = self
-                    .run
-                    .partitions
-                    .iter()
-                    .rev()
-                    .find(|partition| partition.start <= at.time);
-                let end = partition
-                    .and_then(|partition| Some((partition.end?, "the partition healed".into())));
-                ("a partition".into(), ["drops", "dropped"], end)
+                let partition = self.run.partitions.iter().rfind(|it| it.start <= at.time);
+                cause.subject = "a partition".into();
+                cause.end = partition.and_then(|it| Some((it.end?, "the partition healed".into())));
             }
             (DropReason::Down, Party::Node(node)) => {
-                let outage = self.run.outages[node]
-                    .iter()
-                    .rev()
-                    .find(|outage| outage.start <= *at);
-                let is_paused = outage.is_some_and(|outage| !outage.is_kill);
-                let end = outage.and_then(|outage| {
-                    Some((outage.end?.time, format!("{} came back", self.name(node))))
-                });
-                let verbs = if is_paused {
+                let outage = self.run.outages[node].iter().rfind(|it| it.start <= *at);
+                cause.subject = self.name(node).into();
+                cause.verbs = if outage.is_some_and(|outage| !outage.is_kill) {
                     ["is paused and misses", "was paused and missed"]
                 } else {
                     ["is down and misses", "was down and missed"]
                 };
-                (self.name(node).into(), verbs, end)
+                let came_back = format!("{} came back", cause.subject);
+                cause.end = outage.and_then(|it| Some((it.end?.time, came_back)));
             }
-            _ => ("the network".into(), ["drops", "dropped"], None),
-        };
-        Some(DropCause {
-            subject,
-            verbs,
-            end,
-        })
+            _ => {}
+        }
+        Some(cause)
     }
 
     /// Describes the last delivery of the value to a node whose final read still missed it.
@@ -449,10 +439,8 @@ impl<'a> Spread<'a> {
         let missing = &self.missing;
         let at = self.last_reads[missing.first()?].ended.time;
         let reads = if missing.len() == 1 { "read" } else { "reads" };
-        let words = format!(
-            "missing from the final {reads} of {}",
-            self.run.names(missing)
-        );
+        let names = self.run.names(missing);
+        let words = format!("missing from the final {reads} of {names}");
         Some(Sentence::at_nodes(at, missing, '@', words))
     }
 
@@ -477,8 +465,8 @@ impl<'a> Spread<'a> {
                 let is_all = self.arrivals.len() == self.run.nodes.len();
                 let (all, time) = (if is_all { "all " } else { "" }, duration(self.duration()));
                 let path = self.find_path(*last);
-                let route: Vec<&str> = path.iter().map(|node| self.name(*node)).collect();
-                let (last, route) = (self.name(*last), route.join(" -> "));
+                let route = join(path.iter().map(|node| self.name(*node)), " -> ");
+                let last = self.name(*last);
                 let text = format!("reached {all}{nodes} in {time}; {last} was last, via {route}.");
                 return conclude(None, text, &path);
             }

@@ -13,7 +13,7 @@ use super::body::clip;
 use super::ledger::Ledger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded};
 use crate::sim::world::services::NAMES;
-use crate::support::words::{list, plural};
+use crate::support::words::{join, list, plural};
 
 /// The maximum number of message types to name in a sentence.
 const MAX_KINDS: usize = 4;
@@ -97,11 +97,8 @@ impl<'a> Exchanges<'a> {
         let client = Party::Client(operation.client);
         let commit = (reply..self.between(ended.time, ended.time).end)
             .find(|&index| self.run.messages[index].src == client);
-        Vec::from_iter(
-            commit
-                .into_iter()
-                .chain(commit.and_then(|it| self.reply(it))),
-        )
+        let reply = commit.and_then(|commit| self.reply(commit));
+        commit.into_iter().chain(reply).collect()
     }
 
     /// The calls that an operation's node made to peers and services, from the request until
@@ -176,14 +173,11 @@ impl<'a> Exchanges<'a> {
             let fact = "The nodes sent no messages to each other or to a service.";
             return Vec::from_iter((self.run.nodes.len() > 1).then(|| fact.into()));
         }
-        let traffic = sent
-            .iter()
-            .map(|(service, kinds)| {
-                let receiver = service.map_or("each other", |service| NAMES[service]);
-                format!("{} to {receiver}", list_kinds(kinds))
-            })
-            .collect::<Vec<_>>()
-            .join("; ");
+        let traffic = sent.iter().map(|(service, kinds)| {
+            let receiver = service.map_or("each other", |service| NAMES[service]);
+            format!("{} to {receiver}", list_kinds(kinds))
+        });
+        let traffic = join(traffic, "; ");
         let mut totals = vec![format!("In the whole run, the nodes sent {traffic}.")];
         for ((service, kind), (count, codes)) in rejected.into_iter().take(MAX_KINDS) {
             let calls = plural(sent[&Some(service)][kind], &format!("{} call", clip(kind)));

@@ -40,12 +40,20 @@ pub struct Ledger {
 /// The parts of a key's history needed for annotations. Values are JSON.
 #[derive(Default)]
 struct Register {
-    /// The current value, the last write that stored it, and the reply to the first that did.
-    latest: Option<(String, usize, usize)>,
+    latest: Option<Stored>,
     /// The values that each node has read, and when they reached it.
     read: OrdMap<Party, Vec<(String, Option<Mark>)>>,
     /// The value that each node wrote last.
     written: OrdMap<Party, String>,
+}
+
+/// A key's current value.
+struct Stored {
+    value: String,
+    /// The last write that stored it.
+    last_write: usize,
+    /// The reply to the first write that did.
+    first_reply: usize,
 }
 
 /// The key named in a service request.
@@ -76,10 +84,11 @@ impl Ledger {
             }
             let register = registers.entry(key).or_default();
             if reply.is_stale
-                && let Some((value, _, first)) = &register.latest
+                && let Some(latest) = &register.latest
             {
-                let (since, write) = (run.messages[*first].sent.time, exchanges.request(*first));
-                let text = format!("stale: {} since {}", clip(value), seconds(since));
+                let since = seconds(run.messages[latest.first_reply].sent.time);
+                let text = format!("stale: {} since {since}", clip(&latest.value));
+                let write = exchanges.request(latest.first_reply);
                 ledger.stale.insert(index, Note { text, write });
             }
             let value = match reply.kind() {
@@ -100,8 +109,12 @@ impl Ledger {
                 _ => continue,
             };
             register.written.insert(node, value.clone());
-            let same = register.latest.take().filter(|(old, ..)| *old == value);
-            register.latest = Some((value, call, same.map_or(index, |(.., first)| first)));
+            let same = register.latest.take().filter(|old| old.value == value);
+            register.latest = Some(Stored {
+                value,
+                last_write: call,
+                first_reply: same.map_or(index, |old| old.first_reply),
+            });
         }
         ledger
     }
@@ -114,8 +127,9 @@ impl Ledger {
 impl Register {
     /// Describes the value that `call` overwrites, unless the sender knew about it.
     fn describe_overwrite(&self, run: &Recorded<'_>, call: usize) -> Option<Note> {
-        let (old, earlier, _) = self.latest.as_ref()?;
-        let (first, second) = (&run.messages[*earlier], &run.messages[call]);
+        let latest = self.latest.as_ref()?;
+        let (old, earlier) = (&latest.value, latest.last_write);
+        let (first, second) = (&run.messages[earlier], &run.messages[call]);
         let reads = self.read.get(&second.src).map_or(&[][..], Vec::as_slice);
         let has_read = reads
             .iter()
@@ -133,7 +147,7 @@ impl Register {
         } else {
             return None;
         };
-        let write = Some(*earlier);
+        let write = Some(earlier);
         Some(Note { text, write })
     }
 }

@@ -115,10 +115,8 @@ impl Timeline {
         let (Some(&first), Some(&last)) = (shown.first(), shown.last()) else {
             return Timeline::default();
         };
-        let mut rows: Vec<Sentence> = shown
-            .iter()
-            .map(|&index| describe_message(exchanges, focus, shown, index))
-            .collect();
+        let describe = |&index: &usize| describe_message(exchanges, focus, shown, index);
+        let mut rows: Vec<Sentence> = shown.iter().map(describe).collect();
         let period = [first, last].map(|index| run.messages[index].sent.time);
         let mut faults = describe_faults(run, shown, period);
         let hidden_faults = faults.len().saturating_sub(MAX_FAULTS);
@@ -325,14 +323,10 @@ fn describe_local_reply(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Option<
     let is_silent = run.messages[request?..reply?]
         .iter()
         .all(|message| message.src != Party::Node(node) || !message.is_between_servers());
+    let (name, at) = (&run.nodes[node], seconds(operation.begun.time));
+    let request = format!("c{}'s {} at {at}", operation.client, operation.kind);
     (is_silent && run.has_server_traffic()).then(|| {
-        format!(
-            "{} sent no message to a node or service between c{}'s {} at {} and its reply.",
-            run.nodes[node],
-            operation.client,
-            operation.kind,
-            seconds(operation.begun.time)
-        )
+        format!("{name} sent no message to a node or service between {request} and its reply.")
     })
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::json::Json;
 
-use super::body::mentions;
+use super::body::{has_number, mentions};
 use super::{Exchanges, Focus, Key, MAX_MESSAGES, key_of};
 use crate::recording::reader::{Operation, Party, content};
 
@@ -94,11 +94,8 @@ fn rows_for(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<u
         let reply = &run.messages[*reply];
         reply.is_stale || content(&reply.body.load()).next().is_some()
     };
-    let mut rows = Vec::from_iter(
-        [index]
-            .into_iter()
-            .chain(exchanges.reply(index).filter(is_informative)),
-    );
+    let mut rows = vec![index];
+    rows.extend(exchanges.reply(index).filter(is_informative));
     let is_followed = key_of(run, index).is_some_and(|key| is_followed(focus, &key));
     let noted = rows
         .iter()
@@ -111,31 +108,22 @@ fn rows_for(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<u
 /// Returns the required messages and the optional groups, most informative first. Together they
 /// hold at most [`MAX_MESSAGES`].
 pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (OrdSet<usize>, Vec<Vec<usize>>) {
-    let own = focus
-        .operations
-        .iter()
-        .flat_map(|operation| exchanges.of_operation(operation));
-    let last = focus.operations.last().into_iter();
-    let sources: Vec<usize> = last
-        .flat_map(|last| find_sources(exchanges, focus, last))
-        .collect();
+    let operations = focus.operations.iter();
+    let own = operations.flat_map(|each| exchanges.of_operation(each));
+    let (sources, follow_ups) = match focus.operations.last() {
+        Some(last) => (
+            find_sources(exchanges, focus, last),
+            exchanges.follow_up_messages(last),
+        ),
+        None => Default::default(),
+    };
     let (first_source, other_sources) = sources.split_at(sources.len().min(1));
+    let source_rows = first_source
+        .iter()
+        .flat_map(|call| rows_for(exchanges, focus, *call));
     let mut required = OrdSet::new();
-    for index in own
-        .flatten()
-        .chain(
-            first_source
-                .iter()
-                .flat_map(|call| rows_for(exchanges, focus, *call)),
-        )
-        .chain(
-            focus
-                .operations
-                .last()
-                .map_or(Vec::new(), |last| exchanges.follow_up_messages(last)),
-        )
-        .chain(focus.messages.iter().copied())
-    {
+    let extra = follow_ups.iter().chain(&focus.messages).copied();
+    for index in own.flatten().chain(source_rows).chain(extra) {
         if required.len() < MAX_MESSAGES {
             required.insert(index);
         }
@@ -305,9 +293,8 @@ fn find_candidates<'a>(
 
 /// Whether a message names a numbered key, such as `log-7`, that is not in focus.
 fn is_about_other_key(body: &Json<'_>, focus: &Focus<'_>) -> bool {
-    body.get("key").is_some_and(|key| {
-        !focus.keys.is_empty() && super::body::has_number(key) && !mentions(key, &focus.keys)
-    })
+    let is_other = |key| !focus.keys.is_empty() && has_number(key) && !mentions(key, &focus.keys);
+    body.get("key").is_some_and(is_other)
 }
 
 /// Whether a service key is in `focus.followed`, or contains a focused key's number.
@@ -317,7 +304,7 @@ pub fn is_followed(focus: &Focus<'_>, key: &Key) -> bool {
 
 /// Whether a service's key has nothing to do with the focus.
 fn is_other_key(focus: &Focus<'_>, key: &Key) -> bool {
-    let is_numbered = super::body::has_number(&Json::String(key.1.as_str().into()));
+    let is_numbered = has_number(&Json::String(key.1.as_str().into()));
     !is_followed(focus, key)
         && (!focus.followed.is_empty() || is_numbered && !focus.keys.is_empty())
 }

@@ -13,8 +13,8 @@ use hubcast::json::Json;
 use super::{Items, Witness, outcome};
 use crate::explain::causes::replay::find_operation;
 use crate::explain::causes::timeline::{Exchanges, Focus, Key, key_of};
-use crate::recording::reader::{Completion, Operation, Party, Recorded, content};
-use crate::support::words::duration;
+use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, content};
+use crate::support::words::{duration, join};
 use crate::workloads::{Contradiction, Problems};
 
 /// The maximum number of nodes whose sums are listed.
@@ -37,6 +37,12 @@ fn delta(add: &Operation<'_>) -> i64 {
 
 fn sum(read: &Operation<'_>) -> Option<i64> {
     read.answer.get("value")?.as_int()
+}
+
+/// The number that a service call stores, or that its reply returns.
+fn number_in(message: &Message<'_>) -> Option<i64> {
+    let body = message.body.load();
+    body.get("to").or(body.get("value"))?.as_int()
 }
 
 impl<'a> Increments<'a> {
@@ -101,13 +107,7 @@ impl<'a> Increments<'a> {
     fn find_stale_reads(&self, exchanges: &Exchanges<'a>, focus: &Focus<'a>) -> (Vec<usize>, i64) {
         let (messages, ledger, read) =
             (&self.run.messages, exchanges.ledger(), focus.operations[0]);
-        let number = |index: usize| {
-            let body = messages[index].body.load();
-            body.get("to")
-                .or(body.get("value"))
-                .and_then(Json::as_int)
-                .unwrap_or(0)
-        };
+        let number = |index: usize| number_in(&messages[index]).unwrap_or(0);
         let (mut rows, mut lag) = (Vec::new(), 0_i64);
         for calls in focus
             .followed
@@ -160,16 +160,14 @@ impl<'a> Increments<'a> {
                     Some(&[add]) if add.outcome == Completion::Ok && delta(add) != 0 => Some(add),
                     _ => None,
                 };
-                let (before, body) = (stored, messages[call].body.load());
-                let is_bad = if exchanges.error(call).is_some() {
-                    add.is_some_and(|add| {
-                        exchanges
-                            .sent_during(add, Duration::ZERO)
-                            .iter()
-                            .all(|later| *later <= call || !calls[position..].contains(later))
-                    })
+                let (before, has_failed) = (stored, exchanges.error(call).is_some());
+                let is_bad = if has_failed {
+                    let is_retry =
+                        |later: &usize| *later > call && calls[position..].contains(later);
+                    let sent = add.map(|add| exchanges.sent_during(add, Duration::ZERO));
+                    sent.is_some_and(|sent| !sent.iter().any(is_retry))
                 } else {
-                    let new = body.get("to").or(body.get("value")).and_then(Json::as_int);
+                    let new = number_in(&messages[call]);
                     stored = new.map(|new| (new, call));
                     let step = before.zip(new).map(|((old, _), new)| new.wrapping_sub(old));
                     match (add, step) {
@@ -190,20 +188,16 @@ impl<'a> Increments<'a> {
                         basis,
                         basis.and_then(|read| exchanges.reply(read)),
                     ];
-                    let error = exchanges
-                        .reply(call)
-                        .filter(|_| exchanges.error(call).is_some());
+                    let error = exchanges.reply(call).filter(|_| has_failed);
                     // If several increments were open, their requests show that they overlap.
                     let writes = rows[..2].iter().flatten().filter(|_| add.is_none());
                     let open = writes.filter_map(|write| owners.get(write)).flatten();
                     let requests: OrdSet<usize> = open
                         .filter_map(|add| exchanges.of_operation(add)[0])
                         .collect();
+                    let overlapping = requests.into_iter().take(2);
                     let rows = rows.into_iter().flatten().chain(error);
-                    return Some((
-                        add,
-                        Vec::from_iter(rows.chain(requests.into_iter().take(2))),
-                    ));
+                    return Some((add, Vec::from_iter(rows.chain(overlapping))));
                 }
             }
             None
@@ -273,7 +267,7 @@ impl<'a> Increments<'a> {
                 .iter()
                 .filter_map(|&node| Some(format!("{}={}", self.run.nodes[node], value(node)?)));
             let more = if nodes.len() < count { ", ..." } else { "" };
-            values.collect::<Vec<_>>().join(", ") + more
+            join(values, ", ") + more
         };
         let added = list(&|node| {
             let own = self.acknowledged().filter(|add| add.node == Some(node));

@@ -3,10 +3,10 @@
 use hubcast::collections::{OrdMap, Sort};
 use hubcast::json::Json;
 
-use super::{Items, Witness, outcome, unquoted};
+use super::{Items, Witness, outcome, successes, unquoted};
 use crate::explain::causes::timeline::Exchanges;
 use crate::recording::event::read_pair;
-use crate::recording::reader::{Completion, Operation, Recorded};
+use crate::recording::reader::{Operation, Recorded};
 use crate::sim::story::KEY;
 use crate::support::words::{duration, plural};
 use crate::workloads::{AnomalyKind, Contradiction, Problems};
@@ -46,12 +46,8 @@ pub fn find_missed_commit<'a>(
     run: &'a Recorded<'a>,
     are_compared: impl Fn(Option<usize>, Option<usize>) -> bool,
 ) -> Option<(i64, [&'a Operation<'a>; 2])> {
-    let successful = |kind| {
-        let operations = run.operations.iter();
-        operations.filter(move |each| each.kind == kind && each.outcome == Completion::Ok)
-    };
-    let commits: Vec<_> = successful("commit_offsets").collect();
-    successful("list_committed_offsets").find_map(|list| {
+    let commits: Vec<_> = successes(run, "commit_offsets").collect();
+    successes(run, "list_committed_offsets").find_map(|list| {
         let listed = list.answer.get("listed")?.get(KEY).and_then(Json::as_int);
         commits.iter().rev().find_map(|&commit| {
             let offset = commit.request.get("offsets")?.get(KEY)?.as_int()?;
@@ -123,11 +119,7 @@ impl<'a> Logs<'a> {
     /// Builds the witness for a send with no anomaly of its own. It includes the first poll that
     /// returned the message, and a node's last poll if it asked for the message but missed it.
     fn follow(&self, title: String, key: &str, send: &'a Operation<'a>) -> Witness<'a> {
-        let polls = self
-            .run
-            .operations
-            .iter()
-            .filter(|each| each.kind == "poll" && each.outcome == Completion::Ok);
+        let polls = successes(self.run, "poll");
         let entries = |poll| read_entries(poll).remove(key).unwrap_or_default();
         let first = polls.clone().find(|poll| {
             let mut entries = entries(poll).into_iter();
@@ -188,14 +180,10 @@ impl<'a> Items<'a> for Logs<'a> {
             && let Some((offset, operations)) = find_missed_commit(self.run, |a, b| a == b)
         {
             let summary = format!("the node acknowledged offset {offset}, but did not list it");
-            return Ok(Witness {
-                anomaly: Some(AnomalyKind::ForgottenCommit),
-                ..Witness::new(
-                    format!("the commit of key {KEY}"),
-                    summary,
-                    operations.into(),
-                )
-            });
+            let title = format!("the commit of key {KEY}");
+            let mut witness = Witness::new(title, summary, operations.into());
+            witness.anomaly = Some(AnomalyKind::ForgottenCommit);
+            return Ok(witness);
         }
         if let Some(found) = self.anomalies.get(item)
             && let Some((key, message)) = item.split_once('/')
@@ -207,13 +195,8 @@ impl<'a> Items<'a> for Logs<'a> {
             let is_earlier = |send: &&Operation<'_>| send.begun < found.operations[0].begun;
             let own = self.sends.get(key).into_iter().flatten().copied();
             witness.add_context(own.rev().find(is_earlier));
-            let same = self
-                .sends
-                .values()
-                .flatten()
-                .copied()
-                .filter(is_earlier)
-                .filter(|send| message_of(send) == message.parse().ok());
+            let earlier = self.sends.values().flatten().copied().filter(is_earlier);
+            let same = earlier.filter(|send| message_of(send) == message.parse().ok());
             witness.add_context(same.max_by_key(|send| send.begun));
             witness.focus.keys.push(key.into());
             witness.focus.values.push(message.into());
@@ -222,10 +205,8 @@ impl<'a> Items<'a> for Logs<'a> {
         let find = || {
             let (key, message) = item.split_once('/')?;
             let (sends, message) = (self.sends.get(key)?, message.parse().ok()?);
-            let at = sends
-                .iter()
-                .position(|send| message_of(send) == Some(message))?;
-            Some((key, message, sends, at))
+            let has_message = |send: &&Operation<'_>| message_of(send) == Some(message);
+            Some((key, message, sends, sends.iter().position(has_message)?))
         };
         let Some((key, message, sends, at)) = find() else {
             let example = self.example().unwrap_or_else(|| "7/1".into());

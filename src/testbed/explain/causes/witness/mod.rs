@@ -44,16 +44,12 @@ impl<'a> Witness<'a> {
         title: String,
         found: &Contradiction,
     ) -> Witness<'a> {
-        let operations = found
-            .operations
-            .iter()
-            .filter_map(|id| find_operation(run, *id));
+        let ids = &found.operations;
+        let operations = ids.iter().filter_map(|id| find_operation(run, *id));
+        let problem = |last| ProblemId::Contradiction(found.kind, last);
         Witness {
             anomaly: Some(found.kind),
-            problem: found
-                .operations
-                .last()
-                .map(|last| ProblemId::Contradiction(found.kind, *last)),
+            problem: ids.last().copied().map(problem),
             ..Witness::new(title, found.text.clone(), operations.collect())
         }
     }
@@ -167,6 +163,15 @@ impl Explainer for Witnesses<'_> {
         }
         causes
     }
+}
+
+/// The successful operations of one type.
+pub(super) fn successes<'a>(
+    run: &'a Recorded<'a>,
+    kind: &str,
+) -> impl Iterator<Item = &'a Operation<'a>> + Clone {
+    let operations = run.operations.iter();
+    operations.filter(move |each| each.kind == kind && each.outcome == Completion::Ok)
 }
 
 /// Describes how an operation ended, for a witness's summary.

@@ -99,12 +99,8 @@ impl<'a> Items<'a> for Transactions<'a> {
 
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let Some(&transaction) = self.by_name.get(item) else {
-            let last = self
-                .by_name
-                .keys()
-                .filter_map(|name| name.strip_prefix('T')?.parse::<usize>().ok())
-                .max()
-                .unwrap_or(0);
+            let number = |name: &&str| name.strip_prefix('T')?.parse::<usize>().ok();
+            let last = self.by_name.keys().filter_map(number).max().unwrap_or(0);
             return Err(format!(
                 "there is no transaction {item}: they are called T0 to T{last}"
             ));
