@@ -26,11 +26,7 @@ use engine::interactive_steps::InteractiveSteps;
 use options::Options;
 use result::RunResult;
 
-/// Runs a test on this host's nodes.
-///
-/// # Errors
-///
-/// [`Failure`] as for [`Engine::run`].
+/// Runs a test on this host's nodes. See [`Engine::run`] for how it can fail.
 pub fn run(
     options: &Options,
     nodes: &mut dyn Host,
@@ -50,11 +46,7 @@ pub fn run(
     Ok((result, recording))
 }
 
-/// Runs a test whose steps the user enters interactively.
-///
-/// # Errors
-///
-/// [`Failure`] as for [`Engine::run`], and when the user ends the run.
+/// Runs a test whose steps the user enters interactively. Ending it counts as a [`Failure`].
 pub fn run_live(
     options: &Options,
     nodes: &mut dyn Host,

@@ -26,7 +26,7 @@ const MIN_PAUSE: Duration = Duration::from_millis(10);
 const MAX_VALUE_RATE: f64 = 2.5e6;
 
 /// Tracks the reads for one fault at a time.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Observer {
     /// How many values every node must return.
     required: usize,
@@ -47,9 +47,8 @@ enum ReadState {
 impl Observer {
     pub fn new(nodes: usize) -> Observer {
         Observer {
-            required: 0,
             nodes: vec![ReadState::Complete; nodes],
-            last_msg_id: 0,
+            ..Observer::default()
         }
     }
 

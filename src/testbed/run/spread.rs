@@ -38,7 +38,7 @@ pub const MAX_SPREAD: Duration = Duration::from_millis(2500);
 pub const MIN_PAUSE: Duration = Duration::from_millis(20);
 
 /// Tracks how values spread during one fault.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Spread {
     /// The fault's index in the run.
     pub fault: usize,
@@ -61,8 +61,7 @@ impl Spread {
     pub fn new(fault: usize) -> Spread {
         Spread {
             fault,
-            components: Vec::new(),
-            values: OrdMap::new(),
+            ..Spread::default()
         }
     }
 

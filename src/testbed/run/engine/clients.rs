@@ -24,6 +24,20 @@ pub enum Request {
     Stats,
 }
 
+impl Request {
+    /// The message type.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Request::Init => "init",
+            Request::Topology => "topology",
+            Request::Operation(operation)
+            | Request::FollowUp(operation, ..)
+            | Request::Extra(operation) => operation.kind.name(),
+            Request::Stats => "stats",
+        }
+    }
+}
+
 /// A client. It sends one request at a time, always to the same node.
 #[derive(Debug, Default)]
 pub struct Client {
@@ -220,12 +234,8 @@ impl Clients {
             return free[self.rng.below(free.len() as u64) as usize];
         }
         // Pick the next operation from a client group that has a free member.
-        let eligible: Vec<usize> = (0..self.workers)
-            .filter(|&client| {
-                free.iter()
-                    .any(|&free| load.part(free) == load.part(client))
-            })
-            .collect();
+        let has_free = |&client: &usize| free.iter().any(|&it| load.part(it) == load.part(client));
+        let eligible: Vec<usize> = (0..self.workers).filter(has_free).collect();
         let picked = eligible[self.rng.below(eligible.len() as u64) as usize];
         free.retain(|&client| load.part(client) == load.part(picked));
         let next = free.iter().find(|&&client| client >= self.turn);

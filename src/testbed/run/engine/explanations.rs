@@ -2,6 +2,7 @@
 
 use super::Engine;
 use super::faults::State;
+use super::replies::type_of;
 use crate::recording::event::RunEvent;
 use crate::run::result::RunResult;
 use crate::sim::nodes::is_reply;
@@ -66,13 +67,9 @@ impl Engine<'_> {
     /// Notes a message to another node without a `msg_id`, or a reply to such a message.
     /// Maelstrom's Go library has no callback for that reply, and exits.
     pub(super) fn note_unrequested_reply(&mut self, src: usize, dest: usize, body: &Json<'_>) {
-        let kind = body.get("type").and_then(Json::as_str).unwrap_or_default();
-        let has_id = |name| {
-            body.get(name)
-                .and_then(Json::as_int)
-                .is_some_and(|id| id != 0)
-        };
-        if self.transport.is_service(dest) || has_id("in_reply_to") {
+        let kind = type_of(body).unwrap_or_default();
+        let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
+        if self.transport.is_service(dest) || in_reply_to.is_some_and(|id| id != 0) {
             return;
         }
         let slots = &mut self.faults.slots;

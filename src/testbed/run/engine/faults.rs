@@ -7,15 +7,15 @@
 
 use std::time::Duration;
 
+use super::clients::Request;
 use super::events::{Packet, Queued};
-use super::replies::unexpected;
+use super::replies::{type_of, unexpected};
 use super::requests::no_reply;
 use super::{Engine, INIT_TIMEOUT};
-use crate::recording::event::{self, NodeChange};
+use crate::recording::event::{NodeChange, RunEvent};
 use crate::run::options::Options;
 use crate::run::result::Fault;
-use crate::run::spread;
-use crate::sim::nodes::cluster;
+use crate::run::spread::{DETECTION_TIME, Spread};
 use crate::sim::world::nemesis::{FaultStart, FaultStep, FaultType, Nemesis, separates_nodes};
 use crate::sim::world::network::DropReason;
 use crate::support::failure::Failure;
@@ -138,10 +138,6 @@ impl Faults {
     pub fn is_down(&self, node: usize) -> bool {
         self.slots[node].state == State::Down
     }
-
-    fn draw_init_delay(&mut self) -> Duration {
-        INIT_DELAY.mul_f64(self.start_rng.fraction())
-    }
 }
 
 impl Engine<'_> {
@@ -166,7 +162,7 @@ impl Engine<'_> {
         let (fault_type, kind) = (fault.fault_type(), fault.kind());
         let nodes = match fault {
             FaultStart::Partition(_, directions) => {
-                let cut = event::RunEvent::Cut {
+                let cut = RunEvent::Cut {
                     kind,
                     directions: directions.clone(),
                 };
@@ -211,11 +207,9 @@ impl Engine<'_> {
             is_unobservable: false,
         });
         let fault = self.counts.faults.len() - 1;
-        self.observations.begin_spread(fault);
-        self.queue.schedule(
-            now + spread::DETECTION_TIME,
-            Queued::ObserveSpread { fault },
-        );
+        self.observations.spread = Some(Spread::new(fault));
+        let observe = Queued::ObserveSpread { fault };
+        self.queue.schedule(now + DETECTION_TIME, observe);
         Ok(())
     }
 
@@ -234,7 +228,7 @@ impl Engine<'_> {
         let (kind, nodes) = (fault.kind, fault.nodes.clone());
         match fault_type {
             FaultType::Partition => {
-                self.recording.record(now, event::RunEvent::Heal)?;
+                self.recording.record(now, RunEvent::Heal)?;
                 self.transport.heal();
             }
             FaultType::Kill => {
@@ -277,7 +271,7 @@ impl Engine<'_> {
         if self.has_transcript {
             return self.send_init_after_restart(now, node, incarnation);
         }
-        let delay = self.faults.draw_init_delay();
+        let delay = INIT_DELAY.mul_f64(self.faults.start_rng.fraction());
         self.queue
             .schedule(now + delay, Queued::Init { node, incarnation });
         Ok(())
@@ -294,16 +288,10 @@ impl Engine<'_> {
             return Ok(());
         }
         slot.needs_init = false;
-        let client = format!("c{}", self.clients.restart_client_of(node));
-        let line = cluster::line(&client, &self.node_ids[node], |body| {
-            body.word("type", "init");
-            body.int("msg_id", incarnation);
-            cluster::write_names(body, node, &self.node_ids);
-        });
-        self.queue.schedule(
-            now + INIT_TIMEOUT,
-            Queued::InitTimeout { node, incarnation },
-        );
+        let client = self.clients.restart_client_of(node);
+        let line = self.encode_request(client, node, incarnation, &Request::Init);
+        let timeout = Queued::InitTimeout { node, incarnation };
+        self.queue.schedule(now + INIT_TIMEOUT, timeout);
         self.log_send(now, &line);
         self.write_to(node, &line)
     }
@@ -328,17 +316,13 @@ impl Engine<'_> {
         if !self.faults.slots[node].awaits_init_ok(in_reply_to) {
             return Ok(());
         }
-        if body.get("type").and_then(Json::as_str) != Some("init_ok") {
+        if type_of(body) != Some("init_ok") {
             return Err(Failure::of(node, unexpected(body, "init")));
         }
         // hubcast has no use for a topology.
         if self.is_story() && self.options.nodes.bin.is_some() && self.load.profile().has_topology {
-            let client = format!("c{}", self.clients.restart_client_of(node));
-            let line = cluster::line(&client, &self.node_ids[node], |body| {
-                body.word("type", "topology");
-                body.int("msg_id", in_reply_to + 1);
-                self.write_topology(body);
-            });
+            let client = self.clients.restart_client_of(node);
+            let line = self.encode_request(client, node, in_reply_to + 1, &Request::Topology);
             self.write_to(node, &line)?;
         }
         self.deliver_buffered(now, node)
@@ -366,8 +350,7 @@ impl Engine<'_> {
         slot.early_requests += usize::from(is_early && slot.needs_init);
         if slot.state == State::Up || is_early {
             if let Some(id) = packet {
-                self.recording
-                    .record(now, event::RunEvent::Receive { id })?;
+                self.recording.record(now, RunEvent::Receive { id })?;
             }
             return self.write_to(node, &line);
         }
@@ -388,8 +371,7 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         self.counts.server.dropped += 1;
         self.host.handle_drop(id, why);
-        self.recording
-            .record(now, event::RunEvent::Drop { id, why })
+        self.recording.record(now, RunEvent::Drop { id, why })
     }
 
     pub(super) fn deliver(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {

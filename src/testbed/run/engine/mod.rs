@@ -36,7 +36,7 @@ mod transport;
 
 use std::time::Duration;
 
-use crate::recording::event;
+use crate::recording::event::RunEvent;
 use crate::recording::writer::Recording;
 use crate::run::evidence;
 use crate::run::options::{Job, Options};
@@ -210,7 +210,7 @@ impl<'a> Engine<'a> {
             .retain(|stall| stall.end >= self.load_start);
         for &stall in &self.counts.stalls {
             self.recording
-                .record(self.host.now(), event::RunEvent::Stall(stall))?;
+                .record(self.host.now(), RunEvent::Stall(stall))?;
         }
         Ok(())
     }

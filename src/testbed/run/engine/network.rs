@@ -7,7 +7,7 @@ use super::lines::malformed;
 use super::requests::{write_fields, write_members};
 use super::transport::MAX_IN_FLIGHT;
 use super::{Engine, Phase};
-use crate::recording::event;
+use crate::recording::event::RunEvent;
 use crate::sim::nodes::cluster;
 use crate::sim::world::network::DropReason;
 use crate::sim::world::services;
@@ -150,7 +150,7 @@ impl Engine<'_> {
         request: Packet,
     ) -> Result<(), Failure> {
         self.recording
-            .record(now, event::RunEvent::Receive { id: request.id })?;
+            .record(now, RunEvent::Receive { id: request.id })?;
         self.log_recv(now, &request.line);
         if self.transport.is_service(request.src) {
             // A node put a service's name in `src`, so the reply would reach no node.
@@ -174,7 +174,7 @@ impl Engine<'_> {
         let id = self.transport.last_id() + 1;
         self.transmit(now, request.src, (request.dest, request.src), line)?;
         if is_stale {
-            self.recording.record(now, event::RunEvent::Stale { id })?;
+            self.recording.record(now, RunEvent::Stale { id })?;
         }
         Ok(())
     }

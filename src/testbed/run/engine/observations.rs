@@ -2,7 +2,6 @@
 
 use super::Engine;
 use super::events::Queued;
-
 use super::requests::write_fields;
 use crate::run::observer::Observer;
 use crate::run::result::Fault;
@@ -15,7 +14,7 @@ use hubcast::time::Instant;
 
 /// What the observer is measuring. Faults are identified by their index in the run's list of
 /// faults.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Observations {
     pub observer: Observer,
     /// Tracks how values spread during the latest fault, until any fault begins or ends.
@@ -32,15 +31,8 @@ impl Observations {
     pub fn new(nodes: usize) -> Observations {
         Observations {
             observer: Observer::new(nodes),
-            spread: None,
-            open_polls: OrdMap::new(),
-            is_unpolled: false,
-            recovering: None,
+            ..Observations::default()
         }
-    }
-
-    pub fn begin_spread(&mut self, fault: usize) {
-        self.spread = Some(Spread::new(fault));
     }
 
     /// Stops measuring the spread, and stores the result with its fault.

@@ -20,16 +20,10 @@ impl Progress {
         }
     }
 
-    /// Whether it is time to redraw the line. If so, the next interval starts.
-    fn take_due(&mut self) -> bool {
-        let is_due = self.is_shown
-            && self
-                .last_drawn
-                .is_none_or(|last_drawn| last_drawn.elapsed() >= PROGRESS_INTERVAL);
-        if is_due {
-            self.last_drawn = Some(std::time::Instant::now());
-        }
-        is_due
+    /// Whether it is time to redraw the line.
+    fn is_due(&self) -> bool {
+        let is_old = |at: std::time::Instant| at.elapsed() >= PROGRESS_INTERVAL;
+        self.is_shown && self.last_drawn.is_none_or(is_old)
     }
 
     pub fn clear(&self) {
@@ -41,9 +35,10 @@ impl Progress {
 
 impl Engine<'_> {
     pub(super) fn draw_progress(&mut self) {
-        if !self.progress.take_due() {
+        if !self.progress.is_due() {
             return;
         }
+        self.progress.last_drawn = Some(std::time::Instant::now());
         let label = match self.phase {
             Phase::Init | Phase::Topology => {
                 let nodes = plural(self.node_ids.len(), "node");

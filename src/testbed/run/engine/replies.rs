@@ -1,7 +1,7 @@
 //! Handles replies to clients.
 
 use super::clients::Request;
-use super::requests::write_fields;
+use super::requests::write_operation;
 use super::{Engine, Phase};
 use crate::recording::event::{Stage, Trigger};
 use crate::run::result::Timeout;
@@ -101,8 +101,7 @@ impl Engine<'_> {
             // Services reply correctly.
             return;
         };
-        let kind = body.get("type").and_then(Json::as_str);
-        let Some(kind) = kind.and_then(|kind| kind.strip_suffix("_ok")) else {
+        let Some(kind) = type_of(body).and_then(|kind| kind.strip_suffix("_ok")) else {
             slot.has_called_itself |= dest == src;
             return;
         };
@@ -115,7 +114,7 @@ impl Engine<'_> {
             .clients
             .pending_at(src)
             .filter(|&(client, request)| {
-                self.kind(request) == kind && in_reply_to == Some(self.clients[client].last_msg_id)
+                request.kind() == kind && in_reply_to == Some(self.clients[client].last_msg_id)
             })
             .map(|(client, _)| client)
             .collect();
@@ -148,10 +147,7 @@ impl Engine<'_> {
             return Ok(());
         };
         let name = &self.node_ids[node];
-        let kind = body
-            .get("type")
-            .and_then(Json::as_str)
-            .unwrap_or("a message");
+        let kind = type_of(body).unwrap_or("a message");
         let after = (now - request_time).as_secs_f64();
         let text = format!(
             "{name} sent c{client} its {kind} for a request made {after:.1} s earlier, when the client had \
@@ -198,24 +194,22 @@ impl Engine<'_> {
         request: Request,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
-        let request_kind = self.kind(&request);
-        let kind = body.get("type").and_then(Json::as_str);
-        let is_ok = kind.and_then(|kind| kind.strip_suffix("_ok")) == Some(request_kind);
+        let request_kind = request.kind();
+        let is_ok = type_of(body).and_then(|kind| kind.strip_suffix("_ok")) == Some(request_kind);
         match request {
             Request::Operation(operation) if is_ok => {
                 self.handle_first_reply(now, operation, body)?;
             }
             Request::FollowUp(request, first, reply) if is_ok => {
                 let counts = self.counts.of(request.kind);
-                if let Some(why) =
-                    find_schema_error(body, self.load.profile().reply_fields(request.kind))
-                {
+                let fields = self.load.profile().reply_fields(request.kind);
+                if let Some(why) = find_schema_error(body, fields) {
                     counts.outcomes.indeterminate += 1;
                     let reason = || format!("{} {why}", first.node);
                     counts.refused.get_or_insert_with(reason);
                     self.load.handle_replacement(client);
                     self.handle_rejected_reply(now, &first, &why, body)?;
-                    self.end_if_final(&first)?;
+                    self.end_if_final(&first, false)?;
                 } else {
                     counts.outcomes.ok += 1;
                     counts.latency.push(now - request.begun.time);
@@ -224,7 +218,7 @@ impl Engine<'_> {
             }
             Request::Operation(operation) => {
                 self.handle_error(now, &operation, body)?;
-                self.end_if_final(&operation)?;
+                self.end_if_final(&operation, false)?;
             }
             Request::FollowUp(request, first, _) => {
                 let counts = self.counts.of(request.kind);
@@ -232,7 +226,7 @@ impl Engine<'_> {
                 let error = || format!("{} replied with {}", first.node, clip(&body.to_string()));
                 counts.error.get_or_insert_with(error);
                 self.handle_error(now, &first, body)?;
-                self.end_if_final(&first)?;
+                self.end_if_final(&first, false)?;
             }
             Request::Extra(operation) => self.handle_extra_reply(now, operation, body, is_ok),
             Request::Topology if is_ok => {
@@ -251,12 +245,11 @@ impl Engine<'_> {
         self.begin_waiting_operation()
     }
 
-    fn end_if_final(&mut self, operation: &Operation) -> Result<(), Failure> {
+    fn end_if_final(&mut self, operation: &Operation, is_ok: bool) -> Result<(), Failure> {
         if operation.is_final {
-            self.end_final_request(operation, false)
-        } else {
-            Ok(())
+            self.end_final_request(operation, is_ok)?;
         }
+        Ok(())
     }
 
     /// Handles the reply to a request that Maelstrom does not send.
@@ -319,10 +312,7 @@ impl Engine<'_> {
                 self.handle_rejected_reply(now, &operation, &why, body)?;
             }
         }
-        if operation.is_final {
-            self.end_final_request(&operation, true)?;
-        }
-        Ok(())
+        self.end_if_final(&operation, true)
     }
 
     fn record_success(
@@ -343,8 +333,7 @@ impl Engine<'_> {
         let is_set = entry(self.options.workload).has_integer_items;
         let shown = is_set.then(|| self.load.shown_values(body)).flatten();
         self.recording.record_success(now, client, shown, |line| {
-            line.word("op", counts.name);
-            write_fields(operation.recorded_fields(), line);
+            write_operation(operation, line);
             self.load.write_reply(body, line);
         })?;
         // Built-in nodes already get a snapshot after every message, until they hold too many
@@ -385,8 +374,7 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         let name = &operation.node;
         let kind = operation.kind.name();
-        let is_error = body.get("type").and_then(Json::as_str) == Some("error");
-        if !is_error {
+        if type_of(body) != Some("error") {
             self.abandon(operation);
             return self.handle_rejected_reply(now, operation, &wrong_type(kind, body), body);
         }
@@ -424,9 +412,12 @@ impl Engine<'_> {
                 if let Some(text) = body.get("text").and_then(Json::as_str) {
                     line.text("text", &clip(text));
                 }
-            })?;
-        Ok(())
+            })
     }
+}
+
+pub(super) fn type_of<'a>(body: &'a Json<'_>) -> Option<&'a str> {
+    body.get("type")?.as_str()
 }
 
 fn wrong_type(kind: &str, body: &Json<'_>) -> String {
@@ -453,10 +444,7 @@ pub(super) fn is_integer(value: &Json<'_>) -> bool {
 /// Why Maelstrom would reject this reply, if it would. Its reply schemas are closed (`defrpc` in
 /// client.clj), so only the standard fields and `fields` are allowed.
 fn find_schema_error(body: &Json<'_>, fields: &[&str]) -> Option<String> {
-    let Json::Object(members) = body else {
-        return None;
-    };
-    let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
+    let (members, kind) = (body.as_object()?, type_of(body).unwrap_or(""));
     members.iter().find_map(|(name, value)| match &**name {
         "type" | "in_reply_to" => None,
         "msg_id" if is_integer(value) => None,

@@ -11,7 +11,7 @@ use crate::run::result::Timeout;
 use crate::sim::nodes::cluster;
 use crate::support::failure::{Failure, FailureKind};
 use crate::workloads::{Kind, LocalEnd, Operation};
-use hubcast::json::{Json, Object};
+use hubcast::json::{self, Json, Object, encode_str};
 use hubcast::time::Instant;
 
 /// How long to wait for a reply to `stats`, which not every node supports.
@@ -41,15 +41,12 @@ impl Engine<'_> {
         is_ok: bool,
     ) -> Result<(), Failure> {
         let client = request.client;
-        let Some(repetition) = self.load.profile().repetition else {
-            return if is_ok {
-                self.begin_final_request(client)
-            } else {
-                Ok(())
-            };
-        };
-        if let Some(next) = self.clients.pause(request, &repetition, self.host.now()) {
-            self.queue.schedule(next, Queued::NextFinalRequest(client));
+        if let Some(repetition) = self.load.profile().repetition {
+            if let Some(next) = self.clients.pause(request, &repetition, self.host.now()) {
+                self.queue.schedule(next, Queued::NextFinalRequest(client));
+            }
+        } else if is_ok {
+            self.begin_final_request(client)?;
         }
         Ok(())
     }
@@ -72,12 +69,9 @@ impl Engine<'_> {
                 Stage::Ok
             }
         };
-        let kind = counts.name;
         for step in [Stage::Invoke, end] {
-            self.recording.record_operation(now, client, step, |line| {
-                line.word("op", kind);
-                write_fields(operation.recorded_fields(), line);
-            })?;
+            self.recording
+                .record_operation(now, client, step, |line| write_operation(operation, line))?;
         }
         Ok(())
     }
@@ -131,8 +125,6 @@ impl Engine<'_> {
             operation.is_final = is_final && !self.has_transcript;
             operation.begun = self.clients.create_mark(now);
         }
-        let name = format!("c{client}");
-        let kind = self.kind(&request);
         let timeout = match &request {
             Request::Init => INIT_TIMEOUT,
             Request::Topology | Request::Extra(_) => CLIENT_TIMEOUT,
@@ -143,8 +135,7 @@ impl Engine<'_> {
             Request::Operation(operation) => {
                 self.recording
                     .record_operation(now, client, Stage::Invoke, |line| {
-                        line.word("op", kind);
-                        write_fields(operation.recorded_fields(), line);
+                        write_operation(operation, line)
                     })?;
                 self.load.handle_begin(operation);
                 self.counts.ops += 1;
@@ -159,20 +150,7 @@ impl Engine<'_> {
         let msg_id = self.clients[client].last_msg_id + 1;
         self.queue
             .schedule(now + timeout, Queued::ClientTimeout { client, msg_id });
-        let line = cluster::line(&name, &self.node_ids[node], |body| {
-            body.word("type", kind);
-            body.int("msg_id", msg_id);
-            match &request {
-                Request::Init => cluster::write_names(body, node, &self.node_ids),
-                Request::Topology => self.write_topology(body),
-                Request::Operation(operation)
-                | Request::FollowUp(operation, ..)
-                | Request::Extra(operation) => {
-                    write_fields(&operation.fields, body);
-                }
-                Request::Stats => {}
-            }
-        });
+        let line = self.encode_request(client, node, msg_id, &request);
         let is_maelstrom_request = !matches!(request, Request::Extra(_) | Request::Stats);
         self.counts.client_messages += u64::from(is_maelstrom_request);
         self.clients.begin_request(client, msg_id, request);
@@ -185,28 +163,36 @@ impl Engine<'_> {
         self.deliver_line(now, node, None, line)
     }
 
-    /// The request's message type.
-    pub(super) fn kind(&self, request: &Request) -> &'static str {
-        match request {
-            Request::Init => "init",
-            Request::Topology => "topology",
-            Request::Operation(operation)
-            | Request::FollowUp(operation, ..)
-            | Request::Extra(operation) => operation.kind.name(),
-            Request::Stats => "stats",
-        }
+    pub(super) fn encode_request(
+        &self,
+        client: usize,
+        node: usize,
+        msg_id: i64,
+        request: &Request,
+    ) -> Vec<u8> {
+        cluster::line(&format!("c{client}"), &self.node_ids[node], |body| {
+            body.word("type", request.kind());
+            body.int("msg_id", msg_id);
+            match request {
+                Request::Init => cluster::write_names(body, node, &self.node_ids),
+                Request::Topology => self.write_topology(body),
+                Request::Operation(operation)
+                | Request::FollowUp(operation, ..)
+                | Request::Extra(operation) => write_fields(&operation.fields, body),
+                Request::Stats => {}
+            }
+        })
     }
 
     /// Writes each node's suggested neighbours. hubcast ignores them.
-    pub(super) fn write_topology(&self, body: &mut Object<'_>) {
+    fn write_topology(&self, body: &mut Object<'_>) {
         let (nodes, topology) = (self.node_ids.len(), self.options.nodes.topology);
         body.object("topology", |object| {
             for (index, name) in self.node_ids.iter().enumerate() {
-                let names = topology
-                    .neighbours(nodes, index)
-                    .into_iter()
-                    .map(|other| self.node_ids[other].as_str().into());
-                Json::Array(names.map(Json::String).collect()).encode(object.any_field(name));
+                let neighbours = topology.neighbours(nodes, index);
+                json::list(object.any_field(name), neighbours, |other, out| {
+                    encode_str(&self.node_ids[other], out)
+                });
             }
         });
     }
@@ -222,7 +208,7 @@ impl Engine<'_> {
         let Some(request) = self.clients.end_request(client, msg_id) else {
             return Ok(());
         };
-        let kind = self.kind(&request);
+        let kind = request.kind();
         let unmatched = self.clients[client].unmatched.take();
         let operation = match request {
             Request::Operation(operation) => operation,
@@ -299,6 +285,12 @@ pub(super) fn no_reply(
     let seconds = timeout.as_secs();
     let text = format!("did not reply to {what} within {seconds} s{why}");
     Failure::of(node, text).with_kind(FailureKind::NoReply)
+}
+
+/// Writes an operation's type and fields for the history.
+pub(super) fn write_operation(operation: &Operation, line: &mut Object<'_>) {
+    line.word("op", operation.kind.name());
+    write_fields(operation.recorded_fields(), line);
 }
 
 /// Copies the members of a JSON object.

@@ -13,7 +13,7 @@ use std::time::Duration;
 use super::events::Queued;
 use super::requests::write_members;
 use super::{CLIENT_TIMEOUT, Engine, Phase};
-use crate::recording::event;
+use crate::recording::event::RunEvent;
 use crate::sim::story::Action;
 use crate::support::failure::Failure;
 use hubcast::json::Json;
@@ -40,7 +40,7 @@ impl Engine<'_> {
     /// Switches to recording only the story's own reads. The report says so, and infers the rest.
     fn stop_watching(&mut self, now: Instant) -> Result<(), Failure> {
         self.observations.is_unpolled = true;
-        self.recording.record(now, event::RunEvent::Unpolled)
+        self.recording.record(now, RunEvent::Unpolled)
     }
 
     /// Whether the nodes are built in, and their values are still recorded after every message.

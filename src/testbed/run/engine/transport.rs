@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::effects::Effects;
 use super::events::Packet;
 use super::inbox::Inbox;
+use super::replies::type_of;
 use crate::run::options::Options;
 use crate::run::result::Counts;
 use crate::sim::world::network::Network;
@@ -161,7 +162,7 @@ impl Transport {
         }
         let server = &mut counts.server;
         server.total += 1;
-        match body.get("type").and_then(Json::as_str) {
+        match type_of(body) {
             Some("ack") => server.ack += 1,
             Some("sync") => server.sync += 1,
             Some("delta") => {

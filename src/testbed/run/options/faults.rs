@@ -10,13 +10,9 @@ const MAX_SEED_TRIES: u64 = 1000;
 impl Options {
     /// Creates the nemesis that this run would have with `seed`.
     pub fn create_nemesis(&self, seed: u64) -> Nemesis {
-        let nemesis = Nemesis::new(
-            &self.faults.types,
-            self.faults.kind,
-            self.faults.interval,
-            seed,
-        );
-        if self.faults.has_decisive_partitions {
+        let faults = &self.faults;
+        let nemesis = Nemesis::new(&faults.types, faults.kind, faults.interval, seed);
+        if faults.has_decisive_partitions {
             nemesis.with_decisive_partitions(self.nodes.count, self.load.time_limit)
         } else if self.has_jepsens_partitions() {
             nemesis.with_jepsen_partitions()

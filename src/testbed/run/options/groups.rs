@@ -32,7 +32,7 @@ pub struct LoadOptions {
 }
 
 /// The faults to inject, apart from message loss and duplication.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct FaultOptions {
     /// The enabled fault types, in [`FaultType::ALL`] order.
     pub types: Vec<FaultType>,
@@ -50,7 +50,7 @@ pub struct FaultOptions {
 }
 
 /// The nodes, and how to start them.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct NodeOptions {
     pub count: usize,
     /// Node names; `None` means n0, n1 and so on.
@@ -70,7 +70,7 @@ pub struct NodeOptions {
 }
 
 /// What a run must satisfy to be valid.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct RuleOptions {
     /// The fraction of operations that must succeed, from 0 to 1.
     pub availability: f64,

@@ -29,14 +29,8 @@ impl Options {
     /// Whether the network settings differ from the challenges', in which case their limits do not
     /// apply.
     pub fn has_custom_network(&self) -> bool {
-        let defaults = Options::new(Job::Efficient);
-        !self.faults.types.is_empty()
-            || self.network.loss > 0.0
-            || self.network.duplicate > 0.0
-            || !self.network.service.is_zero()
-            || !self.faults.stall.is_zero()
-            || self.network.latency != defaults.network.latency
-            || self.network.latency_dist != defaults.network.latency_dist
+        let has_faults = !self.faults.types.is_empty() || !self.faults.stall.is_zero();
+        has_faults || self.network != Options::new(Job::Efficient).network
     }
 
     /// Whether the nodes or the load have non-default settings. If so, only challenge 3e's limits

@@ -21,7 +21,6 @@ use crate::sim::nodes::processes::DATA_DIR;
 use crate::sim::nodes::program::Kind;
 use crate::sim::world::nemesis::FaultType;
 use crate::sim::world::network::NetworkConfig;
-use crate::sim::world::topology::Topology;
 use crate::support::args::{NODE_OPTIONS, Spec, caller};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Load};
@@ -149,31 +148,22 @@ impl Options {
                     Job::Crash => FaultType::ALL.to_vec(),
                     _ => Vec::new(),
                 },
-                kind: None,
                 interval: match job {
                     Job::Partition => PARTITION_INTERVAL,
                     Job::Crash => CRASH_INTERVAL,
                     _ => NEMESIS_INTERVAL,
                 },
-                has_decisive_partitions: false,
-                stall: Duration::ZERO,
                 stall_every: STALL_EVERY,
+                ..FaultOptions::default()
             },
             nodes: NodeOptions {
                 count: if is_test { 5 } else { 25 },
                 names: is_test.then(|| (1..=5).map(|index| format!("n{index}")).collect()),
-                topology: Topology::Grid,
-                bin: None,
-                args: Vec::new(),
-                words: Vec::new(),
-                volatile: false,
-                data_dir: None,
+                ..NodeOptions::default()
             },
             rules: RuleOptions {
                 availability: if job == Job::Efficient { 1.0 } else { 0.0 },
-                consistency: None,
-                strict: false,
-                quirks: None,
+                ..RuleOptions::default()
             },
             output: OutputOptions::default(),
         }
@@ -290,10 +280,6 @@ impl Options {
 }
 
 /// Parses hubcast's arguments.
-///
-/// # Errors
-///
-/// [`UsageError`] if hubcast rejects them.
 pub fn node_config(args: &[String]) -> Result<Config, UsageError> {
     match config::parse_args(args) {
         Ok(config::Command::Run(config)) => Ok(config),

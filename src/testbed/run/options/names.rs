@@ -2,6 +2,7 @@
 
 use super::{Job, Options};
 use crate::support::args::caller;
+use crate::support::words::join;
 
 impl Options {
     /// The run's title, such as `workload echo`.
@@ -31,8 +32,7 @@ impl Options {
             words.push("--");
             words.extend(self.nodes.args.iter().map(String::as_str));
         }
-        let words: Vec<_> = words.into_iter().map(caller::quote).collect();
-        caller::adapt_text("./run.sh ") + &words.join(" ")
+        caller::adapt_text("./run.sh ") + &join(words.into_iter().map(caller::quote), " ")
     }
 
     /// The run's directory, relative to the store.
@@ -47,13 +47,7 @@ impl Options {
 
     /// The names of the enabled fault types, joined by `separator`.
     pub fn fault_names(&self, separator: &str) -> String {
-        let names: Vec<&str> = self
-            .faults
-            .types
-            .iter()
-            .map(|fault_type| fault_type.name())
-            .collect();
-        names.join(separator)
+        join(self.faults.types.iter().map(|it| it.name()), separator)
     }
 
     /// The value of `--availability`; empty if availability is not checked.

@@ -81,12 +81,9 @@ impl NodeNaming {
             Some(count) => (0..count).map(cluster::name).collect(),
             None => self.list,
         };
-        let has_several_sources = [&self.file, &list, &self.single_names]
-            .iter()
-            .filter(|names| !names.is_empty())
-            .count()
-            > 1;
-        let names = [self.file, list, self.single_names].concat();
+        let sources = [self.file, list, self.single_names];
+        let has_several_sources = sources.iter().filter(|names| !names.is_empty()).count() > 1;
+        let names = sources.concat();
         if names.len() > MAX_NODES {
             return Err(UsageError(format!(
                 "{} nodes are too many; the limit is {MAX_NODES}",
@@ -173,7 +170,9 @@ mod tests {
     /// Parses a command line and returns its node names.
     fn names(line: &str) -> Result<String, String> {
         let args: Vec<String> = line.split(' ').map(String::from).collect();
-        let options = Options::new(Job::Test).with(&args).map_err(|it| it.0)?;
+        let options = Options::new(Job::Test)
+            .with(&args)
+            .map_err(|error| error.0)?;
         assert_eq!(options.nodes.count, options.node_ids().len());
         Ok(options.node_ids().join(" "))
     }

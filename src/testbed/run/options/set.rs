@@ -142,12 +142,7 @@ impl Options {
 
 /// All values that `--nemesis-kind` accepts, without duplicates.
 fn fault_kinds() -> Vec<&'static str> {
-    let mut kinds = FaultType::Partition.kinds();
-    kinds.extend(
-        FaultType::Kill
-            .kinds()
-            .into_iter()
-            .filter(|kind| !FaultType::Partition.kinds().contains(kind)),
-    );
-    kinds
+    let (partitions, mut victims) = (FaultType::Partition.kinds(), FaultType::Kill.kinds());
+    victims.retain(|kind| !partitions.contains(kind));
+    [partitions, victims].concat()
 }

@@ -44,15 +44,18 @@ fn other_programs_default_to_jepsens_partitions() {
 }
 
 #[test]
-fn crash_needs_a_data_dir_by_default() {
+fn a_run_that_kills_hubcast_needs_a_data_dir_by_default() {
     assert_eq!(options("crash").faults.types, FaultType::ALL);
     assert!(options("crash").needs_data_dir());
+    assert!(options("workload echo --nemesis kill,pause").needs_data_dir());
     for line in [
         "crash --volatile",
         "crash --bin /bin/cat",
         "crash -- --data-dir mine",
         "crash -- --data-dir=mine",
         "partition",
+        "workload echo --nemesis pause",
+        "workload echo --nemesis kill --volatile",
     ] {
         assert!(!options(line).needs_data_dir(), "{line}");
     }
@@ -139,13 +142,6 @@ fn client_counts_match_maelstrom() {
     assert_eq!(clients("workload echo --concurrency 7 --node-count 3"), 7);
     assert_eq!(clients("test -w lin-kv --bin x"), 10);
     assert_eq!(clients("test -w lin-kv --bin x --concurrency 4n"), 20);
-}
-
-#[test]
-fn a_workload_needs_journals_only_if_its_nodes_are_killed() {
-    assert!(options("workload echo --nemesis kill,pause").needs_data_dir());
-    assert!(!options("workload echo --nemesis pause").needs_data_dir());
-    assert!(!options("workload echo --nemesis kill --volatile").needs_data_dir());
 }
 
 #[test]

@@ -152,17 +152,13 @@ impl RunResult {
 
     /// Checks a whole-run measurement against its limit.
     pub(super) fn check(&self, metric: Metric, measured: f64, limit: f64) -> Check {
-        let best_case = self
-            .stall_effect
-            .map_or(measured, |effect| effect.best_case(metric, measured));
-        // Maelstrom does not measure stalls, so they could explain any figure.
-        let is_starved = self.options.maelstrom && self.has_low_load();
-        Check::new(
-            metric,
-            measured,
-            if is_starved { 0.0 } else { best_case },
-            limit,
-        )
+        let best_case = match self.stall_effect {
+            // Maelstrom does not measure stalls, so they could explain any figure.
+            _ if self.options.maelstrom && self.has_low_load() => 0.0,
+            Some(effect) => effect.best_case(metric, measured),
+            None => measured,
+        };
+        Check::new(metric, measured, best_case, limit)
     }
 }
 

@@ -1,8 +1,9 @@
 //! The neighbours suggested to each node in Maelstrom's `topology` message.
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Topology {
     /// A square grid.
+    #[default]
     Grid,
     Line,
     /// A tree with this fan-out.
@@ -33,36 +34,27 @@ impl Topology {
 
     /// The neighbours of node `index` in a cluster of `n` nodes.
     pub fn neighbours(self, n: usize, index: usize) -> Vec<usize> {
-        let existing = |candidates: &[Option<usize>]| {
-            candidates
-                .iter()
-                .flatten()
-                .copied()
-                .filter(|&other| other < n)
-                .collect()
-        };
         let previous = index.checked_sub(1);
-        match self {
-            Topology::Total => (0..n).filter(|&other| other != index).collect(),
-            Topology::Line => existing(&[previous, Some(index + 1)]),
+        let candidates: Vec<Option<usize>> = match self {
+            Topology::Total => (0..n).filter(|&other| other != index).map(Some).collect(),
+            Topology::Line => vec![previous, Some(index + 1)],
             Topology::Grid => {
                 let side = (n as f64).sqrt().ceil() as usize;
-                existing(&[
+                vec![
                     Some(index + side),
                     index.checked_sub(side),
                     Some(index + 1).filter(|other| !other.is_multiple_of(side)),
                     previous.filter(|_| !index.is_multiple_of(side)),
-                ])
+                ]
             }
             Topology::Tree(fan_out) => {
                 let parent = previous.map(|previous| previous / fan_out);
                 let children = index * fan_out + 1..=index * fan_out + fan_out;
-                parent
-                    .into_iter()
-                    .chain(children.filter(|&child| child < n))
-                    .collect()
+                [parent].into_iter().chain(children.map(Some)).collect()
             }
-        }
+        };
+        let candidates = candidates.into_iter().flatten();
+        candidates.filter(|&other| other < n).collect()
     }
 }
 
@@ -76,10 +68,8 @@ mod tests {
             for (_, topology) in Topology::ALL {
                 for index in 0..nodes {
                     let neighbours = topology.neighbours(nodes, index);
-                    let mut theirs = neighbours
-                        .iter()
-                        .map(|&other| topology.neighbours(nodes, other));
-                    assert!(theirs.all(|theirs| theirs.contains(&index)));
+                    let is_mutual = |&other| topology.neighbours(nodes, other).contains(&index);
+                    assert!(neighbours.iter().all(is_mutual), "{topology:?} of {nodes}");
                     assert!(topology != Topology::Grid || neighbours.len() <= 4);
                 }
             }
