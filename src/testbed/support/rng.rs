@@ -17,10 +17,6 @@ impl Rng {
     }
 
     /// 64 random bits.
-    #[allow(
-        clippy::should_implement_trait,
-        reason = "an endless source is not an iterator"
-    )]
     pub fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -29,11 +25,7 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// A number in `0..bound`.
-    ///
-    /// # Panics
-    ///
-    /// If `bound` is 0.
+    /// A number in `0..bound`. Panics if `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         assert!(bound > 0, "the bound must be positive");
         // Scaling by multiplication: the bias is below bound / 2^64.

@@ -59,16 +59,9 @@ pub struct Part {
 
 /// How many lines `text` takes up, once the terminal has wrapped it.
 pub fn height(text: &str) -> usize {
-    let rows = |line: &str| {
-        line.replace('\t', "        ")
-            .chars()
-            .count()
-            .div_ceil(terminal::width())
-    };
-    terminal::strip_controls(text)
-        .lines()
-        .map(|line| rows(line).max(1))
-        .sum()
+    let columns = |line: &str| line.replace('\t', "        ").chars().count();
+    let rows = |line: &str| columns(line).div_ceil(terminal::width()).max(1);
+    terminal::strip_controls(text).lines().map(rows).sum()
 }
 
 /// Joins the parts, in order, so that they fit below the `used` lines that are already on the

@@ -106,19 +106,12 @@ impl Disk {
         // A marker follows each sync. The snapshot at the start is fully synced before the file is
         // renamed into place.
         let marker = b"{\"synced\":";
-        let ends: Vec<usize> = bytes
-            .windows(marker.len())
-            .enumerate()
-            .filter(|(_, text)| text == marker)
-            .map(|(at, _)| at)
-            .collect();
+        let is_marker = |at: &usize| bytes[*at..].starts_with(marker);
+        let ends: Vec<usize> = (0..bytes.len()).filter(is_marker).collect();
         if let [.., before, _] = ends[..]
             && rng.chance(0.5)
         {
-            let synced = bytes[before..]
-                .iter()
-                .position(|&byte| byte == b'\n')
-                .map_or(bytes.len(), |end| before + end + 1);
+            let synced = before + first_line(&bytes[before..]).len();
             bytes.truncate(synced + rng.below((bytes.len() - synced) as u64 + 1) as usize);
         }
         bytes
@@ -130,14 +123,9 @@ impl Disk {
     }
 
     pub fn with_journal(bytes: Vec<u8>) -> Disk {
-        let file = File {
-            stored: bytes.clone(),
-            bytes,
-        };
-        Disk(Rc::new(RefCell::new(State {
-            file,
-            ..State::default()
-        })))
+        let (disk, stored) = (Disk::default(), bytes.clone());
+        disk.0.borrow_mut().file = File { bytes, stored };
+        disk
     }
 
     /// Crashes after `steps` more operations, so that all later ones fail.
@@ -198,19 +186,18 @@ impl Disk {
                 return Err(io::Error::other("the disk has failed"));
             }
         }
-        match &mut state.steps_to_crash {
-            Some(0) => Err(crash_error()),
-            Some(steps) => {
-                *steps -= 1;
-                Ok(state)
-            }
-            None => Ok(state),
+        if state.steps_to_crash == Some(0) {
+            return Err(io::Error::other("the node has crashed"));
         }
+        state.steps_to_crash = state.steps_to_crash.map(|steps| steps - 1);
+        Ok(state)
     }
 }
 
-fn crash_error() -> io::Error {
-    io::Error::other("the node has crashed")
+/// The first line, with its newline if it has one.
+fn first_line(bytes: &[u8]) -> &[u8] {
+    let mut lines = bytes.split_inclusive(|&byte| byte == b'\n');
+    lines.next().unwrap_or_default()
 }
 
 impl State {
@@ -238,23 +225,15 @@ impl State {
 impl journal::Disk for Disk {
     fn read_line(&mut self, line: &mut Vec<u8>) -> io::Result<bool> {
         let state = &mut *self.0.borrow_mut();
-        let rest = &state.file.bytes[state.read_length..];
-        let end = rest
-            .iter()
-            .position(|&byte| byte == b'\n')
-            .map_or(rest.len(), |end| end + 1);
-        line.extend_from_slice(&rest[..end]);
-        state.read_length += end;
-        Ok(end > 0)
+        let next = first_line(&state.file.bytes[state.read_length..]);
+        line.extend_from_slice(next);
+        state.read_length += next.len();
+        Ok(!next.is_empty())
     }
 
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         // Write first, so that a crash in this operation can leave some of the bytes.
-        self.0
-            .borrow_mut()
-            .target_file()
-            .bytes
-            .extend_from_slice(bytes);
+        self.0.borrow_mut().target_file().bytes.extend(bytes);
         if self.begin_operation()?.is_full() {
             Err(io::ErrorKind::StorageFull.into())
         } else {

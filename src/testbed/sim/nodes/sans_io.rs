@@ -77,10 +77,7 @@ impl SansIoHost {
             .iter()
             .enumerate()
             .filter(|(node, _)| !self.paused.contains_key(node))
-            .filter_map(|(node, program)| {
-                let deadline = program.as_ref()?.poll_timeout()?;
-                Some((deadline, node))
-            })
+            .filter_map(|(node, program)| Some((program.as_ref()?.poll_timeout()?, node)))
             .min()
     }
 }

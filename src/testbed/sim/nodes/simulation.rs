@@ -28,10 +28,6 @@ pub struct Simulation {
 
 impl Simulation {
     /// Creates the nodes. Their logs go to `dir`, if given.
-    ///
-    /// # Errors
-    ///
-    /// [`Failure`] if a log cannot be created.
     pub fn new(
         names: Vec<String>,
         config: &Config,
@@ -48,10 +44,6 @@ impl Simulation {
     }
 
     /// Starts another run on the same nodes, with its clock at 0. Logs go to `dir`, if given.
-    ///
-    /// # Errors
-    ///
-    /// [`Failure`] if a log cannot be created.
     pub fn begin_run(&mut self, dir: Option<&Path>) -> Result<(), Failure> {
         self.logs = self
             .names

@@ -185,12 +185,10 @@ impl Shared {
                 .saturating_sub(SAMPLE_INTERVAL + active.saturating_sub(was_active));
             was_active = active;
             let is_suspended = stopped >= SUSPENSION;
-            let late = if is_suspended {
-                late.max(stopped)
-            } else {
-                late
-            };
-            let own = waits.get(&None).copied().unwrap_or_default().max(late);
+            let mut own = waits.get(&None).copied().unwrap_or_default().max(late);
+            if is_suspended {
+                own = own.max(stopped);
+            }
             let end = Instant::ZERO + (now - began);
             let found = waits
                 .into_iter()

@@ -447,9 +447,6 @@ impl State {
                 return Err(format!("n{node} is already running: kill n{node} first"));
             }
             Action::Start(node) => self.down.retain(|down| down != node),
-            Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => {
-                action.change_cuts(nodes, &mut self.cut);
-            }
             Action::Heal | Action::HealNode(_) | Action::HealLink(..) => {
                 let before = self.cut.len();
                 action.change_cuts(nodes, &mut self.cut);
@@ -465,7 +462,7 @@ impl State {
                 }
             }
             Action::End => self.is_over = true,
-            _ => {}
+            _ => action.change_cuts(nodes, &mut self.cut),
         }
         Ok(())
     }

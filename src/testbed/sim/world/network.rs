@@ -129,11 +129,8 @@ impl Network {
             return [None, None];
         }
         let first = self.draw_delay();
-        let second = self
-            .rng
-            .chance(self.config.duplicate)
-            .then(|| self.draw_delay());
-        [Some(first), second]
+        let is_duplicated = self.rng.chance(self.config.duplicate);
+        [Some(first), is_duplicated.then(|| self.draw_delay())]
     }
 
     /// Queues a message that reaches `dest` at `now`, and returns when it will be delivered.

@@ -6,6 +6,7 @@
 
 use super::caller::quote;
 use crate::support::args::{STRAY_SPACE_HINT, Spec, find_option, split_node_args, takes_value};
+use crate::support::words::join;
 
 /// A character, its name, and its ASCII equivalent (empty for invisible characters).
 type Lookalike = (char, &'static str, &'static str);
@@ -75,7 +76,6 @@ pub fn explain(text: &str) -> String {
 
 /// Describes stray arguments that get passed to the nodes without a preceding `--`.
 pub fn describe_words(specs: &[Spec], words: &[String]) -> String {
-    let quoted: Vec<String> = words.iter().map(|word| quote(word)).collect();
     let with_option = |word| Some((word, plain_option(specs, word)?.remove(0)));
     let is_blank = |word: &String| !word.is_empty() && word.trim().is_empty();
     let reason = match words.iter().map(String::as_str).find_map(with_option) {
@@ -86,7 +86,7 @@ pub fn describe_words(specs: &[Spec], words: &[String]) -> String {
         None if words.iter().any(is_blank) => STRAY_SPACE_HINT.into(),
         None => String::new(),
     };
-    let words = quoted.join(" ").replace('\r', "\\r");
+    let words = join(words.iter().map(|word| quote(word)), " ").replace('\r', "\\r");
     format!("arguments passed to the node: {words}{reason}\n")
 }
 

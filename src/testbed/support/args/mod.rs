@@ -106,10 +106,8 @@ pub fn split_node_args(args: &[String]) -> (&[String], &[String]) {
 /// `-w=echo`. A long option with only one dash, such as `-nemesis`, is not split, so that it is
 /// reported as a typo instead of being read as `-n emesis`.
 fn split_option<'a>(specs: &[Spec], arg: &'a str) -> (&'a str, Option<&'a str>) {
-    let (name, value) = match arg.split_once('=') {
-        Some((name, value)) => (name, Some(value)),
-        None => (arg, None),
-    };
+    let (name, value) = arg.split_once('=').unzip();
+    let name = name.unwrap_or(arg);
     match arg.split_at_checked(2) {
         Some((short, attached))
             if name != short
@@ -167,17 +165,11 @@ impl<'a> Arg<'a> {
     /// Parses a number in `min..=max`. As in Maelstrom, it may be a ratio such as `99/100`.
     pub fn number(self, min: f64, max: f64) -> Result<f64, UsageError> {
         let (numerator, denominator) = self.value.split_once('/').unwrap_or((self.value, "1"));
-        match (numerator.parse::<f64>(), denominator.parse::<f64>()) {
-            (Ok(numerator), Ok(denominator))
-                if (min..=max).contains(&(numerator / denominator)) =>
-            {
-                Ok(numerator / denominator)
-            }
-            _ => Err(UsageError(format!(
-                "{} takes a number from {min} to {max}, not '{}'",
-                self.name, self.value
-            ))),
-        }
+        let divide = || Some(numerator.parse::<f64>().ok()? / denominator.parse::<f64>().ok()?);
+        let Arg { name, value } = self;
+        let error = || format!("{name} takes a number from {min} to {max}, not '{value}'");
+        let number = divide().filter(|number| (min..=max).contains(number));
+        number.ok_or_else(|| UsageError(error()))
     }
 
     /// Parses a duration in seconds, between `min` and one day.

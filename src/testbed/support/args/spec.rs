@@ -44,10 +44,8 @@ impl Spec {
 
 /// Looks up an option by either of its names.
 pub fn find_option(specs: &[Spec], name: &str) -> Option<Spec> {
-    specs
-        .iter()
-        .copied()
-        .find(|spec| spec.long == name || spec.short == Some(name))
+    let has_name = |spec: &Spec| spec.long == name || spec.short == Some(name);
+    specs.iter().copied().find(has_name)
 }
 
 /// Whether `name` is an option that takes a value.

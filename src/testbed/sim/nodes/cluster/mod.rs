@@ -5,8 +5,8 @@
 //! delay it with an event. If nothing is due now, the clock jumps to the next timer or event.
 //!
 //! ```text
-//!   owner --- deliver(node, line) ---> nodes --- Step::Sent(node, line) ---> owner
-//!   owner --- schedule(time, event) -> queue --- Step::Event(event) -------> owner
+//!   owner --- deliver(node, line) ---> nodes --- Next::Sent(node, line) ---> owner
+//!   owner --- schedule(time, event) -> queue --- Next::Event(event) -------> owner
 //! ```
 //!
 //! Only [stalls](Cluster::set_stalls) are random, and they are seeded, so the same calls produce
@@ -253,12 +253,9 @@ impl<E> Cluster<E> {
 
     /// Compacts a node's journal now, however short it is. Returns whether that succeeded.
     pub fn compact_journal(&mut self, node: usize) -> bool {
-        let Some(journal) = &mut self.journals[node] else {
+        let (Some(journal), false) = (&mut self.journals[node], self.down.contains(&node)) else {
             return false;
         };
-        if self.down.contains(&node) {
-            return false;
-        }
         let compacted = journal.compact(self.nodes[node].short_form());
         let is_done = matches!(compacted, Ok(None));
         if !self.survives(node, compacted) {
@@ -286,13 +283,9 @@ impl<E> Cluster<E> {
             // A node is never stalled when it starts.
             processor.draw_next_stall(self.now);
         }
-        self.nodes[index] = create_node_with_limits(
-            Config {
-                epoch,
-                ..self.config.clone()
-            },
-            self.limits.clone(),
-        );
+        let mut config = self.config.clone();
+        config.epoch = epoch;
+        self.nodes[index] = create_node_with_limits(config, self.limits.clone());
     }
 
     /// Deletes the journal of a node that is down.

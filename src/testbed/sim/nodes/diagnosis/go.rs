@@ -274,16 +274,11 @@ impl Goroutines {
             places.drain(MAX_REPORTED / 2..places.len() - MAX_REPORTED / 2);
         }
         let describe = |(place, count): &(Place, usize)| {
-            let (goroutines, ending) = (
-                plural(*count, "goroutine"),
-                if *count == 1 { "s" } else { "" },
-            );
+            let (goroutines, location) = (plural(*count, "goroutine"), &place.location);
+            let ending = if *count == 1 { "s" } else { "" };
             match place.reason.as_str() {
-                "running" | "runnable" => format!("{goroutines} run{ending} at {}", place.location),
-                reason => format!(
-                    "{goroutines} wait{ending} in {reason} at {}",
-                    place.location
-                ),
+                "running" | "runnable" => format!("{goroutines} run{ending} at {location}"),
+                reason => format!("{goroutines} wait{ending} in {reason} at {location}"),
             }
         };
         places.iter().map(describe).collect()

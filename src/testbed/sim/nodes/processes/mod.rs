@@ -28,10 +28,9 @@ use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::thread;
 use std::time::Duration;
 
-use super::{Host, NodeLog, locked, log_path, log_warnings};
-use crate::sim::nodes::diagnosis::Diagnosis;
-use crate::sim::nodes::stalls::{Stall, Watch, describe_waits};
-use crate::sim::nodes::{is_reply, memory_limit, signals};
+use super::diagnosis::Diagnosis;
+use super::stalls::{Stall, Watch, describe_waits};
+use super::{Host, NodeLog, is_reply, locked, log_path, log_warnings, memory_limit, signals};
 use crate::support::failure::{Failure, FailureKind, describe_path};
 use crate::support::words::plural;
 pub use hints::{build_hint, error_hint};
@@ -162,10 +161,8 @@ impl Processes {
                 if hint.is_empty() {
                     hint = error_hint(&error);
                 }
-                Failure::new(format!(
-                    "cannot start {}: {error}{hint}",
-                    self.program.display()
-                ))
+                let program = self.program.display();
+                Failure::new(format!("cannot start {program}: {error}{hint}"))
             })?;
         self.watch.watch_group(index, process.group.id());
         Ok(process)
@@ -309,7 +306,9 @@ impl Host for Processes {
                      (build it before the run) or never reads{waits}{last_lines}"
                 );
             }
-            let cause = if self.writes_after_eof(index) {
+            // Output that appears only at EOF means that the node buffers its input or output.
+            self.close_stdin_of(index..index + 1);
+            let cause = if locked(&self.nodes[index].pipes.partial_line).is_some() {
                 " until its stdin was closed: read line by line, and flush each line"
             } else {
                 ", even after its stdin was closed"
@@ -400,20 +399,11 @@ impl Processes {
         }
     }
 
-    /// Closes a silent node's stdin and returns whether it then writes anything, which means that
-    /// it buffers its input or output.
-    fn writes_after_eof(&mut self, index: usize) -> bool {
-        self.close_stdin_of(index..index + 1);
-        locked(&self.nodes[index].pipes.partial_line).is_some()
-    }
-
     /// Closes a node's stdin and returns whether it then writes a reply.
     fn has_late_reply(&mut self, index: usize) -> bool {
-        self.close_stdin_of(index..index + 1)
-            .iter()
-            .any(|(node, line)| {
-                *node == index && Json::parse(line).is_ok_and(|json| is_reply(&json))
-            })
+        let lines = self.close_stdin_of(index..index + 1);
+        let mut own = lines.iter().filter(|(node, _)| *node == index);
+        own.any(|(_, line)| Json::parse(line).is_ok_and(|json| is_reply(&json)))
     }
 
     /// Closes these nodes' stdin and waits for them to exit. Returns all output written in the

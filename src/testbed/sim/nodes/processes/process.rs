@@ -130,7 +130,7 @@ impl Process {
         };
         // The threads exit when their pipes close.
         let pipes = Arc::clone(&node.pipes);
-        threads::spawn(move || write_lines(&*stdin, &lines, &pipes.unread, &pipes.written))?;
+        threads::spawn(move || write_lines(&*stdin, &lines, &pipes))?;
         let pipes = Arc::clone(&node.pipes);
         threads::spawn(move || {
             let send = |kind| {
@@ -191,18 +191,13 @@ impl Process {
     }
 }
 
-fn write_lines(
-    mut stdin: impl Write,
-    lines: &Receiver<Vec<u8>>,
-    unread: &AtomicUsize,
-    written: &AtomicUsize,
-) {
+fn write_lines(mut stdin: impl Write, lines: &Receiver<Vec<u8>>, pipes: &Pipes) {
     while let Ok(line) = lines.recv() {
         if stdin.write_all(&line).is_err() {
             return;
         }
-        unread.fetch_sub(line.len(), Ordering::Relaxed);
-        written.fetch_add(line.len(), Ordering::Relaxed);
+        pipes.unread.fetch_sub(line.len(), Ordering::Relaxed);
+        pipes.written.fetch_add(line.len(), Ordering::Relaxed);
     }
 }
 

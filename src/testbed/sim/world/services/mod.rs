@@ -23,6 +23,8 @@
 //! One rule differs. Maelstrom's services ignore unknown requests, while ours reply with error 10
 //! so that the node can report the problem.
 
+use std::borrow::Cow;
+
 use crate::support::rng::Rng;
 use hubcast::collections::OrdMap;
 use hubcast::json::Json;
@@ -324,16 +326,10 @@ fn normalize(json: &Json<'_>) -> Json<'static> {
     match json {
         Json::Array(elements) => Json::Array(elements.iter().map(normalize).collect()),
         Json::Object(members) => {
-            let by_name: OrdMap<String, Json<'static>> = members
-                .iter()
-                .map(|(name, value)| (name.to_string(), normalize(value)))
-                .collect();
-            Json::Object(
-                by_name
-                    .into_iter()
-                    .map(|(name, value)| (name.into(), value))
-                    .collect(),
-            )
+            let normal =
+                |(name, value): &(Cow<'_, str>, _)| (name.to_string().into(), normalize(value));
+            let by_name: OrdMap<Cow<'static, str>, _> = members.iter().map(normal).collect();
+            Json::Object(by_name.into_iter().collect())
         }
         other => other.to_static(),
     }
