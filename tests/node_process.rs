@@ -1,24 +1,19 @@
 //! Tests the node process over pipes: split lines, malformed lines, slow readers and closed pipes.
 
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Command, Output, Stdio};
+use std::process::Command;
 use std::time::Duration;
 
 #[path = "support/processes.rs"]
 mod processes;
 #[path = "support/text.rs"]
 mod text;
-use processes::{
-    INIT_OK, RunningNode, empty_dir, hubcast, init, request, run_with_input, spawn_with_pipes, text,
-};
+use processes::*;
 use text::Text;
 
-fn broadcast(id: i64, value: i64) -> String {
-    request(id, &format!(r#""type":"broadcast","message":{value}"#))
-}
-
-fn read(id: i64) -> String {
-    request(id, r#""type":"read""#)
+/// Runs a node with default options on this input.
+fn run_node(input: impl Into<Vec<u8>>) -> Exited {
+    run_with_input(hubcast(&[]), input)
 }
 
 fn echo(id: i64) -> String {
@@ -27,16 +22,12 @@ fn echo(id: i64) -> String {
 
 #[test]
 fn a_message_may_arrive_in_pieces() {
-    let mut node = RunningNode::start(&mut hubcast(&["--log", "error"]));
+    let mut node = RunningNode::start(hubcast(&["--log", "error"]));
     let echo = request(2, r#""type":"echo","echo":"häppchen""#);
     // Split once inside a key, and once inside a two-byte character.
     let split = echo.find('ä').unwrap() + 1;
-    for piece in [
-        &echo.as_bytes()[..9],
-        &echo.as_bytes()[9..split],
-        &echo.as_bytes()[split..],
-    ] {
-        node.send(piece);
+    for piece in [0..9, 9..split, split..echo.len()] {
+        node.send(&echo.as_bytes()[piece]);
         std::thread::sleep(Duration::from_millis(20));
     }
     assert_eq!(
@@ -48,34 +39,26 @@ fn a_message_may_arrive_in_pieces() {
 #[test]
 fn many_messages_may_arrive_in_one_write() {
     let requests: String = (2..10_002).map(|id| broadcast(id, id)).collect();
-    let output = run_with_input(&mut hubcast(&[]), (init("n1") + &requests).as_bytes());
-    assert!(output.status.success());
-    let stdout = text(&output.stdout);
+    let stdout = run_node(init("n1") + &requests).with_status(0).stdout;
     let replies: Vec<&str> = stdout.lines().collect();
     assert_eq!(replies.len(), 10_001);
     for (line, id) in replies[1..].iter().zip(2..) {
-        assert!(
-            line.ends_with(&format!(r#""in_reply_to":{id}}}}}"#)),
-            "the replies should be in order: {line}"
-        );
+        line.assert_ends_with(&format!(r#""in_reply_to":{id}}}}}"#));
     }
 }
 
 #[test]
 fn the_node_exits_at_end_of_input_even_without_a_final_newline() {
-    let input = init("n1") + read(2).trim_end();
-    let output = run_with_input(&mut hubcast(&[]), input.as_bytes());
-    assert_eq!(output.status.code(), Some(0));
+    let output = run_node(init("n1") + read(2).trim_end()).with_status(0);
     let read_ok =
         r#"{"src":"n1","dest":"c0","body":{"type":"read_ok","in_reply_to":2,"messages":[]}}"#;
-    assert_eq!(text(&output.stdout), format!("{INIT_OK}\n{read_ok}\n"));
-    let output = run_with_input(&mut hubcast(&[]), b"");
-    assert_eq!(output.status.code(), Some(0));
+    assert_eq!(output.stdout, format!("{INIT_OK}\n{read_ok}\n"));
+    run_node("").with_status(0);
 }
 
 #[test]
 fn a_closed_stdout_is_an_error_not_a_panic() {
-    let mut node = RunningNode::start(&mut hubcast(&["--log", "error"]));
+    let mut node = RunningNode::start(hubcast(&["--log", "error"]));
     drop(node.replies);
     for id in 2..100 {
         if node.stdin.write_all(read(id).as_bytes()).is_err() {
@@ -85,49 +68,31 @@ fn a_closed_stdout_is_an_error_not_a_panic() {
         std::thread::sleep(Duration::from_millis(1));
     }
     drop(node.stdin);
-    let output = node.child.wait_with_output().unwrap();
-    assert_eq!(
-        output.status.code(),
-        Some(1),
-        "lost replies should be an error"
-    );
-    let stderr = text(&output.stderr);
+    let stderr = wait(node.child).with_status(1).stderr;
     stderr.assert_contains("event=exit");
     stderr.assert_lacks("panicked");
-}
-
-/// Runs a shell script without input, with the node binary as `$0`.
-fn run_script(script: &str) -> Output {
-    Command::new("sh")
-        .args(["-c", script, env!("CARGO_BIN_EXE_hubcast")])
-        .stdin(Stdio::null())
-        .output()
-        .unwrap()
 }
 
 #[test]
 fn a_node_without_stdout_fails_and_says_why() {
     for script in ["exec \"$0\" >&-", "exec \"$0\" --version >&-"] {
-        let output = run_script(script);
-        assert_eq!(output.status.code(), Some(1), "{script}");
-        let stderr = text(&output.stderr);
-        assert!(stderr.contains("stdout is closed"), "{script}: {stderr}");
+        let stderr = run_command(1, shell(script, env!("CARGO_BIN_EXE_hubcast"))).stderr;
+        stderr.assert_contains("stdout is closed");
     }
 }
 
 #[test]
 fn redirecting_stdout_to_dev_null_is_not_an_error() {
     for script in ["exec \"$0\" >/dev/null", "exec \"$0\" 1<>/dev/null"] {
-        let output = run_script(script);
-        assert_eq!(output.status.code(), Some(0), "{script}");
-        assert_eq!(text(&output.stderr), "", "{script}");
+        let stderr = run_command(0, shell(script, env!("CARGO_BIN_EXE_hubcast"))).stderr;
+        assert_eq!(stderr, "");
     }
 }
 
 #[test]
 fn drops_log_records_instead_of_blocking_on_an_unread_stderr() {
     const MALFORMED: usize = 2000;
-    let mut child = spawn_with_pipes(&mut hubcast(&[]));
+    let mut child = spawn_with_pipes(hubcast(&[]));
     let mut stdin = child.stdin.take().unwrap();
     let mut stdout = BufReader::new(child.stdout.take().unwrap());
     let stderr = child.stderr.take().unwrap();
@@ -149,9 +114,7 @@ fn drops_log_records_instead_of_blocking_on_an_unread_stderr() {
     let mut log = BufReader::new(stderr).lines().map(Result::unwrap);
     let mut rejected = 0;
     let dropped: usize = loop {
-        let line = log
-            .next()
-            .expect("the log should count the dropped records");
+        let line = log.next().expect("expected a count of dropped records");
         if let Some(records) = line.strip_prefix("level=warn event=dropped records=") {
             break records.parse().unwrap();
         }
@@ -170,7 +133,7 @@ fn drops_log_records_instead_of_blocking_on_an_unread_stderr() {
 
 #[test]
 fn an_unread_stderr_does_not_keep_the_node_from_exiting() {
-    let mut child = spawn_with_pipes(&mut hubcast(&[]));
+    let mut child = spawn_with_pipes(hubcast(&[]));
     let mut stdin = child.stdin.take().unwrap();
     stdin.write_all("x\n".repeat(10_000).as_bytes()).unwrap();
     drop(stdin);
@@ -183,10 +146,8 @@ fn an_unread_stderr_does_not_keep_the_node_from_exiting() {
 fn peak_memory(child: &std::process::Child) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap();
     let line = status.lines().find(|line| line.starts_with("VmHWM:"));
-    line.and_then(|line| line.split_whitespace().nth(1))
-        .unwrap()
-        .parse()
-        .unwrap()
+    let kib = line.unwrap().split_whitespace().nth(1);
+    kib.unwrap().parse().unwrap()
 }
 
 /// Makes the hub of a 500-node cluster forward 8000 values under this latency target. Returns the
@@ -196,16 +157,11 @@ fn peak_memory(child: &std::process::Child) -> u64 {
 fn measure_forwarding(within_ms: u64) -> Option<u64> {
     const VALUES: i64 = 8000;
     let within_ms = within_ms.to_string();
-    let mut child = spawn_with_pipes(&mut hubcast(&["--log", "error", "--within-ms", &within_ms]));
+    let mut child = spawn_with_pipes(hubcast(&["--log", "error", "--within-ms", &within_ms]));
     let mut stdin = child.stdin.take().unwrap();
     let mut stdout = BufReader::new(child.stdout.take().unwrap());
-    let ids: Vec<String> = (0..500)
-        .map(|id| format!("\"n{}\"", (id + 1) % 500))
-        .collect();
-    let mut input = format!(
-        "{{\"src\":\"c0\",\"dest\":\"n1\",\"body\":{{\"type\":\"init\",\"msg_id\":1,\"node_id\":\"n1\",\"node_ids\":[{}]}}}}\n",
-        ids.join(",")
-    );
+    let ids = Vec::from_iter((0..500).map(|id| format!("n{}", (id + 1) % 500)));
+    let mut input = init("n1").replace(r#"["n1"]"#, &format!("{ids:?}"));
     for value in 0..VALUES {
         // Long, sparse values, so that they cannot be compressed into ranges.
         input += &broadcast(2, i64::MIN + value * 1_000_003);
@@ -251,9 +207,9 @@ fn a_500_node_hub_forwards_8000_values_in_under_16_mib() {
 }
 
 /// Writes many keys to a node with a journal, then restarts it. `body` builds the request for a
-/// key. Returns the peak bytes per key, before and after the restart.
+/// key. Checks that the node stays below `limit` bytes per key.
 #[cfg(target_os = "linux")]
-fn measure_bytes_per_key(workload: &str, body: impl Fn(i64) -> String) -> [u64; 2] {
+fn check_bytes_per_key(workload: &str, limit: u64, body: impl Fn(i64) -> String) {
     const KEYS: i64 = 20_000;
     const TURN: i64 = 500;
     let dir = empty_dir(workload);
@@ -261,23 +217,25 @@ fn measure_bytes_per_key(workload: &str, body: impl Fn(i64) -> String) -> [u64; 
         let mut command = hubcast(&["--workload", workload, "--data-dir"]);
         RunningNode::start(command.arg(&dir))
     };
-    let end = |mut node: RunningNode| {
+    let end = |node: RunningNode| {
         let peak = peak_memory(&node.child);
-        drop(node.stdin);
-        node.child.wait().unwrap();
+        node.stop();
         peak
     };
     let mut node = start();
     let before = peak_memory(&node.child);
     for first in (0..KEYS).step_by(TURN as usize) {
         let requests = (first..first + TURN).map(|key| request(key, &body(key)));
-        node.send(requests.collect::<String>().as_bytes());
+        node.send(requests.collect::<String>());
         for _ in 0..TURN {
-            let reply = node.next_reply();
-            reply.assert_contains("_ok");
+            node.next_reply().assert_contains("_ok");
         }
     }
-    [end(node), end(start())].map(|peak| (peak - before) * 1024 / KEYS as u64)
+    let peaks = [end(node), end(start())];
+    let [loaded, restarted] = peaks.map(|peak| (peak - before) * 1024 / KEYS as u64);
+    assert!(loaded < limit, "{workload}: {loaded} bytes per key");
+    // Reading the longest journal lines takes about 2 MB, however many keys there are.
+    assert!(restarted < limit + 150, "{workload}: {restarted} bytes");
 }
 
 /// For comparison, a `BTreeMap` of the same strings takes 150 bytes per key, 260 with a list per
@@ -289,22 +247,10 @@ fn keys_use_at_most_about_twice_the_memory_of_a_plain_map() {
     let append = |key| format!(r#""type":"txn","txn":[["append",{key},7]]"#);
     let set = |key| format!(r#""type":"write","key":{key},"value":7"#);
     let send = |key| format!(r#""type":"send","key":"{key}","msg":7"#);
-    let bytes = [
-        measure_bytes_per_key("txn-rw-register", write),
-        measure_bytes_per_key("lin-kv", set),
-        measure_bytes_per_key("txn-list-append", append),
-        measure_bytes_per_key("kafka", send),
-    ];
-    let limits = [350, 350, 550, 450];
-    // Reading the longest journal lines takes about 2 MB, however many keys there are.
-    let is_within_limits = bytes
-        .iter()
-        .zip(limits)
-        .all(|([loaded, restarted], limit)| *loaded < limit && *restarted < limit + 150);
-    assert!(
-        is_within_limits,
-        "bytes per key {bytes:?} exceed {limits:?} (+150 after a restart)"
-    );
+    check_bytes_per_key("txn-rw-register", 350, write);
+    check_bytes_per_key("lin-kv", 350, set);
+    check_bytes_per_key("txn-list-append", 550, append);
+    check_bytes_per_key("kafka", 450, send);
 }
 
 #[test]
@@ -313,20 +259,18 @@ fn a_slow_reader_gets_all_replies_as_complete_lines() {
     for id in 2..1002 {
         input += &(broadcast(id, id) + &read(id + 10_000));
     }
-    let mut child = spawn_with_pipes(&mut hubcast(&[]));
+    let mut child = spawn_with_pipes(hubcast(&[]));
     let mut stdin = child.stdin.take().unwrap();
     let writer = std::thread::spawn(move || stdin.write_all(input.as_bytes()).unwrap());
     // The replies total two megabytes, so the pipe fills long before the first read.
     std::thread::sleep(Duration::from_millis(200));
-    let output = child.wait_with_output().unwrap();
+    let stdout = wait(child).stdout;
     writer.join().unwrap();
-    let stdout = text(&output.stdout);
     assert_eq!(stdout.lines().count(), 2001);
-    assert!(
-        stdout
-            .lines()
-            .all(|line| line.starts_with("{\"src\":\"n1\"") && line.ends_with("}}"))
-    );
+    for line in stdout.lines() {
+        line.assert_starts_with("{\"src\":\"n1\"");
+        line.assert_ends_with("}}");
+    }
     let last = stdout.lines().last().unwrap();
     last.assert_contains("\"messages\":[2,3,4,");
     last.assert_contains(",1000,1001]");
@@ -349,25 +293,12 @@ fn malformed_lines_are_logged_and_valid_ones_still_get_replies() {
         input.extend_from_slice(line);
         input.extend_from_slice(format!("\n{}\r\n\n", echo(2)).as_bytes());
     }
-    let output = run_with_input(&mut hubcast(&[]), &input);
-    assert_eq!(output.status.code(), Some(0));
-    let stdout = text(&output.stdout);
-    assert_eq!(stdout.matches("echo_ok").count(), malformed.len());
-    assert_eq!(
-        stdout.lines().count(),
-        1 + malformed.len(),
-        "expected one reply per request: {stdout}"
-    );
-    let stderr = text(&output.stderr);
-    assert_eq!(
-        stderr.matches("level=warn").count(),
-        malformed.len(),
-        "{stderr}"
-    );
-    assert!(
-        stderr.len() < 5000,
-        "a long line should be clipped in the log"
-    );
+    let Exited { stdout, stderr, .. } = run_node(input).with_status(0);
+    let count = malformed.len();
+    assert_eq!(stdout.matches("echo_ok").count(), count, "{stdout}");
+    assert_eq!(stdout.lines().count(), 1 + count, "{stdout}");
+    assert_eq!(stderr.matches("level=warn").count(), count, "{stderr}");
+    assert!(stderr.len() < 5000, "the log should clip a long line");
 }
 
 #[test]
@@ -375,29 +306,21 @@ fn an_overlong_line_is_dropped_and_the_next_gets_a_reply() {
     let mut input = init("n1").into_bytes();
     input.resize(input.len() + hubcast::stdio::MAX_LINE + 1, b' ');
     input.extend_from_slice(format!("\n{}", echo(2)).as_bytes());
-    let output = run_with_input(&mut hubcast(&[]), &input);
-    assert_eq!(text(&output.stdout).lines().count(), 2);
-    text(&output.stderr).assert_contains("a line may have at most 16777216 bytes");
+    let Exited { stdout, stderr, .. } = run_node(input);
+    assert_eq!(stdout.lines().count(), 2);
+    stderr.assert_contains("a line may have at most 16777216 bytes");
 }
 
 #[test]
 fn bad_arguments_print_one_line_and_exit_with_status_2() {
-    for (args, part) in [
-        (vec!["--fast"], "unknown option '--fast'"),
-        (
-            vec!["--within-ms", "soon"],
-            "--within-ms takes a whole number from 0 to 3600000, not 'soon'",
-        ),
-    ] {
-        let output = run_with_input(&mut hubcast(&args), b"");
-        assert_eq!(output.status.code(), Some(2));
-        let stderr = text(&output.stderr);
-        assert!(
-            stderr.contains(part) && stderr.lines().count() == 1,
-            "{stderr}"
-        );
-        assert!(output.stdout.is_empty());
-    }
+    let error = |args: &[&str]| {
+        let Exited { stdout, stderr, .. } = run_command(2, hubcast(args));
+        assert_eq!((&*stdout, stderr.lines().count()), ("", 1), "{stderr}");
+        stderr
+    };
+    error(&["--fast"]).assert_contains("unknown option '--fast'");
+    error(&["--within-ms", "soon"])
+        .assert_contains("--within-ms takes a whole number from 0 to 3600000, not 'soon'");
 }
 
 #[test]
@@ -405,21 +328,16 @@ fn rejects_a_non_utf_8_argument() {
     use std::os::unix::ffi::OsStrExt;
 
     let directory = empty_dir("not-utf-8").join(std::ffi::OsStr::from_bytes(b"a\xff"));
-    let output = run_with_input(hubcast(&["--data-dir"]).arg(directory), b"");
-    assert_eq!(output.status.code(), Some(2));
-    let stderr = text(&output.stderr);
+    let stderr = run_command(2, hubcast(&["--data-dir"]).arg(directory)).stderr;
     stderr.assert_contains(r#"a\xFF" is not valid UTF-8"#);
 }
 
 #[test]
 fn help_and_version_go_to_stdout() {
-    let help = run_with_input(&mut hubcast(&["help", "node"]), b"");
-    assert!(help.status.success() && text(&help.stdout).contains("--within-ms"));
-    let version = run_with_input(&mut hubcast(&["--version"]), b"");
-    assert_eq!(
-        text(&version.stdout),
-        format!("hubcast {}\n", env!("CARGO_PKG_VERSION"))
-    );
+    let help = run_command(0, hubcast(&["help", "node"])).stdout;
+    help.assert_contains("--within-ms");
+    let version = run_command(0, hubcast(&["--version"])).stdout;
+    assert_eq!(version, format!("hubcast {}\n", env!("CARGO_PKG_VERSION")));
 }
 
 #[cfg(target_os = "linux")]
@@ -430,27 +348,19 @@ fn pid_1_in_a_container_exits_on_a_signal() {
         command.args(["--user", "--map-root-user", "--pid", "--fork", program]);
         command
     };
-    if !unshare("true")
-        .status()
-        .is_ok_and(|status| status.success())
-    {
+    let status = unshare("true").status();
+    if !status.is_ok_and(|status| status.success()) {
         // Some systems only let root create a container.
         return;
     }
-    for signal in ["HUP", "INT", "QUIT", "TERM"] {
-        let mut node = RunningNode::start(&mut unshare(env!("CARGO_BIN_EXE_hubcast")));
+    for signal in ["-HUP", "-INT", "-QUIT", "-TERM"] {
+        let mut node = RunningNode::start(unshare(env!("CARGO_BIN_EXE_hubcast")));
         let id = node.child.id();
         let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
-        let sent = Command::new("kill")
-            .args(["-s", signal, children.trim()])
-            .status();
-        assert!(sent.unwrap().success());
+        send_signal(signal, children.trim());
         // Stdin is still open, so only the signal can stop the node.
         assert!(node.replies.next().is_none(), "{signal}");
-        let status = node.child.wait().unwrap();
-        assert!(
-            status.code().is_some_and(|code| code > 128),
-            "{signal}: {status}"
-        );
+        let status = wait(node.child).status;
+        assert!(status > Some(128), "{signal}: {status:?}");
     }
 }

@@ -1,11 +1,11 @@
 //! Tests `testbed play` without a browser, by sending the requests that the playground would.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::collections::BTreeMap;
+use std::io::Write;
 use std::net::TcpStream;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::process::{Command, Stdio};
 
 use hubcast::json::Json;
 use text::Text;
@@ -16,15 +16,11 @@ mod processes;
 mod random;
 #[path = "support/text.rs"]
 mod text;
-use processes::{empty_dir, shell_node, testbed, text, wait_for_exit, write_script};
-
-/// How long to wait for the processes.
-const TIMEOUT: Duration = Duration::from_secs(30);
+use processes::*;
 
 /// A running `play` server.
 struct Session {
-    server: Child,
-    address: String,
+    server: Server,
     dir: PathBuf,
 }
 
@@ -33,38 +29,32 @@ impl Session {
         Session::spawn(testbed(&empty_dir(name), &format!("play {args}")))
     }
 
-    fn spawn(mut command: Command) -> Session {
+    fn spawn(command: Command) -> Session {
         let dir = command.get_current_dir().unwrap().to_owned();
-        let mut server = command.stdout(Stdio::piped()).spawn().unwrap();
-        let mut first = String::new();
-        let mut stdout = BufReader::new(server.stdout.take().unwrap());
-        stdout.read_line(&mut first).unwrap();
-        let address = first.split('/').nth(2).unwrap().to_owned();
-        assert!(address.starts_with("127.0.0.1:"), "{first}");
-        Session {
-            server,
-            address,
-            dir,
-        }
+        let server = Server::start(command);
+        Session { server, dir }
+    }
+
+    /// The `Host` header that the playground sends.
+    fn host(&self) -> String {
+        format!("Host: {}\r\n", self.server.address)
     }
 
     /// Sends a request, and returns the whole response.
     fn send(&self, first: &str, fields: &str, body: &str) -> String {
-        let mut stream = TcpStream::connect(&self.address).unwrap();
+        let mut stream = TcpStream::connect(&self.server.address).unwrap();
         // The server only reads the body of a POST.
         let body = if first.starts_with("POST") { body } else { "" };
         let length = body.len();
         let request = format!("{first} HTTP/1.1\r\n{fields}Content-Length: {length}\r\n\r\n{body}");
         stream.write_all(request.as_bytes()).unwrap();
-        let mut response = String::new();
-        stream.read_to_string(&mut response).unwrap();
-        response
+        std::io::read_to_string(stream).unwrap()
     }
 
     /// Sends a request as the playground does, and returns the JSON response.
     fn request_json(&self, first: &str, body: &str) -> Json<'static> {
-        let host = format!("Host: {0}\r\nOrigin: http://{0}\r\n", self.address);
-        let response = self.send(first, &host, body);
+        let fields = format!("{}Origin: http://{}\r\n", self.host(), self.server.address);
+        let response = self.send(first, &fields, body);
         let (head, body) = response.split_once("\r\n\r\n").unwrap();
         assert!(head.starts_with("HTTP/1.1 200 OK"), "{first}: {response}");
         Json::parse(body.as_bytes()).unwrap().to_static()
@@ -82,38 +72,20 @@ impl Session {
         }
     }
 
-    /// Replays a story with `trace`, and returns its output and exit status.
-    fn trace(&self, story: &str, args: &str) -> (String, Option<i32>) {
-        std::fs::write(self.dir.join("my.story"), story).unwrap();
-        let mut command = testbed(&self.dir, &format!("trace my.story {args}"));
-        let output = command.output().unwrap();
-        let shown = text(&output.stdout) + &text(&output.stderr);
-        (shown, output.status.code())
+    /// Replays a story with `trace`.
+    fn trace(&self, story: &str, args: &str) -> Exited {
+        output(trace_story(&self.dir, story, args))
     }
 
     /// Polls the session's state until `test` returns true.
+    #[track_caller]
     fn wait(&self, test: impl Fn(&str) -> bool) -> String {
-        let begin = Instant::now();
-        loop {
-            let state = self.request_json("GET /lines/0/0", "").to_string();
-            if test(&state) {
-                return state;
-            }
-            assert!(begin.elapsed() < TIMEOUT, "{state}");
-            sleep(Duration::from_millis(20));
-        }
-    }
-}
-
-impl Drop for Session {
-    fn drop(&mut self) {
-        // On SIGINT the server stops its nodes. Background jobs ignore SIGINT, and the tests may
-        // run as one, so SIGTERM follows.
-        let id = self.server.id().to_string();
-        for signal in ["-INT", "-TERM"] {
-            let _ = Command::new("kill").args([signal, &id]).output();
-        }
-        let _ = self.server.wait();
+        let mut state = String::new();
+        wait_until(|| {
+            state = self.request_json("GET /lines/0/0", "").to_string();
+            test(&state)
+        });
+        state
     }
 }
 
@@ -133,14 +105,17 @@ struct FinalState {
     unanswered: usize,
     values: [Vec<i64>; 5],
     is_down: [bool; 5],
-    /// Each message between nodes: its `id`, when it was sent, and when it arrived or was dropped.
-    flights: Vec<(i64, i64, i64)>,
+    /// The messages between nodes, by `id`. Each is in flight from when it is sent until it arrives
+    /// or is dropped.
+    flights: BTreeMap<i64, Range<i64>>,
 }
 
 impl FinalState {
     fn new(run: &Json<'_>) -> FinalState {
         let mut shown = FinalState::default();
-        let (mut requests, mut begin) = (Vec::new(), 0);
+        // The value in each unanswered request, by client and `msg_id`.
+        let mut requests = BTreeMap::new();
+        let mut begin = 0;
         let lines = run.get("lines").and_then(Json::as_array).unwrap();
         for line in lines {
             let at = int_field(line, "t").unwrap() - begin;
@@ -166,29 +141,24 @@ impl FinalState {
                         .iter()
                         .find_map(|name| int_field(body, name));
                     match str_field(body, "type") {
-                        "broadcast" | "send" | "add" if src.starts_with('c') => requests.push((
-                            src.to_owned(),
-                            int_field(body, "msg_id"),
-                            value.unwrap(),
-                        )),
+                        "broadcast" | "send" | "add" if src.starts_with('c') => {
+                            requests.insert((src, int_field(body, "msg_id")), value.unwrap());
+                        }
                         "broadcast_ok" | "send_ok" | "add_ok" if dest.starts_with('c') => {
-                            let id = int_field(body, "in_reply_to");
-                            let is_match =
-                                |each: &(String, Option<i64>, i64)| each.0 == dest && each.1 == id;
-                            let request = requests.iter().rposition(is_match).unwrap();
-                            shown.accepted.push(requests.remove(request).2);
+                            let request = (dest, int_field(body, "in_reply_to"));
+                            shown.accepted.push(requests.remove(&request).unwrap());
                         }
                         _ if src.starts_with('n') && dest.starts_with('n') => {
                             let id = int_field(line, "id").unwrap();
-                            shown.flights.push((id, at, i64::MAX));
+                            shown.flights.insert(id, at..i64::MAX);
                         }
                         _ => {}
                     }
                 }
                 "recv" | "drop" => {
-                    let id = int_field(line, "id");
-                    let flight = shown.flights.iter_mut().find(|each| Some(each.0) == id);
-                    flight.into_iter().for_each(|flight| flight.2 = at);
+                    if let Some(flight) = shown.flights.get_mut(&int_field(line, "id").unwrap()) {
+                        flight.end = at;
+                    }
                 }
                 _ => {}
             }
@@ -277,8 +247,8 @@ fn play_random_sessions(args: &str, step: &str, session_count: u64) -> (u32, u32
         for _ in 0..8 {
             let (node, other) = (draw(5), draw(4));
             let other = if other >= node { other + 1 } else { other };
-            let in_flight = |&&(_, sent, end): &&(i64, i64, i64)| sent <= time && time < end;
-            let in_flight: Vec<_> = shown.flights.iter().filter(in_flight).collect();
+            let is_in_flight = |id: &&i64| shown.flights[id].contains(&time);
+            let in_flight: Vec<_> = shown.flights.keys().filter(is_in_flight).collect();
             let step = match draw(10) {
                 0 => format!("cut n{node}"),
                 1 => format!("cut n{node} n{other} both"),
@@ -287,7 +257,7 @@ fn play_random_sessions(args: &str, step: &str, session_count: u64) -> (u32, u32
                 4 => format!("kill n{node}"),
                 5 => format!("start n{node}"),
                 6 | 7 if !in_flight.is_empty() => {
-                    format!("lose {}", in_flight[draw(in_flight.len())].0)
+                    format!("lose {}", in_flight[draw(in_flight.len())])
                 }
                 _ => {
                     value += 1;
@@ -297,28 +267,23 @@ fn play_random_sessions(args: &str, step: &str, session_count: u64) -> (u32, u32
             };
             // Some steps are invalid, such as starting a running node.
             if let Ok((next, run)) = session.act(&time.to_string(), &step, &story) {
+                let after = FinalState::new(&run);
                 if let Some(id) = step.strip_prefix("lose ") {
-                    let id = id.parse().unwrap();
-                    let before = shown.flights.iter().find(|each| each.0 == id);
-                    let after = FinalState::new(&run);
-                    let lost = after.flights.iter().find(|each| each.0 == id);
-                    let (sent, lost) = (before.unwrap().1, lost.unwrap());
+                    let id: i64 = id.parse().unwrap();
+                    let sent = shown.flights[&id].start;
+                    assert_eq!(after.flights[&id], sent..sent, "{step}:\n{next}");
                     dropped += 1;
-                    assert_eq!((lost.1, lost.2), (sent, sent), "{step}:\n{next}");
                 }
-                (story, shown) = (next, FinalState::new(&run));
+                (story, shown) = (next, after);
             }
             time += draw(400_000) as i64;
         }
-        let (output, status) = session.trace(&format!("{story}expect all\n"), args);
+        println!("{story}");
+        let traced = session.trace(&format!("{story}expect all\n"), args);
         let verdict = shown.verdict(write);
-        assert!(
-            output
-                .replace('\n', " ")
-                .contains(&verdict.replace('\n', " report: ")),
-            "{verdict}\n{story}\n{output}"
-        );
-        assert_eq!(status, Some(i32::from(verdict.starts_with("FAIL"))));
+        let printed = traced.printed().replace('\n', " ");
+        printed.assert_contains(&verdict.replace('\n', " report: "));
+        traced.with_status(i32::from(verdict.starts_with("FAIL")));
         failed += u32::from(verdict.starts_with("FAIL"));
     }
     (failed, dropped)
@@ -341,42 +306,24 @@ fn the_playground_and_trace_agree_on_random_sessions() {
             .map(|kind| scope.spawn(play(kind)))
             .map(|thread| thread.join().unwrap())
     });
-    let has = |count: fn(&(u32, u32)) -> u32| results.iter().any(|result| count(result) > 0);
-    assert!(
-        has(|result| result.0) && has(|result| result.1),
-        "{results:?}"
-    );
+    assert!(results.iter().any(|(failed, _)| *failed > 0));
+    assert!(results.iter().any(|(_, dropped)| *dropped > 0));
 }
 
 #[test]
 fn a_transcript_shows_what_reads_and_transactions_returned() {
     let dir = empty_dir("reads");
-    for (story, expected) in [
-        (
-            "0 add n1 2\n9 read n1\n900 read n2",
-            "0.900 s a read on n2 returns the sum 2",
-        ),
-        (
-            "0 send n0 11\n3000 read n2",
-            "3.000 s a read on n2 returns 11",
-        ),
-        (
-            "0 broadcast n0 11\n0 read n2",
-            "0.000 s a read on n2 returns no value",
-        ),
-        (
-            "0 txn n1 w 1 6\n900 txn n2 r 1",
-            r#"n2 -> c2  txn_ok txn=[["r",1,6]]"#,
-        ),
-    ] {
-        std::fs::write(dir.join("my.story"), story).unwrap();
-        let output = testbed(&dir, "trace my.story").output();
-        let output = text(&output.unwrap().stdout);
-        assert!(output.contains(expected), "{story}\n{output}");
-        let page = dir.join("target/runs/trace/report.html");
-        let page = std::fs::read_to_string(page).unwrap();
-        assert!(page.contains("\"whys\":{\""), "{story}");
-    }
+    let trace = |story: &str| {
+        let stdout = output(trace_story(&dir, story, "")).stdout;
+        let page = std::fs::read_to_string(dir.join("target/runs/trace/report.html")).unwrap();
+        assert!(page.contains("\"whys\":{\""), "no explanations for {story}");
+        stdout
+    };
+    trace("0 add n1 2\n9 read n1\n900 read n2")
+        .assert_contains("0.900 s a read on n2 returns the sum 2");
+    trace("0 send n0 11\n3000 read n2").assert_contains("3.000 s a read on n2 returns 11");
+    trace("0 broadcast n0 11\n0 read n2").assert_contains("0.000 s a read on n2 returns no value");
+    trace("0 txn n1 w 1 6\n900 txn n2 r 1").assert_contains(r#"n2 -> c2  txn_ok txn=[["r",1,6]]"#);
 }
 
 #[test]
@@ -385,7 +332,8 @@ fn the_playground_explains_why_a_node_is_missing_a_value() {
     session.request_json("POST /story", "nodes 5\n0 cut n3\n0 broadcast n1 11\n");
     let why = session.request_json("GET /why/11", "");
     let text = str_field(&why, "text");
-    assert!(text.starts_with("n0 sent it to n3 "), "{why}");
+    text.assert_starts_with("n0 sent it to n3 ");
+    text.assert_contains("none arrived; a partition dropped the last");
     assert!(
         text.contains("none arrived; a partition dropped the last"),
         "{why}"
@@ -395,41 +343,24 @@ fn the_playground_explains_why_a_node_is_missing_a_value() {
 #[test]
 fn rejects_requests_from_other_sites_or_with_other_methods() {
     let session = Session::start("guards", "");
-    let port = session.address.rsplit(':').next().unwrap();
-    let step = "0 broadcast n1 11\nnodes 5";
+    let port = session.server.address.rsplit(':').next().unwrap();
+    let host = |name: &str| format!("Host: {name}:{port}\r\n");
+    let origin = |origin: &str| format!("{}Origin: {origin}\r\n", session.host());
     for (first, fields, status) in [
-        ("POST /step", format!("Host: {}\r\n", session.address), 200),
-        ("POST /step", format!("Host: localhost:{port}\r\n"), 200),
-        ("POST /step", format!("Host: example.org:{port}\r\n"), 403),
-        ("GET /", format!("Host: example.org:{port}\r\n"), 403),
+        ("POST /step", session.host(), 200),
+        ("POST /step", host("localhost"), 200),
+        ("POST /step", host("example.org"), 403),
+        ("GET /", host("example.org"), 403),
         ("GET /", String::new(), 403),
-        (
-            "POST /step",
-            format!(
-                "Host: {}\r\nOrigin: http://example.org\r\n",
-                session.address
-            ),
-            403,
-        ),
-        (
-            "POST /step",
-            format!("Host: {}\r\nOrigin: null\r\n", session.address),
-            403,
-        ),
-        ("GET /step", format!("Host: {}\r\n", session.address), 404),
-        ("GET /story", format!("Host: {}\r\n", session.address), 404),
-        (
-            "DELETE /story",
-            format!("Host: {}\r\n", session.address),
-            405,
-        ),
+        ("POST /step", origin("http://example.org"), 403),
+        ("POST /step", origin("null"), 403),
+        ("GET /step", session.host(), 404),
+        ("GET /story", session.host(), 404),
+        ("DELETE /story", session.host(), 405),
     ] {
-        let response = session.send(first, &fields, step);
-        let expected = format!("HTTP/1.1 {status} ");
-        assert!(
-            response.starts_with(&expected),
-            "{first} {fields}: {response}"
-        );
+        println!("{first} {fields}");
+        let response = session.send(first, &fields, "0 broadcast n1 11\nnodes 5");
+        response.assert_starts_with(&format!("HTTP/1.1 {status} "));
     }
 }
 
@@ -440,7 +371,7 @@ fn a_story_cannot_inject_markup() {
     let sentence = "0 say </script><script>alert(1)</script>";
     std::fs::write(&file, sentence).unwrap();
     let session = Session::start("markup", &format!("--story {}", file.display()));
-    let page = session.send("GET /", &format!("Host: {}\r\n", session.address), "");
+    let page = session.send("GET /", &session.host(), "");
     assert!(page.contains("0 say \\u003c/script>") && !page.contains("<script>alert"));
     let error = session.act("0", "shout <b>", sentence);
     assert!(error.is_err_and(|text| text.contains("unknown event 'shout'")));
@@ -499,10 +430,9 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     let why = session.request_json("GET /why/11", "").to_string();
     assert!(why.contains("n2") && why.contains("dropped"), "{why}");
     let bin = format!("--bin {}", node.display());
-    let (output, status) = session.trace(&format!("{story}expect all\n"), &bin);
-    output.assert_contains("FAIL: n2 is missing 11\n");
-    output.assert_contains("The nodes sent 2 messages.\n");
-    assert_eq!(status, Some(1));
+    let traced = session.trace(&format!("{story}expect all\n"), &bin);
+    let printed = traced.with_status(1).printed();
+    printed.assert_contains_all(&["FAIL: n2 is missing 11\n", "The nodes sent 2 messages.\n"]);
 
     // The playground shows why a node died, then reruns the story with the fixed program.
     let story = act("broadcast n1 13", &story);
@@ -536,12 +466,8 @@ fn every_request_is_sent_or_rejected_with_a_reason() {
     let session = Session::spawn(unresponsive_node_command("busy", &story));
     session.wait(|state| state.contains(r#""message":120"#));
     // The clients wait five seconds for a reply.
-    let rejected = (121..200)
-        .find_map(|value| {
-            let step = format!("broadcast n1 {value}");
-            session.act("now", &step, &story).err()
-        })
-        .unwrap();
+    let act = |value| session.act("now", &format!("broadcast n1 {value}"), &story);
+    let rejected = (121..200).find_map(|value| act(value).err()).unwrap();
     rejected.assert_contains("waiting for n1 to reply");
 }
 
@@ -563,7 +489,7 @@ fn ctrl_c_ends_a_session_quietly_even_if_the_nodes_linger() {
     command.stderr(Stdio::piped());
     let mut session = Session::spawn(command);
     session.wait(|state| state.contains(r#""message":11"#));
-    let mut stderr = session.server.stderr.take().unwrap();
+    let mut stderr = session.server.child.stderr.take().unwrap();
     drop(session);
     assert_eq!(std::io::read_to_string(&mut stderr).unwrap(), "");
 }
@@ -573,11 +499,9 @@ fn lose_either_drops_one_message_in_either_direction() {
     let session = Session::start("either", "");
     for (node, missing) in [("n0", "n1"), ("n1", "n0")] {
         let story = format!("nodes 2\nexpect all\n0 lose n0 n1 either\n0 broadcast {node} 11\n");
-        let (output, _) = session.trace(&story, "--bin flood");
-        let verdict = format!("FAIL: {missing} is missing 11\n");
-        output.assert_contains(&verdict);
-        let (output, status) = session.trace(&story, "");
-        assert_eq!(status, Some(0), "{output}");
+        let flooded = session.trace(&story, "--bin flood").stdout;
+        flooded.assert_contains(&format!("FAIL: {missing} is missing 11\n"));
+        session.trace(&story, "").with_status(0);
     }
 }
 
@@ -589,7 +513,7 @@ fn every_example_is_a_valid_story_for_its_workload() {
     for workload in ["broadcast", "g-counter", "pn-counter", "kafka"] {
         let args = format!("--bin {} -w {workload}", node.display());
         let session = Session::start("examples", &args);
-        let page = session.send("GET /", &format!("Host: {}\r\n", session.address), "");
+        let page = session.send("GET /", &session.host(), "");
         let (_, data) = page.split_once("application/json\">").unwrap();
         let (data, _) = data.split_once("</script>").unwrap();
         let data = Json::parse(data.as_bytes()).unwrap();

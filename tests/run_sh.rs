@@ -3,32 +3,24 @@
 use std::fs::File;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 use std::time::{Duration, UNIX_EPOCH};
 
 #[path = "support/processes.rs"]
 mod processes;
 #[path = "support/text.rs"]
 mod text;
-use processes::{empty_dir, text, write_program};
+use processes::{empty_dir, output, root, run_command, write_program};
 use text::Text;
 
 const PROGRAMS: &str = "--bin hubcast --bin flood --bin testbed";
-
-fn root() -> PathBuf {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    root.canonicalize().unwrap()
-}
 
 /// Creates a `PATH` directory with every tool the script needs except cargo.
 fn make_tools_dir(name: &str) -> PathBuf {
     let tools = empty_dir(&format!("{name}-tools"));
     for tool in ["sh", "dirname", "readlink", "find", "touch"] {
-        let found = ["/bin", "/usr/bin"]
-            .map(|dir| Path::new(dir).join(tool))
-            .into_iter()
-            .find(|path| path.exists())
-            .expect(tool);
+        let paths = ["/bin", "/usr/bin"].map(|dir| Path::new(dir).join(tool));
+        let found = paths.iter().find(|path| path.exists()).expect(tool);
         symlink(found, tools.join(tool)).unwrap();
     }
     tools
@@ -47,21 +39,18 @@ fn command_with_cargo(name: &str, script: &Path, args: &[&str], stub: &str) -> C
     let mut command = Command::new(script);
     command.args(args).env("PATH", tools).current_dir("/");
     // Otherwise the choice would depend on what has been built in this tree.
-    command
-        .env("RUN_SH_PROFILE", "stub")
-        .env_remove("MAELSTROM");
+    command.env("RUN_SH_PROFILE", "stub");
+    command.env_remove("MAELSTROM");
     command
 }
 
-fn run(mut command: Command) -> Output {
-    command.output().unwrap()
-}
-
-/// Whether the stub printed anything. Its lines start with a path.
-fn has_called_cargo(stdout: &str) -> bool {
+/// Runs the real script, which must succeed without calling cargo, and returns its stdout.
+fn run_without_cargo(name: &str, args: &[&str]) -> String {
+    let stdout = run_command(0, command(name, &root().join("run.sh"), args)).stdout;
+    // The stub's lines start with a path.
+    let is_call = |line: &str| line.starts_with('/') && line.contains(": cargo ");
+    assert!(!stdout.lines().any(is_call), "{args:?}: {stdout}");
     stdout
-        .lines()
-        .any(|line| line.starts_with('/') && line.contains(": cargo "))
 }
 
 /// What the stub prints for `./run.sh trace`, wherever it is called from.
@@ -75,8 +64,8 @@ fn calls_for_trace() -> String {
 
 #[test]
 fn run_sh_starts_the_testbed_through_cargo() {
-    let output = run(command("plain", &root().join("run.sh"), &["trace"]));
-    assert_eq!(text(&output.stdout), calls_for_trace());
+    let command = command("plain", &root().join("run.sh"), &["trace"]);
+    assert_eq!(run_command(0, command).stdout, calls_for_trace());
 }
 
 #[test]
@@ -85,13 +74,8 @@ fn run_sh_finds_its_sources_through_two_symbolic_links() {
     std::fs::create_dir(links.join("a folder")).unwrap();
     symlink(root().join("run.sh"), links.join("a folder/absolute")).unwrap();
     symlink("a folder/absolute", links.join("relative")).unwrap();
-    let output = run(command("linked", &links.join("relative"), &["trace"]));
-    assert_eq!(
-        text(&output.stdout),
-        calls_for_trace(),
-        "{}",
-        text(&output.stderr)
-    );
+    let command = command("linked", &links.join("relative"), &["trace"]);
+    assert_eq!(run_command(0, command).stdout, calls_for_trace());
 }
 
 #[test]
@@ -102,54 +86,40 @@ fn run_sh_ignores_cdpath() {
     std::fs::create_dir(elsewhere.join(name)).unwrap();
     let script = Path::new(name).join("run.sh");
     let mut command = command("cdpath", &script, &["trace"]);
-    command
-        .current_dir(root.parent().unwrap())
-        .env("CDPATH", elsewhere);
-    assert_eq!(text(&run(command).stdout), calls_for_trace());
+    command.current_dir(root.parent().unwrap());
+    let stdout = output(command.env("CDPATH", elsewhere)).stdout;
+    assert_eq!(stdout, calls_for_trace());
 }
 
 #[test]
 fn run_sh_without_cargo_points_to_rustup() {
     let mut command = Command::new(root().join("run.sh"));
     command.arg("efficient").env("PATH", make_tools_dir("bare"));
-    let output = run(command);
-    assert_eq!(output.status.code(), Some(127));
-    let stderr = text(&output.stderr);
-    assert!(
-        stderr.contains("https://rustup.rs") && stderr.lines().count() == 1,
-        "{stderr}"
-    );
+    let stderr = run_command(127, command).stderr;
+    stderr.assert_contains("https://rustup.rs");
+    assert_eq!(stderr.lines().count(), 1, "{stderr}");
 }
 
 #[test]
 fn listing_commands_and_usage_errors_need_no_build() {
     let script = root().join("run.sh");
     for args in [&[][..], &["help"], &["-h"], &["mutants", "--help"]] {
-        let output = run(command("list", &script, args));
-        assert_eq!(output.status.code(), Some(0));
-        let stdout = text(&output.stdout);
-        assert!(stdout.contains(" mutants"), "{args:?}: {stdout}");
-        assert!(!has_called_cargo(&stdout), "{args:?}: {stdout}");
+        run_without_cargo("list", args).assert_contains(" mutants");
     }
-    for (args, message) in [
-        (
-            &["efficien"][..],
-            "unknown command 'efficien'; did you mean efficient?",
-        ),
-        (&["help", "tortue"], "did you mean torture?"),
-        (&["x"], "unknown command 'x'; "),
-        (&["usage:"], "unknown command 'usage:'"),
-        (&["*"], "unknown command '*'"),
-        (&["mutants", "--fast"], "unexpected argument '--fast'"),
-        (&["mutants", "backup", "hubs"], "unexpected argument 'hubs'"),
-        (&["ablation", "--fast"], "unexpected argument '--fast'"),
-        (&["lesson", "links"], "unexpected argument 'links'"),
-    ] {
-        let output = run(command("wrong", &script, args));
-        assert_eq!(output.status.code(), Some(2), "{args:?}");
-        assert!(text(&output.stderr).contains(message), "{args:?}");
-        assert_eq!(text(&output.stdout), "", "{args:?}");
-    }
+    let error = |args: &[&str]| {
+        let exited = run_command(2, command("wrong", &script, args));
+        assert_eq!(exited.stdout, "");
+        exited.stderr
+    };
+    error(&["efficien"]).assert_contains("unknown command 'efficien'; did you mean efficient?");
+    error(&["help", "tortue"]).assert_contains("did you mean torture?");
+    error(&["x"]).assert_contains("unknown command 'x'; ");
+    error(&["usage:"]).assert_contains("unknown command 'usage:'");
+    error(&["*"]).assert_contains("unknown command '*'");
+    error(&["mutants", "--fast"]).assert_contains("unexpected argument '--fast'");
+    error(&["mutants", "backup", "hubs"]).assert_contains("unexpected argument 'hubs'");
+    error(&["ablation", "--fast"]).assert_contains("unexpected argument '--fast'");
+    error(&["lesson", "links"]).assert_contains("unexpected argument 'links'");
 }
 
 /// A copy of the script, with stand-ins for the sources and nothing built.
@@ -189,21 +159,16 @@ impl Tree {
     fn touch(&self, file: &str, day: u64) {
         let path = self.dir.join(file);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        let file = File::options()
-            .append(true)
-            .create(true)
-            .open(path)
-            .unwrap();
+        let file = File::options().append(true).create(true).open(path);
         let time = UNIX_EPOCH + Duration::from_secs(day * 86_400);
-        file.set_modified(time).unwrap();
+        file.unwrap().set_modified(time).unwrap();
     }
 
     /// The calls of cargo and rustc for a command line.
     fn calls(&self, line: &str) -> Vec<String> {
         let args: Vec<&str> = line.split(' ').collect();
         let mut command = command(self.name, &self.dir.join("run.sh"), &args);
-        command.env_remove("RUN_SH_PROFILE");
-        let stdout = text(&run(command).stdout);
+        let stdout = output(command.env_remove("RUN_SH_PROFILE")).stdout;
         let calls = stdout
             .lines()
             .filter_map(|line| line.split(": cargo ").last());
@@ -297,10 +262,8 @@ fn the_star_is_compiled_alone_and_only_when_it_has_changed() {
     let rustc = format!("{STAR} --out-dir target/release");
     for bin in ["star", "target/release/star"] {
         let calls = tree.calls(&format!("efficient --bin {bin}"));
-        assert!(
-            calls[0].contains("--profile first") && calls[1] == rustc,
-            "{calls:?}"
-        );
+        calls[0].assert_contains("--profile first");
+        assert_eq!(calls[1], rustc);
     }
     tree.touch("target/release/star", 1);
     tree.check("first", &["efficient --bin star"]);
@@ -316,38 +279,31 @@ fn the_star_needs_only_its_four_modules() {
         "mkdir src && for part in star.rs time.rs json message stdio; do \
          cp -R \"$0/src/$part\" src; done && {STAR} -D warnings"
     );
-    let mut build = Command::new("sh");
-    build.args(["-c", &script]).arg(root()).current_dir(&dir);
-    let output = run(build);
-    assert!(output.status.success(), "{}", text(&output.stderr));
-    let input = processes::init("n1");
-    let output = processes::run_with_input(&mut Command::new(dir.join("star")), input.as_bytes());
-    assert!(text(&output.stdout).contains("init_ok"), "{output:?}");
+    let mut build = processes::shell(&script, env!("CARGO_MANIFEST_DIR"));
+    run_command(0, build.current_dir(&dir));
+    let star = processes::run_with_input(Command::new(dir.join("star")), processes::init("n1"));
+    star.stdout.assert_contains("init_ok");
 }
 
 #[test]
 fn a_real_run_that_fails_unoptimised_is_repeated_optimised() {
     let dir = empty_dir("repeat");
     write_program(&dir.join("script"), "echo \"again: $RUN_SH_PROFILE $*\"\n");
-    let output = |profile: &str, args: &str| {
+    let run = |profile: &str, args: &str| {
         let mut testbed = processes::testbed(&dir, args);
-        testbed
-            .env("RUN_SH", "./script")
-            .env("RUN_SH_PROFILE", profile);
-        text(&run(testbed).stdout)
+        testbed.env("RUN_SH", "./script");
+        output(testbed.env("RUN_SH_PROFILE", profile)).stdout
     };
-    let (aborts, loses) = (
-        "test -w echo --bin /usr/bin/false",
-        "partition --node-count 3 --time-limit 1 --quiet 1 --loss 1",
-    );
+    let aborts = "test -w echo --bin /usr/bin/false";
+    let loses = "partition --node-count 3 --time-limit 1 --quiet 1 --loss 1";
     for args in [aborts, loses] {
-        let first = output("first", args);
+        let first = run("first", args);
         first.assert_ends_with(&format!("again: release {args}\n"));
         first.assert_lacks("FAIL");
-        assert!(output("release", args).contains("FAIL"), "{args}");
+        run("release", args).assert_contains("FAIL");
     }
     // Virtual time does not depend on the build's speed.
-    output("first", &format!("{loses} --virtual")).assert_contains("FAIL");
+    run("first", &format!("{loses} --virtual")).assert_contains("FAIL");
 }
 
 #[test]
@@ -360,8 +316,7 @@ fn test_commands_go_straight_to_cargo() {
 
 #[test]
 fn test_long_skips_only_tests_that_have_their_own_command() {
-    let output = run(command("long", &root().join("run.sh"), &["test-long"]));
-    let stdout = text(&output.stdout);
+    let stdout = output(command("long", &root().join("run.sh"), &["test-long"])).stdout;
     let mut parts = stdout.trim_end().split(" --skip ");
     let call = parts.next().unwrap();
     call.assert_ends_with(" --tests --no-fail-fast -- --ignored");
@@ -379,43 +334,23 @@ fn test_long_skips_only_tests_that_have_their_own_command() {
 
 #[test]
 fn test_long_rejects_a_filter_that_matches_nothing() {
-    let status = |args: &[&str]| {
-        let stub = "echo 'link::slow: test'";
-        run(command_with_cargo(
-            "filter",
-            &root().join("run.sh"),
-            args,
-            stub,
-        ))
-        .status
-        .code()
-    };
-    assert_eq!(status(&["test-long", "link::", "--skip", "x"]), Some(0));
-    assert_eq!(status(&["test-long", "link::", "moved::"]), Some(2));
+    let (script, stub) = (root().join("run.sh"), "echo 'link::slow: test'");
+    let command = |args: &[&str]| command_with_cargo("filter", &script, args, stub);
+    run_command(0, command(&["test-long", "link::", "--skip", "x"]));
+    run_command(2, command(&["test-long", "link::", "moved::"]));
 }
 
 #[test]
 fn command_help_needs_no_build_and_names_the_script_as_typed() {
     let script = root().join("run.sh");
-    for (args, message) in [
-        (&["crash", "--help"][..], "\n  --volatile "),
-        (&["workload", "echo", "-h"], "/run.sh workload <NAME>"),
-        (&["test", "-w", "echo", "--help"], "`cargo test`"),
-        (&["--help", "torture"], "\n  --runs N "),
-        (&["lesson", "--help"], "/run.sh lesson [challenges]\n"),
-        (
-            &["--version"],
-            concat!(" ", env!("CARGO_PKG_VERSION"), "\n"),
-        ),
-    ] {
-        let output = run(command("options", &script, args));
-        let stdout = text(&output.stdout);
-        assert_eq!(output.status.code(), Some(0), "{args:?}");
-        assert!(stdout.contains(message), "{args:?}: {stdout}");
-        assert!(!has_called_cargo(&stdout), "{args:?}: {stdout}");
-    }
-    let list = text(&run(command("as-called", &script, &[])).stdout);
-    list.assert_contains(&format!("Usage: {} <command>", script.display()));
+    let help = |args: &[&str]| run_without_cargo("options", args);
+    help(&["crash", "--help"]).assert_contains("\n  --volatile ");
+    help(&["workload", "echo", "-h"]).assert_contains("/run.sh workload <NAME>");
+    help(&["test", "-w", "echo", "--help"]).assert_contains("`cargo test`");
+    help(&["--help", "torture"]).assert_contains("\n  --runs N ");
+    help(&["lesson", "--help"]).assert_contains("/run.sh lesson [challenges]\n");
+    help(&["--version"]).assert_contains(concat!(" ", env!("CARGO_PKG_VERSION"), "\n"));
+    help(&[]).assert_contains(&format!("Usage: {} <command>", script.display()));
 }
 
 #[test]
@@ -424,17 +359,14 @@ fn run_sh_prints_the_same_help_as_the_testbed() {
     let usage = include_str!("../src/testbed/cli/usage.txt");
     let topics = usage.lines().filter_map(|line| line.strip_prefix("@ "));
     for topic in topics.chain(["node"]) {
-        let from_script = text(&run(command("same", &script, &["help", topic])).stdout);
+        let from_script = output(command("same", &script, &["help", topic])).stdout;
         let mut testbed = Command::new(env!("CARGO_BIN_EXE_testbed"));
         testbed.args(["help", topic]).env("RUN_SH", &script);
-        let from_testbed = text(&run(testbed).stdout);
+        let from_testbed = output(testbed).stdout;
         let extra = from_script.strip_prefix(&from_testbed).expect(topic);
         // Only these two help topics mention development commands.
-        assert_eq!(
-            extra.is_empty(),
-            !["help", "test"].contains(&topic),
-            "{topic}"
-        );
+        let has_extra = ["help", "test"].contains(&topic);
+        assert_eq!(!extra.is_empty(), has_extra, "{topic}: {extra}");
     }
 }
 
@@ -444,8 +376,7 @@ fn the_testbed_gets_the_script_name_and_the_callers_directory() {
     let script = root().join("run.sh");
     let stub = "echo \"$RUN_SH|$RUN_SH_FROM\"";
     let mut command = command_with_cargo("variables", &script, &["trace", "my.story"], stub);
-    command.current_dir(&caller);
-    let stdout = text(&run(command).stdout);
+    let stdout = output(command.current_dir(&caller)).stdout;
     let variables = format!("{}|{}", script.display(), caller.display());
     assert_eq!(stdout.lines().last(), Some(variables.as_str()), "{stdout}");
 }

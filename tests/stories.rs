@@ -9,51 +9,40 @@
 //! ```
 
 use std::path::{Path, PathBuf};
-use std::process::Output;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 #[path = "support/processes.rs"]
 mod processes;
 #[path = "support/text.rs"]
 mod text;
-use processes::{empty_dir, testbed, text};
+use processes::{Exited, dir, empty_dir, root, run_command, testbed, trace_story};
 use text::Text;
 
 /// The maximum width of a transcript, in characters.
 const MAX_WIDTH: usize = 80;
 
 fn stories() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stories")
+    root().join("tests/stories")
 }
 
 /// The story that `trace` plays by default.
 fn default_story() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("src/testbed/sim/story/default.story")
+    root().join("src/testbed/sim/story/default.story")
 }
 
-fn trace(args: &[&Path]) -> Output {
-    trace_in_dir(args).0
+/// Runs `./run.sh trace ARGS STORY` in the directory `name`, and checks its exit status.
+fn trace(status: i32, name: &str, args: &str, story: Option<&Path>) -> Exited {
+    let mut command = testbed(&empty_dir(name), &format!("trace {args}"));
+    run_command(status, command.args(story).env("RUN_SH", "./run.sh"))
 }
 
-/// Runs `testbed trace`, and returns its output and working directory.
-fn trace_in_dir(args: &[&Path]) -> (Output, PathBuf) {
-    static CALLS: AtomicUsize = AtomicUsize::new(0);
-    // Tests run in parallel, and the testbed allows only one trace per directory at a time.
-    let call = CALLS.fetch_add(1, Ordering::Relaxed);
-    let dir = empty_dir(&call.to_string());
-    let mut command = testbed(&dir, "trace");
-    let output = command.args(args).env("RUN_SH", "./run.sh").output();
-    (output.unwrap(), dir)
+/// Like [`trace`], for a story given as a string.
+fn trace_text(status: i32, name: &str, args: &str, story: &str) -> Exited {
+    run_command(status, trace_story(&empty_dir(name), story, args))
 }
 
-/// Like [`trace_in_dir`], for a story given as a string.
-fn trace_text(story: &str, args: &[&str]) -> (Output, PathBuf) {
-    static STORIES: AtomicUsize = AtomicUsize::new(0);
-    let story_number = STORIES.fetch_add(1, Ordering::Relaxed);
-    let file = empty_dir(&format!("story-{story_number}")).join("my.story");
-    std::fs::write(&file, story).unwrap();
-    let args = args.iter().map(Path::new);
-    trace_in_dir(&[&*file].into_iter().chain(args).collect::<Vec<_>>())
+/// Reads a file that the trace in the directory `name` wrote.
+fn read_result(name: &str, file: &str) -> String {
+    std::fs::read_to_string(dir(name).join("target/runs/trace").join(file)).unwrap()
 }
 
 /// Returns the sorted paths of the files with this extension.
@@ -67,48 +56,35 @@ fn find_files(extension: &str) -> Vec<PathBuf> {
     files
 }
 
-/// Runs every story, and returns each one's name, path and transcript.
-fn run_stories() -> Vec<(String, PathBuf, String)> {
-    let mut files = find_files("story");
-    files.push(default_story());
-    assert!(files.len() >= 10, "{files:?}");
-    let run = |path: PathBuf| {
-        let name = path.file_stem().unwrap().to_string_lossy();
-        let output = trace(&[&path]);
-        assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-        (name.into_owned(), path.clone(), text(&output.stdout))
-    };
-    files.into_iter().map(run).collect()
+/// Returns a golden file's contents. With `REFRESH=1`, replaces them with `actual` first.
+fn read_golden(path: &Path, actual: &str) -> String {
+    if std::env::var_os("REFRESH").is_some() {
+        std::fs::write(path, actual).unwrap();
+    }
+    std::fs::read_to_string(path).unwrap_or_default()
 }
 
 #[test]
 fn tracing_a_value_before_any_run_reports_that_none_exist() {
-    let output = trace(&[Path::new("6")]);
-    let error = text(&output.stderr);
-    assert_eq!(output.status.code(), Some(2), "{error}");
+    let error = trace(2, "no-runs", "6", None).stderr;
     error.assert_contains("cannot trace 6: there are no runs in");
 }
 
 #[test]
 fn transcripts_match_their_golden_files_and_fit_80_columns() {
-    let refresh = std::env::var_os("REFRESH").is_some();
+    let mut files = find_files("story");
+    files.push(default_story());
+    assert!(files.len() >= 10, "{files:?}");
     let mut changed = Vec::new();
-    for (name, path, actual) in run_stories() {
+    for story in &files {
+        let name = story.file_stem().unwrap().display();
+        let actual = trace(0, "transcripts", "", Some(story)).stdout;
         let too_long = actual.lines().find(|line| line.chars().count() > MAX_WIDTH);
         assert_eq!(too_long, None, "{name}");
-        let path = stories()
-            .join(path.file_name().unwrap())
-            .with_extension("txt");
-        if refresh {
-            std::fs::write(&path, &actual).unwrap();
-            continue;
-        }
-        let golden = std::fs::read_to_string(&path).unwrap_or_default();
+        let golden = read_golden(&stories().join(format!("{name}.txt")), &actual);
         if golden != actual {
-            let first = actual
-                .lines()
-                .zip(golden.lines())
-                .find(|(actual, golden)| actual != golden);
+            let mut lines = actual.lines().zip(golden.lines());
+            let first = lines.find(|(actual, golden)| actual != golden);
             let (actual, golden) = first.unwrap_or(("(its end)", "(its end)"));
             changed.push(format!("{name}, before:\n{golden}\nnow:\n{actual}"));
         }
@@ -125,30 +101,20 @@ fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
     let pictures = find_files("svg");
     assert!(!pictures.is_empty(), "found no golden pictures");
     for path in pictures {
-        let story = path.with_extension("story");
-        let (_, dir) = trace_in_dir(&[&story]);
-        let actual = dir.join("target/runs/trace/story.svg");
-        let actual = std::fs::read_to_string(actual).unwrap();
-        if std::env::var_os("REFRESH").is_some() {
-            std::fs::write(&path, &actual).unwrap();
-        }
-        let golden = std::fs::read_to_string(&path).unwrap();
+        trace(0, "pictures", "", Some(&path.with_extension("story")));
+        let actual = read_result("pictures", "story.svg");
         let name = path.display();
         assert!(
-            golden == actual,
-            "{name} has changed. If this is intended: \
-             REFRESH=1 cargo test --test stories"
+            read_golden(&path, &actual) == actual,
+            "{name} has changed. If this is intended: REFRESH=1 cargo test --test stories"
         );
         // A README shows the picture 900 pixels wide, as an image that cannot load other files.
         let width = actual.split("width=\"").nth(1).unwrap().split('"').next();
         let width: f64 = width.unwrap().parse().unwrap();
         assert!(width <= 900.0, "{name} is too wide: {width}");
         for size in actual.split("font-size=\"").skip(1) {
-            let size = size.split('"').next().and_then(|size| size.parse().ok());
-            assert!(
-                size.is_some_and(|size: f64| size >= 14.0),
-                "{name}: {size:?}"
-            );
+            let size: f64 = size.split('"').next().unwrap().parse().unwrap();
+            assert!(size >= 14.0, "{name} has a font of size {size}");
         }
         for word in ["<script", "href", "url(", "@import", "<foreignObject"] {
             assert!(!actual.contains(word), "{name}: {word}");
@@ -159,153 +125,105 @@ fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
 #[test]
 fn a_restarted_node_gets_its_topology_again() {
     let story = "nodes 3\nexpect all\n0 kill n1\n100 start n1\n500 broadcast n1 11\n";
-    let (output, _) = trace_text(story, &["--bin", "flood"]);
-    assert_eq!(output.status.code(), Some(0), "{output:?}");
+    trace_text(0, "topology", "--bin flood", story);
 }
 
 #[test]
 fn an_invalid_story_is_rejected_with_its_line_number() {
-    let invalid = empty_dir("invalid").join("invalid.story");
-    std::fs::write(&invalid, "0 broadcast n1 11\n5 heal\n").unwrap();
-    let output = trace(&[&invalid]);
-    let stderr = text(&output.stderr);
-    assert_eq!(
-        (output.status.code(), text(&output.stdout).as_str()),
-        (Some(2), "")
-    );
-    stderr.assert_contains("invalid.story, line 2: nothing is cut");
-    let output = trace(&[Path::new("nowhere.story")]);
-    assert_eq!(output.status.code(), Some(2));
-    text(&output.stderr).assert_contains("cannot read the story nowhere.story");
+    let story = "0 broadcast n1 11\n5 heal\n";
+    let Exited { stdout, stderr, .. } = trace_text(2, "invalid", "", story);
+    assert_eq!(stdout, "");
+    stderr.assert_contains("my.story, line 2: nothing is cut");
+    let stderr = trace(2, "invalid", "nowhere.story", None).stderr;
+    stderr.assert_contains("cannot read the story nowhere.story");
 }
 
 #[test]
 fn a_log_story_ends_with_polls_that_reveal_missing_entries() {
     let story = "nodes 3\n0 send n1 11\n1000 cut n2\n1500 send n0 12\n2500 end\nexpect all\n";
-    let (output, dir) = trace_text(story, &[]);
-    assert_eq!(output.status.code(), Some(1), "{output:?}");
-    let transcript = text(&output.stdout);
-    for part in ["n0 sends n1 commit 2, term 0", "FAIL: n2 is missing 12\n"] {
-        transcript.assert_contains(part);
-    }
-    let page = std::fs::read_to_string(dir.join("target/runs/trace/report.html")).unwrap();
+    let transcript = trace_text(1, "log", "", story).stdout;
+    transcript.assert_contains_all(&["n0 sends n1 commit 2, term 0", "FAIL: n2 is missing 12\n"]);
+    let page = read_result("log", "report.html");
     let why = "It is missing from n2's last poll.";
     assert!(page.contains(why), "the page should say why n2 lacks 12");
-    let (_, rest) = page.split_once(r#""event":"end""#).unwrap();
-    assert!(
-        rest.contains(r#""type":"poll""#),
-        "the final polls should come after the story"
-    );
+    let (_, after_story) = page.split_once(r#""event":"end""#).unwrap();
+    assert!(after_story.contains(r#""type":"poll""#));
 }
 
 #[test]
 fn end_stops_a_story_for_other_programs_too() {
     let story = "nodes 3\n0 broadcast n1 11\n150 end\nexpect all\n";
-    let (output, _) = trace_text(story, &["--bin", "star"]);
-    assert_eq!(output.status.code(), Some(1), "{output:?}");
-    text(&output.stdout).assert_contains("\nFAIL: n2 is missing 11\n");
+    let transcript = trace_text(1, "end", "--bin star", story).stdout;
+    transcript.assert_contains("\nFAIL: n2 is missing 11\n");
 }
 
 #[test]
 fn warming_up_does_not_shift_a_storys_step_times() {
     let story = "nodes 3\nwarm\n300 broadcast n1 11\n";
-    let (output, _) = trace_text(story, &["--bin", "star"]);
-    let request = "0.300 s  |    @    |     c1 sends it to n1";
-    assert!(text(&output.stdout).contains(request), "{output:?}");
+    let transcript = trace_text(0, "warm", "--bin star", story).stdout;
+    transcript.assert_contains("0.300 s  |    @    |     c1 sends it to n1");
 }
 
 #[test]
 fn lesson_nodes_reject_stories_for_other_workloads() {
-    let (output, _) = trace_text("0 send n1 11\n", &["--bin", "star"]);
-    assert_eq!(output.status.code(), Some(2), "{output:?}");
-    let reason = "star only supports broadcast, but the story is for kafka";
-    assert!(text(&output.stderr).contains(reason), "{output:?}");
+    let stderr = trace_text(2, "star", "--bin star", "0 send n1 11\n").stderr;
+    stderr.assert_contains("star only supports broadcast, but the story is for kafka");
 }
 
 #[test]
 fn a_transaction_story_reports_no_anomalies() {
-    let (output, _) = trace_text("nodes 3\n0 txn n1 r 1 w 1 6\n500 txn n2 r 1\n", &[]);
+    let story = "nodes 3\n0 txn n1 r 1 w 1 6\n500 txn n2 r 1\n";
     let summary = "T1: n2 acknowledged it, and it is in none of the reported anomalies.";
-    assert!(text(&output.stdout).contains(summary), "{output:?}");
+    trace_text(0, "txn", "", story)
+        .stdout
+        .assert_contains(summary);
 }
 
 #[test]
 fn each_workload_has_a_built_in_story() {
-    for (workload, part) in [
-        ("kafka", "returns 12 11"),
-        ("g-counter", "the sum 3"),
-        ("pn-counter", "the sum 3"),
-        ("txn-rw-register", r#"[["r",1,6]]"#),
-    ] {
-        let output = trace(&[Path::new("-w"), Path::new(workload)]);
-        assert_eq!(output.status.code(), Some(0), "{output:?}");
-        assert!(text(&output.stdout).contains(part), "{output:?}");
-    }
+    let transcript = |args| trace(0, "built-in", args, None).stdout;
+    transcript("-w kafka").assert_contains("returns 12 11");
+    transcript("-w g-counter").assert_contains("the sum 3");
+    transcript("-w pn-counter").assert_contains("the sum 3");
+    transcript("-w txn-rw-register").assert_contains(r#"[["r",1,6]]"#);
 }
 
 #[test]
 fn the_help_lists_the_story_commands() {
-    let help = trace(&[Path::new("--help")]);
-    assert_eq!(help.status.code(), Some(0));
-    let help = text(&help.stdout);
-    for word in [
-        "nodes",
-        "latency",
-        "within",
-        "journal",
-        "broadcast",
-        "lose",
-        "cut",
-        "heal",
-    ] {
-        assert!(help.contains(&format!(" {word} ")), "{word}: {help}");
+    let help = trace(0, "help", "--help", None).stdout;
+    for word in "nodes latency within journal broadcast lose cut heal".split(' ') {
+        help.assert_contains(&format!(" {word} "));
     }
-    assert!(
-        help.lines().all(|line| line.chars().count() <= 80),
-        "{help}"
-    );
+    let too_long = help.lines().find(|line| line.chars().count() > MAX_WIDTH);
+    assert_eq!(too_long, None);
 }
 
 #[test]
 fn trace_without_a_file_runs_the_default_story() {
-    let default = trace(&[]);
-    let file = trace(&[&default_story()]);
-    assert_eq!(text(&default.stdout), text(&file.stdout));
+    let file = trace(0, "default", "", Some(&default_story()));
+    assert_eq!(trace(0, "default", "", None).stdout, file.stdout);
 }
 
 #[test]
 fn values_are_traced_for_other_programs_too() {
     let story = stories().join("hole.story");
-    let output = trace(&[&story, Path::new("--bin"), Path::new("flood")]);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
+    let transcript = trace(0, "flood", "--bin flood", Some(&story)).stdout;
     let summary = "value 11: reached all 5 nodes in 200 ms; n3 was last, via n1 -> n4 -> n3.";
-    assert!(text(&output.stdout).contains(summary), "{output:?}");
+    transcript.assert_contains(summary);
 }
 
 #[test]
 fn trace_explains_a_lost_value_after_a_failed_run() {
     let dir = empty_dir("lost");
-    let run = |args: &str| testbed(&dir, args).output().unwrap();
+    let run = |status, args: &str| run_command(status, testbed(&dir, args));
     let options = "--virtual --bin flood --node-count 5 --time-limit 4 --rate 10 --quiet 1";
-    let failed = text(&run(&format!("partition {options}")).stdout);
-    let cause = failed
-        .lines()
-        .find(|line| line.starts_with("trace: "))
-        .unwrap();
-    let item = cause.rsplit(' ').next().unwrap();
-    for args in [
-        format!("trace {item}"),
-        format!("trace target/runs/partition {item}"),
-    ] {
-        let story = text(&run(&args).stdout);
-        assert!(
-            story.contains(&format!("\nvalue {item}: ")),
-            "{args}: {story}"
-        );
-        assert!(story.contains("a partition drops"), "{args}: {story}");
+    let failed = run(1, &format!("partition {options}")).stdout;
+    let command = failed.lines().find(|line| line.starts_with("trace: "));
+    let item = command.unwrap().rsplit(' ').next().unwrap();
+    for run_dir in ["", "target/runs/partition"] {
+        let trace = run(0, &format!("trace {run_dir} {item}")).stdout;
+        trace.assert_contains_all(&[&format!("\nvalue {item}: "), "a partition drops"]);
     }
-    let unknown = run("trace 9999");
-    assert_eq!(unknown.status.code(), Some(2));
-    let error = text(&unknown.stderr);
+    let error = run(2, "trace 9999").stderr;
     error.assert_contains("no client sent the value 9999");
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 mod processes;
 #[path = "support/text.rs"]
 mod text;
-use processes::{empty_dir, shell_node, testbed, text, write_script};
+use processes::{empty_dir, output, shell_node, trace_story, write_script};
 use text::Text;
 
 /// The exit status of `trace`, its output as one line, and its working directory.
@@ -34,17 +34,15 @@ impl TraceResult {
 /// Traces a story on hubcast, or on a shell node with these `case` branches.
 fn trace(name: &str, story: &str, cases: Option<&str>) -> TraceResult {
     let dir = empty_dir(name);
-    std::fs::write(dir.join("my.story"), story).unwrap();
-    let mut command = testbed(&dir, "trace my.story");
+    let mut command = trace_story(&dir, story, "");
     if let Some(cases) = cases {
         write_node(&dir, cases);
         command.args(["--bin", "./node"]);
     }
-    let output = command.output().unwrap();
-    let printed = text(&output.stdout) + &text(&output.stderr);
+    let exited = output(command);
     TraceResult {
-        status: output.status.code(),
-        output: printed.split_whitespace().collect::<Vec<_>>().join(" "),
+        status: exited.status,
+        output: exited.printed().unwrapped(),
         dir,
     }
 }
@@ -89,10 +87,8 @@ fn an_earlier_read_does_not_stand_in_for_the_final_one() {
     let once = r#"*) body='"type":"read_ok","messages":[11]'
         [ -n "$seen" ] && body='"type":"error","code":11'; seen=1 ;;"#;
     let traced = trace("final", story, Some(&[ACCEPTS, once].concat()));
-    traced.assert(
-        1,
-        r#"FAIL: the final read of n1 got the reply {"type":"error","code":11}"#,
-    );
+    let verdict = r#"FAIL: the final read of n1 got the reply {"type":"error","code":11}"#;
+    traced.assert(1, verdict);
 }
 
 #[test]
@@ -144,57 +140,31 @@ fn a_forgotten_commit_fails_on_its_own_node_but_warns_on_others() {
     let sends_hello = r#"*'"hello"'*) continue ;; *'"send"'*) body='"type":"send_ok","offset":0'
         echo '{"src":"n0","dest":"n1","body":{"type":"hello"}}' ;;"#;
     let words = "warning: n1 did not list offset 0 as committed";
-    trace(
-        "stale",
-        &story("n1"),
-        Some(&[sends_hello, forgets].concat()),
-    )
-    .assert(0, words);
+    let cases = [sends_hello, forgets].concat();
+    trace("stale", &story("n1"), Some(&cases)).assert(0, words);
     trace("commits", &story("n0"), None).assert(0, "the committed offset 0");
 }
 
 #[test]
 fn a_story_with_nothing_to_check_fails() {
-    for (story, reason) in [
-        ("0 read n1", "the story has no broadcast, send or add"),
-        (
-            "warm\n0 kill n1\n1 broadcast n1 2",
-            "nothing was acknowledged",
-        ),
-        (
-            "warm\n0 kill n1\n1 broadcast n1 2\n2 read n0",
-            "nothing was acknowledged",
-        ),
-        (
-            "0 broadcast n1 11\n900 kill n0\n900 kill n1",
-            "no node is running at the end",
-        ),
-    ] {
-        let story = format!("nodes 2\nexpect all\n{story}");
-        trace("vacuous", &story, None).assert(1, &format!("FAIL: {reason}"));
-    }
+    let trace = |story| trace("vacuous", &format!("nodes 2\nexpect all\n{story}"), None);
+    trace("0 read n1").assert(1, "FAIL: the story has no broadcast, send or add");
+    let unacknowledged = "FAIL: nothing was acknowledged";
+    trace("warm\n0 kill n1\n1 broadcast n1 2").assert(1, unacknowledged);
+    trace("warm\n0 kill n1\n1 broadcast n1 2\n2 read n0").assert(1, unacknowledged);
+    trace("0 broadcast n1 11\n900 kill n0\n900 kill n1")
+        .assert(1, "FAIL: no node is running at the end");
 }
 
 #[test]
 fn reports_what_a_story_left_untested() {
-    for (story, warning) in [
-        (
-            "0 lose n1 n2\n0 broadcast n1 11",
-            "'0 lose n1 n2' had no effect",
-        ),
-        (
-            "0 broadcast n1 11\n5 cut n1 n2 both",
-            "'5 cut n1 n2 both' had no effect",
-        ),
-        (
-            "0 kill n4\n0 broadcast n4 11\n0 broadcast n1 12",
-            "only 1 of 2 writes was acknowledged",
-        ),
-        ("0 send n1 11\n0 send n2 11", "offsets were not checked"),
-    ] {
-        let story = format!("expect all\n{story}");
-        trace("warnings", &story, None).assert(0, &format!("warning: {warning}"));
-    }
+    let trace = |story| trace("warnings", &format!("expect all\n{story}"), None);
+    trace("0 lose n1 n2\n0 broadcast n1 11").assert(0, "warning: '0 lose n1 n2' had no effect");
+    trace("0 broadcast n1 11\n5 cut n1 n2 both")
+        .assert(0, "warning: '5 cut n1 n2 both' had no effect");
+    trace("0 kill n4\n0 broadcast n4 11\n0 broadcast n1 12")
+        .assert(0, "warning: only 1 of 2 writes was acknowledged");
+    trace("0 send n1 11\n0 send n2 11").assert(0, "warning: offsets were not checked");
 }
 
 #[test]
@@ -216,18 +186,15 @@ fn hubcast_passes_without_warnings_when_the_faults_take_effect() {
 #[test]
 fn the_run_uses_the_seed_from_the_story() {
     let traced = trace("seed", "seed 77\n0 add n1 1", None);
-    let page = traced.output.rsplit("report: ").next().unwrap();
-    let results = traced.dir.join(page).with_file_name("results.json");
+    let results = traced.dir.join("target/runs/trace/results.json");
     let results = std::fs::read_to_string(results).unwrap();
     results.assert_contains(r#""seed":77"#);
 }
 
 #[test]
 fn a_story_with_25_nodes_fits_in_80_columns() {
-    let dir = empty_dir("wide");
-    std::fs::write(dir.join("my.story"), "nodes 25\n0 broadcast n24 11").unwrap();
-    let output = testbed(&dir, "trace my.story").output();
-    let printed = text(&output.unwrap().stdout);
+    let story = "nodes 25\n0 broadcast n24 11";
+    let printed = output(trace_story(&empty_dir("wide"), story, "")).stdout;
     printed.assert_contains("all nodes have 11");
     assert!(printed.lines().all(|line| line.len() <= 80), "{printed}");
 }

@@ -5,38 +5,34 @@ mod processes;
 #[path = "support/text.rs"]
 mod text;
 
+use processes::*;
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
-
-use processes::{empty_dir, shell_node, testbed, text, write_script};
 use text::Text;
 
 /// Runs the testbed in `dir`, checks its exit status, and returns stdout followed by stderr.
 fn run(status: i32, dir: &Path, args: &str) -> String {
-    let output = testbed(dir, args).output().unwrap();
-    let printed = text(&output.stdout) + &text(&output.stderr);
-    assert_eq!(output.status.code(), Some(status), "{printed}");
-    printed
+    run_command(status, testbed(dir, args)).printed()
+}
+
+/// Tortures a shell script as a `kafka` node.
+fn torture_script(status: i32, name: &str, script: &str) -> String {
+    let dir = empty_dir(name);
+    write_script(&dir.join("node"), script);
+    run(status, &dir, "torture -w kafka --bin ./node")
 }
 
 /// The last paragraph, on one line.
 fn verdict(output: &str) -> String {
-    let last = output.rsplit("\n\n").next().unwrap();
-    last.split_whitespace().collect::<Vec<_>>().join(" ")
+    output.rsplit("\n\n").next().unwrap().unwrapped()
 }
 
 #[test]
 fn a_node_that_never_retries_fails_with_a_replayable_story() {
     let dir = empty_dir("flood");
     let output = run(1, &dir, "torture -w broadcast --bin flood");
-    let verdict = verdict(&output);
-    assert!(
-        verdict.starts_with("FAIL: in 'away' (partition), "),
-        "{output}"
-    );
-    assert!(verdict.ends_with("in 8 of 8 replays."), "{output}");
+    verdict(&output).assert_starts_with("FAIL: in 'away' (partition), ");
+    verdict(&output).assert_ends_with("in 8 of 8 replays.");
     assert!(output.lines().count() < 24, "{output}");
     let verbose = run(1, &dir, "torture -w broadcast --bin flood --verbose");
     for part in [
@@ -44,16 +40,11 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
         "  stream   no fault          ok\n",
         "  expect all\n",
     ] {
-        assert!(
-            verbose.contains(part) && !output.contains(part),
-            "only --verbose should show {part}: {verbose}"
-        );
+        verbose.assert_contains(part);
+        output.assert_lacks(part);
     }
-    assert!(
-        output
-            .lines()
-            .all(|line| line.chars().count() <= 80 || line.contains(" --bin "))
-    );
+    let fits = |line: &str| line.chars().count() <= 80 || line.contains(" --bin ");
+    assert!(output.lines().all(fits), "{output}");
     let trace = "trace target/runs/torture/broadcast/away.story --bin flood";
     output.assert_contains(trace);
     run(1, &dir, trace).assert_contains("\nFAIL: ");
@@ -83,14 +74,10 @@ fn torture_log(name: &str, on_send: &str, on_poll: &str) -> String {
             echo "$line" | grep -o '"0":[0-9]*' > committed
             body='"type":"commit_offsets_ok"' ;;
         *) body="\"type\":\"list_committed_offsets_ok\",\"offsets\":{$(cat committed)}" ;;"#;
-    let node = shell_node(
-        &cases
-            .replace("ON_SEND", on_send)
-            .replace("ON_POLL", on_poll),
-    );
-    let dir = empty_dir(name);
-    write_script(&dir.join("node"), &format!("born=$(date +%s)\n{node}"));
-    verdict(&run(0, &dir, "torture -w kafka --bin ./node"))
+    let cases = cases.replace("ON_SEND", on_send);
+    let node = shell_node(&cases.replace("ON_POLL", on_poll));
+    let script = format!("born=$(date +%s)\n{node}");
+    verdict(&torture_script(0, name, &script))
 }
 
 #[test]
@@ -117,18 +104,11 @@ fn timeouts_too_short_for_the_latency_are_reported_as_slow() {
 #[test]
 fn a_crash_fails_the_simplest_story_and_prints_quoted_commands() {
     let dir = empty_dir("crash");
-    write_script(
-        &dir.join("my node"),
-        &shell_node("*) echo oops >&2; exit 3 ;;"),
-    );
+    let node = shell_node("*) echo oops >&2; exit 3 ;;");
+    write_script(&dir.join("my node"), &node);
     let mut command = testbed(&dir, "torture -w kafka --verbose --bin");
-    let output = command.arg("./my node").output().unwrap();
-    let stdout = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "{stdout}");
-    assert!(
-        verdict(&stdout).starts_with("FAIL: in 'one' (no fault), n1 aborted"),
-        "{stdout}"
-    );
+    let stdout = run_command(1, command.arg("./my node")).stdout;
+    verdict(&stdout).assert_starts_with("FAIL: in 'one' (no fault), n1 aborted");
     stdout.assert_contains("oops");
     stdout.assert_contains("failed (aborted by a node)\n");
     stdout.assert_contains("one.story --bin './my node'\n");
@@ -136,44 +116,29 @@ fn a_crash_fails_the_simplest_story_and_prints_quoted_commands() {
 
 #[test]
 fn a_node_that_rejects_everything_fails() {
-    let dir = empty_dir("rejects");
     let node = shell_node(r#"*) body='"type":"error","code":11' ;;"#);
-    write_script(&dir.join("node"), &node);
-    let output = run(1, &dir, "torture -w kafka --bin ./node");
-    let expected = "FAIL: in 'one' (no fault), nothing was acknowledged";
-    assert!(verdict(&output).starts_with(expected), "{output}");
+    let output = torture_script(1, "rejects", &node);
+    verdict(&output).assert_starts_with("FAIL: in 'one' (no fault), nothing was acknowledged");
 }
 
 #[test]
 fn a_node_that_cannot_start_fails_without_evicting_a_run() {
     let dir = empty_dir("no-start");
     write_script(&dir.join("node"), "exit 1");
-    let hubcast = |args: &str| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_hubcast"));
-        command
-            .args(args.split(' '))
-            .current_dir(&dir)
-            .output()
-            .unwrap()
-    };
-    hubcast("test -w echo --virtual --time-limit 1");
+    run_command(0, installed(&dir, "test -w echo --virtual --time-limit 1"));
     let store = || {
         let list = fs::read_to_string(dir.join("store/runs.js")).unwrap();
         (list, fs::read_link(dir.join("store/latest")).unwrap())
     };
     let before = store();
-    let output = hubcast("torture -w g-counter --bin ./node");
-    assert_eq!(output.status.code(), Some(1));
-    let expected = "FAIL: a node failed during setup";
-    assert_eq!(verdict(&text(&output.stdout)), expected);
+    let stdout = run_command(1, installed(&dir, "torture -w g-counter --bin ./node")).stdout;
+    assert_eq!(verdict(&stdout), "FAIL: a node failed during setup");
     assert_eq!(store(), before);
 }
 
 #[test]
 fn a_node_that_never_replies_to_init_is_inconclusive() {
-    let dir = empty_dir("mute");
-    write_script(&dir.join("node"), "exec sleep 100");
-    let output = run(1, &dir, "torture -w kafka --bin ./node");
+    let output = torture_script(1, "mute", "exec sleep 100");
     output.assert_contains("did not reply to init");
     assert!(verdict(&output).starts_with("INCONCLUSIVE: "), "{output}");
 }
@@ -188,8 +153,7 @@ fn rejects_incompatible_options() {
         ("-w broadcast --bin star --runs 5", "takes no --runs"),
         ("-w broadcast --bin ./missing", "no node program"),
     ] {
-        let output = run(2, &dir, &format!("torture {args}"));
-        assert!(output.contains(reason), "{args}: {output}");
+        run(2, &dir, &format!("torture {args}")).assert_contains(reason);
     }
 }
 
@@ -198,27 +162,13 @@ fn ctrl_c_leaves_no_processes_behind() {
     let dir = empty_dir("signal");
     let pids = dir.join("pids");
     let node = shell_node(r#"*) sleep 100 ;;"#);
-    write_script(
-        &dir.join("node"),
-        &format!("echo $$ >> '{}'\n{node}", pids.display()),
-    );
-    let mut command = testbed(&dir, "torture -w kafka --bin ./node");
-    let child = command
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
+    let script = format!("echo $$ >> '{}'\n{node}", pids.display());
+    write_script(&dir.join("node"), &script);
+    let child = spawn_with_pipes(testbed(&dir, "torture -w kafka --bin ./node"));
     let nodes = || fs::read_to_string(&pids).unwrap_or_default();
-    let started = Instant::now();
-    while nodes().lines().count() < 8 {
-        assert!(started.elapsed() < Duration::from_secs(60));
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    let pid = child.id().to_string();
-    let kill = Command::new("kill").args(["-INT", &pid]).status();
-    assert!(kill.unwrap().success());
-    let output = child.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(1));
-    text(&output.stderr).assert_contains("interrupted by signal 2");
-    nodes().lines().for_each(processes::wait_for_exit);
+    wait_until(|| nodes().lines().count() >= 8);
+    send_signal("-INT", child.id());
+    let stderr = wait(child).with_status(1).stderr;
+    stderr.assert_contains("interrupted by signal 2");
+    nodes().lines().for_each(wait_for_exit);
 }

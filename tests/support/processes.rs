@@ -2,11 +2,19 @@
 
 #![allow(dead_code)] // No test file needs all of them.
 
+use std::borrow::BorrowMut;
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Output, Stdio};
 use std::time::{Duration, Instant};
+
+/// The root of the source tree.
+pub fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .canonicalize()
+        .unwrap()
+}
 
 /// Returns a test's directory. Each test binary has its own namespace, so names do not collide.
 pub fn dir(name: &str) -> PathBuf {
@@ -48,16 +56,9 @@ pub fn require(tool: &str, what: &str) -> bool {
 /// The write happens in a child process. Otherwise a process spawned by another test at the same
 /// moment would inherit the open file, and a file that is open for writing can't be executed.
 pub fn write_program(path: &Path, text: &str) {
-    let mut shell = Command::new("sh")
-        .args(["-c", r#"cat >"$0" && chmod 755 "$0""#])
-        .arg(path)
-        .stdin(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut stdin = shell.stdin.take().unwrap();
-    stdin.write_all(text.as_bytes()).unwrap();
-    drop(stdin);
-    assert!(shell.wait().unwrap().success());
+    let mut write = Command::new("sh");
+    write.args(["-c", r#"cat >"$0" && chmod 755 "$0""#]);
+    run_with_input(write.arg(path), text).with_status(0);
 }
 
 pub fn write_script(path: &Path, text: &str) {
@@ -94,21 +95,30 @@ pub fn echo_node() -> String {
     )
 }
 
-/// Decodes a process's output, which must be UTF-8.
-pub fn text(bytes: &[u8]) -> String {
-    String::from_utf8(bytes.to_vec()).unwrap()
+/// Sets up a command as if a user had typed `NAME ARGS` in `dir`, with no stdin and `MAELSTROM`
+/// unset.
+fn as_typed(mut command: Command, name: &str, dir: &Path, args: &str) -> Command {
+    command.arg0(name).args(args.split_whitespace());
+    command.current_dir(dir).env_remove("MAELSTROM");
+    command.stdin(Stdio::null());
+    command
 }
 
-/// Returns the command `testbed ARGS`, with no stdin and `MAELSTROM` unset.
+/// Returns the command `testbed ARGS`.
 pub fn testbed(dir: &Path, args: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_testbed"));
-    command
-        .arg0("testbed")
-        .args(args.split_whitespace())
-        .current_dir(dir)
-        .env_remove("MAELSTROM")
-        .stdin(Stdio::null());
-    command
+    let command = Command::new(env!("CARGO_BIN_EXE_testbed"));
+    as_typed(command, "testbed", dir, args)
+}
+
+/// Returns the command `hubcast ARGS`, as an installed copy on the `PATH` would be called.
+pub fn installed(dir: &Path, args: &str) -> Command {
+    as_typed(hubcast(&[]), "hubcast", dir, args)
+}
+
+/// Saves a story as `my.story`, and returns the command that traces it.
+pub fn trace_story(dir: &Path, story: impl AsRef<[u8]>, args: &str) -> Command {
+    std::fs::write(dir.join("my.story"), story).unwrap();
+    testbed(dir, &format!("trace my.story {args}"))
 }
 
 /// Returns the command that starts a node.
@@ -118,27 +128,81 @@ pub fn hubcast(args: &[&str]) -> Command {
     command
 }
 
-/// Starts a process with pipes for stdin, stdout and stderr.
-pub fn spawn_with_pipes(command: &mut Command) -> Child {
+/// Returns a command that runs a shell script, with `program` as `$0` and no stdin.
+pub fn shell(script: &str, program: &str) -> Command {
+    let mut command = Command::new("sh");
+    command.args(["-c", script, program]).stdin(Stdio::null());
     command
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap()
+}
+
+/// A process that has exited.
+#[derive(Debug)]
+pub struct Exited {
+    /// The exit status, or `None` if a signal ended the process.
+    pub status: Option<i32>,
+    pub stdout: String,
+    pub stderr: String,
+}
+
+impl Exited {
+    fn new(output: Output) -> Exited {
+        Exited {
+            status: output.status.code(),
+            stdout: String::from_utf8(output.stdout).unwrap(),
+            stderr: String::from_utf8(output.stderr).unwrap(),
+        }
+    }
+
+    /// Stdout, followed by stderr.
+    pub fn printed(&self) -> String {
+        self.stdout.clone() + &self.stderr
+    }
+
+    /// Asserts that the process exited with this status.
+    #[track_caller]
+    pub fn with_status(self, status: i32) -> Exited {
+        let printed = self.printed();
+        assert_eq!(self.status, Some(status), "wrong exit status:\n{printed}");
+        self
+    }
+}
+
+/// Runs a command until it exits.
+pub fn output(mut command: impl BorrowMut<Command>) -> Exited {
+    let command = command.borrow_mut();
+    // The harness shows this if the test fails.
+    println!("{command:?}");
+    Exited::new(command.output().unwrap())
+}
+
+/// Runs a command that must exit with this status.
+#[track_caller]
+pub fn run_command(status: i32, command: impl BorrowMut<Command>) -> Exited {
+    output(command).with_status(status)
+}
+
+/// Starts a process with pipes for stdin, stdout and stderr.
+pub fn spawn_with_pipes(mut command: impl BorrowMut<Command>) -> Child {
+    let command = command.borrow_mut().stdin(Stdio::piped());
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.spawn().unwrap()
+}
+
+/// Reads a process's remaining output, and waits for it to exit.
+pub fn wait(child: Child) -> Exited {
+    Exited::new(child.wait_with_output().unwrap())
 }
 
 /// Runs a process with this input until it exits.
-pub fn run_with_input(command: &mut Command, input: &[u8]) -> Output {
+pub fn run_with_input(command: impl BorrowMut<Command>, input: impl Into<Vec<u8>>) -> Exited {
     let mut child = spawn_with_pipes(command);
-    let mut stdin = child.stdin.take().unwrap();
-    let input = input.to_vec();
+    let (mut stdin, input) = (child.stdin.take().unwrap(), input.into());
     // Write from a thread, because the process may stop reading until its output is drained. The
     // write fails if the process exits early.
     let writer = std::thread::spawn(move || drop(stdin.write_all(&input)));
-    let output = child.wait_with_output().unwrap();
+    let exited = wait(child);
     writer.join().unwrap();
-    output
+    exited
 }
 
 /// Returns the `init` line for a single-node cluster.
@@ -156,6 +220,14 @@ pub fn request(id: i64, body: &str) -> String {
     format!("{{\"src\":\"c0\",\"dest\":\"n1\",\"body\":{{\"msg_id\":{id},{body}}}}}\n")
 }
 
+pub fn broadcast(id: i64, value: i64) -> String {
+    request(id, &format!(r#""type":"broadcast","message":{value}"#))
+}
+
+pub fn read(id: i64) -> String {
+    request(id, r#""type":"read""#)
+}
+
 /// A running n1 that has replied to `init`.
 pub struct RunningNode {
     pub child: Child,
@@ -165,7 +237,7 @@ pub struct RunningNode {
 }
 
 impl RunningNode {
-    pub fn start(command: &mut Command) -> RunningNode {
+    pub fn start(command: impl BorrowMut<Command>) -> RunningNode {
         let mut child = spawn_with_pipes(command);
         let stdin = child.stdin.take().unwrap();
         let replies = BufReader::new(child.stdout.take().unwrap()).lines();
@@ -174,28 +246,82 @@ impl RunningNode {
             stdin,
             replies,
         };
-        node.send(init("n1").as_bytes());
+        node.send(init("n1"));
         assert_eq!(node.next_reply(), INIT_OK);
         node
     }
 
     /// Writes raw input, which may end mid-line.
-    pub fn send(&mut self, input: &[u8]) {
-        self.stdin.write_all(input).unwrap();
+    pub fn send(&mut self, input: impl AsRef<[u8]>) {
+        self.stdin.write_all(input.as_ref()).unwrap();
     }
 
     pub fn next_reply(&mut self) -> String {
         self.replies.next().unwrap().unwrap()
+    }
+
+    /// Closes stdin, and waits for the node to exit.
+    pub fn stop(self) -> Exited {
+        drop(self.stdin);
+        wait(self.child)
+    }
+}
+
+/// A running `play` or `serve`, which stops when this is dropped.
+pub struct Server {
+    pub child: Child,
+    /// Its host and port.
+    pub address: String,
+}
+
+impl Server {
+    pub fn start(mut command: impl BorrowMut<Command>) -> Server {
+        let mut child = command.borrow_mut().stdout(Stdio::piped()).spawn().unwrap();
+        let mut stdout = BufReader::new(child.stdout.as_mut().unwrap()).lines();
+        let first = stdout.next().unwrap().unwrap();
+        let address = first.split('/').nth(2).expect(&first).to_owned();
+        assert!(address.starts_with("127.0.0.1:"), "{first}");
+        Server { child, address }
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        // On SIGINT the server stops its nodes. Background jobs ignore SIGINT, and the tests may
+        // run as one, so SIGTERM follows.
+        if let Ok(None) = self.child.try_wait() {
+            try_signal("-INT", self.child.id());
+            try_signal("-TERM", self.child.id());
+            let _ = self.child.wait();
+        }
+    }
+}
+
+/// Runs `kill SIGNAL PID`, and returns whether the process exists.
+pub fn try_signal(signal: &str, pid: impl ToString) -> bool {
+    let mut kill = Command::new("kill");
+    let output = kill.args([signal, &pid.to_string()]).output();
+    output.unwrap().status.success()
+}
+
+#[track_caller]
+pub fn send_signal(signal: &str, pid: impl ToString) {
+    assert!(try_signal(signal, pid), "the process should still run");
+}
+
+/// Polls until `is_done`, and fails after a minute.
+#[track_caller]
+pub fn wait_until(mut is_done: impl FnMut() -> bool) {
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while !is_done() {
+        assert!(Instant::now() < deadline, "still waiting after a minute");
+        std::thread::sleep(Duration::from_millis(20));
     }
 }
 
 /// Waits for a killed process to disappear. That takes a moment, or longer if its parent exited
 /// first and `init` has to reap it.
 pub fn wait_for_exit(pid: &str) {
-    let deadline = Instant::now() + Duration::from_secs(20);
-    let probe = || Command::new("kill").args(["-0", pid]).output();
-    while probe().unwrap().status.success() {
-        assert!(Instant::now() < deadline, "process {pid} is still running");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    println!("waiting for process {pid} to exit");
+    wait_until(|| !try_signal("-0", pid));
 }

@@ -3,6 +3,11 @@
 #![allow(dead_code)] // No test file needs all of them.
 
 pub trait Text: AsRef<str> {
+    /// The text with single spaces between its words, so that line wrapping does not matter.
+    fn unwrapped(&self) -> String {
+        Vec::from_iter(self.as_ref().split_whitespace()).join(" ")
+    }
+
     #[track_caller]
     fn assert_contains(&self, part: &str) {
         let text = self.as_ref();

@@ -1,30 +1,22 @@
 //! A failure names the line in a Go program, quotes what the node has said, and does not blame the
 //! node for the machine.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use crate::*;
 
-use crate::processes::{dir, echo_node, empty_dir, require, shell_node, testbed, text};
-use crate::text::Text;
-use crate::{read, run, wait_until, write_script};
-
-/// Builds `stuck.go` as a program called `bug`; `None` without Go.
-fn build(bug: &str, flags: &[&str]) -> Option<PathBuf> {
+/// Builds `stuck.go` as a program called `bug`, and returns its path; `None` without Go.
+fn build(bug: &str, flags: &[&str]) -> Option<String> {
     if !require("go", "the Go nodes") {
         return None;
     }
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/testbed_process/stuck.go");
+    let source = root().join("tests/testbed_process/stuck.go");
     let program = empty_dir(&format!("{bug}-bin")).join(bug);
     let mut go = Command::new("go");
-    go.arg("build")
-        .args(flags)
-        .arg("-o")
-        .args([&program, &source]);
+    go.arg("build").args(flags);
+    go.arg("-o").args([&program, &source]);
     // `-race` needs cgo, which some builds of Go disable because they expect another compiler.
     go.env("CGO_ENABLED", "1").env("CC", "cc");
-    let output = go.env("GOCACHE", dir("go-cache")).output().unwrap();
-    assert!(output.status.success(), "{}", text(&output.stderr));
-    Some(program)
+    run_command(0, go.env("GOCACHE", dir("go-cache")));
+    Some(program.display().to_string())
 }
 
 /// The place in `stuck.go` that has this comment.
@@ -36,16 +28,13 @@ fn place(comment: &str) -> String {
 
 /// Runs a command that must fail and name these waits, but no idle loop.
 fn expect_waits(name: &str, args: &str, waits: &[(&str, &str)]) -> String {
-    let (stdout, _) = run(1, name, args);
+    let stdout = run(1, name, args).stdout;
     for (reason, comment) in waits {
-        let wait = format!(" in {reason} {}\n", place(comment));
-        assert!(stdout.contains(&wait), "expected {wait:?} in {stdout}");
+        stdout.assert_contains(&format!(" in {reason} {}\n", place(comment)));
     }
     stdout.assert_lacks(&place("idle"));
-    assert!(
-        !stdout.contains(" -> "),
-        "expected goroutines instead of message rows: {stdout}"
-    );
+    // The goroutines take the place of the message rows.
+    stdout.assert_lacks(" -> ");
     stdout
 }
 
@@ -56,7 +45,7 @@ fn test_names_both_lines_of_a_lock_order_deadlock() {
         return;
     };
     let options = "--node-count 1 --time-limit 6 --rate 20 --quiet 0 --strict";
-    let args = format!("test -w broadcast {options} --bin {}", node.display());
+    let args = format!("test -w broadcast {options} --bin {node}");
     let waits = ["values, then peers", "peers, then values"].map(|it| ("Mutex.Lock", it));
     expect_waits("lock-order", &args, &waits);
     let log = read("lock-order/target/runs/test-broadcast/node-logs/n0.log");
@@ -70,7 +59,7 @@ fn a_challenge_names_the_lock_that_is_never_released() {
     let Some(node) = build("missing-unlock", &[]) else {
         return;
     };
-    let args = format!("challenges 3a --bin {}", node.display());
+    let args = format!("challenges 3a --bin {node}");
     let stdout = expect_waits("missing-unlock", &args, &[("Mutex.Lock", "read locks")]);
     assert!(stdout.lines().count() < 24, "{stdout}");
 }
@@ -81,16 +70,13 @@ fn torture_names_the_full_channel_behind_a_wrapper_script() {
     let Some(node) = build("full-channel", &[]) else {
         return;
     };
-    let wrapper = write_script("wrapper", &format!("'{}'; exit", node.display()));
+    let wrapper = write_node("wrapper", &format!("'{node}'; exit"));
     let waits = [
         ("chan send", "nobody receives"),
         ("Mutex.Lock", "read locks"),
     ];
-    let stdout = expect_waits(
-        "full-channel",
-        &format!("torture -w broadcast --bin {wrapper}"),
-        &waits,
-    );
+    let args = format!("torture -w broadcast --bin {wrapper}");
+    let stdout = expect_waits("full-channel", &args, &waits);
     assert!(stdout.lines().count() < 24, "{stdout}");
 }
 
@@ -101,12 +87,8 @@ fn a_data_race_is_a_warning_in_a_run_that_passes() {
         return;
     };
     let options = "--node-count 1 --time-limit 2 --rate 20 --quiet 0 --strict";
-    let (stdout, _) = run(
-        0,
-        "race",
-        &format!("test -w broadcast {options} --bin {}", node.display()),
-    );
-    let stdout = stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    let args = format!("test -w broadcast {options} --bin {node}");
+    let stdout = run(0, "race", &args).stdout.unwrapped();
     stdout.assert_contains_all(&[
         "warning: n0 reported a data race",
         &place("first write"),
@@ -118,9 +100,9 @@ fn a_data_race_is_a_warning_in_a_run_that_passes() {
 fn another_program_gets_no_sigquit_but_its_repeated_error_is_quoted() {
     let hangs =
         shell_node("*) for i in 1 2 3 4 5 6; do echo \"cannot encode $i\" >&2; done; continue ;;");
-    let node = write_script("not-go", &format!("trap 'echo SIGQUIT >&2' QUIT\n{hangs}"));
+    let node = write_node("not-go", &format!("trap 'echo SIGQUIT >&2' QUIT\n{hangs}"));
     let args = format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}");
-    let (stdout, _) = run(1, "not-go", &args);
+    let stdout = run(1, "not-go", &args).stdout;
     stdout.assert_contains("n0 logged 6 errors like this: cannot encode 1\n");
     read("not-go/target/runs/test-echo/node-logs/n0.log").assert_lacks("SIGQUIT");
 }
@@ -134,13 +116,10 @@ fn a_starved_testbed_does_not_blame_the_node() {
         "do\n",
         &format!("do\ncase $line in *noise*) continue ;; *'\"echo\"'*) : >busy; {noise} ;; esac\n"),
     );
-    let node = write_script("starved", &node);
+    let node = write_node("starved", &node);
     let dir = empty_dir("starved");
-    let mut command = testbed(
-        &dir,
-        &format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}"),
-    );
-    let child = command.stdout(Stdio::piped()).spawn().unwrap();
+    let args = format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}");
+    let child = spawn_with_pipes(testbed(&dir, &args));
     wait_until(|| dir.join("target/runs/test-echo/busy").exists());
     // Each stop is too short to count as a suspension, which would postpone the timeout.
     let script = format!(
@@ -148,7 +127,7 @@ fn a_starved_testbed_does_not_blame_the_node() {
         child.id()
     );
     Command::new("sh").args(["-c", &script]).status().unwrap();
-    let stdout = text(&child.wait_with_output().unwrap().stdout);
+    let stdout = wait(child).stdout;
     stdout.assert_contains("\nINCONCLUSIVE: ");
     stdout.assert_lacks("FAIL");
 }

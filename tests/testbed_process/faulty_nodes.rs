@@ -6,22 +6,19 @@
 
 use std::thread;
 
-use crate::processes::{echo_node, shell_node};
-use crate::{run, write_script};
+use crate::*;
 
 /// A strict single-node run. The node's path follows.
 const ECHO: &str = "workload echo --node-count 1 --time-limit 1 --quiet 0 --strict --bin";
 
 /// Runs a shell script as the node, and checks the testbed's exit status and output.
 fn expect(name: &str, node: &str, args: &str, status: i32, part: &str) {
-    let node = write_script(name, node);
-    let (stdout, stderr) = run(status, name, &format!("{args} {node}"));
+    let node = write_node(name, node);
+    let exited = run(status, name, &format!("{args} {node}"));
     // Long lines are wrapped.
-    let words: Vec<&str> = stdout.split_whitespace().collect();
-    assert!(
-        stdout.contains(part) || words.join(" ").contains(part) || stderr.contains(part),
-        "{name}: {stdout}{stderr}"
-    );
+    if !exited.stdout.unwrapped().contains(part) {
+        exited.printed().assert_contains(part);
+    }
 }
 
 /// Only a process has an exit status and a stderr.
@@ -55,13 +52,7 @@ fn a_crash_report_shows_the_error_last_message_and_log_path() {
 #[test]
 fn node_exit_status_is_ignored_once_the_run_is_over() {
     let node = echo_node() + "\nexit 1";
-    expect(
-        "exits-at-the-end",
-        &node,
-        ECHO,
-        0,
-        "PASS: every echo matched",
-    );
+    expect("exits-last", &node, ECHO, 0, "PASS: every echo matched");
 }
 
 /// Only a process can close its stdout and keep running.

@@ -1,10 +1,6 @@
 //! Tests runs that use Maelstrom instead of the testbed's own network.
 
-use std::process::{Command, Stdio};
-
-use crate::processes::{dir, empty_dir, testbed, text, wait_for_exit};
-use crate::text::Text;
-use crate::{read, run, run_command, wait_until, write_script};
+use crate::*;
 
 /// A Maelstrom stub that records its arguments and writes some results.
 const MAELSTROM: &str = r#"
@@ -20,21 +16,21 @@ END
 /// Returns the command `testbed ARGS` with this script as Maelstrom.
 fn testbed_with_maelstrom(name: &str, args: &str, script: &str) -> Command {
     let mut command = testbed(&empty_dir(name), args);
-    command.env("MAELSTROM", write_script(name, script));
+    command.env("MAELSTROM", write_node(name, script));
     command
+}
+
+/// Runs that command, and checks its exit status.
+#[track_caller]
+fn run_on_stub(status: i32, name: &str, args: &str, script: &str) -> Exited {
+    run_command(status, testbed_with_maelstrom(name, args, script))
 }
 
 #[test]
 fn the_maelstrom_verdict_appears_in_the_usual_table() {
-    let command = testbed_with_maelstrom("maelstrom", "efficient --maelstrom", MAELSTROM);
-    let (stdout, _) = run_command(0, command);
-    assert!(
-        stdout.contains("for 20 s (on Maelstrom)\n") && !stdout.contains("seed"),
-        "a run on Maelstrom should show no seed: {stdout}"
-    );
-    stdout.assert_contains("1.72");
-    stdout.assert_contains("268 ms");
-    stdout.assert_contains("371 ms");
+    let stdout = run_on_stub(0, "maelstrom", "efficient --maelstrom", MAELSTROM).stdout;
+    stdout.assert_contains_all(&["for 20 s (on Maelstrom)\n", "1.72", "268 ms", "371 ms"]);
+    stdout.assert_lacks("seed");
     let arguments = read("maelstrom/target/runs/maelstrom/arguments");
     assert!(arguments.contains("test -w broadcast") && arguments.contains("--latency 100"));
 }
@@ -42,8 +38,8 @@ fn the_maelstrom_verdict_appears_in_the_usual_table() {
 #[test]
 fn challenges_pass_options_to_maelstrom_and_show_its_metrics() {
     let name = "maelstrom-challenges";
-    let mut command = testbed_with_maelstrom(name, "challenges --maelstrom", MAELSTROM);
-    let stdout = text(&command.output().unwrap().stdout);
+    let command = testbed_with_maelstrom(name, "challenges --maelstrom", MAELSTROM);
+    let stdout = output(command).stdout;
     let row = "PASS          3c fault-tolerant broadcast       1.72     268 ms     371 ms\n";
     stdout.assert_contains(row);
     let arguments = read(&format!("{name}/target/runs/challenges/3c/arguments"));
@@ -57,17 +53,14 @@ fn challenges_pass_options_to_maelstrom_and_show_its_metrics() {
 #[test]
 fn reports_a_crashed_or_missing_maelstrom() {
     let script = "echo 'No such workload'; exit 255";
-    let command = testbed_with_maelstrom("no-results", "efficient", script);
-    let (_, stderr) = run_command(1, command);
+    let stderr = run_on_stub(1, "no-results", "efficient", script).stderr;
     stderr.assert_contains("produced no results (exit status: 255)");
     stderr.assert_contains("No such workload");
     let mut command = testbed(&empty_dir("no-results"), "efficient");
-    command.env("MAELSTROM", "maelstrom/maelstrom");
-    let stderr = text(&command.output().unwrap().stderr);
+    let stderr = output(command.env("MAELSTROM", "maelstrom/maelstrom")).stderr;
     stderr.assert_contains("cannot use MAELSTROM=maelstrom/maelstrom (");
     let mut command = testbed(&empty_dir("no-results"), "efficient --maelstrom");
-    command.env("PATH", "/nowhere");
-    let (_, stderr) = run_command(1, command);
+    let stderr = run_command(1, command.env("PATH", "/nowhere")).stderr;
     stderr.assert_contains("Maelstrom was not found: unpack");
 }
 
@@ -75,10 +68,9 @@ fn reports_a_crashed_or_missing_maelstrom() {
 fn explains_when_maelstrom_rejects_kill_and_pause() {
     let error = r#"Failed to validate "--nemesis partition,kill,pause": Must be one of partition"#;
     let script = format!("echo '{error}'; exit 254");
-    let command = testbed_with_maelstrom("old-maelstrom", "crash --maelstrom", &script);
-    let (_, stderr) = run_command(1, command);
-    let stderr = stderr.split_whitespace().collect::<Vec<_>>().join(" ");
-    stderr.assert_contains_all(&["newer than 0.2.4", "Add --nemesis partition", error]);
+    let stderr = run_on_stub(1, "old-maelstrom", "crash --maelstrom", &script).stderr;
+    let parts = ["newer than 0.2.4", "Add --nemesis partition", error];
+    stderr.unwrapped().assert_contains_all(&parts);
 }
 
 #[test]
@@ -96,8 +88,8 @@ fn options_unsupported_by_maelstrom_are_rejected_up_front() {
         ("challenges", "--seed 7"),
         ("challenges --maelstrom", "--seed 7"),
     ] {
-        let command = testbed_with_maelstrom(name, &format!("{command} {option}"), MAELSTROM);
-        let (stdout, stderr) = run_command(2, command);
+        let args = format!("{command} {option}");
+        let Exited { stdout, stderr, .. } = run_on_stub(2, name, &args, MAELSTROM);
         let flag = option.split(' ').next().unwrap();
         stderr.assert_contains(&format!("Maelstrom has no {flag}"));
         assert_eq!(stdout, "");
@@ -113,17 +105,12 @@ fn a_run_on_maelstrom_does_not_inherit_journals() {
 case $data in /*) ;; *) exit 255 ;; esac
 [ -e "$data/n0.journal" ] && exit 255
 mkdir -p "$data"; : > "$data/n0.journal""#;
-    let script = write_script(name, &format!("{node}{MAELSTROM}"));
+    let script = write_node(name, &format!("{node}{MAELSTROM}"));
     let directory = empty_dir(name);
     for _ in 0..2 {
         let mut command = testbed(&directory, "crash --maelstrom");
-        command.env("MAELSTROM", &script);
-        run_command(0, command);
-        assert!(
-            directory
-                .join("target/runs/maelstrom/data/n0.journal")
-                .exists()
-        );
+        run_command(0, command.env("MAELSTROM", &script));
+        read("maelstrom-journals/target/runs/maelstrom/data/n0.journal");
     }
 }
 
@@ -135,9 +122,7 @@ printf '\377\n'"#;
     let invalid = MAELSTROM.replace("\n :valid? true", "\n :valid? false");
     for (status, results) in [(0, MAELSTROM), (1, &invalid), (1, "\nexit 255")] {
         let script = format!("{log}{results}");
-        let command = testbed_with_maelstrom("maelstrom-unread", "crash", &script);
-        let (stdout, stderr) = run_command(status, command);
-        let output = stdout + &stderr;
+        let output = run_on_stub(status, "maelstrom-unread", "crash", &script).printed();
         output.assert_contains("Maelstrom stopped reading n3 after a reply");
     }
 }
@@ -162,25 +147,22 @@ fn custom_node_names_are_used_for_nodes_and_their_logs() {
         run(0, "names", &args);
         let file = |name: &str| read(&format!("names/target/runs/test-broadcast/{name}"));
         file("messages.jsonl").assert_contains(r#""node_id":"c","node_ids":["a","c","db-1"]"#);
-        let log = file("node-logs/db-1.log");
-        log.assert_contains("db-1");
+        file("node-logs/db-1.log").assert_contains("db-1");
     }
 }
 
 #[test]
 fn the_maelstrom_variable_may_point_to_hubcast_itself() {
-    let hubcast_path = env!("CARGO_BIN_EXE_hubcast");
-    let args = "test -w echo --virtual --time-limit 1";
-    let real_time = "test -w echo --node-count 1 --time-limit 1";
-    for args in [args, real_time] {
+    let run = |status, args: &str| {
         let mut command = testbed(&empty_dir("itself"), args);
-        command.env("MAELSTROM", hubcast_path);
-        let (stdout, _) = run_command(0, command);
-        stdout.assert_lacks("on Maelstrom");
+        command.env("MAELSTROM", env!("CARGO_BIN_EXE_hubcast"));
+        run_command(status, command)
+    };
+    let real_time = "test -w echo --node-count 1 --time-limit 1";
+    for args in ["test -w echo --virtual --time-limit 1", real_time] {
+        run(0, args).stdout.assert_lacks("on Maelstrom");
     }
-    let mut command = testbed(&empty_dir("itself"), &format!("{real_time} --maelstrom"));
-    command.env("MAELSTROM", hubcast_path);
-    let (_, stderr) = run_command(1, command);
+    let stderr = run(1, &format!("{real_time} --maelstrom")).stderr;
     stderr.assert_contains("is hubcast itself");
 }
 
@@ -192,8 +174,7 @@ fn writes_maelstrom_files_when_symlinked_as_maelstrom() {
     let mut command = Command::new(&link);
     let args = "test -w broadcast --virtual --node-count 5 --rate 10 --time-limit 2";
     command.args(args.split(' ')).current_dir(&dir);
-    command.env_remove("MAELSTROM");
-    let (stdout, _) = run_command(0, command);
+    let stdout = run_command(0, command.env_remove("MAELSTROM")).stdout;
     stdout.assert_ends_with("Everything looks good! ヽ(‘ー`)ノ\n");
     let results = read("link/store/latest/results.edn");
     stdout.assert_contains(&format!("\n{results}\n\nEverything"));
@@ -208,7 +189,7 @@ fn writes_maelstrom_files_when_symlinked_as_maelstrom() {
 
 #[test]
 fn a_node_crash_logs_the_reason_and_writes_no_results() {
-    let node = write_script("dying", "read line; echo oops >&2; exit 3");
+    let node = write_node("dying", "read line; echo oops >&2; exit 3");
     let args = format!("test -w echo --node-count 1 --time-limit 1 --bin {node}");
     run(1, "died", &args);
     let log = read("died/target/runs/test-echo/jepsen.log");
@@ -222,19 +203,17 @@ fn a_crashed_node_or_checker_on_maelstrom_is_named() {
     let crash = r"echo 'Node n0 crashed with exit status 1. Before crashing, it wrote to STDOUT:'
 printf '\nAnd to STDERR:\n\nKeyError: oops\n\nFull STDERR logs are available in n0.log\n'
 for i in $(seq 45); do printf '\tat jepsen.core.invoke(core.clj:1)\n'; done; exit 255";
-    let (stdout, stderr) = run_command(1, testbed_with_maelstrom("jvm-crash", "efficient", crash));
+    let Exited { stdout, stderr, .. } = run_on_stub(1, "jvm-crash", "efficient", crash);
     stdout.assert_contains("FAIL: n0 aborted the run");
     stderr.assert_contains_all(&[
         "n0 crashed with exit status 1; KeyError: oops\n",
         "runs/maelstrom/maelstrom.log",
     ]);
+    let error = r#":workload {:valid? :unknown, :error "java.lang.OutOfMemoryError: heap", "#;
     let threw = MAELSTROM
-        .replace(
-            ":workload {",
-            ":workload {:valid? :unknown, :error \"java.lang.OutOfMemoryError: heap\", ",
-        )
+        .replace(":workload {", error)
         .replace("\n :valid? true", "\n :valid? :unknown");
-    let (stdout, _) = run_command(1, testbed_with_maelstrom("jvm-threw", "efficient", &threw));
+    let stdout = run_on_stub(1, "jvm-threw", "efficient", &threw).stdout;
     stdout.assert_contains("checker threw java.lang.OutOfMemoryError");
 }
 
@@ -245,31 +224,19 @@ fn a_missed_limit_is_inconclusive_if_maelstrom_fell_short_of_the_load() {
         let script = MAELSTROM
             .replace("{:net", &stats)
             .replace("1 371", "1 2287");
-        let (stdout, _) = run_command(
-            status,
-            testbed_with_maelstrom("jvm-busy", "efficient", &script),
-        );
+        let stdout = run_on_stub(status, "jvm-busy", "efficient", &script).stdout;
         stdout.assert_contains(verdict);
     }
 }
 
 #[test]
 fn runs_on_maelstrom_are_listed_with_their_figures() {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_hubcast"));
-    command
-        .arg("efficient")
-        .current_dir(empty_dir("jvm-listed"));
-    command.env("MAELSTROM", write_script("jvm-listed", MAELSTROM));
+    let mut command = installed(&empty_dir("jvm-listed"), "efficient");
+    command.env("MAELSTROM", write_node("jvm-listed", MAELSTROM));
     run_command(0, command);
     let list = read("jvm-listed/store/index.html");
-    for part in [
-        "on Maelstrom",
-        ">PASS<",
-        "268 ms",
-        "store/latest/results.edn",
-    ] {
-        assert!(list.contains(part), "no {part} in the list");
-    }
+    list.assert_contains_all(&["on Maelstrom", ">PASS<", "268 ms"]);
+    list.assert_contains("store/latest/results.edn");
 }
 
 #[test]
@@ -277,19 +244,11 @@ fn a_signal_stops_maelstrom_and_its_nodes() {
     for args in ["efficient", "challenges 3b"] {
         let pids = empty_dir("jvm-pids").join("pids");
         let script = format!("sleep 100 & echo $$ $! >'{}'; wait", pids.display());
-        let mut command = testbed_with_maelstrom("jvm-signal", args, &script);
-        let child = command
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let pids = || std::fs::read_to_string(&pids).unwrap_or_default();
+        let child = spawn_with_pipes(testbed_with_maelstrom("jvm-signal", args, &script));
+        let pids = || fs::read_to_string(&pids).unwrap_or_default();
         wait_until(|| pids().ends_with('\n'));
-        Command::new("kill")
-            .args(["-INT", &child.id().to_string()])
-            .status()
-            .unwrap();
-        assert_eq!(child.wait_with_output().unwrap().status.code(), Some(1));
+        send_signal("-INT", child.id());
+        wait(child).with_status(1);
         pids().split_whitespace().for_each(wait_for_exit);
     }
 }

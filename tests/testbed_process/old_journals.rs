@@ -1,8 +1,6 @@
 //! Journals left in the user's `--data-dir` by an earlier run.
 
-use std::fs;
-
-use crate::processes::{empty_dir, testbed, text};
+use crate::*;
 
 const WARNING: &str = "d holds journals from an earlier run";
 
@@ -11,28 +9,20 @@ fn warns_about_old_journals_before_a_run_and_after_a_failure() {
     let dir = empty_dir("old-journals");
     let args = "test -w g-counter --node-count 1 --time-limit 1 --rate 30 --quiet 1 --test-count 2 \
                 -- --data-dir=d";
-    let output = testbed(&dir, args).output().unwrap();
-    let stdout = text(&output.stdout);
+    let stdout = output(testbed(&dir, args)).stdout;
     let (first, second) = stdout.split_once("run 2 of 2").expect(&stdout);
     let (before, after) = second.split_once("FAIL").expect(&stdout);
-    assert!(!first.contains(WARNING), "{stdout}");
-    assert!(
-        before.contains(WARNING) && after.contains(WARNING),
-        "{stdout}"
-    );
+    first.assert_lacks(WARNING);
+    before.assert_contains(WARNING);
+    after.assert_contains(WARNING);
     assert!(dir.join("d/n0.journal").exists());
 }
 
 #[test]
 fn a_wipe_keeps_the_old_journal_under_another_name() {
     let dir = empty_dir("stale-journal");
-    let run = |directory: &str| {
-        let args = format!(
-            "test -w lin-kv --node-count 3 --concurrency 2n --time-limit 2 --rate 20 -- --data-dir \
-             {directory}"
-        );
-        testbed(&dir, &args).output().unwrap();
-    };
+    let args = "test -w lin-kv --node-count 3 --concurrency 2n --time-limit 2 --rate 20";
+    let run = |data_dir| output(testbed(&dir, &format!("{args} -- --data-dir {data_dir}")));
     run("old");
     run("new");
     fs::copy(dir.join("old/n2.journal"), dir.join("new/n2.journal")).unwrap();

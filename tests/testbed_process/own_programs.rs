@@ -1,8 +1,6 @@
 //! A user's program is never replaced by a built-in node, whatever its name.
 
-use std::fs;
-
-use crate::processes::{empty_dir, testbed, text, write_program};
+use crate::*;
 
 const STORY: &str = "nodes 3\n0 broadcast n1 11\nexpect all\n";
 
@@ -26,11 +24,9 @@ fn a_users_file_takes_precedence_over_a_built_in_node() {
             ("efficient --virtual", "leave --virtual out"),
             ("challenges 3a --virtual", "leave --virtual out"),
         ] {
-            let args = format!("{command} --bin {bin}");
-            let output = testbed(&dir, &args).output().unwrap();
-            let all = text(&output.stdout) + &text(&output.stderr);
-            assert!(!output.status.success(), "{args}: {all}");
-            assert!(all.contains(expected), "{args}: {all}");
+            let exited = output(testbed(&dir, &format!("{command} --bin {bin}")));
+            assert_ne!(exited.status, Some(0));
+            exited.printed().assert_contains(expected);
         }
     }
 }
@@ -38,14 +34,7 @@ fn a_users_file_takes_precedence_over_a_built_in_node() {
 #[test]
 fn only_documented_names_fall_back_to_a_built_in_node() {
     let dir = empty_dir("missing-program");
-    fs::write(dir.join("a.story"), STORY).unwrap();
-    let passes = |bin: &str| {
-        testbed(&dir, &format!("trace a.story --bin {bin}"))
-            .output()
-            .unwrap()
-            .status
-            .success()
-    };
+    let passes = |bin| output(trace_story(&dir, STORY, &format!("--bin {bin}"))).status == Some(0);
     assert!(passes("star") && passes("target/release/star"));
     assert!(!passes("./star") && !passes("nowhere/star"));
     fs::write(dir.join("Cargo.toml"), "[package]\nname = \"star\"\n").unwrap();
@@ -58,6 +47,6 @@ fn passes_the_workload_to_a_hubcast_binary() {
     for node_args in ["", "-- --workload unique-ids"] {
         let bin = env!("CARGO_BIN_EXE_hubcast");
         let args = format!("test -w unique-ids --time-limit 1 --rate 20 --bin {bin} {node_args}");
-        crate::run_command(0, testbed(&dir, &args));
+        run_command(0, testbed(&dir, &args));
     }
 }

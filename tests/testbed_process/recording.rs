@@ -1,12 +1,6 @@
 //! How the testbed records its own actions, and how much memory reading a recording takes.
 
-use std::fmt::Write;
-use std::path::Path;
-use std::process::Command;
-
-use crate::processes::{empty_dir, testbed, write_program};
-use crate::text::Text;
-use crate::{read, run, run_command};
+use crate::*;
 
 /// A `g-set` node that runs the shell command `BUG` before it acknowledges its first `add`.
 const NODE: &str = r#"#!/bin/sh
@@ -27,9 +21,8 @@ fn stop_reading(name: &str, bug: &str) -> (String, String) {
     run_command(1, testbed(&dir, args));
     let messages = read(&format!("{name}/target/runs/test-g-set/messages.jsonl"));
     let event = messages.lines().find(|line| line.contains("stop-reading"));
-    let (trace, _) = run_command(0, testbed(&dir, "trace target/runs/test-g-set"));
-    let words: Vec<&str> = trace.split_whitespace().collect();
-    (event.expect(&messages).into(), words.join(" "))
+    let trace = run_command(0, testbed(&dir, "trace target/runs/test-g-set")).stdout;
+    (event.expect(&messages).into(), trace.unwrapped())
 }
 
 #[test]
@@ -52,55 +45,38 @@ fn records_the_late_reply_that_got_a_node_ignored() {
 
 #[test]
 fn a_kafka_trace_counts_replaced_clients() {
-    run(
-        0,
-        "replaced",
-        "test -w kafka --virtual --time-limit 30 --seed 1",
-    );
+    let args = "test -w kafka --virtual --time-limit 30 --seed 1";
+    run(0, "replaced", args);
     let history = read("replaced/target/runs/test-kafka/history.jsonl");
     let count = history.matches(r#""event":"info","op":"crash""#).count();
-    let dir = crate::processes::dir("replaced");
-    let (trace, _) = run_command(0, testbed(&dir, "trace target/runs/test-kafka"));
+    let trace = run_command(0, testbed(&dir("replaced"), "trace target/runs/test-kafka")).stdout;
     trace.assert_contains(&format!("replaced {count} client"));
 }
 
 /// Writes a run in which n0 gets `count` values and gossips its full state to n1 after each one.
 fn write_full_state_run(dir: &Path, count: usize) {
-    let (mut messages, mut history, mut state) = (String::new(), String::new(), String::new());
+    let (mut messages, mut history, mut state) = (Vec::new(), Vec::new(), String::new());
     let mut send = |t: usize, id: usize, src: &str, dest: &str, body: &str| {
         let message = format!(r#"{{"src":"{src}","dest":"{dest}","body":{{{body}}}}}"#);
-        let _ = writeln!(
-            messages,
+        messages.push(format!(
             r#"{{"t":{t},"event":"send","id":{id},"message":{message}}}"#
-        );
-        let _ = writeln!(messages, r#"{{"t":{t},"event":"recv","id":{id}}}"#);
+        ));
+        messages.push(format!(r#"{{"t":{t},"event":"recv","id":{id}}}"#));
     };
     send(0, 0, "c0", "n0", r#""type":"init","node_ids":["n0","n1"]"#);
     for value in 1..=count {
-        let _ = write!(state, ",{value}");
-        send(
-            value,
-            2 * value,
-            "c0",
-            "n0",
-            &format!(r#""type":"broadcast","message":{value}"#),
-        );
-        send(
-            value,
-            2 * value + 1,
-            "n0",
-            "n1",
-            &format!(r#""type":"gossip","values":[{}]"#, &state[1..]),
-        );
+        state += &format!(",{value}");
+        let broadcast = format!(r#""type":"broadcast","message":{value}"#);
+        send(value, 2 * value, "c0", "n0", &broadcast);
+        let gossip = format!(r#""type":"gossip","values":[{}]"#, &state[1..]);
+        send(value, 2 * value + 1, "n0", "n1", &gossip);
         for event in ["invoke", "ok"] {
-            let _ = writeln!(
-                history,
-                r#"{{"t":{value},"client":"c0","event":"{event}","op":"broadcast","value":{value}}}"#
-            );
+            let operation = format!(r#""event":"{event}","op":"broadcast","value":{value}"#);
+            history.push(format!(r#"{{"t":{value},"client":"c0",{operation}}}"#));
         }
     }
-    std::fs::write(dir.join("messages.jsonl"), messages).unwrap();
-    std::fs::write(dir.join("history.jsonl"), history).unwrap();
+    fs::write(dir.join("messages.jsonl"), messages.join("\n") + "\n").unwrap();
+    fs::write(dir.join("history.jsonl"), history.join("\n") + "\n").unwrap();
 }
 
 #[test]
@@ -109,13 +85,8 @@ fn tracing_full_state_gossip_uses_under_8_bytes_per_value() {
     let dir = empty_dir("full-state");
     // The messages hold 4.5 million values in all.
     write_full_state_run(&dir, 3000);
-    let mut command = Command::new("sh");
-    command.args([
-        "-c",
-        "ulimit -d 30000; exec \"$0\" trace . 7",
-        env!("CARGO_BIN_EXE_testbed"),
-    ]);
-    command.current_dir(&dir);
-    let (trace, _) = run_command(0, command);
+    let script = "ulimit -d 30000; exec \"$0\" trace . 7";
+    let mut command = shell(script, env!("CARGO_BIN_EXE_testbed"));
+    let trace = run_command(0, command.current_dir(&dir)).stdout;
     trace.assert_contains("n1 receives it from n0");
 }

@@ -1,16 +1,18 @@
 //! Each command's verdicts, tables and files.
 
-use crate::text::Text;
-use crate::{SHORT, read, run, write_script};
+use std::collections::BTreeSet;
+
+use hubcast::json::Json;
+
+use crate::*;
 
 #[test]
 fn a_small_run_passes_and_writes_its_files() {
-    let (stdout, _) = run(0, "small", &format!("efficient --node-count 5 {SHORT}"));
+    let stdout = run(0, "small", &format!("efficient --node-count 5 {SHORT}")).stdout;
     // On a busy machine, stalls can push a real run past its latency limit.
     let verdicts = ["\nPASS: ", "\nINCONCLUSIVE: "];
     assert!(verdicts.iter().any(|v| stdout.contains(v)), "{stdout}");
-    let last = stdout.lines().next_back();
-    assert_eq!(last, Some("report: target/runs/efficient/report.html"));
+    stdout.assert_ends_with("\nreport: target/runs/efficient/report.html\n");
     let read = |name: &str| read(&format!("small/target/runs/efficient/{name}"));
     read("results.json").assert_starts_with(r#"{"valid":true,"command":"efficient","seed":1,"#);
     read("messages.jsonl").assert_contains(r#""type":"delta""#);
@@ -18,24 +20,23 @@ fn a_small_run_passes_and_writes_its_files() {
     read("node-logs/n4.log").assert_contains("event=init node=n4");
 }
 
-/// Returns the first integer with this name in a `results.json`.
-fn number(results: &str, name: &str) -> u64 {
-    let (_, after) = results.split_once(&format!("\"{name}\":")).expect(name);
-    let end = after.find(|c: char| !c.is_ascii_digit()).unwrap();
-    after[..end].parse().expect(name)
+/// Runs `efficient` on five nodes, and returns the messages between them per broadcast.
+fn messages_per_value(name: &str, args: &str) -> f64 {
+    let args = format!("efficient --node-count 5 {SHORT} {args}");
+    run(0, name, &args).stdout.assert_contains("\nPASS: ");
+    let results = read(&format!("{name}/target/runs/efficient/results.json"));
+    let results = Json::parse(results.as_bytes()).unwrap();
+    let count = |json: Option<&Json<'_>>| json.and_then(Json::as_int).unwrap() as f64;
+    count(results.get("server_messages").unwrap().get("total")) / count(results.get("broadcasts"))
 }
 
 #[test]
 fn flooding_five_nodes_costs_four_messages_per_value() {
     let flood = env!("CARGO_BIN_EXE_flood");
     for time in ["", "--virtual"] {
-        let args = format!("efficient --node-count 5 {SHORT} {time} --bin {flood} --topology line");
-        let (stdout, _) = run(0, "flood", &args);
-        stdout.assert_contains("\nPASS: ");
-        let results = read("flood/target/runs/efficient/results.json");
+        let args = format!("{time} --bin {flood} --topology line");
         // In a line topology, each of the other four nodes receives each value once.
-        let messages = 4 * number(&results, "broadcasts");
-        assert_eq!(number(&results, "total"), messages, "{results}");
+        assert_eq!(messages_per_value("flood", &args), 4.0);
     }
 }
 
@@ -43,12 +44,8 @@ fn flooding_five_nodes_costs_four_messages_per_value() {
 fn star_needs_under_two_messages_per_value() {
     let star = env!("CARGO_BIN_EXE_star");
     for time in ["", "--virtual"] {
-        let args = format!("efficient --node-count 5 {SHORT} {time} --bin {star}");
-        let (stdout, _) = run(0, "star", &args);
-        stdout.assert_contains("\nPASS: ");
-        let results = read("star/target/runs/efficient/results.json");
-        let messages = 2 * number(&results, "broadcasts");
-        assert!(number(&results, "total") < messages, "{results}");
+        let messages = messages_per_value("star", &format!("{time} --bin {star}"));
+        assert!(messages < 2.0, "{messages}");
     }
 }
 
@@ -56,10 +53,10 @@ fn star_needs_under_two_messages_per_value() {
 #[ignore = "slow: ./run.sh test-long"]
 fn star_solves_challenges_3a_to_3e() {
     let args = "challenges --only 3a,3b,3c,3d,3e --virtual --bin star";
-    let (stdout, _) = run(0, "star-challenges", args);
+    let stdout = run(0, "star-challenges", args).stdout;
     stdout.assert_contains("\nPASS: 5 of 5 passed");
     let args = "challenges --only 1 --virtual --bin star";
-    let (_, stderr) = run(2, "star-challenges", args);
+    let stderr = run(2, "star-challenges", args).stderr;
     stderr.assert_contains("The exception is broadcast");
 }
 
@@ -69,7 +66,7 @@ fn star_loses_no_values_to_partitions_or_packet_loss() {
     for args in ["partition", "efficient --loss 0.05"] {
         for seed in 1..=3 {
             let args = format!("{args} --virtual --bin star --seed {seed}");
-            let (stdout, _) = run(0, "star-faults", &args);
+            let stdout = run(0, "star-faults", &args).stdout;
             stdout.assert_contains("\nPASS: no values lost");
             stdout.assert_lacks("never read");
         }
@@ -79,28 +76,18 @@ fn star_loses_no_values_to_partitions_or_packet_loss() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn reports_the_latency_target_on_slow_nodes_and_networks() {
-    for (args, row) in [
-        ("", " 400 ms  met\n"),
-        ("--service-ms 0.5", " 400 ms  met (412 ms allowed)\n"),
-        // A slot announcement takes four periods to arrive, so children target slots that have
-        // already passed.
-        (
-            "--latency 400 --seed 3 -- --within-ms 1000",
-            " 1000 ms  met\n",
-        ),
-        (
-            "--latency 201",
-            " 400 ms  impossible: the network takes 402 ms\n",
-        ),
-    ] {
-        let (stdout, _) = run(
-            0,
-            "promise",
-            &format!("efficient --verbose --virtual {args}"),
-        );
-        let (_, shown) = stdout.split_once("\nlatency target").unwrap();
-        assert!(shown.trim_start().starts_with(row.trim_start()), "{stdout}");
-    }
+    let target = |args: &str| {
+        let args = format!("efficient --verbose --virtual {args}");
+        let stdout = run(0, "promise", &args).stdout;
+        let (_, row) = stdout.split_once("\nlatency target").unwrap();
+        row.trim_start().to_owned()
+    };
+    target("").assert_starts_with("400 ms  met\n");
+    target("--service-ms 0.5").assert_starts_with("400 ms  met (412 ms allowed)\n");
+    // A slot announcement takes four periods to arrive, so children target slots that have already
+    // passed.
+    target("--latency 400 --seed 3 -- --within-ms 1000").assert_starts_with("1000 ms  met\n");
+    target("--latency 201").assert_starts_with("400 ms  impossible: the network takes 402 ms\n");
 }
 
 #[test]
@@ -120,7 +107,7 @@ fn the_seed_determines_the_messages_in_a_virtual_run() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_shows_recovery_per_fault_kind_and_the_median() {
-    let (stdout, _) = run(0, "several", "partition --virtual --verbose");
+    let stdout = run(0, "several", "partition --virtual --verbose").stdout;
     let rows: Vec<&str> = stdout
         .lines()
         .skip_while(|line| !line.starts_with("partition  "))
@@ -128,16 +115,9 @@ fn partition_shows_recovery_per_fault_kind_and_the_median() {
         .take_while(|line| !line.is_empty())
         .collect();
     let (median, rows) = rows.split_last().unwrap();
-    assert!(
-        median.starts_with("median ") && median.ends_with(" ms"),
-        "{stdout}"
-    );
-    let mut kinds: Vec<_> = rows
-        .iter()
-        .filter_map(|row| row.split(' ').next())
-        .collect();
-    kinds.sort_unstable();
-    kinds.dedup();
+    median.assert_starts_with("median ");
+    median.assert_ends_with(" ms");
+    let kinds = BTreeSet::from_iter(rows.iter().map(|row| row.split(' ').next()));
     assert!(kinds.len() >= 3 && kinds.len() == rows.len(), "{stdout}");
     assert!(rows.iter().all(|row| row.ends_with(" ms")), "{stdout}");
 }
@@ -146,23 +126,16 @@ fn partition_shows_recovery_per_fault_kind_and_the_median() {
 #[ignore = "slow: ./run.sh test-long"]
 fn counts_values_that_spread_within_a_long_partition() {
     let args = "partition --virtual --nemesis-kind one --nemesis-interval 8 --seed 8 --verbose";
-    let (stdout, _) = run(0, "spread", args);
-    let cells: Vec<&str> = stdout
-        .lines()
-        .find(|line| line.starts_with("one  "))
-        .unwrap()
-        .split_whitespace()
-        .collect();
+    let stdout = run(0, "spread", args).stdout;
+    let row = stdout.lines().find(|line| line.starts_with("one  "));
+    let cells: Vec<&str> = row.unwrap().split_whitespace().collect();
     let [.., reached, took, "ms"] = cells[..] else {
-        panic!("{stdout}");
+        panic!("the row should end in counts and times: {stdout}");
     };
     let numbers =
         |text: &str| -> Vec<u64> { text.split('/').map(|part| part.parse().unwrap()).collect() };
     let (counts, times) = (numbers(reached), numbers(took));
-    assert_eq!(
-        counts[0], counts[1],
-        "every node should be reached: {stdout}"
-    );
+    assert_eq!(counts[0], counts[1], "all should be reached: {stdout}");
     assert!(times[0] <= times[1] && times[1] < 500, "{stdout}");
     stdout.assert_contains("from 2 s after its start to 2.5 s before its end");
     let results = read("spread/target/runs/partition/results.json");
@@ -176,15 +149,14 @@ fn counts_values_that_spread_within_a_long_partition() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn crash_loses_values_only_without_journals() {
-    let (stdout, _) = run(0, "crash", "crash --virtual");
+    let stdout = run(0, "crash", "crash --virtual").stdout;
     stdout.assert_contains("\nPASS: no values lost");
     for fault in ["\nkill ", "\npause ", "\npartition "] {
         assert!(stdout.matches(fault).count() > 1, "{fault}: {stdout}");
     }
     let results = read("crash/target/runs/crash/results.json");
-    let row = r#"{"fault":"kill","nodes":["#;
-    results.assert_contains(row);
-    let (stdout, _) = run(1, "volatile", "crash --virtual --volatile --seed 2");
+    results.assert_contains(r#"{"fault":"kill","nodes":["#);
+    let stdout = run(1, "volatile", "crash --virtual --volatile --seed 2").stdout;
     stdout.assert_contains("values were lost: ");
 }
 
@@ -199,10 +171,7 @@ fn real_nodes_survive_kills_and_pauses() {
         .map(|node| read(&format!("node-logs/n{node}.log")))
         .map(|log| log.matches("event=restored").count())
         .sum();
-    assert!(
-        starts > 3,
-        "expected over 3 starts in the logs, got {starts}"
-    );
+    assert!(starts > 3, "only {starts} starts in the logs");
     let messages = read("messages.jsonl");
     for event in ["kill", "start", "pause", "resume"] {
         let event = format!(r#""event":"{event}""#);
@@ -213,34 +182,30 @@ fn real_nodes_survive_kills_and_pauses() {
 #[test]
 fn recovery_is_not_measured_if_replies_cannot_reveal_it() {
     let args = "workload echo --virtual --nemesis partition --nemesis-interval 2";
-    let (stdout, _) = run(0, "unjudged", args);
+    let stdout = run(0, "unjudged", args).stdout;
     stdout.assert_contains("  not measured\n");
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn reports_fit_80_columns() {
-    for (status, args) in [
-        (0, "efficient --virtual --verbose --time-limit 3"),
-        (0, "crash --virtual --verbose --nemesis-interval 8"),
-        (0, "workload kafka --virtual --verbose"),
-        (1, "efficient --virtual --time-limit 3 --bin flood"),
-        (
-            1,
-            "test -w broadcast --virtual --bin flood --nemesis partition",
-        ),
-    ] {
-        let (stdout, _) = run(status, "columns", args);
+    let check = |status, args: &str| {
+        let stdout = run(status, "columns", &format!("{args} --virtual")).stdout;
         // Commands are never wrapped, so that they can be pasted.
         let fits = |line: &str| line.chars().count() <= 80 || line.starts_with("trace: ");
         assert!(stdout.lines().all(fits), "{stdout}");
-    }
+    };
+    check(0, "efficient --verbose --time-limit 3");
+    check(0, "crash --verbose --nemesis-interval 8");
+    check(0, "workload kafka --verbose");
+    check(1, "efficient --time-limit 3 --bin flood");
+    check(1, "test -w broadcast --bin flood --nemesis partition");
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_passing_efficient_run_prints_a_short_summary() {
-    let (stdout, _) = run(0, "short", "efficient --virtual");
+    let stdout = run(0, "short", "efficient --virtual").stdout;
     assert_eq!(
         stdout,
         "\
@@ -257,17 +222,15 @@ PASS: meets 3d and 3e; no values lost
 report: target/runs/efficient/report.html
 "
     );
-    let (stdout, _) = run(0, "short", "efficient --virtual --verbose");
+    let stdout = run(0, "short", "efficient --virtual --verbose").stdout;
     let (details, _) = stdout.split_once("\nPASS: ").unwrap();
-    for part in ["link counters: ", "median reply", " star "] {
-        assert!(details.contains(part), "{part}: {stdout}");
-    }
+    details.assert_contains_all(&["link counters: ", "median reply", " star "]);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn partition_keeps_the_rows_that_scripts_read() {
-    let (stdout, _) = run(0, "nothing-lost", "partition --virtual");
+    let stdout = run(0, "nothing-lost", "partition --virtual").stdout;
     for line in [
         "messages per operation       2.56",
         "stable latency, median     587 ms",
@@ -286,33 +249,23 @@ fn challenges_prints_a_row_and_writes_files_per_challenge() {
     ];
     // The documentation tests run them all anyway.
     let (only, ids) = crate::test_size::full_or_reduced(("", &all[..]), (" --only 3", &all[2..7]));
-    let (stdout, _) = run(0, "challenges", &format!("challenges --virtual{only}"));
-    let verdict = format!("\nPASS: {0} of {0} passed\n", ids.len());
-    stdout.assert_contains(&verdict);
+    let stdout = run(0, "challenges", &format!("challenges --virtual{only}")).stdout;
+    stdout.assert_contains(&format!("\nPASS: {0} of {0} passed\n", ids.len()));
     for id in ids {
-        assert!(
-            stdout.contains(&format!("\nPASS          {id} ")),
-            "{id}: {stdout}"
-        );
+        stdout.assert_contains(&format!("\nPASS          {id} "));
     }
-    let efficient = "\nPASS          3e-partition (validity only) ";
-    stdout.assert_contains(efficient);
+    stdout.assert_contains("\nPASS          3e-partition (validity only) ");
     let read = |name: &str| read(&format!("challenges/target/runs/challenges/{name}"));
-    let results = read("3d/results.json");
-    results.assert_contains(r#""limits":{"3d":true}"#);
-    let page = read("3c/report.html");
+    read("3d/results.json").assert_contains(r#""limits":{"3d":true}"#);
     let command = "testbed challenges --only 3c --virtual --seed 1";
-    assert!(
-        page.contains(command),
-        "the page should show the command for this challenge"
-    );
+    assert!(read("3c/report.html").contains(command));
 }
 
 #[test]
 fn test_prints_a_verdict_and_the_maelstrom_footer_after_a_crash() {
-    let node = write_script("aborted", "read line; exit 7");
+    let node = write_node("aborted", "read line; exit 7");
     let args = format!("test -w echo --node-count 1 --bin {node}");
-    let (stdout, _) = run(1, "aborted", &args);
+    let stdout = run(1, "aborted", &args).stdout;
     stdout.assert_contains("\nFAIL: n0 ");
     let last = stdout.lines().next_back().unwrap_or_default();
     assert!(last.starts_with("Analysis invalid!"), "{stdout}");

@@ -1,20 +1,12 @@
 //! What runs delete, and what they leave alone.
 
-use std::fs;
-use std::os::unix::process::CommandExt;
-
-use crate::processes::{echo_node, empty_dir, testbed};
-use crate::{run_command, write_script};
+use crate::*;
 
 /// Fails if the testbed writes a file that it later doesn't recognise as its own.
 #[test]
 fn an_evicted_run_leaves_nothing_behind() {
     let dir = empty_dir("evicted");
-    let run = |args: &str| {
-        let mut command = testbed(&dir, args);
-        command.arg0("hubcast");
-        run_command(0, command);
-    };
+    let run = |args: &str| run_command(0, installed(&dir, args));
     run("test -w broadcast --node-count 2 --time-limit 1 --quiet 1 --nemesis kill");
     for _ in 0..10 {
         run("test -w broadcast --virtual --node-count 2 --time-limit 1");
@@ -42,7 +34,7 @@ fn reusing_a_directory_preserves_the_story_being_played() {
 #[test]
 fn node_files_do_not_carry_over_between_runs() {
     let script = format!("mkdir state || exit 1; touch state/a\n{}", echo_node());
-    let node = write_script("stateful", &script);
+    let node = write_node("stateful", &script);
     let dir = empty_dir("stateful-run");
     for _ in 0..2 {
         let args = format!("test -w echo --node-count 1 --time-limit 1 --bin {node}");

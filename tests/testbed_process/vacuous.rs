@@ -1,7 +1,6 @@
 //! Runs that pass every checker but prove nothing: presets fail them, and `test` warns.
 
-use crate::processes::{empty_dir, testbed, write_program};
-use crate::run_command;
+use crate::*;
 
 const SHORT: &str = "--time-limit 1 --rate 100 --quiet 0.5";
 
@@ -9,13 +8,12 @@ const SHORT: &str = "--time-limit 1 --rate 100 --quiet 0.5";
 fn report(status: i32, flaw: &str, args: &str) -> String {
     let dir = empty_dir(&format!("vacuous-{flaw}"));
     write_program(&dir.join(flaw), include_str!("vacuous.py"));
-    let (stdout, _) = run_command(status, testbed(&dir, &format!("{args} --bin ./{flaw}")));
-    stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+    let command = testbed(&dir, &format!("{args} --bin ./{flaw}"));
+    run_command(status, command).stdout.unwrapped()
 }
 
 fn assert_fails(flaw: &str, args: &str, reason: &str) {
-    let text = report(1, flaw, args);
-    assert!(text.contains("FAIL") && text.contains(reason), "{text}");
+    report(1, flaw, args).assert_contains_all(&["FAIL", reason]);
 }
 
 /// Asserts that the preset fails for this reason, and that `test` passes but warns about it.
@@ -29,29 +27,20 @@ fn assert_unproven(flaw: &str, workload: &str, reason: &str) {
 
 #[test]
 fn a_failed_final_read_makes_the_run_vacuous() {
-    assert_unproven(
-        "n1-never-reads",
-        "broadcast --node-count 2",
-        "no final read succeeded on n1",
-    );
+    let reason = "no final read succeeded on n1";
+    assert_unproven("n1-never-reads", "broadcast --node-count 2", reason);
 }
 
 #[test]
 fn reading_a_counter_only_at_zero_is_vacuous() {
-    assert_unproven(
-        "cannot-count",
-        "g-counter --node-count 1",
-        "no final read succeeded on n0",
-    );
+    let reason = "no final read succeeded on n0";
+    assert_unproven("cannot-count", "g-counter --node-count 1", reason);
 }
 
 #[test]
 fn one_accepted_broadcast_is_not_enough() {
-    assert_unproven(
-        "accepts-one",
-        "broadcast --node-count 2",
-        "broadcast requests succeeded",
-    );
+    let reason = "broadcast requests succeeded";
+    assert_unproven("accepts-one", "broadcast --node-count 2", reason);
 }
 
 #[test]
@@ -95,18 +84,11 @@ fn a_run_without_requests_is_vacuous() {
 #[test]
 fn the_crash_preset_fails_if_no_node_was_killed() {
     let args = "crash --virtual --node-count 3 --time-limit 1 --nemesis-interval 100 --seed";
-    let reports = (1..=6).map(|seed| {
-        let mut command = testbed(&empty_dir("no-kill"), &format!("{args} {seed}"));
-        crate::processes::text(&command.output().unwrap().stdout)
-    });
-    let (passed, failed): (Vec<_>, Vec<_>) = reports.partition(|text| text.contains("\nPASS"));
-    assert!(
-        passed.iter().all(|text| text.contains("1 kill")),
-        "{passed:?}"
-    );
-    assert!(
-        failed
-            .iter()
-            .any(|text| text.contains("no node was killed"))
-    );
+    let run = |seed| output(testbed(&empty_dir("no-kill"), &format!("{args} {seed}"))).stdout;
+    let (passed, failed): (Vec<_>, Vec<_>) =
+        (1..=6).map(run).partition(|text| text.contains("\nPASS"));
+    for report in passed {
+        report.assert_contains("1 kill");
+    }
+    failed.concat().assert_contains("no node was killed");
 }

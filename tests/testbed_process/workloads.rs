@@ -1,47 +1,36 @@
 //! Workloads other than `broadcast`.
 
-use crate::processes::{empty_dir, shell_node, testbed, text};
-use crate::text::Text;
-use crate::{read, run, write_script};
+use crate::*;
 
 #[test]
 fn a_workload_uses_its_own_directory_and_spreads_out_clients() {
     let args = "workload echo --node-count 3 --concurrency 2n --time-limit 1 --quiet 0";
-    let (stdout, _) = run(0, "echo", args);
+    let stdout = run(0, "echo", args).stdout;
     stdout.assert_starts_with("echo: 3 nodes, ");
-    assert!(
-        stdout.contains("PASS: every echo matched its request\n"),
-        "expected a plain PASS line: {stdout}"
-    );
-    stdout.assert_contains(" echoes, ");
+    stdout.assert_contains_all(&["PASS: every echo matched its request\n", " echoes, "]);
     let read = |name: &str| read(&format!("echo/target/runs/workload-echo/{name}"));
     read("results.json").assert_contains(r#""workload":"echo""#);
     let messages = read("messages.jsonl");
-    for request in [r#""src":"c0","dest":"n0""#, r#""src":"c5","dest":"n2""#] {
-        assert!(messages.contains(request), "{request}");
-    }
-    assert!(
-        !messages.contains("topology"),
-        "only broadcast should get a topology"
-    );
+    messages.assert_contains_all(&[r#""src":"c0","dest":"n0""#, r#""src":"c5","dest":"n2""#]);
+    messages.assert_lacks("topology");
 }
 
 /// Writes a node that replies to `generate` with this id, where `$id` expands to the request's
 /// `msg_id`.
 fn write_id_node(name: &str, id: &str) -> String {
     let reply = format!(r#"*'"generate"'*) body="\"type\":\"generate_ok\",\"id\":{id}" ;;"#);
-    write_script(name, &shell_node(&format!("{reply}\n    *) continue ;;")))
+    write_node(name, &shell_node(&format!("{reply}\n    *) continue ;;")))
 }
 
 #[test]
 fn ids_from_another_program_are_valid_unless_duplicated() {
     let args = "workload unique-ids --node-count 1 --time-limit 1 --rate 20 --quiet 0 --bin";
     let unique = write_id_node("ids", "[$id]");
-    let (stdout, _) = run(0, "ids", &format!("{args} {unique}"));
+    let stdout = run(0, "ids", &format!("{args} {unique}")).stdout;
     stdout.assert_contains(" generates, ");
     let repeated = write_id_node("same-id", "7");
     // With two clients, the node gets two requests however slow it is.
-    let (stdout, _) = run(1, "same-id", &format!("{args} {repeated} --concurrency 2n"));
+    let stdout = run(1, "same-id", &format!("{args} {repeated} --concurrency 2n")).stdout;
     stdout.assert_contains(" generate_ok id=7\n");
     stdout.assert_contains("\nFAIL: n0 returned the id 7 twice");
 }
@@ -49,41 +38,31 @@ fn ids_from_another_program_are_valid_unless_duplicated() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_workload_passes_with_partitions_kills_and_pauses() {
-    for workload in [
-        "echo",
-        "unique-ids",
-        "g-set",
-        "g-counter",
-        "pn-counter",
-        "kafka",
-        "txn-rw-register",
-    ] {
+    let workloads = "echo unique-ids g-set g-counter pn-counter kafka txn-rw-register";
+    for workload in workloads.split(' ') {
         let args = format!(
             "workload {workload} --virtual --node-count 5 --nemesis partition,kill,pause \
              --nemesis-interval 1.5 --seed 2"
         );
         run(0, "every", &args);
-        let results = read(&format!(
-            "every/target/runs/workload-{workload}/results.json"
-        ));
-        results.assert_contains(r#"{"fault":"kill","#);
+        let path = format!("every/target/runs/workload-{workload}/results.json");
+        read(&path).assert_contains(r#"{"fault":"kill","#);
     }
 }
 
 #[test]
 fn a_late_reply_after_a_pause_silences_a_node_in_quirks_mode() {
-    let output = |fault: &str, quirks: &str| {
+    let report = |fault: &str, quirks: &str| {
         let args = format!(
             "workload broadcast --virtual --node-count 5 --time-limit 30 --nemesis {fault} \
              --nemesis-interval 6 --seed 1 {quirks}"
         );
-        let mut command = testbed(&empty_dir("late"), &args);
-        let stdout = text(&command.output().unwrap().stdout);
-        stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+        output(testbed(&empty_dir("late"), &args))
+            .stdout
+            .unwrapped()
     };
-    let silenced = output("pause", "--accidents yes");
-    silenced.assert_contains("'s output");
-    for stdout in [output("pause", ""), output("kill", "--accidents yes")] {
+    report("pause", "--accidents yes").assert_contains("'s output");
+    for stdout in [report("pause", ""), report("kill", "--accidents yes")] {
         stdout.assert_contains("PASS");
         stdout.assert_lacks("'s output");
     }
@@ -93,7 +72,7 @@ fn a_late_reply_after_a_pause_silences_a_node_in_quirks_mode() {
 fn real_nodes_restart_from_their_journals_in_other_workloads() {
     let args = "workload g-set --node-count 3 --time-limit 3 --latency 10 --quiet 4 \
                 --nemesis kill --nemesis-interval 0.4";
-    let (stdout, _) = run(0, "killed-set", args);
+    let stdout = run(0, "killed-set", args).stdout;
     stdout.assert_contains("\nPASS: no values lost");
     read("killed-set/target/runs/workload-g-set/data/n2.journal");
 }
@@ -101,16 +80,15 @@ fn real_nodes_restart_from_their_journals_in_other_workloads() {
 #[test]
 fn test_count_repeats_the_run_with_new_seeds_until_one_fails() {
     let args = "--virtual --time-limit 2 --test-count 3";
-    let (stdout, _) = run(0, "test-count", &format!("test -w echo {args}"));
+    let stdout = run(0, "test-count", &format!("test -w echo {args}")).stdout;
     for seed in 1..=3 {
-        let head = format!("run {seed} of 3\necho: 5 nodes, ");
-        stdout.assert_contains(&head);
+        stdout.assert_contains(&format!("run {seed} of 3\necho: 5 nodes, "));
         stdout.assert_contains(&format!(", seed {seed})\n"));
     }
     assert_eq!(stdout.matches("\nPASS: ").count(), 3, "{stdout}");
     // This fails, because no value is sent and so none becomes stable.
     let args = format!("test -w broadcast --rate 0 {args}");
-    let (stdout, _) = run(1, "test-count", &args);
+    let stdout = run(1, "test-count", &args).stdout;
     stdout.assert_contains("run 1 of 3\n");
     stdout.assert_lacks("run 2 of 3\n");
 }
