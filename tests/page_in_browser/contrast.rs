@@ -14,23 +14,15 @@ pub fn check_contrast(page: &mut Page, scheme: &str) {
     );
     let minimum = page.eval_number("Math.min(...found.map(each => each[0]))");
     let count = page.eval_number("found.length");
-    page.check_range(
-        &format!("{scheme}: the minimum of {count} texts"),
-        minimum,
-        4.5..22.0,
-        "to 1",
-    );
+    let what = format!("{scheme}: the minimum of {count} texts");
+    page.check_range(&what, minimum, 4.5..22.0, "to 1");
     page.check_none(
         &format!("{scheme}: the edge of each control has a contrast of 3"),
         "window.found = controls(); found.length > 8 && found.filter(each => each[0] < 3)",
     );
     let minimum = page.eval_number("Math.min(...found.map(each => each[0]))");
-    page.check_range(
-        &format!("{scheme}: the minimum of all controls"),
-        minimum,
-        3.0..22.0,
-        "to 1",
-    );
+    let what = format!("{scheme}: the minimum of all controls");
+    page.check_range(&what, minimum, 3.0..22.0, "to 1");
     page.check_none(
         &format!("{scheme}: texts in the pictures have a contrast of 4.5, and marks one of 3"),
         "inks().filter(([ratio, name, least]) => ratio < least)",

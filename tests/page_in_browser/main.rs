@@ -12,6 +12,8 @@ mod page;
 mod picking;
 mod play;
 mod play_by_mouse;
+#[path = "../support/processes.rs"]
+mod processes;
 mod remote;
 mod replay;
 mod story;
@@ -20,12 +22,9 @@ mod talk;
 #[path = "../support/size.rs"]
 mod test_size;
 
-use std::fs;
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use contrast::check_contrast;
 use mechanisms::*;
-use page::{DIR, Page, WIDE};
+use page::{Page, WIDE};
 use picking::*;
 use play::*;
 use replay::*;
@@ -34,88 +33,31 @@ use strange::*;
 use talk::check_presentation_mode;
 use test_size::full_or_reduced;
 
-/// Allows one browser at a time, and tracks whether the screenshot directory has been cleared.
-static BROWSER: Mutex<bool> = Mutex::new(false);
-
-/// Starts the browser, once the previous test has ended.
-fn start_browser() -> (MutexGuard<'static, bool>, Page) {
-    let mut is_cleared = BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
-    if !*is_cleared {
-        let _ = fs::remove_dir_all(DIR);
-        fs::create_dir_all(DIR).unwrap();
-    }
-    *is_cleared = true;
-    (is_cleared, Page::start())
-}
-
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn a_person_can_play_in_a_browser() {
-    let (_lock, mut page) = start_browser();
-    check_play(&mut page);
-    check_play_with_user_node(&mut page);
-    check_play_with_user_counter(&mut page);
+    let page = &mut Page::start();
+    check_play(page);
+    check_play_with_user_node(page);
+    check_play_with_user_counter(page);
     page.open("story", "trace");
-    check_story(&mut page);
-    page.finish();
-}
-
-#[test]
-#[ignore = "needs a browser: ./run.sh test-page"]
-fn play_works_with_a_node_that_times_out_after_one_second() {
-    let (_lock, mut page) = start_browser();
-    play_by_mouse::check_retrying_node(&mut page);
-    page.finish();
-}
-
-#[test]
-#[ignore = "needs a browser: ./run.sh test-page"]
-fn play_is_legible_in_a_small_window() {
-    let (_lock, mut page) = start_browser();
-    play_by_mouse::check_layout(&mut page);
-    page.finish();
-}
-
-#[test]
-#[ignore = "needs a browser: ./run.sh test-page"]
-fn node_output_is_rendered_as_plain_text_everywhere() {
-    let (_lock, mut page) = start_browser();
-    malformed::check_pages(&mut page);
-    page.finish();
-}
-
-#[test]
-#[ignore = "needs a browser: ./run.sh test-page"]
-fn serve_works_through_a_tunnel_and_a_proxy() {
-    let (_lock, mut page) = start_browser();
-    remote::check_serve(&mut page);
-    page.finish();
-}
-
-#[test]
-#[ignore = "needs a browser: ./run.sh test-page"]
-fn play_works_through_a_tunnel_and_a_proxy() {
-    let (_lock, mut page) = start_browser();
-    remote::check_play(&mut page, &[remote::Relay::Tunnel, remote::Relay::Proxy]);
+    check_story(page);
     page.finish();
 }
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_works_in_a_browser() {
-    let (_lock, mut page) = start_browser();
+    let page = &mut Page::start();
     page.eval("console.error('a test')");
-    page.record(
-        "errors of the console are noticed",
-        page.problems.len() == 1,
-        "",
-    );
+    let is_noticed = page.problems.len() == 1;
+    page.record("errors of the console are noticed", is_noticed, "");
 
     let size = page.open("efficient", "efficient --virtual --seed 1");
     let what = "the page of the standard run is even smaller";
     page.check_range(what, size, 0.0..0.6, "MB");
     page.save_full_page("efficient-light");
-    check_above_the_fold(&mut page, "efficient");
+    check_above_the_fold(page, "efficient");
     page.check(
         "each headline figure names the limits of 3d and 3e",
         "all('#figures .limit').filter(each => /3d: </.test(each.textContent) && /3e: </.test(each.textContent)).length === 3",
@@ -132,17 +74,17 @@ fn the_report_works_in_a_browser() {
         "the keys for faults are listed only if there are faults",
         "!/partition|end of a fault/.test($('keys').innerText)",
     );
-    check_playback(&mut page);
-    check_stepping(&mut page);
-    check_links(&mut page);
-    check_batches(&mut page);
-    check_keyboard_in_charts(&mut page);
-    check_value_selection(&mut page);
-    check_message_selection(&mut page);
-    check_node_selection(&mut page);
-    check_names_and_tables(&mut page);
-    check_dark_and_reduced_motion(&mut page);
-    check_narrow_window(&mut page, "efficient");
+    check_playback(page);
+    check_stepping(page);
+    check_links(page);
+    check_batches(page);
+    check_keyboard_in_charts(page);
+    check_value_selection(page);
+    check_message_selection(page);
+    check_node_selection(page);
+    check_names_and_tables(page);
+    check_dark_and_reduced_motion(page);
+    check_narrow_window(page, "efficient");
     page.open("slow", "efficient --virtual --latency 190 --time-limit 2");
     page.check(
         "a maximum above the latency target is explained",
@@ -154,101 +96,95 @@ fn the_report_works_in_a_browser() {
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_shows_a_partition() {
-    let (_lock, mut page) = start_browser();
+    let page = &mut Page::start();
     page.open("partition", "partition --virtual --seed 1");
-    check_above_the_fold(&mut page, "partition");
-    check_partition(&mut page);
+    check_above_the_fold(page, "partition");
+    check_partition(page);
     let (lanes, from) = (9, "hubcast.cuts[1][1] - 200000");
-    check_presentation_mode(&mut page, "partition", lanes, from, "$('next')");
-    page.call("Emulation.setDeviceMetricsOverride", WIDE);
-    check_suspects(&mut page);
-    check_contrast(&mut page, "light");
-    check_contrast(&mut page, "dark");
-    check_narrow_window(&mut page, "partition");
+    check_presentation_mode(page, "partition", lanes, from, "$('next')");
+    page.resize(WIDE);
+    check_suspects(page);
+    check_contrast(page, "light");
+    check_contrast(page, "dark");
+    check_narrow_window(page, "partition");
     page.finish();
 }
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_shows_flush_schedules_kafka_and_crashes() {
-    let (_lock, mut page) = start_browser();
-    page.open(
-        "timetable",
-        "efficient --virtual --seed 1 -- --within-ms 1700",
-    );
-    check_slots(&mut page);
-    check_narrow_window(&mut page, "timetable");
+    let page = &mut Page::start();
+    let run = "efficient --virtual --seed 1 -- --within-ms 1700";
+    page.open("timetable", run);
+    check_slots(page);
+    check_narrow_window(page, "timetable");
 
     page.open("kafka", "workload kafka --virtual --seed 1");
-    check_kafka_run(&mut page);
-    check_narrow_window(&mut page, "kafka");
+    check_kafka_run(page);
+    check_narrow_window(page, "kafka");
 
     page.open("crash", "crash --virtual --seed 1 --loss 0.01");
-    check_restarts(&mut page);
-    check_message_outcomes(&mut page);
+    check_restarts(page);
+    check_message_outcomes(page);
 
     page.open("small-crash", "crash --virtual --seed 2 --node-count 5");
-    check_multi_node_faults(&mut page);
+    check_multi_node_faults(page);
     page.finish();
 }
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_shows_real_processes_and_other_programs() {
-    let (_lock, mut page) = start_browser();
+    let page = &mut Page::start();
     let short = "--node-count 5 --latency 20 --quiet 2";
     let run = "partition --time-limit 9 --seed 3 --nemesis-interval 4";
     page.open("real", &format!("{run} {short}"));
-    check_real_nodes(&mut page);
+    check_real_nodes(page);
 
     let flood = env!("CARGO_BIN_EXE_flood");
     let run = "efficient --virtual --time-limit 3 --topology line --bin";
     page.open("flood", &format!("{run} {flood} {short}"));
-    check_other_program(&mut page);
+    check_other_program(page);
 
-    page.open_failed(
-        "challenge",
-        &format!("challenges --only 3c --virtual --bin {flood}"),
-    );
+    let run = "challenges --only 3c --virtual --bin";
+    page.open_failed("challenge", &format!("{run} {flood}"));
 
-    let node = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/tests/page_in_browser/strange_node.sh"
-    );
+    let node = processes::root().join("tests/page_in_browser/strange_node.sh");
+    let node = node.display();
     let run = "workload g-counter --node-count 5 --time-limit 1 --rate 20 --latency 2 --quiet 0";
     page.open_failed("strange", &format!("{run} --bin {node}"));
-    check_strange_node(&mut page);
+    check_strange_node(page);
 
     let run = "workload echo --node-count 5 --time-limit 1 --bin";
     page.open_failed("dead-node", &format!("{run} {node}"));
-    check_dead_node(&mut page);
-    check_above_the_fold(&mut page, "dead-node");
+    check_dead_node(page);
+    check_above_the_fold(page, "dead-node");
 
     let run =
         "workload broadcast --virtual --latency 0 --node-count 5 --rate 20 --time-limit 5 --bin";
     page.open("no-latency", &format!("{run} {flood}"));
-    check_run_without_latency(&mut page);
+    check_run_without_latency(page);
 
     let run = "partition --virtual --node-count 5 --rate 10 --topology line --bin";
     page.open_failed("lost", &format!("{run} {flood}"));
-    check_above_the_fold(&mut page, "lost");
-    check_lost_values(&mut page);
-    check_narrow_window(&mut page, "lost");
+    check_above_the_fold(page, "lost");
+    check_lost_values(page);
+    check_narrow_window(page, "lost");
     page.finish();
 }
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_shows_large_runs() {
-    let (_lock, mut page) = start_browser();
+    let page = &mut Page::start();
     // Long enough that the report has to truncate it.
     page.open_large("long", "efficient --virtual --seed 1 --time-limit 240");
-    check_long_run(&mut page);
+    check_long_run(page);
 
     let rate = full_or_reduced(100, 20);
     let run = format!("partition --virtual --node-count 60 --seed 2 --rate {rate}");
     page.open_large("hubs", &run);
     page.save_full_page("hubs-light");
-    check_narrow_window(&mut page, "hubs");
+    check_narrow_window(page, "hubs");
     page.finish();
 }

@@ -2,10 +2,10 @@
 //! list.
 
 use std::fs;
-use std::process::Command;
 
 use crate::page::{DIR, Page, WIDE};
-use crate::play::{open_session, write_node};
+use crate::play::{close_session, open_session, write_node};
+use crate::processes::installed;
 
 /// The run list shows no node output, but it does show the program's name.
 const NAME: &str = "<img>.py";
@@ -33,8 +33,7 @@ const REPORT_TOUR: &str = "(async () => {
 })()";
 
 fn open_file(page: &mut Page, path: &str) {
-    let url = format!("file://{DIR}/{path}");
-    page.call("Page.navigate", &format!(r#"{{"url":"{url}"}}"#));
+    page.navigate(&format!("file://{DIR}/{path}"));
     page.eval(&format!(
         "until(() => location.href.endsWith('{path}') && document.readyState === 'complete')"
     ));
@@ -49,8 +48,11 @@ fn check_page(page: &mut Page, name: &str, tour: &str) {
     page.check_console();
 }
 
-pub fn check_pages(page: &mut Page) {
-    page.call("Emulation.setDeviceMetricsOverride", WIDE);
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn node_output_is_rendered_as_plain_text_everywhere() {
+    let page = &mut Page::start();
+    page.resize(WIDE);
     let source = include_str!("malformed_node.py");
     let node = write_node(NAME, source);
     for (workload, step) in [
@@ -73,16 +75,12 @@ pub fn check_pages(page: &mut Page) {
         let session = open_session(page, &format!("--bin {node} --story malformed.story"));
         page.eval("until(() => run.requests.length >= 24 && liveNow() > 1000)");
         check_page(page, &format!("play, {workload}"), STORY_TOUR);
-        session.close(page);
+        close_session(page, session);
 
         let options = "--node-count 2 --time-limit 1 --rate 60 --quiet 0";
         let command = format!("test -w {workload} --bin {node} {options}");
-        let output = Command::new(env!("CARGO_BIN_EXE_hubcast"))
-            .args(command.split_whitespace())
-            .current_dir(DIR)
-            .env_remove("RUN_SH")
-            .output()
-            .unwrap();
+        let mut command = installed(DIR.as_ref(), &command);
+        let output = command.env_remove("RUN_SH").output().unwrap();
         assert_eq!(output.status.code(), Some(1), "{output:?}");
         open_file(page, &format!("store/{workload}/latest/report.html"));
         check_page(page, &format!("report, {workload}"), REPORT_TOUR);
@@ -90,4 +88,5 @@ pub fn check_pages(page: &mut Page) {
     open_file(page, "store/index.html");
     let has_name = "document.body.textContent.includes('<img>.py')";
     check_page(page, "list of runs", has_name);
+    page.finish();
 }

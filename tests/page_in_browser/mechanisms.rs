@@ -56,9 +56,7 @@ pub fn check_slots(page: &mut Page) {
         "$('lamporttip').offsetHeight > 0 && $('lamporttip').textContent === hint
            || [$('lamporttip').textContent, hint]",
     );
-    page.save_full_page("timetable-light");
-    page.set_media("dark", "no-preference");
-    page.save_full_page("timetable-dark");
+    page.save_light_and_dark("timetable");
     page.check_console();
 }
 
@@ -135,10 +133,9 @@ pub fn check_suspects(page: &mut Page) {
 }
 
 pub fn check_restarts(page: &mut Page) {
-    let marks = ["start", "restarted", "restored", "sync"];
-    page.check_notes(
+    page.check_none(
         "restarts and the messages that follow them have notes",
-        &marks,
+        "['start', 'restarted', 'restored', 'sync'].filter(what => !hubcast.notes.some(note => note.what === what))",
     );
     page.check(
         "digests are a separate kind of messages",
@@ -278,9 +275,7 @@ pub fn check_other_program(page: &mut Page) {
          /Its last read, at .* showed \\d+ values? of the \\d+/.test($('picked').textContent)
            || $('picked').textContent",
     );
-    page.save_full_page("flood-light");
-    page.set_media("dark", "no-preference");
-    page.save_full_page("flood-dark");
+    page.save_light_and_dark("flood");
     page.set_media("light", "no-preference");
     page.check_console();
 }
@@ -298,8 +293,6 @@ pub fn check_kafka_run(page: &mut Page) {
     );
     page.eval("$('clear').click()");
     page.seek("6.2e6");
-    page.save_full_page("kafka-light");
-    page.set_media("dark", "no-preference");
-    page.save_full_page("kafka-dark");
+    page.save_light_and_dark("kafka");
     page.check_console();
 }

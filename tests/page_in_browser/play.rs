@@ -1,36 +1,10 @@
 //! `testbed play` in a browser: a user sends values, drops messages and kills a node.
 
 use std::fs;
-use std::io::{BufRead, BufReader};
-use std::os::unix::fs::PermissionsExt;
-use std::process::{Child, Command, Stdio};
-
-use hubcast::json::Json;
+use std::process::Command;
 
 use crate::page::{DIR, NARROW, Page, WIDE};
-
-/// A running `play` server, which stops when this is dropped.
-pub struct Session(Child);
-
-impl Session {
-    /// Leaves the page before the server stops. Otherwise its polls would fail, and the errors
-    /// would count against the next page.
-    pub fn close(self, page: &mut Page) {
-        page.call("Page.navigate", r#"{"url":"about:blank"}"#);
-        page.eval("until(() => location.href === 'about:blank')");
-        page.check_console();
-    }
-}
-
-impl Drop for Session {
-    fn drop(&mut self) {
-        // SIGTERM lets the server stop its nodes. SIGINT won't work, because background jobs ignore
-        // it.
-        let id = self.0.id().to_string();
-        let _ = Command::new("kill").args(["-TERM", &id]).status();
-        let _ = self.0.wait();
-    }
-}
+use crate::processes::{Server, write_program};
 
 /// A testbed command that runs in the screenshot directory.
 fn testbed(args: &str) -> Command {
@@ -42,22 +16,24 @@ fn testbed(args: &str) -> Command {
 /// Writes an executable into the screenshot directory, and returns its path.
 pub fn write_node(name: &str, source: &str) -> String {
     let path = format!("{DIR}/{name}");
-    fs::write(&path, source).unwrap();
-    fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
+    write_program(path.as_ref(), source);
     path
 }
 
 /// Starts `play` and opens the playground.
-pub fn open_session(page: &mut Page, args: &str) -> Session {
-    let mut command = testbed(&format!("play {args}"));
-    let mut server = command.stdout(Stdio::piped()).spawn().unwrap();
-    let mut stdout = BufReader::new(server.stdout.take().unwrap());
-    let mut first = String::new();
-    stdout.read_line(&mut first).unwrap();
-    let address = first.split_whitespace().nth(1).unwrap();
-    page.call("Page.navigate", &format!(r#"{{"url":"{address}"}}"#));
+pub fn open_session(page: &mut Page, args: &str) -> Server {
+    let server = Server::start(testbed(&format!("play {args}")));
+    page.navigate(&format!("http://{}/", server.address));
     page.eval("until(() => $('node-0'))");
-    Session(server)
+    server
+}
+
+/// Leaves the page before the server stops. Otherwise its polls would fail, and the errors would
+/// count against the next page.
+pub fn close_session(page: &mut Page, _server: Server) {
+    page.navigate("about:blank");
+    page.eval("until(() => location.href === 'about:blank')");
+    page.check_console();
 }
 
 /// Checks that `trace` reaches this verdict on the playground's story.
@@ -69,12 +45,8 @@ fn check_saved_story(page: &mut Page, name: &str, args: &str, verdict: &str) {
     let output = String::from_utf8_lossy(&output.unwrap().stdout).into_owned();
     let what = format!("{name}: trace runs the saved story with the same result");
     let passed = output.contains(verdict);
-    let detail = if passed { "" } else { &output };
-    page.record(
-        &what,
-        passed,
-        &format!("{detail}{}", if passed { "" } else { &story }),
-    );
+    let detail = output + &story;
+    page.record(&what, passed, if passed { "" } else { &detail });
 }
 
 /// Clicks a message in flight between two nodes. The page finds and clicks it in one step, because
@@ -96,7 +68,7 @@ fn drop_message(page: &mut Page, from: usize, to: usize) {
 
 /// Checks that the page has no horizontal overflow on a phone, and that its buttons can be tapped.
 fn check_narrow(page: &mut Page, name: &str) {
-    page.call("Emulation.setDeviceMetricsOverride", NARROW);
+    page.resize(NARROW);
     page.check(
         &format!("{name}: nothing overflows at 390 px"),
         "resized(390).then(() => document.documentElement.scrollWidth <= 390 || document.documentElement.scrollWidth)",
@@ -107,7 +79,7 @@ fn check_narrow(page: &mut Page, name: &str) {
            .filter(([, box]) => box.height < 24 || box.left < 0 || box.right > 390).map(([id, box]) => [id, box.height])",
     );
     page.save_full_page(name);
-    page.call("Emulation.setDeviceMetricsOverride", WIDE);
+    page.resize(WIDE);
 }
 
 /// Reloads the page, and checks that the story and the value 11 on n1 are still there.
@@ -176,7 +148,8 @@ fn check_protocol(page: &mut Page) {
 
 /// Sessions with hubcast's built-in nodes.
 pub fn check_play(page: &mut Page) {
-    page.call("Emulation.setDeviceMetricsOverride", WIDE);
+    page.resize(WIDE);
+    let all_arrive = "PASS: all running nodes have all values";
     let session = open_session(page, "");
     page.check(
         "play: the page says what to do first",
@@ -193,7 +166,7 @@ pub fn check_play(page: &mut Page) {
         "play: the table says when all nodes have it",
         "until(() => /all, \\d+ ms/.test($('values').textContent))",
     );
-    check_saved_story(page, "value", "", "PASS: all running nodes have all values");
+    check_saved_story(page, "value", "", all_arrive);
 
     page.press("2");
     drop_message(page, 0, 4);
@@ -204,7 +177,7 @@ pub fn check_play(page: &mut Page) {
         "until(() => / lose n0 n4/.test($('story').value)).then(() =>
            until(() => t > 900 && run.values[4].at(-1).values.includes(12) && valuesAt(4, t).values.includes(12)))",
     );
-    check_saved_story(page, "lost", "", "PASS: all running nodes have all values");
+    check_saved_story(page, "lost", "", all_arrive);
 
     page.click("kill-0");
     page.eval("until(() => isDownAt(0, t))");
@@ -214,12 +187,7 @@ pub fn check_play(page: &mut Page) {
         "until(() => [1, 2, 3, 4].every(node => valuesAt(node, t).values.includes(13)))",
     );
     page.save_viewport("play-dead-hub");
-    check_saved_story(
-        page,
-        "dead-hub",
-        "",
-        "PASS: all running nodes have all values",
-    );
+    check_saved_story(page, "dead-hub", "", all_arrive);
 
     page.eval("choose('linktool', 'cut')");
     page.click("link-3-4");
@@ -260,7 +228,7 @@ pub fn check_play(page: &mut Page) {
     page.set_media("light", "no-preference");
     check_narrow(page, "play-narrow");
     check_protocol(page);
-    session.close(page);
+    close_session(page, session);
 }
 
 /// A session with a user's node that sends each value only once.
@@ -292,12 +260,8 @@ pub fn check_play_with_user_node(page: &mut Page) {
         "const text = $('log').textContent; /n1: has 1 values/.test(text) && !/Received/.test(text) || text",
     );
     check_reload(page, "play with processes");
-    check_saved_story(
-        page,
-        "forgetful",
-        &format!("--bin {node}"),
-        "FAIL: n0 is missing 11",
-    );
+    let bin = format!("--bin {node}");
+    check_saved_story(page, "forgetful", &bin, "FAIL: n0 is missing 11");
 
     page.eval("until(() => isFollowing)");
     page.click("node-3");
@@ -315,13 +279,14 @@ pub fn check_play_with_user_node(page: &mut Page) {
         "play: the same story runs with the changed program",
         "until(() => valuesAt(1, t).values.includes(13)).then(() => $('error').textContent === '')",
     );
-    let reply: Json<'_> = page.eval("$('command').textContent");
-    page.record(
+    page.check(
         "play: the page names the command for the story",
-        reply.as_str() == Some(&format!("hubcast trace my.story --bin {node}")),
-        "",
+        &format!(
+            "$('command').textContent === {:?}",
+            format!("hubcast trace my.story {bin}")
+        ),
     );
-    session.close(page);
+    close_session(page, session);
 }
 
 /// A session with a user's counter, and the page saved from it.
@@ -346,16 +311,12 @@ pub fn check_play_with_user_counter(page: &mut Page) {
         "play: 'why?' says what a node with a wrong sum lacks",
         "until(() => $('answer').textContent.includes('.') && $('answer').textContent).then(text => /^n0's .*read returned 0/.test(text) || text)",
     );
-    check_saved_story(
-        page,
-        "own-counter",
-        &format!("--bin {node}"),
-        "FAIL: n0 returned 0 instead of 1",
-    );
+    let verdict = "FAIL: n0 returned 0 instead of 1";
+    check_saved_story(page, "own-counter", &format!("--bin {node}"), verdict);
     let saved = page.eval("post('/page', $('story').value).then(({page}) => page)");
     let path = format!("{DIR}/saved-game.html");
     fs::write(&path, saved.as_str().unwrap()).unwrap();
-    page.call("Page.navigate", &format!(r#"{{"url":"file://{path}"}}"#));
+    page.navigate(&format!("file://{path}"));
     page.eval("until(() => location.protocol === 'file:' && $('node-0'))");
     drop(session);
     page.check(
@@ -392,7 +353,7 @@ fn check_play_with_service(page: &mut Page) {
          shown === 'link-0-1 link-0-99 link-1-99 link-2-99 link-3-99 link-4-99' || shown",
     );
     check_narrow(page, "play-service-narrow");
-    session.close(page);
+    close_session(page, session);
 }
 
 const SEQ_KV_COUNTER: &str = r#"#!/usr/bin/env python3

@@ -1,11 +1,8 @@
 //! Checks that `play` is usable with a mouse: playback speed, clickable links, and nothing
 //! obscured.
 
-use crate::page::Page;
-use crate::play::{open_example, open_session, write_node};
-
-/// A laptop-sized window.
-const SMALL: &str = r#"{"width":1280,"height":800,"deviceScaleFactor":1,"mobile":false}"#;
+use crate::page::{LAPTOP, Page};
+use crate::play::{close_session, open_example, open_session, write_node};
 
 /// Lists the buttons and status lines that overlap a link or fall outside the graph.
 const OVERLAPS: &str = "
@@ -19,8 +16,11 @@ nonEmpty(all('.tool, .status text')).filter(each => {
 }).map(each => each.id || each.textContent)";
 
 /// A session with default settings and a node that retries in the style of Go's `SyncRPC`.
-pub fn check_retrying_node(page: &mut Page) {
-    page.call("Emulation.setDeviceMetricsOverride", SMALL);
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn play_works_with_a_node_that_times_out_after_one_second() {
+    let page = &mut Page::start();
+    page.resize(LAPTOP);
     let session = open_session(page, &format!("--bin {}", write_node("retries.py", NODE)));
     page.check(
         "only the links of the topology are drawn",
@@ -60,12 +60,16 @@ pub fn check_retrying_node(page: &mut Page) {
         "until(() => run.nodes === 3 && t > 20 && run.messages.length).then(() => liveNow() > 3 * t || [liveNow(), t])
            .then(isSlow => until(() => isFollowing).then(() => isSlow))",
     );
-    session.close(page);
+    close_session(page, session);
+    page.finish();
 }
 
 /// A session with the built-in nodes.
-pub fn check_layout(page: &mut Page) {
-    page.call("Emulation.setDeviceMetricsOverride", SMALL);
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn play_is_legible_in_a_small_window() {
+    let page = &mut Page::start();
+    page.resize(LAPTOP);
     let session = open_session(page, "");
     open_example(page, "A partition", "2842");
     page.check(
@@ -95,10 +99,8 @@ pub fn check_layout(page: &mut Page) {
             "submit('nodes {nodes}\\n0 broadcast n1 11').then(drawn)"
         ));
         let covered = format!("{OVERLAPS}.filter(id => /^(kill|cut)-0$/.test(id))");
-        page.check_none(
-            &format!("{nodes} nodes: the hub's buttons cover no link"),
-            &covered,
-        );
+        let what = format!("{nodes} nodes: the hub's buttons cover no link");
+        page.check_none(&what, &covered);
     }
     page.save_viewport("play-ring");
     page.check(
@@ -125,7 +127,8 @@ pub fn check_layout(page: &mut Page) {
         "'why?' says that the hub is down",
         "showWhy('12').then(() => /The hub, n0, has been down since 0.000/.test($('answer').textContent) || $('answer').textContent)",
     );
-    session.close(page);
+    close_session(page, session);
+    page.finish();
 }
 
 /// Floods the topology, and retries each message until it gets a reply within a second.

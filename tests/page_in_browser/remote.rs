@@ -4,16 +4,17 @@
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::{fs, thread};
 
 use crate::page::{DIR, Page, WIDE};
+use crate::processes::{Server, installed, run_command};
 use crate::replay::check_narrow_window;
 
 const PREFIX: &str = "/proxy/lab";
 
 #[derive(Clone, Copy, Debug)]
-pub enum Relay {
+enum Relay {
     /// Copies bytes unchanged, like `ssh -L`.
     Tunnel,
     /// Strips [`PREFIX`] and rewrites `Host`, like nginx. Serves nothing outside the prefix.
@@ -64,47 +65,19 @@ impl Relay {
     }
 }
 
-/// A running `serve` or `play`, which stops when this is dropped.
-struct Server {
-    child: Child,
-    address: String,
-}
-
-impl Server {
-    fn start(command: &str) -> Server {
-        let mut command = hubcast(&format!("{command} -p 0"));
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let mut line = String::new();
-        let mut stdout = BufReader::new(child.stdout.as_mut().unwrap());
-        stdout.read_line(&mut line).unwrap();
-        let address = line.split('/').nth(2).unwrap().to_owned();
-        Server { child, address }
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
 fn directory() -> PathBuf {
     Path::new(DIR).join("remote")
 }
 
 fn hubcast(args: &str) -> Command {
     fs::create_dir_all(directory()).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_hubcast"));
-    command
-        .args(args.split_whitespace())
-        .current_dir(directory());
+    let mut command = installed(&directory(), args);
     command.env_remove("RUN_SH").env_remove("BROWSER");
     command
 }
 
 fn visit(page: &mut Page, url: &str) {
-    page.call("Page.navigate", &format!(r#"{{"url":"{url}"}}"#));
+    page.navigate(url);
     page.eval("until(() => document.readyState === 'complete')");
 }
 
@@ -118,22 +91,19 @@ fn follow(page: &mut Page, text: &str, title: &str) {
     page.check(&format!("'{text}' leads to '{title}'"), &has_title);
 }
 
-pub fn check_serve(page: &mut Page) {
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn serve_works_through_a_tunnel_and_a_proxy() {
+    let page = &mut Page::start();
     for run in ["efficient --node-count 5", "test -w echo"] {
-        let output = hubcast(&format!("{run} --virtual --time-limit 2 --seed 1")).output();
-        assert!(
-            output.as_ref().is_ok_and(|output| output.status.success()),
-            "{output:?}"
-        );
+        let args = format!("{run} --virtual --time-limit 2 --seed 1");
+        run_command(0, hubcast(&args));
     }
-    let server = Server::start("serve");
+    let server = Server::start(hubcast("serve -p 0"));
     let file = format!("file://{}/store/index.html", directory().display());
-    page.call("Emulation.setDeviceMetricsOverride", WIDE);
-    for url in [
-        file,
-        Relay::Tunnel.start(&server),
-        Relay::Proxy.start(&server),
-    ] {
+    page.resize(WIDE);
+    let [tunnel, proxy] = [Relay::Tunnel, Relay::Proxy].map(|relay| relay.start(&server));
+    for url in [file, tunnel, proxy] {
         println!("\n{url}");
         visit(page, &url);
         page.check(
@@ -154,11 +124,15 @@ pub fn check_serve(page: &mut Page) {
     page.set_media("dark", "no-preference");
     page.save_full_page("runs-dark");
     check_narrow_window(page, "runs");
+    page.finish();
 }
 
-pub fn check_play(page: &mut Page, relays: &[Relay]) {
-    let server = Server::start("play");
-    for relay in relays {
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn play_works_through_a_tunnel_and_a_proxy() {
+    let page = &mut Page::start();
+    let server = Server::start(hubcast("play -p 0"));
+    for relay in [Relay::Tunnel, Relay::Proxy] {
         let url = relay.start(&server);
         visit(page, &url);
         // The nodes appear once the page has posted its story, and the server has run it.
@@ -179,6 +153,7 @@ pub fn check_play(page: &mut Page, relays: &[Relay]) {
         let what = format!("{relay:?}: a foreign origin is rejected");
         page.record(&what, status.starts_with("HTTP/1.1 403"), status.trim());
     }
+    page.finish();
 }
 
 /// Posts an empty story with these extra headers to the page at `url`, and returns the status line.

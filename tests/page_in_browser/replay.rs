@@ -1,13 +1,10 @@
 //! Checks the replay's controls, links, colours and layout.
 
-use crate::page::{NARROW, Page, WIDE};
+use crate::page::{LAPTOP, NARROW, Page, WIDE};
 
 /// Checks what is visible on a laptop without scrolling.
 pub fn check_above_the_fold(page: &mut Page, name: &str) {
-    page.call(
-        "Emulation.setDeviceMetricsOverride",
-        &WIDE.replace("900", "800"),
-    );
+    page.resize(LAPTOP);
     page.eval(
         "scrollTo({top: 0, behavior: 'instant'}); until(() => innerHeight === 800).then(drawn)",
     );
@@ -27,7 +24,7 @@ pub fn check_above_the_fold(page: &mut Page, name: &str) {
         "!$('problems').textContent.toLowerCase().includes($('verdict').textContent.toLowerCase().slice(0, -1))",
     );
     page.save_viewport(&format!("{name}-first-screen"));
-    page.call("Emulation.setDeviceMetricsOverride", WIDE);
+    page.resize(WIDE);
     page.eval("until(() => innerHeight === 900).then(drawn)");
 }
 
@@ -37,12 +34,8 @@ pub fn check_playback(page: &mut Page) {
     page.check("Play starts the replay", "hubcast.state.isPlaying");
     page.check_frames("the replay moves smoothly");
     let speed = page.eval_number("seen.speed");
-    page.check_range(
-        "the replay has the chosen speed",
-        speed,
-        0.9..1.1,
-        "s a second",
-    );
+    let what = "the replay has the chosen speed";
+    page.check_range(what, speed, 0.9..1.1, "s a second");
     page.click("play");
     page.check("Pause stops the replay", "!hubcast.state.isPlaying");
 }
@@ -107,7 +100,7 @@ pub fn check_links(page: &mut Page) {
     page.press("Escape");
     // Change the URL so that the browser reloads the page.
     let url = page.eval("location.href.split('#')[0] + '?again#t=6.5&node=4&value=42'");
-    page.call("Page.navigate", &format!(r#"{{"url":{url}}}"#));
+    page.navigate(url.as_str().unwrap());
     page.check(
         "a link is read when the page is loaded",
         "until(() => typeof hubcast === 'object' && document.readyState === 'complete').then(() =>
@@ -182,18 +175,14 @@ pub fn check_dark_and_reduced_motion(page: &mut Page) {
     page.eval("watch()");
     page.click("play");
     let frames = page.eval_number("seen.frames");
-    page.check_range(
-        "with reduced motion the replay draws few frames",
-        frames,
-        0.0..4.0,
-        "a second",
-    );
+    let what = "with reduced motion the replay draws few frames";
+    page.check_range(what, frames, 0.0..4.0, "a second");
     page.check_console();
 }
 
 pub fn check_narrow_window(page: &mut Page, name: &str) {
     page.set_media("light", "no-preference");
-    page.call("Emulation.setDeviceMetricsOverride", NARROW);
+    page.resize(NARROW);
     page.eval("resized(390)");
     page.check(
         "a window of 390 pixels needs no horizontal scrolling",

@@ -1,6 +1,6 @@
 //! Checks the pages for stories and value traces.
 
-use crate::page::{NARROW, Page, WIDE};
+use crate::page::{NARROW, Page, SCREENS, WIDE};
 
 /// Checks the page that `trace` writes for the default story: the playground, with the recording
 /// embedded.
@@ -43,13 +43,10 @@ pub fn check_story(page: &mut Page) {
     page.eval("follow('#t=1.5')");
     page.check("a link leads to a moment", "t === 1500 || t");
     page.press("t");
-    for (width, height) in [(1280, 800), (1920, 1080)] {
+    for [width, height] in SCREENS {
         for scheme in ["light", "dark"] {
             page.set_media(scheme, "no-preference");
-            let metrics = format!(
-                r#"{{"width":{width},"height":{height},"deviceScaleFactor":1,"mobile":false}}"#
-            );
-            page.call("Emulation.setDeviceMetricsOverride", &metrics);
+            page.resize([width, height]);
             page.check(
                 &format!("{width} x {height}, {scheme}: a talk has its sentence and its pictures on one screen"),
                 "(async () => {
@@ -68,13 +65,13 @@ pub fn check_story(page: &mut Page) {
     page.press("Escape");
     page.check("Escape leaves the talk", "$('time').checkVisibility()");
     page.set_media("light", "no-preference");
-    page.call("Emulation.setDeviceMetricsOverride", NARROW);
+    page.resize(NARROW);
     page.check(
         "a saved story fits a telephone",
         "drawn().then(() => document.documentElement.scrollWidth <= 390 || document.documentElement.scrollWidth)",
     );
     page.save_full_page("story-narrow");
-    page.call("Emulation.setDeviceMetricsOverride", WIDE);
+    page.resize(WIDE);
     page.check_console();
 }
 

@@ -1,10 +1,7 @@
 //! Checks presentation mode.
 
-use crate::page::Page;
+use crate::page::{Page, SCREENS};
 use crate::test_size::full_or_reduced;
-
-/// Projector resolutions, in pixels.
-const SCREENS: [(u32, u32); 2] = [(1280, 800), (1920, 1080)];
 
 /// Checks presentation mode on each screen, at time `from` and after each of many steps. `step` is
 /// an expression for the button that advances it.
@@ -19,13 +16,10 @@ pub fn check_presentation_mode(page: &mut Page, name: &str, lanes: usize, from: 
     page.eval("document.activeElement.blur()");
     page.press("t");
     page.eval(TEXT_RECORDER);
-    for (width, height) in SCREENS {
+    for [width, height] in SCREENS {
         for scheme in ["light", "dark"] {
             page.set_media(scheme, "no-preference");
-            let metrics = format!(
-                r#"{{"width":{width},"height":{height},"deviceScaleFactor":1,"mobile":false}}"#
-            );
-            page.call("Emulation.setDeviceMetricsOverride", &metrics);
+            page.resize([width, height]);
             page.eval(&format!(
                 "resized({width}).then(() => {{ written.length = 0; }})"
             ));

@@ -5,11 +5,13 @@ mod protocol;
 use std::fs;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+use std::process::Child;
+use std::sync::MutexGuard;
 use std::sync::mpsc::Receiver;
 
 use hubcast::json::Json;
 
+use crate::processes::{shell, testbed};
 use crate::test_size::full_or_reduced;
 use protocol::{quote, text};
 
@@ -33,11 +35,13 @@ fn relaxed(limit: f64) -> f64 {
     limit * full_or_reduced(1.0, 3.0)
 }
 
-/// A desktop window.
-pub const WIDE: &str = r#"{"width":1280,"height":900,"deviceScaleFactor":1,"mobile":false}"#;
-
+/// A desktop window's width and height, in pixels.
+pub const WIDE: [u32; 2] = [1280, 900];
+pub const LAPTOP: [u32; 2] = [1280, 800];
 /// A mobile viewport, with two device pixels per CSS pixel.
-pub const NARROW: &str = r#"{"width":390,"height":844,"deviceScaleFactor":2,"mobile":true}"#;
+pub const NARROW: [u32; 2] = [390, 844];
+/// Projector resolutions.
+pub const SCREENS: [[u32; 2]; 2] = [LAPTOP, [1920, 1080]];
 
 /// A running browser with one open page, and the check results so far.
 pub struct Page {
@@ -48,8 +52,9 @@ pub struct Page {
     last_id: i64,
     /// Errors, warnings and exceptions in the page's console.
     pub problems: Vec<String>,
-    pub checks: usize,
-    pub failed: usize,
+    checks: usize,
+    failed: usize,
+    _lock: MutexGuard<'static, bool>,
 }
 
 /// Checks.
@@ -64,7 +69,7 @@ impl Page {
     }
 
     /// Fails the test if any check has failed.
-    pub fn finish(self) {
+    pub fn finish(&self) {
         let (checks, failed) = (self.checks, self.failed);
         let saved = full_or_reduced("; screenshots: target/runs/test-page/*.png", "");
         println!("\n{checks} checks{saved}");
@@ -84,19 +89,11 @@ impl Page {
 
     fn check_equal(&mut self, what: &str, expression: &str, expected: &Json<'static>) {
         let value = self.eval(expression);
-        let passed = value == *expected;
-        let detail = if passed {
-            String::new()
+        if value == *expected {
+            self.record(what, true, "");
         } else {
-            value.to_string()
-        };
-        self.record(what, passed, &detail);
-    }
-
-    /// Checks that the report contains a note of each kind.
-    pub fn check_notes(&mut self, what: &str, kinds: &[&str]) {
-        let noted = "!hubcast.notes.some(note => note.what === what)";
-        self.check_none(what, &format!("{kinds:?}.filter(what => {noted})"));
+            self.record(what, false, &value.to_string());
+        }
     }
 
     pub fn check_range(&mut self, what: &str, measured: f64, range: Range<f64>, unit: &str) {
@@ -145,22 +142,18 @@ impl Page {
         println!("\n{name}: {command}");
         let path = generate_report(name, command, status);
         self.problems.clear();
-        self.call("Emulation.setDeviceMetricsOverride", WIDE);
+        self.resize(WIDE);
         self.set_media("light", "no-preference");
         let megabytes = fs::metadata(&path).unwrap().len() as f64 / 1e6;
         self.check_range("the page is small", megabytes, 0.0..MAX_PAGE_MB, "MB");
-        let url = quote(&format!("file://{}", path.display()));
+        let url = format!("file://{}", path.display());
         let before = self.cpu_times();
-        self.call("Page.navigate", &format!(r#"{{"url":{url}}}"#));
+        self.navigate(&url);
         self.eval("until(() => document.readyState === 'complete' && (typeof hubcast === 'object' || typeof run === 'object'))");
         self.eval("drawn()");
         let time = self.cpu_time_since(&before);
-        self.check_range(
-            "the page appears soon",
-            time,
-            0.0..relaxed(MAX_LOAD_SECS),
-            "s",
-        );
+        let limit = relaxed(MAX_LOAD_SECS);
+        self.check_range("the page appears soon", time, 0.0..limit, "s");
         self.check_none(
             "the page loads no other file",
             "performance.getEntriesByType('resource').map(each => each.name)",
@@ -183,12 +176,9 @@ impl Page {
         let rerun_dir = dir.join("again");
         fs::create_dir_all(&rerun_dir).unwrap();
         let script = shown.replace("./run.sh", r#""$0""#);
-        let output = Command::new("sh")
-            .args(["-c", &script, env!("CARGO_BIN_EXE_testbed")])
-            .env("RUN_SH", "./run.sh")
-            .current_dir(&rerun_dir)
-            .output()
-            .unwrap();
+        let mut rerun = shell(&script, env!("CARGO_BIN_EXE_testbed"));
+        rerun.env("RUN_SH", "./run.sh").current_dir(&rerun_dir);
+        let output = rerun.output().unwrap();
         let results = |dir: &Path| fs::read(dir.join(run_dir(command)).join("results.json"));
         let is_same = output.status.code() == Some(status)
             && results(&rerun_dir).unwrap() == results(&dir).unwrap();
@@ -198,6 +188,21 @@ impl Page {
 
 /// User actions and screenshots.
 impl Page {
+    pub fn navigate(&mut self, url: &str) {
+        self.call("Page.navigate", &format!(r#"{{"url":{}}}"#, quote(url)));
+    }
+
+    pub fn resize(&mut self, size @ [width, height]: [u32; 2]) {
+        let (scale, is_mobile) = if size == NARROW {
+            (2, true)
+        } else {
+            (1, false)
+        };
+        let device = format!(r#""deviceScaleFactor":{scale},"mobile":{is_mobile}"#);
+        let params = format!(r#"{{"width":{width},"height":{height},{device}}}"#);
+        self.call("Emulation.setDeviceMetricsOverride", &params);
+    }
+
     /// Seeks to `time_expr`, a JavaScript expression in microseconds.
     pub fn seek(&mut self, time_expr: &str) {
         self.eval(&format!("hubcast.seek({time_expr}); drawn()"));
@@ -290,6 +295,13 @@ impl Page {
         self.save_screenshot(name, &params);
     }
 
+    /// Saves the whole page in light mode and then in dark mode, which stays on.
+    pub fn save_light_and_dark(&mut self, name: &str) {
+        self.save_full_page(&format!("{name}-light"));
+        self.set_media("dark", "no-preference");
+        self.save_full_page(&format!("{name}-dark"));
+    }
+
     /// Saves a screenshot of the viewport.
     pub fn save_viewport(&mut self, name: &str) {
         self.eval("drawn()");
@@ -303,10 +315,7 @@ impl Page {
         }
         let shot = self.call("Page.captureScreenshot", params);
         let png = decode_base64(text(&shot, "data"));
-        assert!(
-            png.starts_with(b"\x89PNG"),
-            "the screenshot should be a PNG"
-        );
+        assert!(png.starts_with(b"\x89PNG"));
         fs::write(Path::new(DIR).join(format!("{name}.png")), png).unwrap();
     }
 }
@@ -316,10 +325,8 @@ impl Page {
 fn generate_report(name: &str, command: &str, status: i32) -> PathBuf {
     let dir = Path::new(DIR).join(name);
     fs::create_dir_all(&dir).unwrap();
-    let output = Command::new(env!("CARGO_BIN_EXE_testbed"))
+    let output = testbed(&dir, command)
         .env("RUN_SH", "./run.sh")
-        .args(command.split_whitespace())
-        .current_dir(&dir)
         .output()
         .unwrap();
     assert_eq!(output.status.code(), Some(status), "{command}: {output:?}");

@@ -14,7 +14,7 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::sync::mpsc;
+use std::sync::{Mutex, PoisonError, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -77,7 +77,15 @@ const watch = async () => {
 
 /// The protocol: <https://chromedevtools.github.io/devtools-protocol/>.
 impl Page {
+    /// Starts the browser, once the previous test has ended.
     pub fn start() -> Page {
+        /// Allows one browser at a time, and tracks whether the screenshots have been cleared.
+        static BROWSER: Mutex<bool> = Mutex::new(false);
+        let mut is_cleared = BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
+        if !std::mem::replace(&mut *is_cleared, true) {
+            let _ = fs::remove_dir_all(DIR);
+            fs::create_dir_all(DIR).unwrap();
+        }
         let log = File::create(Path::new(DIR).join("chromium.log")).unwrap();
         let mut child = Command::new("sh")
             .args(["-c", START_SCRIPT, "test-page"])
@@ -104,6 +112,7 @@ impl Page {
             problems: Vec::new(),
             checks: 0,
             failed: 0,
+            _lock: is_cleared,
         };
         let target = page.call("Target.createTarget", r#"{"url":"about:blank"}"#);
         let target = quote(text(&target, "targetId"));
@@ -126,14 +135,11 @@ impl Page {
         let started = Instant::now();
         loop {
             let remaining = TIMEOUT.saturating_sub(started.elapsed());
-            let message = self
-                .replies
-                .recv_timeout(remaining)
-                .unwrap_or_else(|error| {
-                    let log = fs::read_to_string(format!("{DIR}/chromium.log"));
-                    let console = self.problems.join("; ");
-                    panic!("no reply to {method}: {error}\nconsole: {console}\nbrowser: {log:?}")
-                });
+            let Ok(message) = self.replies.recv_timeout(remaining) else {
+                let log = fs::read_to_string(format!("{DIR}/chromium.log"));
+                let console = self.problems.join("; ");
+                panic!("no reply to {method}\nconsole: {console}\nbrowser: {log:?}")
+            };
             let json = Json::parse(&message).unwrap();
             if json.get("id").and_then(Json::as_int) == Some(id) {
                 let result = json.get("result").map(Json::to_static);
@@ -153,10 +159,8 @@ impl Page {
         if let Some(details) = reply.get("exceptionDetails") {
             panic!("{expression}: {details}");
         }
-        reply
-            .get("result")
-            .and_then(|result| result.get("value"))
-            .map_or(Json::Null, Json::to_static)
+        let value = reply.get("result").and_then(|result| result.get("value"));
+        value.map_or(Json::Null, Json::to_static)
     }
 
     /// Each renderer process's CPU time in seconds, by process ID.
@@ -165,19 +169,13 @@ impl Page {
         let session = std::mem::take(&mut self.session);
         let reply = self.call("SystemInfo.getProcessInfo", "{}");
         self.session = session;
-        reply
-            .get("processInfo")
-            .and_then(Json::as_array)
-            .unwrap()
-            .iter()
-            .filter(|process| text(process, "type") == "renderer")
-            .map(|process| {
-                let number = |name| process.get(name).map(Json::to_string);
-                let id = number("id").and_then(|id| id.parse().ok());
-                let time = number("cpuTime").and_then(|time| time.parse().ok());
-                (id.unwrap(), time.unwrap())
-            })
-            .collect()
+        let processes = reply.get("processInfo").and_then(Json::as_array).unwrap();
+        let cpu_time = |process: &Json<'_>| {
+            let [id, time] = ["id", "cpuTime"].map(|name| process.get(name).unwrap().to_string());
+            (id.parse().unwrap(), time.parse().unwrap())
+        };
+        let is_renderer = |process: &&Json<'_>| text(process, "type") == "renderer";
+        processes.iter().filter(is_renderer).map(cpu_time).collect()
     }
 
     /// The page's CPU time since `before`, in seconds.
