@@ -53,9 +53,7 @@ impl Group {
         let subcommand = self.args.split(' ').next().unwrap_or_default();
         let results = copy
             .dir
-            .join("target/runs")
-            .join(subcommand)
-            .join("results.json");
+            .join(format!("target/runs/{subcommand}/results.json"));
         let mut values = vec![Vec::new(); self.columns.len()];
         let mut is_invalid = false;
         for seed in 1..=SEEDS {
@@ -106,14 +104,12 @@ fn measure_the_runs_without_each_mechanism() {
         rows
     };
     let mut rows: Vec<(usize, Row)> = std::thread::scope(|scope| {
-        let rows = ["ablation/0", "ablation/1"]
-            .map(|name| {
-                let copy = Copy::new(name);
-                scope.spawn(|| work(copy))
-            })
+        let copies = ["ablation/0", "ablation/1"].map(Copy::new);
+        let workers = copies.map(|copy| scope.spawn(|| work(copy)));
+        workers
             .into_iter()
-            .map(|worker| worker.join());
-        rows.flat_map(|rows| rows.unwrap()).collect()
+            .flat_map(|worker| worker.join().unwrap())
+            .collect()
     });
     rows.sort_by_key(|(index, _)| *index);
     let rows: Vec<Row> = rows.into_iter().map(|(_, row)| row).collect();

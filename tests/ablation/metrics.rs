@@ -21,11 +21,7 @@ pub enum Metric {
 }
 
 fn number(json: &Json<'_>, path: &[&str]) -> Option<f64> {
-    let mut json = Some(json);
-    for name in path {
-        json = json?.get(name);
-    }
-    match json? {
+    match path.iter().try_fold(json, |json, name| json.get(name))? {
         Json::Int(number) => Some(*number as f64),
         Json::Number(text) => text.parse().ok(),
         _ => None,

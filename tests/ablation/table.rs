@@ -53,11 +53,8 @@ pub fn format_table(groups: &[Group], last: &str, from: usize, rows: &[Row]) -> 
         "{:<54}{names}\n{:<54}{headings}{last}\n",
         "", "switched off"
     );
-    let count = groups
-        .iter()
-        .map(|group| group.columns.len())
-        .sum::<usize>()
-        + usize::from(!last.is_empty());
+    let columns = groups.iter().flat_map(|group| group.columns);
+    let count = columns.count() + usize::from(!last.is_empty());
     for (index, (name, cells)) in rows.iter().enumerate() {
         let _ = write!(text, "{name:<54}");
         if cells.is_empty() {

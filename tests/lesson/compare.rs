@@ -87,11 +87,8 @@ pub struct Match {
 impl fmt::Display for Match {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (line, shown) = (self.shown.index + 1, self.shown.text());
-        let printed = self
-            .printed
-            .as_ref()
-            .map(Sentence::text)
-            .unwrap_or("no similar line".into());
+        let printed = self.printed.as_ref().map(Sentence::text);
+        let printed = printed.as_deref().unwrap_or("no similar line");
         write!(f, "  line {line}: {shown}\n  it prints: {printed}")
     }
 }
@@ -200,41 +197,15 @@ fn is_same(shown: &str, printed: &str, tolerance: Tolerance) -> bool {
 #[test]
 fn real_time_runs_may_differ_only_in_their_times() {
     let shown = "  0.479 s  |    !    |     n1 has it after 392 ms: 11, n0";
-    for (printed, expected) in [
-        (
-            "  7.001 s  |    !    |     n1 has it after 401 ms: 11, n0",
-            true,
-        ),
-        (
-            "  0.479 s  |    !    |     n1 has it after 392 ms: 12, n0",
-            false,
-        ),
-        (
-            "  0.479 s  |    !    |     n1 has it after 392 ms: 11, n2",
-            false,
-        ),
-        (
-            "  0.479 s  !    |    |     n1 has it after 392 ms: 11, n0",
-            false,
-        ),
-    ] {
-        assert_eq!(
-            is_same(shown, printed, Tolerance::Times),
-            expected,
-            "{printed}"
-        );
-    }
+    let is_similar = |printed| is_same(shown, printed, Tolerance::Times);
+    assert!(is_similar("7.001 s | ! | n1 has it after 401 ms: 11, n0"));
+    assert!(!is_similar("0.479 s | ! | n1 has it after 392 ms: 12, n0"));
+    assert!(!is_similar("0.479 s | ! | n1 has it after 392 ms: 11, n2"));
+    assert!(!is_similar("0.479 s ! | | n1 has it after 392 ms: 11, n0"));
     assert!(!is_same("392 ms", "393 ms", Tolerance::Nothing));
-    assert!(is_same(
-        "PASS 1.72 248 ms",
-        "PASS 1.60 300 ms",
-        Tolerance::Figures
-    ));
-    assert!(!is_same(
-        "PASS 1.72 248 ms",
-        "PASS 3.34 248 ms",
-        Tolerance::Figures
-    ));
+    let is_similar = |printed| is_same("PASS 1.72 248 ms", printed, Tolerance::Figures);
+    assert!(is_similar("PASS 1.60 300 ms"));
+    assert!(!is_similar("PASS 3.34 248 ms"));
 }
 
 #[test]

@@ -34,43 +34,18 @@ pub fn find_figures(text: &str) -> Vec<Figure<'_>> {
     figures
 }
 
-/// A figure that doesn't match the printed output.
-pub struct Mismatch {
-    pub reason: String,
-    /// The correct number, if the marker is a formula.
-    pub correct_number: Option<String>,
-}
-
-/// Checks a figure against `printed`, the output of all the page's commands.
-pub fn check_figure(figure: &Figure<'_>, printed: &str) -> Option<Mismatch> {
+/// Returns the number that a figure should be, given `printed`, the output of all the page's
+/// commands. An error says why there is no such number.
+pub fn expected_number(figure: &Figure<'_>, printed: &str) -> Result<String, String> {
     let Some(formula) = figure.marker.strip_prefix('=') else {
-        assert_eq!(
-            figure.marker, "out",
-            "a marker should be \"out\" or a formula"
-        );
-        return (!has_number(printed, figure.number)).then(|| Mismatch {
-            reason: "is not printed".into(),
-            correct_number: None,
-        });
+        assert_eq!(figure.marker, "out", "expected \"out\" or a formula");
+        let number = has_number(printed, figure.number).then(|| figure.number.into());
+        return number.ok_or("is not printed".into());
     };
     let rest = formula.trim();
-    match (Formula { rest, printed }).sum() {
-        Err(reason) => Some(Mismatch {
-            reason,
-            correct_number: None,
-        }),
-        Ok(result) => {
-            let decimals = figure
-                .number
-                .split_once('.')
-                .map_or(0, |(_, decimals)| decimals.len());
-            let result = format!("{result:.decimals$}");
-            (result != figure.number).then(|| Mismatch {
-                reason: format!("is {result}"),
-                correct_number: Some(result),
-            })
-        }
-    }
+    let result = Formula { rest, printed }.sum()?;
+    let (_, decimals) = figure.number.split_once('.').unwrap_or_default();
+    Ok(format!("{result:.*}", decimals.len()))
 }
 
 /// Whether `text` contains `number`, other than as part of a longer one.

@@ -5,8 +5,8 @@ use std::process::Command;
 use std::sync::Mutex;
 
 use crate::compare::{Sentence, Tolerance, compare, correct, split};
-use crate::figures::{check_figure, find_figures};
-use crate::pages::{CodeBlock, code_blocks, may_refresh, read, reference, root, write};
+use crate::figures::{expected_number, find_figures};
+use crate::pages::{code_blocks, may_refresh, read, reference, root, write};
 
 /// Held by tests that run commands, because two runs of a command cannot share its directory.
 pub static RUNS: Mutex<()> = Mutex::new(());
@@ -17,16 +17,6 @@ pub struct Example {
     pub line: usize,
     pub command: String,
     pub output: Vec<Sentence>,
-}
-
-impl Example {
-    fn new(line: usize, command: &str) -> Example {
-        Example {
-            line,
-            command: command.to_owned(),
-            output: Vec::new(),
-        }
-    }
 }
 
 /// Whether a command's output is deterministic.
@@ -41,13 +31,6 @@ pub fn is_reproducible(command: &str) -> bool {
     command.starts_with("./run.sh") && is_reproducible
 }
 
-/// Returns a block's non-blank lines, each with its index in the page.
-fn numbered_lines<'a>(block: &CodeBlock<'a>) -> impl Iterator<Item = (usize, &'a str)> {
-    (block.start..)
-        .zip(block.lines.clone())
-        .filter(|(_, line)| !line.trim().is_empty())
-}
-
 /// Finds the commands in a page's `sh` blocks. If a `text` block follows, it is the last command's
 /// output.
 pub fn find_examples(text: &str) -> Vec<Example> {
@@ -57,8 +40,15 @@ pub fn find_examples(text: &str) -> Vec<Example> {
         if block.language != "sh" {
             continue;
         }
-        let commands = numbered_lines(block).filter(|(_, line)| line.starts_with("./run.sh"));
-        examples.extend(commands.map(|(line, command)| Example::new(line, command)));
+        for (line, command) in (block.start..).zip(&block.lines) {
+            if command.starts_with("./run.sh") {
+                examples.push(Example {
+                    line,
+                    command: command.to_string(),
+                    output: Vec::new(),
+                });
+            }
+        }
         // Marked blocks are checked the same way as in the lesson.
         if let Some(next) = blocks.get(index + 1).filter(|next| next.language == "text")
             && !next.line_above.starts_with("<!-- ")
@@ -70,27 +60,22 @@ pub fn find_examples(text: &str) -> Vec<Example> {
     examples
 }
 
-/// Runs a command and returns its output lines.
-pub fn run(command: &str) -> Vec<String> {
-    let output = Command::new("sh")
-        .args(["-c", command])
-        .current_dir(root())
-        .env("NO_COLOR", "1")
-        .output()
-        .unwrap();
-    let printed = [output.stdout, output.stderr].concat();
-    let printed = String::from_utf8_lossy(&printed);
-    printed
-        .lines()
-        .map(|line| line.trim_end().to_owned())
-        .collect()
+/// Runs a command without colours, and returns its stdout followed by its stderr.
+pub fn capture(command: &mut Command) -> String {
+    let output = command.env("NO_COLOR", "1").output().unwrap();
+    String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+}
+
+/// Runs a command line in the project root, and returns its output.
+pub fn run(command: &str) -> String {
+    capture(Command::new("sh").args(["-c", command]).current_dir(root()))
 }
 
 /// State and totals for checking all the pages.
 #[derive(Default)]
 struct Comparison {
     /// Each command's output, cached because some appear on several pages.
-    printed: BTreeMap<String, Vec<String>>,
+    printed: BTreeMap<String, String>,
     examples: usize,
     lines: usize,
     figures: usize,
@@ -110,8 +95,8 @@ impl Comparison {
                 .printed
                 .entry(command.clone())
                 .or_insert_with(|| run(command));
-            all_printed += &(printed.join("\n") + "\n");
-            let printed = split(0, printed.iter().map(String::as_str));
+            all_printed += &format!("{printed}\n");
+            let printed = split(0, printed.lines());
             let matches = compare(&example.output, &printed, Tolerance::Nothing);
             let count = example.output.len();
             println!("{path}:{}: {command}, {count} lines", example.line + 1);
@@ -132,16 +117,18 @@ impl Comparison {
         // Work backwards, because a correction shifts what follows it.
         for figure in find_figures(&text).iter().rev() {
             self.figures += 1;
-            let Some(mismatch) = check_figure(figure, printed) else {
-                continue;
+            let (number, marker) = (figure.number, figure.marker);
+            let reason = match expected_number(figure, printed) {
+                Ok(expected) if expected == number => continue,
+                Ok(expected) => {
+                    corrected.replace_range(figure.start..figure.start + number.len(), &expected);
+                    format!("is {expected}")
+                }
+                Err(reason) => reason,
             };
             self.differences += 1;
             let line = text[..figure.start].matches('\n').count() + 1;
-            let (number, marker) = (figure.number, figure.marker);
-            println!("  {path}:{line}: {number} {} ({marker})", mismatch.reason);
-            if let Some(expected) = mismatch.correct_number {
-                corrected.replace_range(figure.start..figure.start + number.len(), &expected);
-            }
+            println!("  {path}:{line}: {number} {reason} ({marker})");
         }
         corrected
     }

@@ -1,14 +1,11 @@
 //! Finds the documentation pages, and splits them into prose, code blocks and link definitions.
 
-use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
+
+pub use crate::processes::root;
 
 /// Guards file access, because with `REFRESH=1` one test may write a page while another reads it.
 static FILES: Mutex<()> = Mutex::new(());
-
-pub fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).to_owned()
-}
 
 /// Reads a file. All paths are relative to the project root.
 pub fn read(path: &str) -> String {
@@ -71,18 +68,16 @@ pub fn resolve(page: &str, target: &str) -> String {
 
 /// Lists the files in a directory, recursively.
 pub fn find_files(dir: &str) -> Vec<String> {
-    std::fs::read_dir(root().join(dir))
-        .unwrap()
-        .map(|entry| entry.unwrap().file_name())
-        .map(|name| format!("{dir}/{}", name.to_string_lossy()))
-        .flat_map(|path| {
-            if root().join(&path).is_dir() {
-                find_files(&path)
-            } else {
-                vec![path]
-            }
-        })
-        .collect()
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(root().join(dir)).unwrap() {
+        let path = format!("{dir}/{}", entry.unwrap().file_name().display());
+        if root().join(&path).is_dir() {
+            files.extend(find_files(&path));
+        } else {
+            files.push(path);
+        }
+    }
+    files
 }
 
 /// Returns the lines outside code blocks, numbered from 1.

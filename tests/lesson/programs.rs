@@ -23,7 +23,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Mutex, OnceLock};
 
-use crate::compare::{Match, Sentence, Tolerance, compare, correct, split};
+use crate::compare::{Match, Tolerance, compare, correct, split};
+use crate::outputs::capture;
 use crate::pages::{chapters, code_blocks, find_files, may_refresh, read, reference, root, write};
 use crate::processes::require;
 
@@ -39,17 +40,7 @@ struct Block {
     marker: Vec<String>,
     /// The index of the first line in the page.
     start: usize,
-    lines: Vec<String>,
-}
-
-impl Block {
-    fn text(&self) -> String {
-        self.lines.concat()
-    }
-
-    fn output(&self) -> Vec<Sentence> {
-        split(self.start, self.lines.iter().map(String::as_str))
-    }
+    text: String,
 }
 
 fn blocks() -> Vec<Block> {
@@ -71,7 +62,7 @@ fn blocks() -> Vec<Block> {
                 page: page.clone(),
                 marker: marker.split_whitespace().map(str::to_owned).collect(),
                 start: block.start,
-                lines: block.lines.iter().map(|line| format!("{line}\n")).collect(),
+                text: block.lines.iter().map(|line| format!("{line}\n")).collect(),
             }));
         }
     }
@@ -92,9 +83,11 @@ fn each_listing_matches_the_tested_file() {
             files.remove(&format!("{STORIES}/{word}"));
         }
         let dir = if kind == "story" { STORIES } else { PROGRAMS };
-        let text = block.text();
+        let Block {
+            page, start, text, ..
+        } = &block;
         let is_same = match kind.as_str() {
-            "program" | "story" => read(&format!("{dir}/{}", words[0])) == text,
+            "program" | "story" => read(&format!("{dir}/{}", words[0])) == *text,
             "part" => {
                 let program = read(&format!("{dir}/{}", words[0]));
                 text.split("\n\n")
@@ -103,10 +96,7 @@ fn each_listing_matches_the_tested_file() {
             _ => true,
         };
         if !is_same {
-            differences.push(format!(
-                "{}:{}: not in {}",
-                block.page, block.start, words[0]
-            ));
+            differences.push(format!("{page}:{start}: not in {}", words[0]));
         }
     }
     assert!(differences.is_empty(), "{differences:#?}");
@@ -120,7 +110,7 @@ fn passed_challenges(blocks: &[Block], page: &str) -> BTreeSet<String> {
         .filter(|block| {
             block.page == page && block.marker.join(" ").starts_with("hubcast challenges ")
         })
-        .flat_map(|block| &block.lines)
+        .flat_map(|block| block.text.lines())
         .filter_map(|line| line.strip_prefix("PASS "))
         .filter_map(|row| row.split_whitespace().next())
         .map(str::to_owned)
@@ -137,10 +127,7 @@ fn the_contents_list_only_challenges_each_chapter_passes() {
         .map(|row| Vec::from_iter(row.split('|').map(str::trim)));
     let header = rows.next().unwrap();
     let is_solves_column = |title: &&str| title.to_lowercase().contains("solves");
-    let column = header
-        .iter()
-        .position(is_solves_column)
-        .expect("the contents should have a solves column");
+    let column = header.iter().position(is_solves_column).unwrap();
     let mut count = 0;
     for row in rows {
         let Ok(number) = row[1].parse::<usize>() else {
@@ -159,11 +146,8 @@ fn the_contents_list_only_challenges_each_chapter_passes() {
                 _ => &[""],
             };
             for part in parts {
-                let is_passed = passed.contains(&format!("{id}{part}"));
-                assert!(
-                    is_passed,
-                    "chapter {number} should show challenge {id}{part} passing"
-                );
+                let id = format!("{id}{part}");
+                assert!(passed.contains(&id), "{prefix} should show {id} passing");
                 count += 1;
             }
         }
@@ -192,38 +176,23 @@ fn prepare(program: &str) -> PathBuf {
 fn search_path() -> &'static OsStr {
     static PATH: OnceLock<OsString> = OnceLock::new();
     PATH.get_or_init(|| {
-        let mut python = Command::new("python3");
-        let python = python
-            .args(["-c", "import sys; print(sys.executable)"])
-            .output()
-            .map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
-        let programs = [
-            env!("CARGO_BIN_EXE_hubcast"),
-            python.as_deref().unwrap_or_default(),
-        ];
-        let dirs = programs
-            .iter()
-            .filter_map(|program| Path::new(program).parent());
+        let script = "import sys; print(sys.executable)";
+        let python = Command::new("python3").args(["-c", script]).output();
+        let python = python.map(|output| output.stdout).unwrap_or_default();
+        let python = String::from_utf8_lossy(&python);
+        let programs = [env!("CARGO_BIN_EXE_hubcast"), &python].map(Path::new);
+        let dirs = programs.into_iter().filter_map(Path::parent);
         let inherited = std::env::var_os("PATH").unwrap_or_default();
-        let dirs = dirs
-            .map(Path::to_owned)
-            .chain(std::env::split_paths(&inherited));
-        std::env::join_paths(dirs).unwrap()
+        let inherited = std::env::split_paths(&inherited);
+        std::env::join_paths(dirs.map(Path::to_owned).chain(inherited)).unwrap()
     })
 }
 
 /// Runs a command in `dir` with `hubcast` on the `PATH`, and returns its output.
 fn execute(dir: &Path, command: &[String]) -> String {
-    let output = Command::new(&command[0])
-        .args(&command[1..])
-        .current_dir(dir)
-        .env("PATH", search_path())
-        .env("NO_COLOR", "1")
-        .env_remove("RUN_SH")
-        .output()
-        .expect(&command[0]);
-    let printed = [output.stdout, output.stderr].concat();
-    String::from_utf8_lossy(&printed).into_owned()
+    let mut program = Command::new(&command[0]);
+    program.args(&command[1..]).current_dir(dir);
+    capture(program.env("PATH", search_path()).env_remove("RUN_SH"))
 }
 
 /// The run that produces a block's output.
@@ -236,7 +205,8 @@ struct Run<'a> {
 impl Run<'_> {
     fn find_matches(&self, printed: &str) -> Vec<Match> {
         let printed = split(0, printed.lines());
-        compare(&self.block.output(), &printed, self.tolerance)
+        let shown = split(self.block.start, self.block.text.lines());
+        compare(&shown, &printed, self.tolerance)
     }
 
     /// Runs the command in a fresh directory. Returns its output as an error if it doesn't match
@@ -299,11 +269,8 @@ fn check_all(name: &str, runs: &[Run<'_>], jobs: usize) {
     // The nodes may have slowed each other down, so retry with less concurrency.
     for jobs in [4, 1] {
         let is_real_time = |run: &&Run<'_>| run.tolerance != Tolerance::Nothing;
-        let retries: Vec<&Run<'_>> = failures
-            .iter()
-            .map(|(run, _)| *run)
-            .filter(is_real_time)
-            .collect();
+        let failed = failures.iter().map(|(run, _)| *run);
+        let retries: Vec<&Run<'_>> = failed.filter(is_real_time).collect();
         for run in &retries {
             println!("differs, so it runs again: {}", run.command.join(" "));
         }
@@ -337,10 +304,8 @@ fn check_all(name: &str, runs: &[Run<'_>], jobs: usize) {
 
 /// Runs the stories against every program with this extension. Requires `tool`.
 fn play_stories(extension: &str, tool: &str, min_runs: usize) {
-    if !require(
-        tool,
-        &format!("the test of the lesson's *.{extension} programs"),
-    ) {
+    let what = format!("the test of the lesson's *.{extension} programs");
+    if !require(tool, &what) {
         return;
     }
     let blocks = blocks();
@@ -372,11 +337,7 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
             });
         }
     }
-    assert!(
-        runs.len() >= min_runs,
-        "found only {} runs in the pages",
-        runs.len()
-    );
+    assert!(runs.len() >= min_runs, "found only {} runs", runs.len());
     check_all(&format!("stories-{extension}"), &runs, JOBS);
 }
 
