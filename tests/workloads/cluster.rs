@@ -37,21 +37,25 @@ struct Packet {
     line: String,
 }
 
+/// The default settings, for a node whose clock reads `epoch`.
+pub fn config(epoch: u64) -> Config {
+    Config {
+        epoch,
+        ..Config::default()
+    }
+}
+
 impl<W: Workload> LocalCluster<W> {
     pub fn new(count: usize) -> LocalCluster<W> {
-        LocalCluster::with_config(count, &Config::default())
+        LocalCluster::with_clock(count, Config::default().epoch)
     }
 
     /// Starts nodes whose clocks read `epoch` microseconds, which becomes their first epoch.
     pub fn with_clock(count: usize, epoch: u64) -> LocalCluster<W> {
-        let config = Config {
-            epoch,
-            ..Config::default()
-        };
-        LocalCluster::with_config(count, &config)
+        LocalCluster::with_config(count, &config(epoch))
     }
 
-    pub fn with_config(count: usize, config: &Config) -> LocalCluster<W> {
+    fn with_config(count: usize, config: &Config) -> LocalCluster<W> {
         let mut cluster = LocalCluster {
             nodes: Vec::new(),
             journals: Vec::new(),
@@ -79,27 +83,20 @@ impl<W: Workload> LocalCluster<W> {
                 ..disk.clone()
             });
             let journal = AnyNode::open_journal(node, Instant::ZERO, disk, 1 << 20);
-            cluster
-                .journals
-                .push(journal.expect("the journal should be intact"));
+            cluster.journals.push(journal.unwrap());
         }
         cluster
     }
 
     fn send_init(&mut self, node: usize, count: usize) {
-        let ids: Vec<String> = (0..count).map(|id| format!("\"n{id}\"")).collect();
-        let ids = ids.join(",");
-        let body = format!(r#""type":"init","node_id":"n{node}","node_ids":[{ids}]"#);
+        let ids: Vec<String> = (0..count).map(|id| format!("n{id}")).collect();
+        let body = format!(r#""type":"init","node_id":"n{node}","node_ids":{ids:?}"#);
         self.deliver(node, &body);
     }
 
     /// Restarts a node with no state and this epoch.
     pub fn restart(&mut self, node: usize, epoch: u64) {
-        let config = Config {
-            epoch,
-            ..Config::default()
-        };
-        self.nodes[node] = Node::new(config);
+        self.nodes[node] = Node::new(config(epoch));
         self.send_init(node, self.nodes.len());
     }
 
@@ -119,10 +116,17 @@ impl<W: Workload> LocalCluster<W> {
     pub fn request(&mut self, node: usize, body: &str) -> String {
         let count = self.replies.len();
         self.send(node, body);
-        self.replies[count..]
-            .last()
-            .expect("the reply should come in the same turn")
-            .clone()
+        let reply = self.replies[count..].last().cloned();
+        reply.expect("the reply should come in the same turn")
+    }
+
+    /// Checks that every node's reply to a request contains `part`.
+    #[track_caller]
+    pub fn assert_all_reply(&mut self, body: &str, part: &str) {
+        for node in 0..self.nodes.len() {
+            let reply = self.request(node, body);
+            assert!(reply.contains(part), "expected {part} on n{node}: {reply}");
+        }
     }
 
     /// Takes all replies since the last call.

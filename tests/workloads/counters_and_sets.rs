@@ -14,10 +14,7 @@ fn every_g_set_node_sees_every_element() {
     cluster.send(1, r#""type":"add","element":5"#);
     cluster.send(2, r#""type":"add","element":3"#);
     cluster.run_ms(1000);
-    for node in 0..3 {
-        let read = cluster.request(node, READ);
-        read.assert_contains(r#""value":[3,5]"#);
-    }
+    cluster.assert_all_reply(READ, r#""value":[3,5]"#);
 }
 
 #[test]
@@ -36,10 +33,7 @@ fn increments_before_and_after_a_volatile_restart_are_counted() {
     cluster.restart(1, 2);
     cluster.send(1, r#""type":"add","delta":1"#);
     cluster.run_ms(4000);
-    for node in 0..3 {
-        let read = cluster.request(node, READ);
-        read.assert_contains(r#""value":7"#);
-    }
+    cluster.assert_all_reply(READ, r#""value":7"#);
 }
 
 #[test]
@@ -53,10 +47,7 @@ fn increments_count_once_across_an_epoch_change() {
         cluster.run_ms(2500);
         cluster.send(node, r#""type":"add","delta":-3"#);
         cluster.run_ms(2500);
-        for reader in 0..3 {
-            let read = cluster.request(reader, READ);
-            assert!(read.contains(r#""value":8"#), "n{node}, n{reader}: {read}");
-        }
+        cluster.assert_all_reply(READ, r#""value":8"#);
     }
 }
 
@@ -68,6 +59,5 @@ fn a_g_counter_rejects_negative_deltas_and_overflow() {
     rejection.assert_contains("grow-only");
     let rejection = cluster.request(0, r#""type":"add","delta":9223372036854775807"#);
     rejection.assert_contains("too large");
-    let read = cluster.request(0, READ);
-    read.assert_contains(r#""value":0"#);
+    cluster.assert_all_reply(READ, r#""value":0"#);
 }

@@ -42,10 +42,8 @@ fn number_in_error<W: Workload>(body: &str, words: &str) -> usize {
     let reply = cluster.take_replies().pop().unwrap();
     assert!(reply.contains(r#""code":12"#), "{reply:.200}");
     let (_, rest) = reply.split_once(words).expect(&reply);
-    rest.split(|c: char| !c.is_ascii_digit())
-        .next()
-        .and_then(|text| text.parse().ok())
-        .expect(&reply)
+    let digits = rest.split(|c: char| !c.is_ascii_digit()).next();
+    digits.unwrap().parse().expect(&reply)
 }
 
 #[test]

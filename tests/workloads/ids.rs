@@ -1,9 +1,9 @@
 //! The `unique-ids` workload.
 
-use hubcast::config::Config;
 use hubcast::json::Json;
 use hubcast::workload::unique_ids::UniqueIds;
 
+use crate::cluster::config;
 use crate::memory_disk::MemoryDisk;
 use crate::{CLOCK, EARLIER_CLOCK, LocalCluster};
 
@@ -38,11 +38,7 @@ fn a_journal_keeps_ids_increasing_when_the_clock_is_set_back() {
     let disks = [MemoryDisk::with([])];
     let mut ids = Vec::new();
     for clock in [CLOCK, EARLIER_CLOCK, 1] {
-        let config = Config {
-            epoch: clock,
-            ..Config::default()
-        };
-        let mut cluster = LocalCluster::with_journals(config, &disks);
+        let mut cluster = LocalCluster::with_journals(config(clock), &disks);
         for _ in 0..5000 {
             ids.push(generate(&mut cluster, 0));
         }

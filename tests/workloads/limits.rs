@@ -59,39 +59,26 @@ fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String)
         }
         cluster.run_ms(100);
     }
-    assert!(
-        cluster
-            .take_replies()
-            .iter()
-            .any(|reply| reply.contains("_ok"))
-    );
+    assert!(cluster.take_replies().concat().contains("_ok"));
     cluster.run_ms(20_000);
     // Every line stays well below the length that a reader accepts.
-    assert!(
-        cluster.longest_line < MAX_LINE / 4,
-        "a line of {} bytes is too long",
-        cluster.longest_line
-    );
+    let assert_short = |bytes| assert!(bytes < MAX_LINE / 4, "a line has {bytes} bytes");
+    assert_short(cluster.longest_line);
     assert!(cluster.faults.is_empty(), "{:?}", cluster.faults);
     for disk in &disks {
         for line in disk.file.borrow().split_inclusive(|&byte| byte == b'\n') {
-            assert!(
-                line.len() < MAX_LINE / 4,
-                "a line of {} bytes is too long",
-                line.len()
-            );
+            assert_short(line.len());
             assert!(line.get(9..).is_none_or(|text| Json::parse(text).is_ok()));
         }
     }
     let restarted = LocalCluster::<W>::with_journals(Config::default(), &disks);
     let pieces = |node: &Node<W>| node.workload().pieces().collect::<Vec<_>>();
-    assert!(
-        restarted
-            .nodes
-            .iter()
-            .map(pieces)
-            .eq(cluster.nodes.iter().map(pieces))
-    );
+    for (after, before) in restarted.nodes.iter().zip(&cluster.nodes) {
+        assert!(
+            pieces(after) == pieces(before),
+            "a restart changed the state"
+        );
+    }
 }
 
 #[test]

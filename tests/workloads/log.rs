@@ -29,10 +29,7 @@ fn a_majority_assigns_offsets_and_all_nodes_agree() {
     for (node, message, offset) in [(0, "1", r#""offset":0"#), (2, "[2,null]", r#""offset":1"#)] {
         cluster.take_replies();
         cluster.send(node, &send(message));
-        assert!(
-            cluster.take_replies().is_empty(),
-            "the reply should wait for a majority"
-        );
+        assert!(cluster.take_replies().is_empty(), "no majority has it yet");
         cluster.run_ms(50);
         let replies = cluster.take_replies();
         assert!(replies[0].contains(offset), "{replies:?}");
@@ -40,8 +37,7 @@ fn a_majority_assigns_offsets_and_all_nodes_agree() {
     cluster.run_ms(1000);
     check_polls(&mut cluster, &["[[0,1],[1,[2,null]]]"]);
     let polled = cluster.request(1, r#""type":"poll","offsets":{"k":1,"other":5}"#);
-    let rest = r#""msgs":{"k":[[1,[2,null]]]}"#;
-    polled.assert_contains(rest);
+    polled.assert_contains(r#""msgs":{"k":[[1,[2,null]]]}"#);
 }
 
 #[test]
@@ -52,11 +48,8 @@ fn a_lower_commit_is_ignored_and_a_negative_one_is_rejected() {
     reply.assert_contains("commit_offsets_ok");
     cluster.run_ms(1000);
     cluster.send(0, &commit(4));
-    for node in 0..2 {
-        let list = r#""type":"list_committed_offsets","keys":["k","x"]"#;
-        let list = cluster.request(node, list);
-        list.assert_contains(r#""offsets":{"k":9}"#);
-    }
+    let list = r#""type":"list_committed_offsets","keys":["k","x"]"#;
+    cluster.assert_all_reply(list, r#""offsets":{"k":9}"#);
     let rejection = cluster.request(0, &commit(-1));
     rejection.assert_contains(r#""code":12"#);
 }
@@ -89,15 +82,10 @@ fn a_send_pending_during_an_epoch_change_takes_effect_once() {
         cluster.send(node, &send("2"));
         cluster.send(2, &send("3"));
         cluster.run_ms(2500);
-        let replies = cluster
-            .take_replies()
-            .into_iter()
-            .filter(|reply| reply.contains("send_ok"));
-        assert_eq!(replies.count(), 3, "n{node}");
-        check_polls(
-            &mut cluster,
-            &["[[0,1],[1,2],[2,3]]", "[[0,1],[1,3],[2,2]]"],
-        );
+        let replies = cluster.take_replies().concat();
+        assert_eq!(replies.matches("send_ok").count(), 3, "n{node}: {replies}");
+        let logs = ["[[0,1],[1,2],[2,3]]", "[[0,1],[1,3],[2,2]]"];
+        check_polls(&mut cluster, &logs);
     }
 }
 
@@ -116,11 +104,8 @@ fn a_voter_that_lost_its_state_does_not_count_towards_a_majority() {
     cluster.cut_off = vec![1];
     cluster.send(2, &send("\"newer\""));
     cluster.run_ms(4000);
-    let polled = cluster.request(0, POLL);
-    assert!(
-        !polled.contains("new"),
-        "a poll should not skip what n1 may still have: {polled}"
-    );
+    // A poll must not skip what n1 may still have.
+    cluster.request(0, POLL).assert_lacks("new");
     cluster.cut_off.clear();
     cluster.run_ms(4000);
     let logs = [

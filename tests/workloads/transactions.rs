@@ -62,8 +62,7 @@ fn a_transaction_reads_its_own_writes_and_publishes_only_the_last() {
     reply.assert_contains(expected);
     cluster.run_ms(1000);
     let reply = cluster.request(1, &txn(r#"["r",[2],null],["r",1,null]"#));
-    let expected = r#""txn":[["r",[2],{"c":1.50}],["r",1,"b"]]"#;
-    reply.assert_contains(expected);
+    reply.assert_contains(r#""txn":[["r",[2],{"c":1.50}],["r",1,"b"]]"#);
 }
 
 #[test]
@@ -83,10 +82,7 @@ fn the_highest_node_id_wins_among_concurrent_writes() {
         cluster.send(node, &txn(&format!(r#"["w","k",{node}]"#)));
     }
     cluster.run_ms(1000);
-    for node in 0..3 {
-        let reply = cluster.request(node, &txn(r#"["r","k",null]"#));
-        reply.assert_contains(r#"["r","k",2]"#);
-    }
+    cluster.assert_all_reply(&txn(r#"["r","k",null]"#), r#"["r","k",2]"#);
     cluster.send(1, &txn(r#"["r","k",null],["w","k","later"]"#));
     cluster.run_ms(1000);
     let reply = cluster.request(2, &txn(r#"["r","k",null]"#));
