@@ -1,3 +1,6 @@
+//! What the parser and the writer produce. `tests/bad_input/json_grammar.rs` lists the texts that
+//! the parser must accept and reject.
+
 use std::borrow::Cow;
 
 use crate::json::*;
@@ -50,28 +53,9 @@ fn i64_is_exact_and_other_numbers_keep_their_text() {
         "0e-400",
     ] {
         assert_eq!(value(text), Json::Number(text.into()));
-        assert_eq!(
-            value(text).as_int(),
-            None,
-            "{text} should not count as an integer"
-        );
-        assert_eq!(
-            value(text).to_string(),
-            text,
-            "the text should be unchanged"
-        );
+        assert_eq!(value(text).as_int(), None, "{text}");
+        assert_eq!(value(text).to_string(), text);
     }
-}
-
-#[test]
-fn malformed_numbers_are_rejected() {
-    for text in [
-        "01", "-", "+1", ".5", "1.", "1e", "1e+", "0x10", "-01", "1_000", "NaN", "Infinity",
-    ] {
-        assert!(parse(text).is_err(), "{text}");
-    }
-    assert_eq!(rejection("[01]"), (2, "no digit after a leading zero"));
-    assert_eq!(rejection("1."), (2, "a digit"));
 }
 
 #[test]
@@ -88,27 +72,10 @@ fn escapes_are_decoded() {
 }
 
 #[test]
-fn invalid_strings_are_rejected() {
-    const LONE: &str = "a surrogate pair, not half of one";
-    for text in [
-        r#""\ud800""#,
-        r#""\udc00""#,
-        r#""\ud800\n""#,
-        r#""\ud800\u0041""#,
-    ] {
-        assert_eq!(rejection(text).1, LONE, "{text}");
-    }
-    for text in [
-        r#""\x""#,
-        r#""\u12""#,
-        r#""\u12g4""#,
-        r#""\u+123""#,
-        "\"a\nb\"",
-        "\"",
-        r#""\"#,
-        r#""\u"#,
-    ] {
-        assert!(parse(text).is_err(), "{text}");
+fn half_a_surrogate_pair_is_rejected() {
+    for half in [r"\ud800", r"\udc00", r"\ud800\n", r"\ud800\u0041"] {
+        let (_, expected) = rejection(&format!("\"{half}\""));
+        assert_eq!(expected, "a surrogate pair, not half of one", "{half}");
     }
 }
 
@@ -116,10 +83,6 @@ fn invalid_strings_are_rejected() {
 fn invalid_utf8_is_rejected_at_the_first_bad_byte() {
     let error = Json::parse(b"\"ab\xff\"").unwrap_err();
     assert_eq!((error.at, error.expected), (3, "UTF-8"));
-    assert!(
-        Json::parse(b"\xef\xbb\xbf1").is_err(),
-        "a byte order mark should be rejected"
-    );
 }
 
 #[test]
@@ -131,6 +94,8 @@ fn errors_give_the_position_and_what_was_expected() {
     assert_eq!(rejection("[1,]"), (3, "a value"));
     assert_eq!(rejection(r#"{"a":1,}"#), (7, "a quoted key"));
     assert_eq!(rejection("1 2"), (2, "the end of the line"));
+    assert_eq!(rejection("[01]"), (2, "no digit after a leading zero"));
+    assert_eq!(rejection("1."), (2, "a digit"));
     assert_eq!(rejection("nul"), (0, "true, false or null"));
     assert_eq!(
         parse("]").unwrap_err().to_string(),
@@ -143,10 +108,7 @@ fn arrays_may_be_nested_up_to_the_limit() {
     let nested = |depth| "[".repeat(depth) + &"]".repeat(depth);
     assert!(parse(&nested(MAX_DEPTH)).is_ok());
     assert_eq!(rejection(&nested(MAX_DEPTH + 1)).0, MAX_DEPTH);
-    assert!(
-        parse(&"[".repeat(1_000_000)).is_err(),
-        "deep nesting should be an error"
-    );
+    assert!(parse(&"[".repeat(1_000_000)).is_err());
     assert!(parse(&"{\"a\":".repeat(1_000_000)).is_err());
 }
 
@@ -174,15 +136,10 @@ fn parsed_values_round_trip() {
 
 #[test]
 fn text_without_escapes_is_borrowed() {
-    match value(r#"{"name":"value"}"#) {
-        Json::Object(members) => {
-            assert!(matches!(
-                &members[..],
-                [(Cow::Borrowed("name"), Json::String(Cow::Borrowed("value")))]
-            ));
-        }
-        other => panic!("{other}"),
-    }
+    assert!(matches!(
+        value(r#"{"name":"value"}"#).as_object(),
+        Some([(Cow::Borrowed("name"), Json::String(Cow::Borrowed("value")))])
+    ));
 }
 
 #[test]

@@ -172,6 +172,9 @@ const INVALID_JSON: &[&[u8]] = &[
     b"1f",
     b"0b1",
     b"1.2.3",
+    b".5",
+    b"1e+",
+    b"0x10",
     // Strings.
     b"'a'",
     b"\"\\\"",
@@ -186,6 +189,12 @@ const INVALID_JSON: &[&[u8]] = &[
     b"\"\\u123g\"",
     b"\"\\u 123\"",
     b"\"\\u-123\"",
+    b"\"\\u+123\"",
+    b"\"\\u12g4\"",
+    b"\"\\u",
+    b"\"\\",
+    b"\"\\x\"",
+    b"\"a\nb\"",
     b"\"\\U0041\"",
     b"\"\n\"",
     b"\"\t\"",
@@ -215,6 +224,7 @@ const INVALID_JSON: &[&[u8]] = &[
     b"\xfe\xff\x00[\x00]",
     b"\xff\xfe[\x00]\x00",
     b"\xef\xbb\xbf[]",
+    b"\xef\xbb\xbf1",
     b"\"\xc3\"",
     b"[\xe9]",
 ];
@@ -233,11 +243,7 @@ fn valid_json_round_trips() {
 #[test]
 fn invalid_json_is_rejected() {
     for text in INVALID_JSON {
-        assert!(
-            Json::parse(text).is_err(),
-            "{}",
-            String::from_utf8_lossy(text)
-        );
+        assert!(Json::parse(text).is_err(), "{}", text.escape_ascii());
     }
 }
 
@@ -246,10 +252,7 @@ fn every_truncation_of_valid_json_is_rejected() {
     let text = br#"{"a":[1,-2.5e3,"x\u00e9\ud83d\ude00\n"],"b":{"c":null,"d":[true,false]}}"#;
     assert!(Json::parse(text).is_ok());
     for end in 0..text.len() {
-        assert!(
-            Json::parse(&text[..end]).is_err(),
-            "a prefix of {end} bytes should be rejected"
-        );
+        assert!(Json::parse(&text[..end]).is_err(), "cut at {end} bytes");
     }
 }
 
