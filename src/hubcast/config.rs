@@ -273,14 +273,12 @@ mod tests {
 
     #[test]
     fn usage_errors_list_the_valid_values() {
+        let see = "; see `hubcast help node`";
         assert_eq!(
             usage_error("--fast"),
-            "unknown option '--fast'; see `hubcast help node`"
+            format!("unknown option '--fast'{see}")
         );
-        assert_eq!(
-            usage_error("--hubs"),
-            "--hubs needs a value; see `hubcast help node`"
-        );
+        assert_eq!(usage_error("--hubs"), format!("--hubs needs a value{see}"));
         usage_error("--data-dir=").assert_contains("needs a value, but got an empty string");
         usage_error("--data-dir=~/journals").assert_contains("use $HOME");
         usage_error("--data-dir --log debug").assert_contains("but is followed by --log");

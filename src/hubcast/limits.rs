@@ -144,6 +144,12 @@ impl Limits {
         Limits(Some(limits.collect()))
     }
 
+    /// The default limits, except for one.
+    #[cfg(test)]
+    pub(crate) fn with_one(limit: Limit, value: usize) -> Limits {
+        Limits::new(|other| if other == limit { value } else { usize::MAX })
+    }
+
     /// The value of `limit`.
     #[inline]
     pub fn get(&self, limit: Limit) -> usize {

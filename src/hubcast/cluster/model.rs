@@ -94,12 +94,10 @@ impl Situation {
                 return Err(format!("node {node} joins {id}, which has no majority"));
             }
             *census = Census::new(node, self.0.len());
-            let lists = BTreeSet::from([self.0.len()]);
-            let has_vote = false;
             *claim = Claim {
                 id,
-                lists,
-                has_vote,
+                lists: BTreeSet::from([self.0.len()]),
+                has_vote: false,
             };
         }
         while let Some((to, inquiry)) = census.poll_transmit() {
@@ -219,17 +217,25 @@ fn every_three_voter_census_is_safe_and_terminates() {
     }
 }
 
-#[test]
-fn reply_from_an_earlier_round_does_not_count() {
-    let claim = |id| Claim {
+/// The claim of one of three voters.
+fn claim(id: ClusterId) -> Claim {
+    Claim {
         id,
         lists: BTreeSet::from([3]),
         has_vote: true,
-    };
-    let reply = |round| Inquiry {
+    }
+}
+
+/// A reply to the round that began at this time.
+fn reply(round: Instant) -> Inquiry {
+    Inquiry {
         asks: None,
         answers: Some(round),
-    };
+    }
+}
+
+#[test]
+fn reply_from_an_earlier_round_does_not_count() {
     let (own, second_round) = (claim(IDS[0]), Instant::ZERO + FIRST_ROUND);
     let mut census = Census::new(0, 3);
     census.handle_stranger(2, IDS[1]);
@@ -249,25 +255,14 @@ fn reply_from_an_earlier_round_does_not_count() {
 #[test]
 fn late_reply_does_not_start_another_census() {
     let (now, ours, theirs) = (Instant::ZERO, ClusterId(1), ClusterId(2));
-    let claim = |id| Claim {
-        id,
-        lists: [3].into(),
-        has_vote: true,
-    };
-    let reply = Inquiry {
-        asks: None,
-        answers: Some(now),
-    };
     let mut census = Census::new(0, 3);
     census.handle_stranger(2, theirs);
     census.end_turn(now, &claim(ours));
     assert_eq!(std::iter::from_fn(|| census.poll_transmit()).count(), 2);
     for (voter, id) in [(1, ours), (2, theirs)] {
-        census.handle_inquiry(ours, voter, reply, claim(id));
+        census.handle_inquiry(ours, voter, reply(now), claim(id));
         census.end_turn(now, &claim(ours));
-        assert_eq!(
-            (census.has_conflict(), census.poll_transmit()),
-            (false, None)
-        );
+        assert!(!census.has_conflict());
+        assert_eq!(census.poll_transmit(), None);
     }
 }

@@ -162,15 +162,9 @@ mod tests {
     #[test]
     fn every_hub_has_leaves_and_the_first_is_the_root() {
         let root = place(100, 10, 0);
-        assert_eq!(
-            root.children.len(),
-            9 + 9,
-            "expected nine hubs and nine leaves"
-        );
-        assert_eq!(
-            place(100, 10, 3).children,
-            [13, 23, 33, 43, 53, 63, 73, 83, 93]
-        );
+        assert_eq!(root.children.len(), 9 + 9, "expected 9 hubs and 9 leaves");
+        let leaves = [13, 23, 33, 43, 53, 63, 73, 83, 93];
+        assert_eq!(place(100, 10, 3).children, leaves);
     }
 
     #[test]

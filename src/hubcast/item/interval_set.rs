@@ -244,23 +244,12 @@ mod tests {
 
     #[test]
     fn filling_gaps_merges_ranges() {
-        let even = (0..5000).map(|value| 2 * value);
-        let odd = (0..5000).map(|value| 2 * value + 1);
-        for descending in [false, true] {
-            let order = |values: Vec<i64>| -> Vec<i64> {
-                if descending {
-                    values.into_iter().rev().collect()
-                } else {
-                    values
-                }
-            };
-            let mut set: IntervalSet = order(even.clone().collect()).into_iter().collect();
+        for is_descending in [false, true] {
+            let order = |index: i64| if is_descending { 4999 - index } else { index };
+            let even = (0..5000).map(|index| 2 * order(index));
+            let mut set: IntervalSet = even.clone().collect();
             assert_eq!(set.ranges().count(), 5000);
-            assert!(
-                order(odd.clone().collect())
-                    .into_iter()
-                    .all(|v| set.insert(v))
-            );
+            even.for_each(|value| assert!(set.insert(value + 1)));
             assert_eq!(set.ranges().collect::<Vec<_>>(), [(0, 9999)]);
         }
     }
@@ -291,10 +280,7 @@ mod tests {
             let held: IntervalSet = (0..60).map(|_| random.below(100) as i64).collect();
             let other: IntervalSet = (0..60).map(|_| random.below(100) as i64).collect();
             let ranges: Vec<_> = other.ranges().collect();
-            let expected: Vec<i64> = held
-                .iter()
-                .filter(|&value| !other.contains(value))
-                .collect();
+            let expected = Vec::from_iter(held.iter().filter(|&value| !other.contains(value)));
             assert_eq!(held.without(&ranges), expected, "seed {seed}");
         }
         let limits = set(&[i64::MIN, 0, i64::MAX]);

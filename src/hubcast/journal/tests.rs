@@ -26,14 +26,19 @@ fn open(disk: MemoryDisk, node: &str, min: u64) -> io::Result<Opened<MemoryDisk,
 fn journal(node: &str, turns: &[&[i64]]) -> Vec<u8> {
     let disk = MemoryDisk::default();
     let (mut journal, _) = open(disk, node, MIN_COMPACTION_LENGTH).unwrap();
-    let mut start = Vec::new();
-    header(node).write(&mut start);
+    let mut start = header_record(header(node));
     write_epoch(&mut start, 17);
     store(&mut journal, &start).unwrap();
     for items in turns {
         store(&mut journal, &items_record(items)).unwrap();
     }
     journal.disk.file.take()
+}
+
+fn header_record(header: Header<'_>) -> Vec<u8> {
+    let mut out = Vec::new();
+    header.write(&mut out);
+    out
 }
 
 fn items_record(items: &[i64]) -> Vec<u8> {
@@ -156,8 +161,7 @@ fn unsynced_tail_is_dropped_from_the_first_damaged_record() {
 
 #[test]
 fn a_torn_first_write_is_dropped() {
-    let mut whole = Vec::new();
-    header("n3").write(&mut whole);
+    let mut whole = header_record(header("n3"));
     write_epoch(&mut whole, 17);
     whole.extend(items_record(&[3]));
     for file in torn(&whole, 0) {
@@ -183,19 +187,10 @@ fn bit_flips_are_rejected_except_in_the_last_marker() {
         let mut bytes = whole.clone();
         bytes[bit / 8] ^= 1 << (bit % 8);
         if let Ok(state) = read(&bytes) {
-            assert!(
-                bit / 8 >= last_line(&whole),
-                "flipping bit {bit} should be detected as corruption"
-            );
-            assert!(
-                state.torn.is_some(),
-                "flipping bit {bit} should look like a torn write"
-            );
-            assert_eq!(
-                values(&state),
-                [3, 4, 5],
-                "flipping bit {bit} should keep earlier values"
-            );
+            // Only damage to the last marker passes for a torn write.
+            assert!(bit / 8 >= last_line(&whole), "bit {bit}");
+            assert!(state.torn.is_some(), "bit {bit}");
+            assert_eq!(values(&state), [3, 4, 5], "bit {bit}");
         }
     }
 }
@@ -208,8 +203,7 @@ fn zeros_in_synced_records_are_rejected() {
         for end in start + 1..=synced {
             let mut bytes = whole.clone();
             bytes[start..end].fill(0);
-            let text = rejection(&bytes);
-            text.assert_ends_with(" shows that it was synced");
+            rejection(&bytes).assert_ends_with(" shows that it was synced");
         }
     }
     let mut bytes = whole.clone();
@@ -278,12 +272,9 @@ fn without_markers_only_the_last_line_may_be_torn() {
     let mut zeros = old.clone();
     zeros[last..last + 3].fill(0);
     assert_eq!(values(&read(&zeros).unwrap()), [3]);
-    let mut flipped_bit = old.clone();
-    flipped_bit[last + 20] ^= 1;
-    assert_eq!(
-        rejection(&flipped_bit),
-        "line 4: its checksum does not match"
-    );
+    let mut flipped = old.clone();
+    flipped[last + 20] ^= 1;
+    assert_eq!(rejection(&flipped), "line 4: its checksum does not match");
     let mut earlier_zeros = old.clone();
     earlier_zeros[last - 5..last - 3].fill(0);
     assert_eq!(rejection(&earlier_zeros), "line 3: it contains NUL bytes");
@@ -330,8 +321,7 @@ fn change_voters(former: &[&str], current: &[&str]) -> io::Result<()> {
         voters,
         ..header("n0")
     };
-    let disk = MemoryDisk::default();
-    with(&former).write(&mut disk.file.borrow_mut());
+    let disk = MemoryDisk::with(header_record(with(&former)));
     Journal::open_with::<Broadcast>(Box::new(disk), with(&current), 0).map(|_| ())
 }
 
@@ -361,13 +351,10 @@ fn foreign_journal_is_rejected_but_not_reported_as_corrupt() {
         foreign(&journal("n4", &[])),
         "line 1: this journal belongs to n4, but this node is n3"
     );
-    let mut bytes = Vec::new();
-    let workload = Some(Name::UniqueIds);
-    Header {
-        workload,
+    let bytes = header_record(Header {
+        workload: Some(Name::UniqueIds),
         ..header("n3")
-    }
-    .write(&mut bytes);
+    });
     assert_eq!(
         foreign(&bytes),
         "line 1: this journal is for the unique-ids workload, but the node is running \
@@ -400,13 +387,10 @@ fn foreign_journal_is_rejected_but_not_reported_as_corrupt() {
 
 #[test]
 fn restart_adds_the_workload_to_an_old_header() {
-    let workload = None;
-    let mut old = Vec::new();
-    Header {
-        workload,
+    let mut old = header_record(Header {
+        workload: None,
         ..header("n3")
-    }
-    .write(&mut old);
+    });
     assert!(old.ends_with(b" {\"journal\":4,\"node\":\"n3\"}\n"));
     old.extend(items_record(&[3]));
     let disk = MemoryDisk {
@@ -416,8 +400,7 @@ fn restart_adds_the_workload_to_an_old_header() {
     let (mut journal, state) = open(disk, "n3", 1000).unwrap();
     assert_eq!(values(&state), [3]);
     store(&mut journal, &items_record(&[5])).unwrap();
-    let mut named = Vec::new();
-    header("n3").write(&mut named);
+    let named = header_record(header("n3"));
     assert!(journal.disk.file.borrow().starts_with(&named));
 }
 
@@ -434,7 +417,7 @@ fn a_snapshot_restores_the_same_state() {
     let longest = snapshot.split(|&byte| byte == b'\n').map(<[u8]>::len).max();
     assert!(
         longest < Some(100_000),
-        "a snapshot should be split into short records: {longest:?}"
+        "records should be short: {longest:?}"
     );
 }
 
@@ -460,15 +443,11 @@ fn compacted_journal(items: &[i64]) -> Vec<u8> {
 fn any_damage_to_a_snapshot_is_rejected() {
     let whole = compacted_journal(&[3, 5, 8]);
     assert_eq!(values(&read(&whole).unwrap()), [3, 5, 8]);
-    let start = whole
-        .split_inclusive(|&byte| byte == b'\n')
-        .take(2)
-        .flatten()
-        .count();
+    let lines = whole.split_inclusive(|&byte| byte == b'\n');
+    let start = lines.take(2).flatten().count();
     for length in start + 1..whole.len() {
         let zeros = [&whole[..length], &vec![0; whole.len() - length]].concat();
-        let rejected = rejection(&zeros);
-        rejected.assert_ends_with("synced as a whole");
+        rejection(&zeros).assert_ends_with("synced as a whole");
     }
     assert_eq!(
         rejection(&whole[..whole.len() - 1]),
@@ -520,9 +499,8 @@ fn restart(room: usize) -> (Journal<MemoryDisk>, io::Result<Option<io::Error>>) 
         room,
         ..MemoryDisk::with(journal("n3", &[&[3]]))
     };
-    let (mut journal, state) =
-        Journal::<MemoryDisk>::open::<Broadcast>(Box::new(disk), "n3", MIN_COMPACTION_LENGTH)
-            .unwrap();
+    let opened = Journal::open::<Broadcast>(Box::new(disk), "n3", MIN_COMPACTION_LENGTH);
+    let (mut journal, state) = opened.unwrap();
     let mut workload = state.workload;
     workload.merge(&5);
     let snapshot = || snapshot(header("n3"), 18, &workload);
@@ -568,11 +546,7 @@ fn long_turn_is_restored_atomically() {
     assert!(ends.len() > 2, "the turn should span several records");
     for length in ends.into_iter().chain([1, 70_000]) {
         let state = read(&whole[..synced.len() + length]).unwrap();
-        assert_eq!(
-            values(&state),
-            [3],
-            "a turn cut at {length} bytes should be dropped whole"
-        );
+        assert_eq!(values(&state), [3], "cut at {length} bytes");
         assert_eq!(state.length, synced.len() as u64);
         assert!(state.torn.is_some());
     }

@@ -162,11 +162,7 @@ mod tests {
     }
 
     fn missing(incoming: &Incoming) -> Vec<Range> {
-        incoming
-            .gaps
-            .iter()
-            .map(|gap| (gap.start, gap.end - 1))
-            .collect()
+        Vec::from_iter(incoming.gaps.iter().map(|gap| (gap.start, gap.end - 1)))
     }
 
     #[test]
@@ -174,11 +170,7 @@ mod tests {
         let mut incoming = Incoming::default();
         assert_eq!(incoming.insert(0, 3, ms(0)), 3);
         assert_eq!(incoming.insert(3, 4, ms(0)), 1);
-        assert_eq!(
-            incoming.insert(1, 4, ms(0)),
-            0,
-            "duplicates should not count as new"
-        );
+        assert_eq!(incoming.insert(1, 4, ms(0)), 0, "duplicates are not new");
         assert_eq!((incoming.received(), incoming.next_report()), (4, None));
     }
 
@@ -201,10 +193,8 @@ mod tests {
         let mut incoming = Incoming::default();
         incoming.insert(0, 2, ms(0));
         incoming.extend_to(5, ms(8));
-        assert_eq!(
-            (missing(&incoming), incoming.next_report()),
-            (vec![(2, 4)], Some(ms(8)))
-        );
+        assert_eq!(missing(&incoming), [(2, 4)]);
+        assert_eq!(incoming.next_report(), Some(ms(8)));
     }
 
     const ROUND_TRIP: Duration = Duration::from_millis(100);
@@ -235,12 +225,8 @@ mod tests {
                 .collect::<Vec<_>>()
         };
         assert_eq!(intervals(10 * ROUND_TRIP), [1000, 2000, 3000, 3000]);
-        let long = 2 * BACKOFF_CAP;
-        assert_eq!(
-            intervals(long),
-            [6000; 4],
-            "the interval should be at least a round trip"
-        );
+        // The interval is at least a round trip, even above the cap.
+        assert_eq!(intervals(2 * BACKOFF_CAP), [6000; 4]);
     }
 
     #[test]
@@ -248,18 +234,10 @@ mod tests {
         let mut incoming = Incoming::default();
         incoming.insert(812, 820, ms(0));
         incoming.insert(822, 823, ms(0));
-        assert!(
-            !incoming.skip_to(800),
-            "the ack should stop at the gap at 800"
-        );
-        assert!(
-            incoming.skip_to(812),
-            "skipping to 812 should advance the ack past it"
-        );
-        assert_eq!(
-            (incoming.received(), missing(&incoming)),
-            (820, vec![(820, 821)])
-        );
+        assert!(!incoming.skip_to(800), "the ack should stop at the gap");
+        assert!(incoming.skip_to(812), "the ack should advance past 812");
+        assert_eq!(incoming.received(), 820);
+        assert_eq!(missing(&incoming), [(820, 821)]);
         assert!(!incoming.skip_to(5));
         assert_eq!(incoming.received(), 820, "the ack should never go back");
         assert!(!incoming.skip_to(900));
@@ -272,15 +250,9 @@ mod tests {
         for start in 0..200 {
             incoming.insert(2 * start + 1, 2 * start + 2, ms(0));
         }
-        assert_eq!(
-            incoming.report(ms(0), ROUND_TRIP).len(),
-            Limit::ReportedGaps.default_value()
-        );
-        let next = incoming.report(ms(0), ROUND_TRIP);
-        assert_eq!(
-            next[0],
-            (128, 128),
-            "the second segment should continue the list"
-        );
+        let first = incoming.report(ms(0), ROUND_TRIP);
+        assert_eq!(first.len(), Limit::ReportedGaps.default_value());
+        let second = incoming.report(ms(0), ROUND_TRIP);
+        assert_eq!(second[0], (128, 128), "it should continue the list");
     }
 }

@@ -132,16 +132,10 @@ mod tests {
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(1000), false));
         trip.sample(ms(200), false);
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(200), true));
-        assert_eq!(
-            trip.variation(),
-            ms(0),
-            "one sample should have no variation"
-        );
+        assert_eq!(trip.variation(), ms(0));
         trip.sample(ms(120), false);
-        assert_eq!(
-            (trip.smoothed(), trip.reordering_window()),
-            (ms(190), ms(80))
-        );
+        assert_eq!(trip.smoothed(), ms(190));
+        assert_eq!(trip.reordering_window(), ms(80));
     }
 
     #[test]
@@ -153,11 +147,7 @@ mod tests {
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(900), true));
         let mut slow = RoundTrip::default();
         slow.sample(ms(7000), false);
-        assert_eq!(
-            slow.smoothed(),
-            ms(7000),
-            "a healthy link should take the sample in full"
-        );
+        assert_eq!(slow.smoothed(), ms(7000), "a healthy link takes it in full");
     }
 
     #[test]

@@ -100,15 +100,9 @@ mod tests {
         state.request("read", &request, &mut effects).unwrap();
         while state.poll_reply(&mut out) {}
         let reply = Json::parse(&out).unwrap();
-        let body = reply.get("body").unwrap();
-        assert_eq!(body.get("in_reply_to"), Some(&Json::Int(7)));
-        let mut values: Vec<i64> = body
-            .get("messages")
-            .and_then(Json::as_array)
-            .unwrap()
-            .iter()
-            .filter_map(Json::as_int)
-            .collect();
+        let body = Message::read(&reply).unwrap().body;
+        assert_eq!(body.int("in_reply_to"), Ok(7));
+        let mut values = body.list("messages", "an integer", Json::as_int).unwrap();
         values.sort_unstable();
         values
     }

@@ -93,10 +93,7 @@ fn check_merging<W: Workload>(requests: &[&str]) {
         let mut state = merge_all::<W>(shuffled.iter().chain(&items));
         assert_eq!(describe(&state), expected, "seed {seed}: {shuffled:?}");
         for item in &items {
-            assert!(
-                !state.merge(item),
-                "seed {seed}: merging {item:?} again should change nothing"
-            );
+            assert!(!state.merge(item), "seed {seed}: {item:?} is not new");
         }
 
         // Associative: two partial states converge by exchanging their missing items.
@@ -107,11 +104,7 @@ fn check_merging<W: Workload>(requests: &[&str]) {
             left.merge(&item);
         }
         if items[0].route() != Route::Journal {
-            assert_eq!(
-                describe(&left),
-                expected,
-                "seed {seed}: anti-entropy should converge"
-            );
+            assert_eq!(describe(&left), expected, "seed {seed}: anti-entropy");
         }
 
         // A snapshot restores the same state.
@@ -119,11 +112,7 @@ fn check_merging<W: Workload>(requests: &[&str]) {
         for piece in merge_all::<W>(&items).pieces() {
             restored.restore(&piece);
         }
-        assert_eq!(
-            describe(&restored),
-            expected,
-            "seed {seed}: a snapshot should restore the state"
-        );
+        assert_eq!(describe(&restored), expected, "seed {seed}: snapshot");
     }
 }
 
@@ -166,10 +155,8 @@ fn registers_merge_by_last_writer_wins() {
 fn up_to_date_neighbour_is_sent_no_transactions() {
     let requests = [r##""type":"txn","msg_id":1,"txn":[["w","#",1],["w",7,"#"]]"##];
     let items = generate_items::<Txn>(&requests, &mut Random(1));
-    let (state, same) = (
-        merge_all::<Txn>(&items),
-        merge_all::<Txn>(items.iter().rev()),
-    );
+    let state = merge_all::<Txn>(&items);
+    let same = merge_all::<Txn>(items.iter().rev());
     assert!(!state.missing(&Txn::default().digest()).is_empty());
     assert_eq!(state.missing(&same.digest()), []);
 }

@@ -75,13 +75,11 @@ impl GossipCluster {
     }
 
     pub fn with_target(nodes: usize, within: Duration) -> GossipCluster {
-        GossipCluster::with_config(
-            nodes,
-            Config {
-                within,
-                ..Config::default()
-            },
-        )
+        let config = Config {
+            within,
+            ..Config::default()
+        };
+        GossipCluster::with_config(nodes, config)
     }
 
     pub fn with_latency(nodes: usize, latency: i64) -> GossipCluster {
@@ -139,10 +137,8 @@ impl GossipCluster {
             let at = member.gossip.poll_timeout()?;
             Some((at.max(self.now), Due::Timer(node)))
         });
-        let arrival = self
-            .packets
-            .front()
-            .map(|packet| (packet.arrives_at, Due::Arrival(packet.dest)));
+        let first = self.packets.front();
+        let arrival = first.map(|packet| (packet.arrives_at, Due::Arrival(packet.dest)));
         // The first minimum wins, so timers fire before messages arrive, as in the testbed.
         timers.chain(arrival).min_by_key(|(at, _)| *at)
     }
@@ -216,18 +212,11 @@ impl GossipCluster {
         let Some((_, first)) = live.next() else {
             return true;
         };
-        let mut packets = self
-            .packets
-            .iter()
-            .filter(|packet| self.nodes[packet.dest].is_some());
+        let is_for_live_node = |packet: &&Packet| self.nodes[packet.dest].is_some();
+        let packets = self.packets.iter().filter(is_for_live_node);
+        let mut items = packets.flat_map(|packet| &packet.segment.items);
         live.all(|(_, member)| member.held == first.held)
-            && packets.all(|packet| {
-                packet
-                    .segment
-                    .items
-                    .iter()
-                    .all(|item| first.held.contains(item))
-            })
+            && items.all(|item| first.held.contains(item))
     }
 
     /// The items that each live node holds.
@@ -243,28 +232,16 @@ impl GossipCluster {
     }
 
     fn member(&mut self, node: usize) -> &mut Member {
-        Rc::make_mut(
-            self.nodes[node]
-                .as_mut()
-                .expect("some node should be alive"),
-        )
+        Rc::make_mut(self.nodes[node].as_mut().expect("the node should be alive"))
     }
 
     /// Delivers a message, as [`Node`](crate::node::Node) does.
     fn receive(&mut self, packet: Packet) {
         let now = self.now;
-        let Packet {
-            src,
-            dest,
-            segment,
-            reach,
-            digest,
-            ..
-        } = packet;
-        let Member { gossip, held, .. } = self.member(dest);
-        let src = format!("n{src}");
+        let Member { gossip, held, .. } = self.member(packet.dest);
+        let (src, segment) = (format!("n{}", packet.src), &packet.segment);
         let delivery = gossip
-            .handle_segment_with_reach(now, &src, &segment, reach, &mut no_events())
+            .handle_segment_with_reach(now, &src, segment, packet.reach, &mut no_events())
             .unwrap()
             .unwrap();
         for item in &segment.items {
@@ -272,13 +249,13 @@ impl GossipCluster {
                 gossip.spread(now, item, Some(delivery));
             }
         }
-        if let Some(digest) = digest
+        if let Some(digest) = packet.digest
             && gossip.needs_digest(delivery.from)
         {
             let missing = held.difference(&digest).copied().collect();
             gossip.queue_missing_items(now, delivery.from, missing);
         }
-        self.end_turn(dest);
+        self.end_turn(packet.dest);
     }
 
     /// Ends a node's turn, and sends its messages.
@@ -309,11 +286,8 @@ impl GossipCluster {
         self.sent += packets.len();
         packets.retain(|packet| !self.is_cut(packet.src, packet.dest));
         for packet in packets {
-            if let Some(loss) = self
-                .losses
-                .iter()
-                .position(|pair| *pair == (packet.src, packet.dest))
-            {
+            let link = (packet.src, packet.dest);
+            if let Some(loss) = self.losses.iter().position(|pair| *pair == link) {
                 self.losses.remove(loss);
                 continue;
             }

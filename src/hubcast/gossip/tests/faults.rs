@@ -58,11 +58,8 @@ fn under_load_failover_takes_1200_ms_plus_the_target() {
             cluster.broadcast(5, 1);
             load(&mut cluster, ms(20), ms(1200) + target);
             let late = cluster.held().filter(|(_, held)| !held.contains(&1));
-            assert_eq!(
-                Vec::from_iter(late.map(|(node, _)| node)),
-                [0],
-                "{target:?}"
-            );
+            let late = Vec::from_iter(late.map(|(node, _)| node));
+            assert_eq!(late, [0], "only the hub should lack it: {target:?}");
         }
     }
 }
@@ -77,17 +74,9 @@ fn a_member_probes_a_limited_number_of_nodes_per_round() {
     cluster.broadcast(2, 1);
     let packets = cluster.run(ms(15_000));
     assert!(cluster.is_settled());
-    let sent_at = |dest| {
-        packets
-            .iter()
-            .find(|p| (p.src, p.dest) == (2, dest))
-            .unwrap()
-            .sent_at
-    };
-    assert!(
-        sent_at(49) - sent_at(1) >= ms(2000),
-        "n49 should not be probed before the second round"
-    );
+    let first_to = |dest| packets.iter().find(|p| (p.src, p.dest) == (2, dest));
+    let delay = first_to(49).unwrap().sent_at - first_to(1).unwrap().sent_at;
+    assert!(delay >= ms(2000), "n49 was probed in the first round");
 }
 
 #[test]
@@ -107,9 +96,6 @@ fn a_slow_network_is_not_mistaken_for_a_dead_hub() {
         let mut cluster = GossipCluster::with_latency(6, latency);
         let packets = load(&mut cluster, ms(20), ms(8000));
         let failover = packets.iter().find(|packet| packet.segment.need != 0);
-        assert!(
-            failover.is_none(),
-            "a latency of {latency} ms should cause no failover: {failover:?}"
-        );
+        assert!(failover.is_none(), "at {latency} ms: {failover:?}");
     }
 }

@@ -16,6 +16,8 @@ const LIMIT: Duration = Duration::from_secs(15);
 /// How long it may take otherwise. A search repeats all its probes at least once a minute.
 const LONG_LIMIT: Duration = Duration::from_secs(150);
 
+const ITEM: u32 = 1;
+
 /// The links that are cut.
 type Cuts = Vec<(usize, usize)>;
 
@@ -33,33 +35,38 @@ fn starts(nodes: usize, hubs: usize) -> [GossipCluster; 2] {
     [GossipCluster::new, GossipCluster::warm].map(|create| create(nodes, hubs, 0))
 }
 
-/// Whether every node that is connected to `source` holds `item`.
-fn has_spread(cluster: &GossipCluster, source: usize, item: u32) -> bool {
+/// Whether every node that is connected to `source` holds the item.
+fn has_spread(cluster: &GossipCluster, source: usize) -> bool {
     let (mut component, mut next) = (BTreeSet::from([source]), vec![source]);
     while let Some(node) = next.pop() {
-        let linked = cluster
-            .held()
-            .filter(|(other, _)| !cluster.is_cut(node, *other));
-        next.extend(
-            linked
-                .map(|(other, _)| other)
-                .filter(|other| component.insert(*other)),
-        );
+        for (other, _) in cluster.held() {
+            if !cluster.is_cut(node, other) && component.insert(other) {
+                next.push(other);
+            }
+        }
     }
     let mut members = cluster.held().filter(|(node, _)| component.contains(node));
-    members.all(|(_, held)| held.contains(&item))
+    members.all(|(_, held)| held.contains(&ITEM))
 }
 
-/// Runs until `item` has spread from `source`. Returns false if that takes longer than `limit`.
+/// Returns a copy of `start` in which only these links are cut, and `source` has just got the item.
+fn broadcast_with_cuts(start: &GossipCluster, cuts: &Cuts, source: usize) -> GossipCluster {
+    let mut cluster = start.clone();
+    cluster.cut(cuts);
+    cluster.broadcast(source, ITEM);
+    cluster
+}
+
+/// Runs until the item has spread from `source`. Returns false if that takes longer than `limit`.
 /// Before each event, `branch` sees the cluster.
 fn spreads(
     cluster: &mut GossipCluster,
-    (source, item): (usize, u32),
+    source: usize,
     limit: Duration,
     mut branch: impl FnMut(&GossipCluster, Due),
 ) -> bool {
     let end = cluster.now + limit;
-    while !has_spread(cluster, source, item) {
+    while !has_spread(cluster, source) {
         let Some((_, event)) = cluster.next_event().filter(|(at, _)| *at <= end) else {
             return false;
         };
@@ -70,28 +77,19 @@ fn spreads(
 }
 
 fn check_graphs(nodes: usize, hubs: usize) {
-    for (start, is_warm) in starts(nodes, hubs).iter().zip([false, true]) {
+    for (start, is_warm) in starts(nodes, hubs).into_iter().zip([false, true]) {
         for cuts in all_graphs(nodes) {
             for source in 0..nodes {
                 let case = format!("{hubs} hubs, warm: {is_warm}, cut: {cuts:?}, from n{source}");
-                let mut cluster = start.clone();
-                cluster.cut(&cuts);
-                cluster.broadcast(source, 1);
+                let mut cluster = broadcast_with_cuts(&start, &cuts, source);
                 assert!(
-                    spreads(&mut cluster, (source, 1), LIMIT, |_, _| ()),
+                    spreads(&mut cluster, source, LIMIT, |_, _| ()),
                     "the item should reach every node: {case}"
                 );
                 cluster.cut(&[]);
                 cluster.run(Duration::from_secs(30));
-                assert!(
-                    cluster.is_settled(),
-                    "all nodes should catch up after healing: {case}"
-                );
-                assert_eq!(
-                    cluster.next_event(),
-                    None,
-                    "the cluster should fall silent: {case}"
-                );
+                assert!(cluster.is_settled(), "all should catch up: {case}");
+                assert_eq!(cluster.next_event(), None, "expected silence: {case}");
             }
         }
     }
@@ -120,15 +118,13 @@ fn an_item_reaches_its_component_whichever_message_is_dropped() {
         let start = GossipCluster::warm(nodes, hubs, 0);
         for cuts in all_graphs(nodes) {
             for source in 0..nodes {
-                let mut cluster = start.clone();
-                cluster.cut(&cuts);
-                cluster.broadcast(source, 1);
-                spreads(&mut cluster, (source, 1), LIMIT, |cluster, event| {
+                let mut cluster = broadcast_with_cuts(&start, &cuts, source);
+                spreads(&mut cluster, source, LIMIT, |cluster, event| {
                     if let Due::Arrival(_) = event {
                         let mut other = cluster.clone();
                         let dropped = other.take_packet();
                         assert!(
-                            spreads(&mut other, (source, 1), LONG_LIMIT, |_, _| ()),
+                            spreads(&mut other, source, LONG_LIMIT, |_, _| ()),
                             "the item from n{source} should spread: {hubs} hubs, cut {cuts:?}, dropped {dropped:?}"
                         );
                     }
@@ -152,11 +148,9 @@ fn an_item_reaches_its_component_after_the_graph_changes() {
             for (after, source) in
                 all_graphs(4).flat_map(|cuts| [0, 1, 2, 3].map(|n| (cuts.clone(), n)))
             {
-                let mut cluster = adapted.clone();
-                cluster.cut(&after);
-                cluster.broadcast(source, 1);
+                let mut cluster = broadcast_with_cuts(&adapted, &after, source);
                 assert!(
-                    spreads(&mut cluster, (source, 1), LONG_LIMIT, |_, _| ()),
+                    spreads(&mut cluster, source, LONG_LIMIT, |_, _| ()),
                     "the item from n{source} should spread: {hubs} hubs, cut {before:?}, then {after:?}"
                 );
             }

@@ -80,11 +80,8 @@ impl Search {
         mut since: Instant,
     ) {
         let faults = self.faults.len();
-        let deaths = self
-            .faults
-            .iter()
-            .filter(|fault| matches!(fault, Fault::Death(..)))
-            .count();
+        let is_death = |fault: &&Fault| matches!(fault, Fault::Death(..));
+        let deaths = self.faults.iter().filter(is_death).count();
         let may_die = deaths < self.bounds.deaths;
         let may_drop = faults - deaths < self.bounds.losses;
         while self
@@ -146,12 +143,9 @@ impl Search {
     /// The current history as a script, with comments for what scripts cannot express.
     fn describe(&self, cluster: &GossipCluster) -> String {
         let millis = |at: Instant| (at - self.start).as_millis() as u64;
-        let requests = self
-            .bounds
-            .requests
-            .iter()
-            .zip(1..)
-            .map(|((at, node), item)| (*at, format!("broadcast n{node} {item}")));
+        let requests = self.bounds.requests.iter().zip(1..);
+        let requests =
+            requests.map(|((at, node), item)| (*at, format!("broadcast n{node} {item}")));
         let faults = self.faults.iter().map(|fault| match fault {
             Fault::Loss(at, src, dest) => (millis(*at), format!("lose n{src} n{dest}")),
             Fault::Death(at, node) => (millis(*at) + 1, format!("kill n{node}")),

@@ -27,19 +27,14 @@ fn ping_times(src: usize, dest: usize, packets: &[Packet]) -> Vec<u64> {
 
 #[test]
 fn hub_asks_its_first_three_children_and_the_sender_to_watch() {
-    for (source, asked) in [
-        (0, vec![1, 2, 3]),
-        (2, vec![1, 2, 3]),
-        (5, vec![1, 2, 3, 5]),
-    ] {
+    let guards_after_item_from = |source| {
         let mut cluster = GossipCluster::warm(7, 1, 0);
         cluster.broadcast(source, 1);
-        assert_eq!(
-            guards(&cluster.run(secs(60))),
-            asked,
-            "wrong guards after an item from n{source}"
-        );
-    }
+        guards(&cluster.run(secs(60)))
+    };
+    assert_eq!(guards_after_item_from(0), [1, 2, 3]);
+    assert_eq!(guards_after_item_from(2), [1, 2, 3]);
+    assert_eq!(guards_after_item_from(5), [1, 2, 3, 5]);
 }
 
 #[test]
@@ -78,10 +73,7 @@ fn a_node_that_is_down_for_good_causes_ever_fewer_pings() {
         let late = times.iter().filter(|time| **time >= 300).count();
         assert!(late <= 5, "n{node}: {times:?}");
     }
-    assert!(
-        ping_times(1, 0, &packets)[0] < 10,
-        "n1 should ping early, as a guard"
-    );
+    assert!(ping_times(1, 0, &packets)[0] < 10, "a guard pings early");
 }
 
 /// Each of the 24 other nodes gets the item and acknowledges it. Three or four acks end the watch.
@@ -90,11 +82,7 @@ fn cluster_of_25_goes_quiet_after_at_most_52_messages() {
     for (source, messages) in [(0, 51), (1, 51), (9, 52)] {
         let mut cluster = GossipCluster::warm(25, 1, 0);
         cluster.broadcast(source, 1);
-        assert_eq!(
-            cluster.run(secs(4)).len(),
-            messages,
-            "wrong message count after an item from n{source}"
-        );
+        assert_eq!(cluster.run(secs(4)).len(), messages, "from n{source}");
         assert_eq!(cluster.next_event(), None);
     }
 }
@@ -132,10 +120,7 @@ fn root_stops_watching_leaves_when_their_hub_recovers() {
     (0..10_000).for_each(|_| cluster.drop_next(0, 1));
     cluster.broadcast(0, 1);
     let pings = ping_times(0, 3, &cluster.run(secs(170)));
-    assert!(
-        pings.len() > 4,
-        "the root should keep pinging n3: {pings:?}"
-    );
+    assert!(pings.len() > 4, "the root should keep pinging: {pings:?}");
     cluster.heal();
     cluster.run(secs(15));
     assert!(cluster.is_settled());
@@ -164,11 +149,8 @@ fn hub_keeps_its_guards_while_its_parent_is_unresponsive() {
     cluster.run(Duration::from_millis(1200));
     // The hub suspects the root during this time.
     let packets = cluster.run(secs(6));
-    let mut to_guard = packets
-        .iter()
-        .filter(|p| (p.src, p.dest) == (2, 5))
-        .peekable();
-    assert!(to_guard.peek().is_some() && to_guard.all(|p| p.segment.watch));
+    let to_guard = Vec::from_iter(packets.iter().filter(|p| (p.src, p.dest) == (2, 5)));
+    assert!(!to_guard.is_empty() && to_guard.iter().all(|p| p.segment.watch));
     cluster.kill(2);
     cluster.run(secs(150));
     assert!(cluster.is_settled());

@@ -417,11 +417,8 @@ mod tests {
     #[test]
     fn a_target_out_of_reach_leaves_half_of_it_to_all_of_it_for_batching() {
         for (trip, period) in [(600, 0), (610, 300), (1200, 400), (5000, 600)] {
-            assert_eq!(
-                schedule(24, &trips(&[trip])).lazy_period(),
-                ms(period),
-                "{trip}"
-            );
+            let schedule = schedule(24, &trips(&[trip]));
+            assert_eq!(schedule.lazy_period(), ms(period), "{trip}");
         }
         let mut at_once = ChildrenSchedule::new(ms(0), BatchMode::Cheaper, 24, 24);
         at_once.depart(at(0), Network::of([&trips(&[200])].into_iter()));
@@ -496,12 +493,8 @@ mod tests {
             let flush_at = flush_time_with(&schedule, arrival, waited);
             assert_eq!(flush_at, arrival + 394 - waited);
         }
-        let next = next_slot(&schedule);
-        assert_eq!(
-            flush_time_with(&schedule, arrival, 0),
-            next,
-            "a new item should take the next flush"
-        );
+        // A new item takes the next slot.
+        assert_eq!(flush_time_with(&schedule, arrival, 0), next_slot(&schedule));
     }
 
     #[test]

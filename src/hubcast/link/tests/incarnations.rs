@@ -184,12 +184,7 @@ fn raised_epoch_is_higher_and_differs_between_incarnations() {
     assert_eq!(epoch_above(7, 7), None);
     assert_eq!(epoch_above(7, 3), None);
     assert_eq!(epoch_above(7, 8), Some(16));
-    let another = epoch_above(6, 8);
-    assert_ne!(
-        another,
-        epoch_above(7, 8),
-        "two incarnations should get different epochs"
-    );
+    assert_ne!(epoch_above(6, 8), epoch_above(7, 8));
     assert_eq!(epoch_above(7, MAX_EPOCH - 8), Some(MAX_EPOCH));
     let none = epoch_above(7, MAX_EPOCH - 7);
     assert_eq!(none, None, "an epoch should not exceed MAX_EPOCH");
@@ -199,17 +194,13 @@ fn raised_epoch_is_higher_and_differs_between_incarnations() {
 #[test]
 fn restart_keeps_only_the_round_trip_and_counters() {
     let mut old = measured().play("0 send 0-2 > delta 100 [0,1,2]").link;
-    let (round_trip, stats) = (old.round_trip.clone(), old.stats);
+    let expected = Link {
+        round_trip: old.round_trip.clone(),
+        stats: old.stats,
+        ..Link::new(3, ACK_DELAY)
+    };
     old.restart(3);
-    let new = Link::new(3, ACK_DELAY);
-    assert_eq!(
-        old,
-        Link {
-            round_trip,
-            stats,
-            ..new
-        }
-    );
+    assert_eq!(old, expected);
 }
 
 #[test]

@@ -54,7 +54,7 @@ fn fast() -> Player {
 /// A [`measured`] link with one limit set to `value`.
 fn limited(limit: Limit, value: usize) -> Player {
     let mut player = measured();
-    player.link.limits = Limits::new(|other| if other == limit { value } else { usize::MAX });
+    player.link.limits = Limits::with_one(limit, value);
     player
 }
 

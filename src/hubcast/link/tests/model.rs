@@ -471,14 +471,14 @@ impl State {
     fn after_round(&self, bounds: Bounds) -> Result<Option<State>, Violation> {
         let mut next = self.clone();
         if self.in_transit() == 0 {
-            let timers: Vec<_> = self
-                .ends
-                .iter()
-                .enumerate()
-                .flat_map(|(end, at)| at.timers().map(move |event| (end, event)))
-                .collect();
-            for &(end, event) in &timers {
-                next = next.after(LinkStep::At(end, event), bounds);
+            let timers = |end: usize| {
+                self.ends[end]
+                    .timers()
+                    .map(move |event| LinkStep::At(end, event))
+            };
+            let timers: Vec<_> = timers(0).chain(timers(1)).collect();
+            for &timer in &timers {
+                next = next.after(timer, bounds);
                 next.check()?;
             }
             return Ok((!timers.is_empty()).then_some(next));
@@ -542,50 +542,31 @@ impl State {
 fn find_stream_violation(a: &End, b: &End) -> Option<&'static str> {
     let (link, stream) = (&a.link, &a.link.outgoing);
     let has_current_epoch = link.peer_epoch == 0 || link.peer_epoch == b.link.epoch;
-    let queued = stream
-        .queue
-        .iter()
-        .chain(&stream.backlog)
-        .fold(0, |set, item| set | 1 << item);
+    let queued = stream.queue.iter().chain(&stream.backlog);
+    let queued = queued.fold(0, |set, item| set | 1 << item);
     let is_item_safe = a.held & !(queued | mirrored(b.held)) == 0;
     let flight_ends = stream.flights.iter().map(|flight| flight.end);
     let offsets = std::iter::once(stream.una).chain(flight_ends);
     let is_awaiting_reply = link.is_awaiting_reply();
 
-    let invariants = [
-        (
-            !has_current_epoch || link.needs_digest() || is_item_safe,
-            "only one end holds an item, and does not queue it",
-        ),
-        (
-            b.link.peer_epoch != link.epoch || b.link.received() <= stream.nxt(),
-            "an item was received that was never sent",
-        ),
-        (
-            offsets.is_sorted_by(|before, after| before < after) && stream.nxt() <= stream.end(),
-            "the flights are not in order",
-        ),
-        (
-            stream.una <= stream.released && stream.released <= stream.end(),
-            "the offsets of the stream are not in order",
-        ),
-        (
-            link.retry_at.is_some() == is_awaiting_reply,
-            "the timer does not run while an answer is awaited, or runs without one",
-        ),
-        (
-            is_awaiting_reply || !link.is_suspect(),
-            "a link is suspect and awaits no answer",
-        ),
-        (
-            a.outbox.iter().all(|message| is_consistent(a, message)),
-            "a message contradicts its sender",
-        ),
-    ];
-    invariants
-        .into_iter()
-        .find(|(holds, _)| !holds)
-        .map(|(_, violation)| violation)
+    let violation = if has_current_epoch && !link.needs_digest() && !is_item_safe {
+        "only one end holds an item, and does not queue it"
+    } else if b.link.peer_epoch == link.epoch && b.link.received() > stream.nxt() {
+        "an item was received that was never sent"
+    } else if !offsets.is_sorted_by(|before, after| before < after) || stream.nxt() > stream.end() {
+        "the flights are not in order"
+    } else if !(stream.una..=stream.end()).contains(&stream.released) {
+        "the offsets of the stream are not in order"
+    } else if link.retry_at.is_some() != is_awaiting_reply {
+        "the timer does not run while an answer is awaited, or runs without one"
+    } else if link.is_suspect() && !is_awaiting_reply {
+        "a link is suspect and awaits no answer"
+    } else if !a.outbox.iter().all(|message| is_consistent(a, message)) {
+        "a message contradicts its sender"
+    } else {
+        return None;
+    };
+    Some(violation)
 }
 
 /// Whether an in-flight message from `a` is consistent with `a`'s state.

@@ -135,7 +135,7 @@ impl Player {
     fn wait(&mut self, until: Instant) {
         assert!(
             until >= self.now,
-            "the script goes back in time, to {until:?}"
+            "the script goes back in time, to {until}"
         );
         self.end_turn();
         while !self.is_stopped
@@ -145,11 +145,7 @@ impl Player {
             self.transmit();
             self.end_turn();
             let next = self.link.poll_timeout();
-            assert_ne!(
-                next,
-                Some(due),
-                "a timer should not fire twice at the same time"
-            );
+            assert_ne!(next, Some(due), "a timer fires twice at the same time");
         }
         (self.now, self.is_stopped) = (until, false);
     }
@@ -171,10 +167,7 @@ impl Player {
             panic!("expected: nothing\nsent:     {sent} at {now} ms");
         }
         let effects = self.effects.join("; ");
-        assert!(
-            effects.is_empty(),
-            "effects that the script does not expect: {effects}"
-        );
+        assert!(effects.is_empty(), "the script does not expect: {effects}");
     }
 
     fn call(&mut self, call: &str) {
@@ -249,10 +242,8 @@ impl Player {
         let mut items = std::mem::take(&mut segment.items);
         loop {
             segment.items = items.drain(..items.len().min(MAX_ITEMS)).collect();
-            let sent = self
-                .sent
-                .pop_front()
-                .map_or("nothing".to_owned(), |sent| text(&sent));
+            let sent = self.sent.pop_front();
+            let sent = sent.as_ref().map_or("nothing".to_owned(), text);
             let expected = text(&segment);
             assert!(sent == expected, "expected: {expected}\nsent:     {sent}");
             segment.offset = segment.items_end();

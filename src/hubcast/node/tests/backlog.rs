@@ -1,6 +1,7 @@
 //! Large replies are built only as the driver takes them.
 
-use crate::config::Config;
+use super::line;
+use super::network::config;
 use crate::item::Name;
 use crate::limits::{Limit, Limits};
 use crate::node::create_node_with_limits;
@@ -8,21 +9,14 @@ use crate::time::Instant;
 
 #[test]
 fn serves_pipelined_reads_in_bounded_chunks_within_a_turn() {
-    let config = Config {
-        workload: Name::LinKv,
-        ..Config::default()
-    };
-    let limits = Limits::new(|limit| match limit {
-        Limit::TurnReplyBytes => 2500,
-        _ => usize::MAX,
-    });
-    let mut node = create_node_with_limits(config, limits);
+    let limits = Limits::with_one(Limit::TurnReplyBytes, 2500);
+    let mut node = create_node_with_limits(config(Name::LinKv), limits);
     let init = r#""type":"init","node_id":"n0","node_ids":["n0"]"#;
     let write = format!(r#""type":"write","key":1,"value":"{}""#, "x".repeat(1000));
     let reads = [r#""type":"read","key":1"#; 30];
     let now = Instant::from_millis(1);
     for body in [init, &write].into_iter().chain(reads) {
-        let line = format!(r#"{{"src":"c1","dest":"n0","body":{{"msg_id":1,{body}}}}}"#);
+        let line = line("c1", "n0", &format!(r#""msg_id":1,{body}"#));
         node.handle_line(now, line.as_bytes());
     }
     node.end_turn(now);

@@ -1,5 +1,7 @@
 //! Journals from different clusters never mix.
 
+use std::collections::BTreeSet;
+
 use super::network::{Network, ms};
 use crate::cluster::ClusterError;
 use crate::item::Name;
@@ -8,13 +10,14 @@ use crate::json::Json;
 use crate::test_text::Text;
 
 /// Starts a cluster from these journals, with the clocks set to day `generation`.
-pub fn start(workload: Name, generation: u64, journals: &[&[u8]]) -> Network {
-    Network::with_journals(workload, generation * 86_400_000_000, journals)
+pub fn start(workload: Name, generation: u64, journals: &[impl AsRef<[u8]>]) -> Network {
+    let journals: Vec<&[u8]> = journals.iter().map(AsRef::as_ref).collect();
+    Network::with_journals(workload, generation * 86_400_000_000, &journals)
 }
 
 /// Stores `writes` values, each `generation` bytes long, in a new cluster. Returns its journals.
 pub fn run_cluster(workload: Name, generation: u64, nodes: usize, writes: usize) -> Vec<Vec<u8>> {
-    let mut network = start(workload, generation, &vec![&[][..]; nodes]);
+    let mut network = start(workload, generation, &vec![b""; nodes]);
     for _ in 0..writes {
         assert_writes(&mut network, 0, generation as usize);
     }
@@ -22,9 +25,8 @@ pub fn run_cluster(workload: Name, generation: u64, nodes: usize, writes: usize)
     (0..nodes).map(|node| network.journal(node)).collect()
 }
 
-/// Sends a request and waits for the reply.
-fn call(network: &mut Network, send: impl FnOnce(&mut Network) -> usize) -> String {
-    let number = send(network);
+/// Waits for the reply to this request.
+fn await_reply(network: &mut Network, number: usize) -> String {
     for _ in 0..5000 {
         if let Some(reply) = network.reply(number) {
             return reply.body.to_string();
@@ -35,7 +37,8 @@ fn call(network: &mut Network, send: impl FnOnce(&mut Network) -> usize) -> Stri
 }
 
 pub fn assert_writes(network: &mut Network, node: usize, bytes: usize) {
-    let reply = call(network, |network| network.write(node, 0, bytes));
+    let number = network.write(node, 0, bytes);
+    let reply = await_reply(network, number);
     assert!(reply.contains("_ok\""), "n{node}: {reply}");
 }
 
@@ -45,23 +48,17 @@ pub fn read(network: &mut Network, node: usize) -> String {
         Name::LinKv => r#""type":"read","key":0"#,
         _ => r#""type":"txn","txn":[["r",0,null]]"#,
     };
-    call(network, |network| network.request(node, fields))
+    let number = network.request(node, fields);
+    await_reply(network, number)
 }
 
 /// Asserts that every node returns only the writes from run `generation`.
 fn assert_reads(network: &mut Network, generation: usize) {
     for node in 0..network.nodes.len() {
         let reply = read(network, node);
-        let generations: std::collections::BTreeSet<usize> = reply
-            .split('"')
-            .filter(|text| text.starts_with('x'))
-            .map(str::len)
-            .collect();
-        assert_eq!(
-            Vec::from_iter(generations),
-            [generation],
-            "n{node}: {reply}"
-        );
+        let values = reply.split('"').filter(|text| text.starts_with('x'));
+        let generations = BTreeSet::from_iter(values.map(str::len));
+        assert_eq!(generations, [generation].into(), "n{node}: {reply}");
     }
 }
 
@@ -86,10 +83,8 @@ fn stale_minority_sets_its_journals_aside_and_rejoins() {
     let cases: [(usize, &[usize]); 5] = [(2, &[1]), (3, &[0]), (3, &[2]), (5, &[0, 1]), (7, &[6])];
     for workload in [Name::LinKv, Name::Kafka, Name::TxnListAppend] {
         for (nodes, stale) in cases {
-            let (old, new) = (
-                run_cluster(workload, 1, nodes, 8),
-                run_cluster(workload, 2, nodes, 2),
-            );
+            let old = run_cluster(workload, 1, nodes, 8);
+            let new = run_cluster(workload, 2, nodes, 2);
             let pick = |node| &(if stale.contains(&node) { &old } else { &new })[node][..];
             let mut network = start(workload, 3, &Vec::from_iter((0..nodes).map(pick)));
             network.run(ms(10_000));
@@ -106,10 +101,7 @@ fn stale_minority_sets_its_journals_aside_and_rejoins() {
                 let [old_id, new_id] = [&old, &new].map(|generation| id(&generation[0]).unwrap());
                 line.assert_contains(&format!("file=\"journal.{old_id}\""));
                 line.assert_contains(&new_id);
-                assert_eq!(
-                    Vec::from_iter(kept.iter().map(|kept| id(kept))),
-                    [Some(old_id)]
-                );
+                assert_eq!((kept.len(), id(&kept[0])), (1, Some(old_id)));
             }
             network.run(ms(60_000));
             assert!(network.is_quiet());
@@ -120,7 +112,7 @@ fn stale_minority_sets_its_journals_aside_and_rejoins() {
 #[test]
 fn first_acked_write_survives_when_one_node_was_not_wiped() {
     let old = run_cluster(Name::LinKv, 1, 3, 8);
-    let mut network = start(Name::LinKv, 2, &[&[], &[], &[]]);
+    let mut network = start(Name::LinKv, 2, &[b""; 3]);
     network.isolate(2);
     network.write(0, 1, 2);
     network.run(ms(950));
@@ -140,19 +132,13 @@ fn first_acked_write_survives_when_one_node_was_not_wiped() {
 #[test]
 fn stale_majority_after_a_resize_stops_every_node() {
     for workload in [Name::LinKv, Name::Kafka] {
-        let (old, new) = (
-            run_cluster(workload, 1, 5, 8),
-            run_cluster(workload, 2, 2, 2),
-        );
+        let old = run_cluster(workload, 1, 5, 8);
+        let new = run_cluster(workload, 2, 2, 2);
         let ids = [&old, &new].map(|generation| id(&generation[0]).unwrap());
         let mut journals: Vec<Vec<u8>> = [&new[..], &old[2..]].concat();
         // A second start must not forget that the new cluster had only two voters.
         for generation in [3, 4] {
-            let mut network = start(
-                workload,
-                generation,
-                &Vec::from_iter(journals.iter().map(|j| &j[..])),
-            );
+            let mut network = start(workload, generation, &journals);
             network.run(ms(30_000));
             for (node, journal) in journals.iter_mut().enumerate() {
                 let reply = read(&mut network, node);
@@ -163,7 +149,8 @@ fn stale_majority_after_a_resize_stops_every_node() {
                 *journal = network.journal(node);
             }
         }
-        let mut network = start(workload, 5, &[&journals[0], &journals[1], &[], &[], &[]]);
+        journals[2..].fill(Vec::new());
+        let mut network = start(workload, 5, &journals);
         network.run(ms(10_000));
         assert_reads(&mut network, 2);
     }
@@ -172,10 +159,8 @@ fn stale_majority_after_a_resize_stops_every_node() {
 #[test]
 fn old_journals_get_an_id_even_if_a_lagging_node_is_down() {
     let write = |number: usize| {
-        let command = format!(
-            r#"{{"type":"write","key":0,"value":"{}"}}"#,
-            "x".repeat(number)
-        );
+        let value = "x".repeat(number);
+        let command = format!(r#"{{"type":"write","key":0,"value":"{value}"}}"#);
         format!(r#"{{"origin":[0,17,{number}],"first":0,"command":{command}}}"#)
     };
     let journal = |node: usize| {
@@ -191,7 +176,7 @@ fn old_journals_get_an_id_even_if_a_lagging_node_is_down() {
         lines.concat().into_bytes()
     };
     assert_eq!(id(&journal(0)), None);
-    let mut network = start(Name::LinKv, 1, &[&journal(0), &journal(1), &journal(2)]);
+    let mut network = start(Name::LinKv, 1, &[0, 1, 2].map(journal));
     network.isolate(2);
     network.run(ms(20_000));
     assert!(id(&network.journal(0)).is_some() && id(&network.journal(2)).is_none());
@@ -205,7 +190,7 @@ fn old_journals_get_an_id_even_if_a_lagging_node_is_down() {
 #[test]
 fn restart_reports_the_restored_keys() {
     let journals = run_cluster(Name::LinKv, 1, 1, 2);
-    let mut network = start(Name::LinKv, 2, &[&journals[0]]);
+    let mut network = start(Name::LinKv, 2, &journals);
     let mut events = std::iter::from_fn(|| network.nodes[0].poll_event());
     assert!(events.any(|event| event.to_string().contains("event=restored items=1 ")));
 }

@@ -127,11 +127,7 @@ fn every_format_round_trips() {
 
 /// Checks that `rewrite` reproduces each line.
 fn check_lines(examples: &str, mut rewrite: impl FnMut(&Json<'_>, &mut Vec<u8>)) {
-    for text in examples
-        .lines()
-        .map(str::trim)
-        .filter(|text| !text.is_empty())
-    {
+    for text in examples.trim().lines().map(str::trim) {
         let mut written = Vec::new();
         rewrite(&Json::parse(text.as_bytes()).expect(text), &mut written);
         assert_eq!(String::from_utf8(written).as_deref(), Ok(text));

@@ -3,6 +3,7 @@
 
 mod backlog;
 mod clusters;
+mod durability;
 mod formats;
 mod network;
 mod operator;
@@ -28,26 +29,39 @@ fn node(nodes: usize, id: &str) -> Node<Broadcast> {
 }
 
 fn node_with(config: Config, nodes: usize, id: &str) -> Node<Broadcast> {
-    let ids: Vec<String> = (0..nodes).map(|n| format!(r#""n{n}""#)).collect();
+    let ids: Vec<String> = (0..nodes).map(|n| format!("n{n}")).collect();
     let mut node = Node::new(config);
-    let body = format!(
-        r#""type":"init","msg_id":1,"node_id":"{id}","node_ids":[{}]"#,
-        ids.join(",")
-    );
+    let body = format!(r#""type":"init","msg_id":1,"node_id":"{id}","node_ids":{ids:?}"#);
     node.handle_line(ms(0), line("c0", id, &body).as_bytes());
-    assert_eq!(
-        take_output(&mut node),
-        [message("c0", r#""type":"init_ok","in_reply_to":1"#)]
-    );
+    assert_eq!(take_output(&mut node), [message("c0", INIT_OK)]);
     take_events(&mut node);
     node
 }
 
-/// An outgoing message: its destination, and its body without the braces.
-type Sent = (String, String);
+const INIT_OK: &str = r#""type":"init_ok","in_reply_to":1"#;
+
+/// An outgoing message.
+#[derive(Debug, PartialEq)]
+struct Sent {
+    to: String,
+    /// The body, without its braces.
+    body: String,
+}
+
+impl Sent {
+    /// Whether the message goes to this node, and its body contains `part`.
+    fn matches(&self, to: &str, part: &str) -> bool {
+        self.to == to && self.body.contains(part)
+    }
+}
 
 fn message(to: &str, body: &str) -> Sent {
-    (to.into(), body.into())
+    let (to, body) = (to.into(), body.into());
+    Sent { to, body }
+}
+
+fn receivers(sent: &[Sent]) -> Vec<&str> {
+    sent.iter().map(|sent| sent.to.as_str()).collect()
 }
 
 fn line(src: &str, dest: &str, body: &str) -> String {
@@ -61,11 +75,19 @@ fn receive(node: &mut Node<Broadcast>, now: Instant, src: &str, body: &str) -> V
     take_output(node)
 }
 
+/// Delivers a client's request, which must get one immediate reply. Returns the reply's body.
+#[track_caller]
+fn call(node: &mut Node<Broadcast>, now: Instant, body: &str) -> String {
+    let mut sent = receive(node, now, "c0", body);
+    assert_eq!(receivers(&sent), ["c0"], "expected one reply to {body}");
+    sent.remove(0).body
+}
+
 /// Passes a `broadcast` request to the node, and checks the reply.
 fn broadcast(node: &mut Node<Broadcast>, now: Instant, value: i64) {
     let body = format!(r#""type":"broadcast","msg_id":9,"message":{value}"#);
-    let ok = message("c0", r#""type":"broadcast_ok","in_reply_to":9"#);
-    assert_eq!(receive(node, now, "c0", &body), [ok]);
+    let ok = r#""type":"broadcast_ok","in_reply_to":9"#;
+    assert_eq!(call(node, now, &body), ok);
 }
 
 /// Ends a turn and returns the messages sent.
@@ -74,58 +96,46 @@ fn broadcast(node: &mut Node<Broadcast>, now: Instant, value: i64) {
 fn end_turn(node: &mut Node<Broadcast>, now: Instant) -> Vec<Sent> {
     node.end_turn(now);
     let mut sent = take_output(node);
-    for (_, body) in &mut sent {
+    for Sent { body, .. } in &mut sent {
         *body = body.replace(r#","watch":true"#, "");
     }
     sent
 }
 
-/// Runs the node from `start` until it sends `peer` a message whose body `matches`. Returns when it
-/// was sent, and all messages so far.
+/// Runs the node from `now` until it sends `peer` a message whose body contains `part`. Returns
+/// when it was sent, and all messages so far.
 fn run_until(
     node: &mut Node<Broadcast>,
-    start: Instant,
+    mut now: Instant,
     peer: &str,
-    matches: impl Fn(&str) -> bool,
+    part: &str,
 ) -> (Instant, Vec<Sent>) {
-    let mut now = start;
     let mut sent = Vec::new();
     for _ in 0..50 {
         sent.extend(end_turn(node, now));
-        if sent.iter().any(|(to, body)| to == peer && matches(body)) {
+        if sent.iter().any(|sent| sent.matches(peer, part)) {
             return (now, sent);
         }
         now = node.poll_timeout().unwrap();
     }
-    panic!("no matching message to {peer}: {sent:?}");
-}
-
-/// Drains a node's output. Fails if it never stops.
-fn poll_output<W: Workload>(node: &mut Node<W>, out: &mut Vec<u8>) {
-    let mut messages = 0;
-    while node.poll_transmit(out) {
-        messages += 1;
-        assert!(messages < 100_000, "the node never stops sending");
-    }
+    panic!("no message to {peer} contains {part}: {sent:?}");
 }
 
 /// Takes the node's messages, and checks their sender.
 fn take_output(node: &mut Node<Broadcast>) -> Vec<Sent> {
     let mut out = Vec::new();
-    poll_output(node, &mut out);
-    String::from_utf8(out)
-        .unwrap()
-        .lines()
-        .map(|line| {
-            let json = Json::parse(line.as_bytes()).expect(line);
-            let message = Message::read(&json).expect(line);
-            if let Some(node) = node.running() {
-                assert_eq!(message.src, node.id);
-            }
-            let body = message.body.0.to_string();
-            (message.dest.to_owned(), body[1..body.len() - 1].to_owned())
-        })
-        .collect()
+    let has_stopped = (0..100_000).any(|_| !node.poll_transmit(&mut out));
+    assert!(has_stopped, "the node never stops sending");
+    let parse = |line: &str| {
+        let json = Json::parse(line.as_bytes()).expect(line);
+        let sent = Message::read(&json).expect(line);
+        if let Some(node) = node.running() {
+            assert_eq!(sent.src, node.id);
+        }
+        let body = sent.body.0.to_string();
+        message(sent.dest, &body[1..body.len() - 1])
+    };
+    String::from_utf8(out).unwrap().lines().map(parse).collect()
 }
 
 fn take_events(node: &mut Node<Broadcast>) -> Vec<Event> {
@@ -181,6 +191,11 @@ fn first_probe() -> String {
     ack_to(0).replace(r#""held":0"#, r#""held":0,"probe":true"#)
 }
 
+/// Adds the offset of the oldest unacknowledged item to a delta.
+fn with_una(una: u64, delta: &str) -> String {
+    delta.replace(r#""offset""#, &format!(r#""una":{una},"offset""#))
+}
+
 /// Stamps a delta as sent at `now`.
 fn with_timestamp(now: Instant, delta: &str) -> String {
     let stamp = format!(r#""ts":{},"held""#, now.as_micros());
@@ -198,19 +213,10 @@ fn with_probe(now: Instant, delta: &str) -> String {
 fn requests_before_init_get_a_temporary_error() {
     let mut node = Node::new(Config::default());
     for kind in ["read", "topology", "stats", "broadcast", "delta"] {
-        let sent = receive(
-            &mut node,
-            ms(0),
-            "c1",
-            &format!(r#""type":"{kind}","msg_id":1"#),
-        );
-        assert!(
-            sent[0].1.contains(r#""in_reply_to":1,"code":11"#),
-            "{sent:?}"
-        );
+        let request = format!(r#""type":"{kind}","msg_id":1"#);
+        call(&mut node, ms(0), &request).assert_contains(r#""in_reply_to":1,"code":11"#);
     }
-    let sent = receive(&mut node, ms(0), "c1", r#""type":"fly","msg_id":1"#);
-    assert!(sent[0].1.contains(r#""code":10"#), "{sent:?}");
+    call(&mut node, ms(0), r#""type":"fly","msg_id":1"#).assert_contains(r#""code":10"#);
     assert!(end_turn(&mut node, ms(0)).is_empty() && node.poll_timeout().is_none());
 }
 
@@ -225,12 +231,10 @@ fn invalid_init_is_rejected_and_can_be_retried() {
         ("n2", r#"["n0","n1"]"#),
     ] {
         let init = format!(r#""type":"init","msg_id":1,"node_id":"{id}","node_ids":{ids}"#);
-        let sent = receive(&mut node, ms(0), "c0", &init);
-        assert!(sent[0].1.contains(r#""code":12"#), "{init}: {sent:?}");
+        call(&mut node, ms(0), &init).assert_contains(r#""code":12"#);
     }
     let init = r#""type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]"#;
-    let ok = message("c0", r#""type":"init_ok","in_reply_to":1"#);
-    assert_eq!(receive(&mut node, ms(0), "c0", init), [ok]);
+    assert_eq!(call(&mut node, ms(0), init), INIT_OK);
 }
 
 #[test]
@@ -239,27 +243,20 @@ fn duplicate_init_must_match_and_changes_nothing() {
     broadcast(&mut node, ms(5), 7);
     let before = format!("{node:?}");
     let init = r#""type":"init","msg_id":2,"node_ids": ["n0","n\u0031","n2"],"node_id":"n2""#;
-    let ok = message("c0", r#""type":"init_ok","in_reply_to":2"#);
-    assert_eq!(receive(&mut node, ms(6), "c0", init), [ok]);
-    for (id, ids, reason) in [
-        (
-            "n2",
-            r#"["n0","n2"]"#,
-            r#"node_ids was [\"n0\", \"n1\", \"n2\"] in the first init and cannot change to [\"n0\", \"n2\"]"#,
-        ),
-        (
-            "n1",
-            r#"["n0","n1","n2"]"#,
-            "node_id was n2 in the first init and cannot change",
-        ),
-        ("n2", "[]", "node_ids was"),
-    ] {
+    assert_eq!(call(&mut node, ms(6), init), INIT_OK.replace('1', "2"));
+    let mut rejection = |id: &str, ids: &str| {
         let init = format!(r#""type":"init","msg_id":3,"node_id":"{id}","node_ids":{ids}"#);
-        let sent = receive(&mut node, ms(6), "c0", &init);
-        assert!(sent[0].1.contains(r#""code":12"#), "{sent:?}");
-        assert!(sent[0].1.contains(reason), "{sent:?}");
+        let reply = call(&mut node, ms(6), &init);
+        reply.assert_contains(r#""code":12"#);
         ignored_reason(&mut node);
-    }
+        reply
+    };
+    rejection("n2", r#"["n0","n2"]"#).assert_contains(
+        r#"node_ids was [\"n0\", \"n1\", \"n2\"] in the first init and cannot change to [\"n0\", \"n2\"]"#,
+    );
+    rejection("n1", r#"["n0","n1","n2"]"#)
+        .assert_contains("node_id was n2 in the first init and cannot change");
+    rejection("n2", "[]").assert_contains("node_ids was");
     assert_eq!(format!("{node:?}"), before);
 }
 
@@ -268,11 +265,9 @@ fn mismatched_init_is_rejected_under_the_original_name() {
     let mut node = node(8, "n7");
     let init = r#""type":"init","msg_id":2,"node_id":"n7","node_ids":["n7"]"#;
     node.handle_line(ms(1), line("c0", "n0", init).as_bytes());
-    let mut out = Vec::new();
-    assert!(node.poll_transmit(&mut out));
-    let out = String::from_utf8(out).unwrap();
-    let start = r#"{"src":"n7","dest":"c0","body":{"type":"error""#;
-    out.assert_starts_with(start);
+    // `take_output` checks that n7 is the sender.
+    assert!(take_output(&mut node)[0].matches("c0", r#""type":"error""#));
+    assert_eq!(node.running().unwrap().id, "n7");
 }
 
 // Requests and replies.
@@ -296,8 +291,7 @@ fn init_takes_the_name_from_node_id_not_dest() {
     let init = r#""type":"init","msg_id":1,"node_id":"n3","node_ids":["n1","n2","n3"]"#;
     for _ in 0..2 {
         node.handle_line(ms(0), line("c0", "n1", init).as_bytes());
-        let ok = message("c0", r#""type":"init_ok","in_reply_to":1"#);
-        assert_eq!(take_output(&mut node), [ok]);
+        assert_eq!(take_output(&mut node), [message("c0", INIT_OK)]);
         assert_eq!(node.running().map(|node| &*node.id), Some("n3"));
     }
 }
@@ -317,10 +311,8 @@ fn messages_for_other_nodes_and_replies_are_ignored() {
         r#""msg_id":9"#,
     ] {
         node.handle_line(ms(1), line("c0", "n1", body).as_bytes());
-        assert_eq!(
-            ignored_reason(&mut node),
-            "this node is n0, but the message is addressed to n1"
-        );
+        let reason = "this node is n0, but the message is addressed to n1";
+        assert_eq!(ignored_reason(&mut node), reason);
     }
     for body in [
         r#""type":"error","in_reply_to":1,"msg_id":2,"code":13,"text":"oh""#,
@@ -337,13 +329,7 @@ fn non_integer_msg_id_is_rejected_and_echoed() {
     let mut node = node(1, "n0");
     for id in ["3.0", r#""x""#, "9223372036854775808", "[1]"] {
         let body = format!(r#""type":"broadcast","msg_id":{id},"message":7"#);
-        let sent = receive(&mut node, ms(1), "c0", &body);
-        assert!(
-            sent[0]
-                .1
-                .contains(&format!(r#""in_reply_to":{id},"code":12"#)),
-            "{sent:?}"
-        );
+        call(&mut node, ms(1), &body).assert_contains(&format!(r#""in_reply_to":{id},"code":12"#));
         ignored_reason(&mut node).assert_starts_with("msg_id must be an integer from");
     }
     assert_eq!(values(&node), []);
@@ -353,24 +339,18 @@ fn non_integer_msg_id_is_rejected_and_echoed() {
 fn null_means_absent_in_optional_fields() {
     let mut node = node(2, "n0");
     let body = r#""type":"broadcast","msg_id":1,"in_reply_to":null,"message":7"#;
-    let ok = message("c0", r#""type":"broadcast_ok","in_reply_to":1"#);
-    assert_eq!(receive(&mut node, ms(0), "c0", body), [ok]);
+    let ok = r#""type":"broadcast_ok","in_reply_to":1"#;
+    assert_eq!(call(&mut node, ms(0), body), ok);
     let body = r#""type":"broadcast","msg_id":null,"message":8"#;
-    assert_eq!(
-        receive(&mut node, ms(0), "c0", body),
-        [],
-        "a request without msg_id should get no reply"
-    );
+    assert_eq!(receive(&mut node, ms(0), "c0", body), []);
     let absent =
         r#""held":null,"una":null,"ts":null,"echo":null,"waited":null,"next":null,"missing":null"#;
     let first = delta(0, &[9], 0).replace(r#""held":0"#, absent);
     receive(&mut node, ms(0), "n1", &format!(r#"{first},"probe":null"#));
     let sync = r#""type":"sync","epoch":1,"peer":1,"offset":1,"ack":0,"have":[],"end":null"#;
     receive(&mut node, ms(0), "n1", &format!(r#"{sync},"probe":null"#));
-    assert_eq!(
-        (values(&node), take_events(&mut node)),
-        (vec![7, 8, 9], vec![])
-    );
+    assert_eq!(values(&node), [7, 8, 9]);
+    assert_eq!(take_events(&mut node), []);
     let echo = r#""type":"echo","msg_id":2,"echo":null"#;
     let ok = message("c0", r#""type":"echo_ok","in_reply_to":2,"echo":null"#);
     assert_eq!(receive(&mut node, ms(0), "c0", echo), [ok]);
@@ -379,68 +359,33 @@ fn null_means_absent_in_optional_fields() {
 #[test]
 fn errors_for_invalid_messages_list_the_valid_values() {
     let mut node = node(1, "n0");
-    for (body, part) in [
-        (
-            r#""type":"fly""#,
-            r#""code":10,"text":"unknown request type \"fly\"; supported types:"#,
-        ),
-        (
-            r#""type":"broadcast""#,
-            "message is missing; it must be an integer",
-        ),
-        (
-            r#""type":"broadcast","message":"x""#,
-            "message must be an integer",
-        ),
-        (
-            r#""type":"broadcast","message":1e2"#,
-            "with no fraction or exponent",
-        ),
-        (r#""type":"echo""#, "echo is missing; it must be any JSON"),
-        (
-            r#""type":"delta","epoch":0,"offset":1"#,
-            "epoch must be an integer from 1 to 4611686018427387904",
-        ),
-        (
-            r#""type":"ack","epoch":1,"peer":9223372036854775807,"offset":0,"ack":0"#,
-            "peer must be an integer from 0 to 4611686018427387904",
-        ),
-        (
-            r#""type":"delta","epoch":1,"peer":0,"offset":-1,"values":[],"ack":0"#,
-            "offset must be a non-negative integer",
-        ),
-        (
-            r#""type":"delta","epoch":1,"peer":0,"offset":1,"values":[1.5],"ack":0"#,
-            "an element of values must be an integer",
-        ),
-        (
-            r#""type":"ack","epoch":1,"peer":0,"offset":1,"ack":0,"held":0,"probe":1"#,
-            "probe must be true or false",
-        ),
-        (
-            r#""type":"ack","epoch":1,"peer":0,"offset":1,"ack":0,"held":0,"missing":[[2,1]]"#,
-            "an element of missing must be a pair of offsets",
-        ),
-        (
-            r#""type":"delta","epoch":1,"peer":0,"offset":1,"ack":0"#,
-            "values is missing; it must be an array in which each element is an integer",
-        ),
-        (
-            r#""type":"sync","epoch":1,"peer":0,"offset":0,"ack":0,"have":[[3,1]]"#,
-            "have must be disjoint [first, last] ranges in ascending order",
-        ),
-        (
-            r#""type":"sync","epoch":1,"peer":0,"offset":0,"ack":0"#,
-            "have is missing; it must be disjoint [first, last] ranges",
-        ),
-        (r#""type":7"#, "type must be a string"),
-        (r#""kind":7"#, "type is missing; it must be a string"),
-    ] {
-        let sent = receive(&mut node, ms(1), "c1", &format!(r#"{body},"msg_id":1"#));
-        assert_eq!(sent.len(), 1, "{body}");
-        assert!(sent[0].1.contains(part), "{body}: {sent:?}");
-        take_events(&mut node);
-    }
+    let mut error = |body: &str| call(&mut node, ms(1), &format!(r#"{body},"msg_id":1"#));
+    error(r#""type":"fly""#)
+        .assert_contains(r#""code":10,"text":"unknown request type \"fly\"; supported types:"#);
+    error(r#""type":"broadcast""#).assert_contains("message is missing; it must be an integer");
+    error(r#""type":"broadcast","message":"x""#).assert_contains("message must be an integer");
+    error(r#""type":"broadcast","message":1e2"#).assert_contains("with no fraction or exponent");
+    error(r#""type":"echo""#).assert_contains("echo is missing; it must be any JSON");
+    error(r#""type":"delta","epoch":0,"offset":1"#)
+        .assert_contains("epoch must be an integer from 1 to 4611686018427387904");
+    error(r#""type":"ack","epoch":1,"peer":9223372036854775807,"offset":0,"ack":0"#)
+        .assert_contains("peer must be an integer from 0 to 4611686018427387904");
+    error(r#""type":"delta","epoch":1,"peer":0,"offset":-1,"values":[],"ack":0"#)
+        .assert_contains("offset must be a non-negative integer");
+    error(r#""type":"delta","epoch":1,"peer":0,"offset":1,"values":[1.5],"ack":0"#)
+        .assert_contains("an element of values must be an integer");
+    error(r#""type":"ack","epoch":1,"peer":0,"offset":1,"ack":0,"held":0,"probe":1"#)
+        .assert_contains("probe must be true or false");
+    error(r#""type":"ack","epoch":1,"peer":0,"offset":1,"ack":0,"held":0,"missing":[[2,1]]"#)
+        .assert_contains("an element of missing must be a pair of offsets");
+    let no_values = "values is missing; it must be an array in which each element is an integer";
+    error(r#""type":"delta","epoch":1,"peer":0,"offset":1,"ack":0"#).assert_contains(no_values);
+    error(r#""type":"sync","epoch":1,"peer":0,"offset":0,"ack":0,"have":[[3,1]]"#)
+        .assert_contains("have must be disjoint [first, last] ranges in ascending order");
+    error(r#""type":"sync","epoch":1,"peer":0,"offset":0,"ack":0"#)
+        .assert_contains("have is missing; it must be disjoint [first, last] ranges");
+    error(r#""type":7"#).assert_contains("type must be a string");
+    error(r#""kind":7"#).assert_contains("type is missing; it must be a string");
 }
 
 #[test]
@@ -456,10 +401,8 @@ fn invalid_lines_are_logged_and_get_no_reply() {
     ] {
         node.handle_line(ms(1), bad.as_bytes());
         let events = take_events(&mut node);
-        assert!(
-            matches!(events[..], [Event::Refused(..)]),
-            "{bad}: {events:?}"
-        );
+        let is_rejected = matches!(events[..], [Event::Refused(..)]);
+        assert!(is_rejected, "{bad}: {events:?}");
     }
     assert_eq!(take_output(&mut node), []);
 }
@@ -467,67 +410,9 @@ fn invalid_lines_are_logged_and_get_no_reply() {
 #[test]
 fn stats_report_per_link_counters() {
     let (mut node, start) = hub_with_suspects();
-    let sent = receive(&mut node, start, "c0", r#""type":"stats","msg_id":5"#);
+    let stats = call(&mut node, start, r#""type":"stats","msg_id":5"#);
     let link = r#"{"peer":"n1","sent":2,"acks":0,"syncs":0,"received":0,"retransmitted":1,"holes":0,"duplicates":0,"unacked":1}"#;
-    assert!(sent[0].1.contains(link), "{sent:?}");
-    assert!(sent[0].1.contains(r#""values":1,"#), "{sent:?}");
-    assert!(sent[0].1.contains(r#""totals":{"sent":6,"#), "{sent:?}");
-}
-
-/// Sends a message to node 0 of a three-node `kafka` cluster with only the first `present` nodes
-/// running. Returns when the reply arrived, in milliseconds, and the reply itself.
-fn send_to_log(present: usize) -> (u64, String) {
-    let mut nodes: Vec<Node<crate::workload::log::Log>> = Vec::new();
-    for index in 0..present {
-        let mut node = Node::new(Config::default());
-        let body = r#""type":"init","node_id":"n#","node_ids":["n0","n1","n2"]"#;
-        let body = body.replace('#', &index.to_string());
-        let dest = format!("n{index}");
-        node.handle_line(ms(0), line("c0", &dest, &body).as_bytes());
-        nodes.push(node);
-    }
-    let send = r#""type":"send","msg_id":1,"key":"k","msg":7"#;
-    nodes[0].handle_line(ms(0), line("c1", "n0", send).as_bytes());
-    for now in 0..6000 {
-        let mut out = Vec::new();
-        for node in &mut nodes {
-            node.end_turn(ms(now));
-            poll_output(node, &mut out);
-        }
-        for text in String::from_utf8(out).unwrap().lines() {
-            let json = Json::parse(text.as_bytes()).expect(text);
-            let dest = Message::read(&json).expect(text).dest;
-            match dest {
-                "c1" => return (now, text.to_owned()),
-                "n0" | "n1" | "n2" => {
-                    let index = usize::from(dest.as_bytes()[1] - b'0');
-                    if let Some(node) = nodes.get_mut(index) {
-                        node.handle_line(ms(now), text.as_bytes());
-                    }
-                }
-                _ => {}
-            }
-        }
-    }
-    panic!("the client got no reply");
-}
-
-#[test]
-fn a_send_succeeds_while_one_of_three_nodes_is_silent() {
-    let (at, reply) = send_to_log(2);
-    assert!(
-        at < 5000 && reply.contains(r#""type":"send_ok""#),
-        "expected send_ok within 5 s, got at {at} ms: {reply}"
-    );
-}
-
-#[test]
-fn send_without_a_majority_reports_the_missing_votes() {
-    let (at, reply) = send_to_log(1);
-    assert!(
-        at < 5000 && reply.contains(r#""type":"error""#) && reply.contains("1 of 3 votes"),
-        "expected an error within 5 s, got at {at} ms: {reply}"
-    );
+    stats.assert_contains_all(&[link, r#""values":1,"#, r#""totals":{"sent":6,"#]);
 }
 
 // Items and batches.
@@ -551,8 +436,7 @@ fn leaf_times_its_batch_for_the_hubs_next_flush() {
     receive(&mut node, ms(200), "n0", &from_hub);
     end_turn(&mut node, ms(200));
     broadcast(&mut node, ms(210), 9);
-    let is_delta = |body: &str| body.contains("delta");
-    let (at, sent) = run_until(&mut node, ms(210), "n0", is_delta);
+    let (at, sent) = run_until(&mut node, ms(210), "n0", "delta");
     assert_eq!(at, ms(200 + 594 - 200), "{sent:?}");
 }
 
@@ -564,22 +448,11 @@ fn first_item_goes_to_one_child_early_to_sample_the_round_trip() {
     assert_eq!(end_turn(&mut node, ms(0)), [message("n1", &first)]);
     let reply = format!(r#"{},"echo":0"#, ack(0, 1));
     receive(&mut node, ms(20), "n1", &reply);
-    assert_eq!(
-        end_turn(&mut node, ms(373)),
-        [],
-        "the batch should wait until 374 ms"
-    );
-    let to: Vec<_> = end_turn(&mut node, ms(374))
-        .into_iter()
-        .map(|sent| sent.0)
-        .collect();
-    assert_eq!(to, ["n2", "n3"]);
+    assert_eq!(end_turn(&mut node, ms(373)), []);
+    assert_eq!(receivers(&end_turn(&mut node, ms(374))), ["n2", "n3"]);
+    // Later items wait for their batch.
     broadcast(&mut node, ms(900), 2);
-    assert_eq!(
-        end_turn(&mut node, ms(900)),
-        [],
-        "later items should wait for their batch"
-    );
+    assert_eq!(end_turn(&mut node, ms(900)), []);
 }
 
 #[test]
@@ -589,20 +462,12 @@ fn hub_flushes_a_batch_to_all_leaves_together() {
     end_turn(&mut node, ms(0));
     receive(&mut node, ms(50), "n2", &delta(0, &[2], 0));
     assert_eq!(end_turn(&mut node, ms(65)), []);
-    let only_2 = delta(1, &[2], 0).replace(r#""offset""#, r#""una":0,"offset""#);
-    let only_2 = with_timestamp(ms(66), &only_2).replace(r#""peer":1"#, r#""peer":0"#);
+    // Each leaf gets only the values that it lacks.
+    let only_2 = with_una(0, &delta(1, &[2], 0)).replace(r#""peer":1"#, r#""peer":0"#);
     let only_1 = delta(0, &[1], 1).replace(r#""held":0"#, r#""held":16"#);
-    let only_1 = with_timestamp(ms(66), &only_1);
-    let both = with_timestamp(ms(66), &first_delta(&[1, 2]));
-    assert_eq!(
-        end_turn(&mut node, ms(66)),
-        [
-            message("n1", &only_2),
-            message("n2", &only_1),
-            message("n3", &both)
-        ],
-        "each leaf should get only the value that it lacks"
-    );
+    let expected = [("n1", only_2), ("n2", only_1), ("n3", first_delta(&[1, 2]))]
+        .map(|(to, delta)| message(to, &with_timestamp(ms(66), &delta)));
+    assert_eq!(end_turn(&mut node, ms(66)), expected);
 }
 
 #[test]
@@ -615,18 +480,11 @@ fn values_from_the_parent_go_to_the_children_at_once() {
     broadcast(&mut node, ms(0), 1);
     receive(&mut node, ms(10), "n0", &delta(0, &[2], 0));
     let sent = end_turn(&mut node, ms(10));
-    let leaves: Vec<_> = sent.iter().filter(|(to, _)| to != "n0").collect();
-    assert_eq!(leaves.len(), 3, "{sent:?}");
     let down = with_timestamp(ms(10), &first_delta(&[1, 2]));
-    assert!(
-        leaves.iter().all(|(_, body)| *body == down),
-        "each leaf should get both values in one batch: {sent:?}"
-    );
+    let to_leaves = sent.iter().filter(|sent| sent.to != "n0");
+    assert_eq!(Vec::from_iter(to_leaves.map(|sent| &sent.body)), [&down; 3]);
     let up = with_timestamp(ms(10), &delta(0, &[1], 1)) + r#","waited":10"#;
-    assert!(
-        sent.contains(&message("n0", &up)),
-        "the parent should get only value 1"
-    );
+    assert!(sent.contains(&message("n0", &up)), "{sent:?}");
 }
 
 #[test]
@@ -634,11 +492,7 @@ fn value_from_the_only_leaf_is_not_forwarded() {
     let mut node = node(2, "n0");
     receive(&mut node, ms(0), "n1", &delta(0, &[5], 0));
     assert_eq!(end_turn(&mut node, ms(0)), []);
-    assert_eq!(
-        node.poll_timeout(),
-        Some(ms(1000)),
-        "only the ack should be due"
-    );
+    assert_eq!(node.poll_timeout(), Some(ms(1000)), "only an ack is due");
 }
 
 #[test]
@@ -649,7 +503,7 @@ fn duplicate_value_is_not_forwarded() {
     receive(&mut node, ms(200), "n2", &delta(0, &[5], 1));
     broadcast(&mut node, ms(200), 5);
     let sent = end_turn(&mut node, ms(400));
-    assert!(sent.iter().all(|(_, body)| !body.contains("delta")));
+    assert!(sent.iter().all(|sent| !sent.body.contains("delta")));
 }
 
 #[test]
@@ -658,11 +512,8 @@ fn idle_node_sets_no_timer() {
     broadcast(&mut node, ms(5), 7);
     end_turn(&mut node, ms(5));
     receive(&mut node, ms(205), "n0", &ack(0, 1));
-    assert_eq!(
-        end_turn(&mut node, ms(1000)),
-        [],
-        "a hub that has answered should get no greeting"
-    );
+    // A hub that has replied gets no greeting.
+    assert_eq!(end_turn(&mut node, ms(1000)), []);
     assert_eq!(node.poll_timeout(), None);
 }
 
@@ -674,26 +525,19 @@ fn a_retransmission_is_marked_as_late() {
     broadcast(&mut node, ms(5), 7);
     end_turn(&mut node, ms(5));
     end_turn(&mut node, ms(1000));
-    let (_, sent) = run_until(&mut node, ms(1001), "n0", |_| true);
-    let (_, retransmission) = sent.iter().find(|(to, _)| to == "n0").unwrap();
-    assert!(
-        retransmission.contains(r#""waited":4294967296"#),
-        "{sent:?}"
-    );
+    let (_, sent) = run_until(&mut node, ms(1001), "n0", "");
+    let retransmission = &sent.iter().find(|sent| sent.to == "n0").unwrap().body;
+    retransmission.assert_contains(r#""waited":4294967296"#);
 }
 
 #[test]
 fn values_after_a_gap_are_merged_and_the_gap_is_reported() {
     let mut node = node(4, "n0");
-    let after_gap = delta(2, &[7], 0).replace(r#""offset""#, r#""una":0,"offset""#);
-    receive(&mut node, ms(0), "n1", &after_gap);
+    receive(&mut node, ms(0), "n1", &with_una(0, &delta(2, &[7], 0)));
     assert_eq!(values(&node), [7]);
     let value = with_probe(ms(0), &first_delta(&[7]));
-    assert_eq!(
-        end_turn(&mut node, ms(0)),
-        [message("n2", &value)],
-        "a gap should not be reported at once"
-    );
+    // The gap is not reported at once.
+    assert_eq!(end_turn(&mut node, ms(0)), [message("n2", &value)]);
     end_turn(&mut node, ms(150));
     let due = node.poll_timeout().expect("the link should report a gap");
     let ack = ack(0, 0).replace(r#""held":0"#, r#""held":250"#);
@@ -708,14 +552,8 @@ fn segments_with_unknown_senders_or_bad_offsets_are_ignored() {
         ("n25", delta(0, &[66], 0)),
         ("c1", delta(0, &[66], 0)),
         ("n0", delta(0, &[66], 1)),
-        (
-            "n0",
-            delta(9, &[66], 0).replace(r#""offset""#, r#""una":10,"offset""#),
-        ),
-        (
-            "n0",
-            delta(1 << 40, &[66], 0).replace(r#""offset""#, r#""una":1,"offset""#),
-        ),
+        ("n0", with_una(10, &delta(9, &[66], 0))),
+        ("n0", with_una(1, &delta(1 << 40, &[66], 0))),
     ] {
         receive(&mut node, ms(1), src, &body);
         ignored_reason(&mut node);
@@ -724,7 +562,7 @@ fn segments_with_unknown_senders_or_bad_offsets_are_ignored() {
     assert_eq!(
         node.poll_timeout(),
         Some(ms(1000)),
-        "only the greeting should be due"
+        "only a greeting is due"
     );
 }
 
@@ -732,13 +570,11 @@ fn segments_with_unknown_senders_or_bad_offsets_are_ignored() {
 fn a_segment_with_impossible_offsets_opens_no_backup_link() {
     let mut node = node(4, "n2");
     end_turn(&mut node, ms(0));
-    let impossible = delta(9, &[66], 0).replace(r#""offset""#, r#""una":10,"need":1,"offset""#);
+    let impossible = with_una(10, &delta(9, &[66], 0)) + r#","need":1"#;
     receive(&mut node, ms(1), "n3", &impossible);
     ignored_reason(&mut node);
-    assert_eq!(
-        (values(&node), end_turn(&mut node, ms(1))),
-        (vec![], vec![])
-    );
+    assert_eq!(values(&node), []);
+    assert_eq!(end_turn(&mut node, ms(1)), []);
 }
 
 // Suspects.
@@ -748,14 +584,8 @@ fn hub_with_suspects() -> (Node<Broadcast>, Instant) {
     let mut node = node(4, "n0");
     broadcast(&mut node, ms(0), 1);
     assert_eq!(end_turn(&mut node, ms(150)).len(), 3);
-    assert_eq!(
-        end_turn(&mut node, ms(1000)),
-        [],
-        "no greeting should be sent"
-    );
-    let start = node
-        .poll_timeout()
-        .expect("a retransmission timer should be running");
+    assert_eq!(end_turn(&mut node, ms(1000)), [], "expected no greeting");
+    let start = node.poll_timeout().expect("a retransmission should be due");
     assert_eq!(end_turn(&mut node, start).len(), 3, "expected three probes");
     assert!(node.links().all(|(_, link)| link.is_suspect()));
     (node, start)
@@ -775,7 +605,7 @@ fn a_hub_sends_round_robin_probes_to_its_suspects() {
     let (mut node, start) = hub_with_suspects();
     let mut probed = Vec::new();
     for count in 1..=4 {
-        for (to, body) in end_turn(&mut node, start + PROBE_INTERVAL * count) {
+        for Sent { to, body } in end_turn(&mut node, start + PROBE_INTERVAL * count) {
             body.assert_contains(r#""probe":true"#);
             probed.push(to);
         }
@@ -790,11 +620,7 @@ fn hub_probes_all_suspects_when_one_recovers() {
     end_turn(&mut node, now);
     let now = now + Duration::from_millis(600);
     receive(&mut node, now, "n2", &ack(0, 1));
-    let probed: Vec<_> = end_turn(&mut node, now)
-        .into_iter()
-        .map(|(to, _)| to)
-        .collect();
-    assert_eq!(probed, ["n1", "n3"], "the healthy n2 should not be probed");
+    assert_eq!(receivers(&end_turn(&mut node, now)), ["n1", "n3"]);
 }
 
 #[test]
@@ -804,15 +630,14 @@ fn duplicate_ack_triggers_a_probe_but_no_recovery() {
     end_turn(&mut node, now);
     let now = now + Duration::from_millis(600);
     receive(&mut node, now, "n2", &ack(0, 0));
-    let sent = end_turn(&mut node, now);
-    assert!(sent.iter().any(|(to, _)| to == "n2"));
+    assert!(receivers(&end_turn(&mut node, now)).contains(&"n2"));
     assert!(node.links().all(|(_, link)| link.is_suspect()));
 }
 
 // Backup hubs.
 
-fn is_probe_to_hub((to, body): &Sent) -> bool {
-    to == "n0" && body.contains("probe")
+fn is_probe_to_hub(sent: &Sent) -> bool {
+    sent.matches("n0", "probe")
 }
 
 /// A reply to a probe that was sent at `at`, from a node of this group.
@@ -828,8 +653,8 @@ fn probe_from_another_leaf_prompts_a_ping_but_opens_no_link() {
     assert!(is_probe_to_hub(&sent[0]), "{sent:?}");
     assert_eq!(sent[1..], [message("n4", &ack(0, 0))]);
     broadcast(&mut node, ms(2), 7);
-    let (_, sent) = run_until(&mut node, ms(2), "n0", |body| body.contains("[7]"));
-    assert!(sent.iter().all(|(to, _)| to == "n0"), "{sent:?}");
+    let (_, sent) = run_until(&mut node, ms(2), "n0", "[7]");
+    assert!(sent.iter().all(|sent| sent.to == "n0"), "{sent:?}");
 }
 
 #[test]
@@ -839,7 +664,7 @@ fn leaf_cut_off_at_startup_probes_another_leaf_after_1250_ms() {
     end_turn(&mut node, ms(5));
     let sent = end_turn(&mut node, ms(1000));
     assert!(sent.len() == 1 && is_probe_to_hub(&sent[0]), "{sent:?}");
-    let (now, _) = run_until(&mut node, ms(1001), "n1", |_| true);
+    let (now, _) = run_until(&mut node, ms(1001), "n1", "");
     assert_eq!(now, ms(1250));
 }
 
@@ -847,9 +672,8 @@ fn leaf_cut_off_at_startup_probes_another_leaf_after_1250_ms() {
 fn idle_leaf_cut_off_at_startup_notices_after_2250_ms() {
     let mut node = node(25, "n3");
     let sent = end_turn(&mut node, ms(1000));
-    let is_greeting = |(to, body): &Sent| to == "n0" && body.contains("sync");
-    assert!(sent.len() == 1 && is_greeting(&sent[0]), "{sent:?}");
-    let (now, _) = run_until(&mut node, ms(1001), "n1", |_| true);
+    assert!(sent.len() == 1 && sent[0].matches("n0", "sync"), "{sent:?}");
+    let (now, _) = run_until(&mut node, ms(1001), "n1", "");
     assert_eq!(now, ms(2250));
 }
 
@@ -858,35 +682,24 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     let mut node = node(5, "n2");
     broadcast(&mut node, ms(0), 7);
     // The hub is unresponsive, so n2 searches for a backup hub.
-    let (now, sent) = run_until(&mut node, ms(0), "n1", |_| true);
-    let probes: Vec<_> = sent.iter().filter(|(to, _)| to == "n1").collect();
+    let (now, sent) = run_until(&mut node, ms(0), "n1", "");
+    let probes: Vec<_> = sent.iter().filter(|sent| sent.to == "n1").collect();
     assert_eq!(probes.len(), 1);
-    assert!(
-        probes[0].1.contains(r#""type":"ack""#),
-        "a probe should have no digest: {probes:?}"
-    );
-    assert!(
-        !sent.iter().any(|(to, _)| to == "n3"),
-        "n3 should not be probed"
-    );
+    // A probe has no digest.
+    probes[0].body.assert_contains(r#""type":"ack""#);
+    assert!(!receivers(&sent).contains(&"n3"), "{sent:?}");
 
     // When n1 responds, both nodes exchange digests, and n1 gets all values.
     receive(&mut node, now, "n1", &reply(now, 1));
-    let (_, sent) = run_until(&mut node, now, "n1", |body| body.contains("sync"));
+    let (_, sent) = run_until(&mut node, now, "n1", "sync");
     assert!(take_events(&mut node).contains(&Event::StandIn("n1".into())));
-    assert!(
-        sent.iter().any(|(_, body)| body.contains(r#""need":1,"#)),
-        "{sent:?}"
-    );
+    let needs_n1 = |sent: &Sent| sent.matches("n1", r#""need":1,"#);
+    assert!(sent.iter().any(needs_n1), "{sent:?}");
     receive(&mut node, now, "n1", EMPTY_DIGEST);
-    run_until(&mut node, now, "n1", |body| {
-        body.contains(r#""values":[7]"#)
-    });
+    run_until(&mut node, now, "n1", r#""values":[7]"#);
     receive(&mut node, now, "n1", &ack(0, 1));
     broadcast(&mut node, now, 8);
-    run_until(&mut node, now, "n1", |body| {
-        body.contains(r#""values":[8]"#)
-    });
+    run_until(&mut node, now, "n1", r#""values":[8]"#);
 
     receive(&mut node, now, "n1", &ack(0, 2));
     end_turn(&mut node, now);
@@ -894,22 +707,24 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     // When the hub recovers, the backup link closes.
     receive(&mut node, now, "n0", &ack(0, 1));
     let sent = end_turn(&mut node, now);
-    let to_n1 = sent.iter().find(|(to, _)| to == "n1");
-    let (_, release) = to_n1.expect("the node should release its backup link to n1");
-    release.assert_contains(r#""need":2"#);
+    let to_n1 = sent.iter().find(|sent| sent.to == "n1");
+    let release = to_n1.expect("the node should release its backup link to n1");
+    release.body.assert_contains(r#""need":2"#);
     broadcast(&mut node, now, 9);
-    let (_, sent) = run_until(&mut node, now, "n0", |body| body.contains("9]"));
-    let is_9_to_n1 = |(to, body): &Sent| to == "n1" && body.contains("9]");
-    assert!(!sent.iter().any(is_9_to_n1), "{sent:?}");
+    let (_, sent) = run_until(&mut node, now, "n0", "9]");
+    assert!(
+        !sent.iter().any(|sent| sent.matches("n1", "9]")),
+        "{sent:?}"
+    );
 }
 
 /// Returns n1 of four nodes, once it has given up on the hub and probed the others, and the time.
 fn first_leaf_without_hub() -> (Node<Broadcast>, Instant) {
     let mut node = node(4, "n1");
     broadcast(&mut node, ms(0), 7);
-    let (now, _) = run_until(&mut node, ms(0), "n2", |_| true);
+    let (now, _) = run_until(&mut node, ms(0), "n2", "");
     receive(&mut node, now, "n2", &reply(now, 2));
-    let (now, _) = run_until(&mut node, now, "n3", |body| body.contains(r#""group":1"#));
+    let (now, _) = run_until(&mut node, now, "n3", r#""group":1"#);
     (node, now)
 }
 
@@ -918,9 +733,7 @@ fn first_leaf_serves_as_backup_hub_for_all_that_need_it() {
     let (mut node, now) = first_leaf_without_hub();
     for peer in ["n2", "n3"] {
         receive(&mut node, now, peer, DIGEST_WITH_NEED);
-        run_until(&mut node, now, peer, |body| {
-            body.contains(r#""values":[7]"#)
-        });
+        run_until(&mut node, now, peer, r#""values":[7]"#);
     }
 }
 
@@ -931,11 +744,9 @@ fn first_leaf_opens_only_one_bridge_to_the_roots_group() {
         receive(&mut node, now, peer, &reply(now, 0));
     }
     let mut sent = end_turn(&mut node, now);
-    sent.retain(|(_, body)| body.contains("sync"));
-    assert!(
-        sent.len() == 1 && sent[0].1.contains(r#""joined":[0]"#),
-        "{sent:?}"
-    );
+    sent.retain(|sent| sent.body.contains("sync"));
+    assert_eq!(sent.len(), 1, "{sent:?}");
+    sent[0].body.assert_contains(r#""joined":[0]"#);
 }
 
 #[test]
@@ -949,23 +760,15 @@ fn backup_hub_keeps_probing_its_parent() {
         })
         .filter(|sent| sent.iter().any(is_probe_to_hub))
         .count();
-    assert!(
-        probes >= 4,
-        "expected 4 probes or more in 2 s, got {probes}"
-    );
+    assert!(probes >= 4, "only {probes} probes in 2 s");
 }
 
 #[test]
 fn a_leaf_probes_the_nodes_that_its_hub_cannot_reach() {
     let mut node = node(5, "n2");
-    receive(
-        &mut node,
-        ms(1),
-        "n0",
-        &format!(r#"{},"unreached":[[3,4]]"#, ack(0, 0)),
-    );
-    let sent = end_turn(&mut node, ms(1));
-    assert_eq!(Vec::from_iter(sent.iter().map(|(to, _)| to)), ["n3", "n4"]);
+    let report = ack(0, 0) + r#","unreached":[[3,4]]"#;
+    receive(&mut node, ms(1), "n0", &report);
+    assert_eq!(receivers(&end_turn(&mut node, ms(1))), ["n3", "n4"]);
 }
 
 #[test]
@@ -973,12 +776,8 @@ fn a_leaf_that_nobody_answers_needs_two_timeouts_to_form_a_group() {
     let mut node = node(5, "n2");
     broadcast(&mut node, ms(0), 7);
     end_turn(&mut node, ms(0));
-    let (at, sent) = run_until(&mut node, ms(0), "n0", |body| body.contains("group"));
-    assert_eq!(
-        at,
-        ms(6650),
-        "expected a probe after the second timeout: {sent:?}"
-    );
+    let (at, sent) = run_until(&mut node, ms(0), "n0", "group");
+    assert_eq!(at, ms(6650), "expected the second timeout: {sent:?}");
 }
 
 #[test]
@@ -1005,18 +804,13 @@ fn a_restarted_hub_syncs_with_one_leaf_before_the_others() {
         for leaf in senders {
             receive(&mut node, ms(100), leaf, &ack(0, 0));
         }
-        let mut digest_receivers = |now| {
-            let receivers: Vec<_> = end_turn(&mut node, now)
-                .into_iter()
-                .filter(|(_, body)| body.contains(r#""probe":true,"have""#))
-                .map(|(to, _)| to)
-                .collect();
+        for (now, expected) in [(ms(100), &["n1"][..]), (ms(300), &["n2", "n3"])] {
+            let mut digests = end_turn(&mut node, now);
+            digests.retain(|sent| sent.body.contains(r#""probe":true,"have""#));
+            assert_eq!(receivers(&digests), expected, "{senders:?}");
             let reply = EMPTY_DIGEST.replace(r#""peer":1"#, r#""peer":9"#);
             receive(&mut node, now, "n1", &reply);
-            receivers
-        };
-        assert_eq!(digest_receivers(ms(100)), ["n1"], "{senders:?}");
-        assert_eq!(digest_receivers(ms(300)), ["n2", "n3"], "{senders:?}");
+        }
     }
 }
 
@@ -1029,60 +823,18 @@ fn node_raises_its_epoch_above_what_a_neighbour_has_seen() {
     for (src, peer) in [("n4", 41), ("n0", i64::MAX as u64), ("n0", link::MAX_EPOCH)] {
         receive(&mut node, ms(1), src, &ack_to(peer));
         let is_raised = |event: &Event| matches!(event, Event::Raised(..));
-        assert!(
-            !take_events(&mut node).iter().any(is_raised),
-            "{src} {peer}"
-        );
+        let events = take_events(&mut node);
+        assert!(!events.iter().any(is_raised), "{src} {peer}: {events:?}");
     }
     receive(&mut node, ms(200), "n0", &ack_to(41));
     let raised = Event::Raised("n0".into(), 41, 43);
     assert_eq!(take_events(&mut node), [raised]);
     let sent = end_turn(&mut node, ms(200));
     let sync = r#""type":"sync","epoch":43,"peer":1,"offset":0,"ack":0,"ts":200000,"held":0,"probe":true,"have":[[7,7]]"#;
-    assert_eq!(
-        sent[0],
-        message("n0", sync),
-        "the node should sync, as after a restart"
-    );
+    assert_eq!(sent[0], message("n0", sync), "it syncs as after a restart");
     let late = EMPTY_DIGEST.replace(r#""peer":1"#, r#""peer":41"#);
     receive(&mut node, ms(201), "n0", &late);
-    assert_eq!(
-        take_events(&mut node),
-        [],
-        "an epoch above 41 should not be raised again"
-    );
-}
-
-#[test]
-fn raised_epoch_is_persisted() {
-    let config = Config {
-        data_dir: Some("memory".into()),
-        ..Config::default()
-    };
-    let mut node = Node::<Broadcast>::new(config);
-    let init = r#""type":"init","node_id":"n1","node_ids":["n0","n1"]"#;
-    node.handle_line(ms(0), line("c0", "n1", init).as_bytes());
-    node.restore(
-        ms(0),
-        RecoveredState {
-            workload: Broadcast::default(),
-            epoch: 0,
-            length: 0,
-            short: 0,
-            torn: None,
-        },
-    );
-    let mut records = Vec::new();
-    assert!(node.poll_persist(&mut records));
-    records.clear();
-    receive(&mut node, ms(5), "n0", &ack_to(41));
-    assert!(
-        end_turn(&mut node, ms(5))
-            .iter()
-            .all(|(_, body)| body.contains(r#""epoch":43"#))
-    );
-    assert!(node.poll_persist(&mut records));
-    String::from_utf8_lossy(&records).assert_contains(r#"{"epoch":43}"#);
+    assert_eq!(take_events(&mut node), [], "the epoch is raised only once");
 }
 
 #[test]

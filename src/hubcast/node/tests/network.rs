@@ -30,6 +30,14 @@ impl Reply {
     }
 }
 
+/// The default settings for a workload.
+pub fn config(workload: Name) -> Config {
+    Config {
+        workload,
+        ..Config::default()
+    }
+}
+
 pub struct Network {
     pub config: Config,
     limits: Limits,
@@ -63,16 +71,20 @@ pub struct Network {
 
 impl Network {
     pub fn new(workload: Name, nodes: usize, latency: Duration) -> Network {
-        let config = Config {
-            workload,
-            ..Config::default()
-        };
-        Network::with_config(config, Limits::default(), nodes, latency)
+        Network::with_config(config(workload), Limits::default(), nodes, latency)
     }
 
     pub fn with_config(config: Config, limits: Limits, nodes: usize, latency: Duration) -> Network {
         let mut network = Network::create(config, limits, nodes, latency);
         (0..nodes).for_each(|node| network.init(node, nodes));
+        network
+    }
+
+    /// Starts only the first `present` of `nodes` nodes. The others never reply.
+    pub fn with_absent_nodes(workload: Name, nodes: usize, present: usize) -> Network {
+        let mut network = Network::create(config(workload), Limits::default(), nodes, ms(1));
+        (present..nodes).for_each(|node| network.isolate(node));
+        (0..present).for_each(|node| network.init(node, nodes));
         network
     }
 
@@ -123,10 +135,8 @@ impl Network {
 
     fn init(&mut self, node: usize, nodes: usize) {
         let ids: Vec<String> = (0..nodes).map(|node| format!("n{node}")).collect();
-        self.request(
-            node,
-            &format!(r#""type":"init","node_id":"n{node}","node_ids":{ids:?}"#),
-        );
+        let init = format!(r#""type":"init","node_id":"n{node}","node_ids":{ids:?}"#);
+        self.request(node, &init);
     }
 
     /// Restarts a node, with its journal if it has one.
@@ -185,7 +195,7 @@ impl Network {
         (0..3).any(|_| {
             let number = self.write(node, 0, bytes);
             self.run(ms(5000));
-            self.reply(number).is_some_and(Reply::is_ok)
+            self.is_acknowledged(number)
         })
     }
 
@@ -232,6 +242,22 @@ impl Network {
         self.requests[number].1.as_ref()
     }
 
+    pub fn is_acknowledged(&self, number: usize) -> bool {
+        self.reply(number).is_some_and(Reply::is_ok)
+    }
+
+    /// Asserts that each of these nodes has received fewer than `limit` bytes.
+    #[track_caller]
+    pub fn assert_received_less(&self, nodes: &[usize], limit: usize) {
+        for &node in nodes {
+            let bytes = self.bytes[node];
+            assert!(
+                bytes < limit,
+                "n{node} got {bytes} bytes; the limit is {limit}"
+            );
+        }
+    }
+
     /// Whether there are no messages in flight and no timers pending.
     pub fn is_quiet(&self) -> bool {
         self.in_flight.is_empty() && self.nodes.iter().all(|node| node.poll_timeout().is_none())
@@ -240,17 +266,11 @@ impl Network {
     pub fn run(&mut self, time: Duration) {
         let end = self.now + time;
         loop {
-            let timer = self
-                .nodes
-                .iter()
-                .zip(0..)
-                .filter_map(|(node, index)| Some((node.poll_timeout()?, index)))
-                .min();
+            let timers = self.nodes.iter().map(|node| node.poll_timeout()).zip(0..);
+            let timer = timers.filter_map(|(at, node)| Some((at?, node))).min();
             let until = timer.map_or(end, |(at, _)| at.min(end));
-            if let Some(message) = self
-                .in_flight
-                .first_entry()
-                .filter(|message| message.key().0 <= until)
+            if let Some(message) = self.in_flight.first_entry()
+                && message.key().0 <= until
             {
                 let ((at, _), (node, line)) = message.remove_entry();
                 self.now = self.now.max(at);
@@ -271,31 +291,25 @@ impl Network {
         }
         let current = &mut self.nodes[node];
         if current.wants_journal().is_some() {
-            let opened =
-                current.open_journal(self.now, Box::new(self.disks[node].clone()), 1 << 20);
+            let disk = Box::new(self.disks[node].clone());
+            let opened = current.open_journal(self.now, disk, 1 << 20);
             self.journals.insert(node, opened.unwrap());
         }
         current.end_turn(self.now);
         let (mut output, mut records) = (Vec::new(), Vec::new());
         while current.poll_transmit(&mut output) {}
         if current.poll_persist(&mut records) {
-            current
-                .back_up_journal(self.journals.get_mut(&node).unwrap())
-                .unwrap();
-            (self.journals.get_mut(&node).unwrap())
-                .store(&records, || current.short_form())
-                .unwrap();
+            let journal = self.journals.get_mut(&node).unwrap();
+            current.back_up_journal(journal).unwrap();
+            journal.store(&records, || current.short_form()).unwrap();
         }
-        for line in output
-            .split(|byte| *byte == b'\n')
-            .filter(|line| !line.is_empty())
-        {
-            self.transmit(node, line);
+        for line in String::from_utf8(output).unwrap().lines() {
+            self.transmit(node, line.as_bytes());
         }
-        if self.nodes[node].has_stale_journal() {
-            self.nodes[node]
-                .set_journal_aside(self.now, self.journals.get_mut(&node).unwrap())
-                .unwrap();
+        let current = &mut self.nodes[node];
+        if current.has_stale_journal() {
+            let journal = self.journals.get_mut(&node).unwrap();
+            current.set_journal_aside(self.now, journal).unwrap();
             self.take_turn(node, None);
         }
     }

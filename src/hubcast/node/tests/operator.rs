@@ -1,16 +1,15 @@
 //! The replicated log survives replaced disks and resizes, and tells its operator what happens.
 
 use super::clusters::{assert_writes, read, run_cluster, start};
-use super::network::{Network, Reply, ms};
+use super::network::{Network, config, ms};
 use crate::cluster::ClusterError;
-use crate::config::Config;
 use crate::item::Name;
 use crate::limits::{Limit, Limits};
 use crate::test_text::Text;
 
 /// Starts a cluster with journals, and writes "x" to key 0.
 fn founded(workload: Name, nodes: usize) -> Network {
-    let mut network = start(workload, 1, &vec![&[][..]; nodes]);
+    let mut network = start(workload, 1, &vec![b""; nodes]);
     assert_writes(&mut network, 0, 1);
     network.run(ms(2000));
     network
@@ -41,7 +40,8 @@ fn replace_disk(network: &mut Network, node: usize) {
 #[test]
 fn new_disk_does_not_vote_whoever_it_meets_and_however_it_restarts() {
     for (has_met, is_restarted) in [(true, false), (true, true), (false, false), (false, true)] {
-        let mut network = start(Name::LinKv, 1, &[&[], &[], &[]]);
+        println!("has met: {has_met}, is restarted: {is_restarted}");
+        let mut network = start(Name::LinKv, 1, &[b""; 3]);
         if !has_met {
             network.isolate(1);
         }
@@ -61,11 +61,7 @@ fn new_disk_does_not_vote_whoever_it_meets_and_however_it_restarts() {
         network.cuts.clear();
         network.isolate(0);
         for _ in 0..4 {
-            let reply = read(&mut network, 2);
-            assert!(
-                !reply.contains("read_ok"),
-                "{has_met} {is_restarted}: {reply}"
-            );
+            read(&mut network, 2).assert_lacks("read_ok");
         }
         network.cuts.clear();
         network.run(ms(20_000));
@@ -76,10 +72,8 @@ fn new_disk_does_not_vote_whoever_it_meets_and_however_it_restarts() {
 #[test]
 fn log_shows_the_leader_a_lost_memory_and_the_admission() {
     let mut network = founded(Name::LinKv, 3);
-    assert_eq!(
-        notices(&mut network, 1),
-        ["leader node=n0 term=0", "admitted"]
-    );
+    let expected = ["leader node=n0 term=0", "admitted"];
+    assert_eq!(notices(&mut network, 1), expected);
     replace_disk(&mut network, 1);
     network.run(ms(5000));
     let expected = ["memory-lost", "leader node=n0 term=0", "admitted"];
@@ -97,17 +91,15 @@ fn only_the_last_100_notices_are_kept() {
         network.run(ms(500));
     }
     let notices = notices(&mut network, 1);
-    assert_eq!(
-        (notices.len(), &*notices[99]),
-        (100, "leader node=n0 term=220")
-    );
+    assert_eq!(notices.len(), 100);
+    assert_eq!(notices[99], "leader node=n0 term=220");
 }
 
 /// n0 and n1 go back to old copies, and carry on without n2.
 #[test]
 fn voter_that_discards_committed_entries_keeps_its_journal() {
     let old = run_cluster(Name::LinKv, 1, 3, 1);
-    let mut network = start(Name::LinKv, 2, &[&old[0], &old[1], &old[2]]);
+    let mut network = start(Name::LinKv, 2, &old);
     assert!(network.write_patiently(0, 7));
     network.run(ms(2000));
     let mut network = start(Name::LinKv, 3, &[&old[0], &old[1], &network.journal(2)]);
@@ -116,12 +108,9 @@ fn voter_that_discards_committed_entries_keeps_its_journal() {
     network.cuts.clear();
     network.run(ms(20_000));
     let error = network.nodes[2].poll_cluster_error().unwrap();
-    assert!(
-        matches!(error, ClusterError::Discarded { entries: 3, .. }),
-        "{error}"
-    );
+    assert!(matches!(error, ClusterError::Discarded { entries: 3, .. }));
     let start = "level=error event=log-discarded file=\"journal.discarded\" ";
-    assert!(error.to_string().starts_with(start), "{error}");
+    error.to_string().assert_starts_with(start);
     let kept = network.disks[2].copies.take().concat();
     String::from_utf8_lossy(&kept).assert_contains("xxxxxxx");
 }
@@ -142,10 +131,7 @@ fn rolling_shrink_loses_no_acknowledged_write() {
     let reply = read(&mut network, 0);
     assert!(acknowledged.len() > 6, "{acknowledged:?}");
     for bytes in acknowledged {
-        assert!(
-            reply.contains(&format!("\"{}\"", "x".repeat(bytes))),
-            "{bytes}: {reply}"
-        );
+        reply.assert_contains(&format!("\"{}\"", "x".repeat(bytes)));
     }
 }
 
@@ -154,8 +140,7 @@ fn idle_log_does_not_grow_after_resizes() {
     let mut journals = run_cluster(Name::LinKv, 1, 3, 1);
     journals.resize(5, Vec::new());
     for (day, nodes) in [(2, 5), (3, 3), (4, 5)] {
-        let listed: Vec<&[u8]> = journals[..nodes].iter().map(Vec::as_slice).collect();
-        let mut network = start(Name::LinKv, day, &listed);
+        let mut network = start(Name::LinKv, day, &journals[..nodes]);
         if day == 4 {
             network.isolate(4);
         }
@@ -163,26 +148,15 @@ fn idle_log_does_not_grow_after_resizes() {
         network.run(ms(10_000));
         (0..nodes).for_each(|node| journals[node] = network.journal(node));
         network.run(ms(10_000));
-        assert_eq!(
-            network.journal(0).len(),
-            journals[0].len(),
-            "the journal should not grow on day {day}"
-        );
+        assert_eq!(network.journal(0).len(), journals[0].len(), "day {day}");
     }
 }
 
 /// The leader compacts its log several times during each of n2's round trips.
 #[test]
 fn distant_voter_serves_its_clients_under_a_heavy_load() {
-    let config = Config {
-        workload: Name::Kafka,
-        ..Config::default()
-    };
-    let limits = Limits::new(|limit| match limit {
-        Limit::CompactionBytes => 10_000,
-        _ => limit.default_value(),
-    });
-    let mut network = Network::with_config(config, limits, 3, ms(1));
+    let limits = Limits::with_one(Limit::CompactionBytes, 10_000);
+    let mut network = Network::with_config(config(Name::Kafka), limits, 3, ms(1));
     network.distances.insert(2, ms(400));
     assert!(network.write_patiently(2, 1));
     let mut distant = Vec::new();
@@ -191,7 +165,7 @@ fn distant_voter_serves_its_clients_under_a_heavy_load() {
         distant.extend((step % 10 == 5).then(|| network.write(2, 0, 1)));
         network.run(ms(125));
     }
-    let is_served = |number: &&usize| network.reply(**number).is_some_and(Reply::is_ok);
+    let is_served = |number: &&usize| network.is_acknowledged(**number);
     // The last two may still be on their way.
     assert_eq!(distant[..8].iter().filter(is_served).count(), 8);
 }
@@ -214,10 +188,8 @@ fn kafka_voter_is_admitted_only_once_it_has_the_messages() {
         String::from_utf8_lossy(&journal).contains("\"admit\":[2,")
     };
     network.run(ms(5000));
-    assert_eq!(
-        notices(&mut network, 2),
-        ["memory-lost", "leader node=n0 term=0"]
-    );
+    let expected = ["memory-lost", "leader node=n0 term=0"];
+    assert_eq!(notices(&mut network, 2), expected);
     assert!(network.nodes[2].items() < 61 && !is_admitted(&network));
     network.run(ms(20_000));
     assert_eq!(notices(&mut network, 2), ["admitted"]);

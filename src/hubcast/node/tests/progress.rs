@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use super::network::{Network, Reply, ms};
+use super::network::{Network, config, ms};
 use crate::config::Config;
 use crate::item::Name;
 use crate::json::Json;
 use crate::limits::{Limit, Limits};
 use crate::node::Node;
+use crate::test_text::Text;
 use crate::workload::Workload;
 use crate::workload::lin_kv::LinKv;
 use crate::workload::txn::Txn;
@@ -22,12 +23,13 @@ fn warm_up(mut network: Network) -> Network {
 
 /// A warmed-up cluster with 10 ms latency and one limit lowered.
 fn with_limit(workload: Name, nodes: usize, lowered: Limit, value: usize) -> Network {
-    let config = Config {
-        workload,
-        ..Config::default()
-    };
-    let limits = Limits::new(|limit| if limit == lowered { value } else { usize::MAX });
-    warm_up(Network::with_config(config, limits, nodes, ms(10)))
+    let limits = Limits::with_one(lowered, value);
+    warm_up(Network::with_config(
+        config(workload),
+        limits,
+        nodes,
+        ms(10),
+    ))
 }
 
 fn slowest(times: &[Duration]) -> Duration {
@@ -37,11 +39,8 @@ fn slowest(times: &[Duration]) -> Duration {
 /// Gives the cluster six seconds to adapt, then asserts that writes on `nodes` are fast.
 fn assert_adapts(network: &mut Network, nodes: &[usize]) {
     let times = network.time_writes(nodes, 120, ms(100));
-    assert!(
-        slowest(&times[60..]) < ms(200),
-        "{:?}: {times:?}",
-        network.cuts
-    );
+    let cuts = &network.cuts;
+    assert!(slowest(&times[60..]) < ms(200), "{cuts:?}: {times:?}");
 }
 
 fn terms(network: &Network) -> Vec<u64> {
@@ -52,11 +51,8 @@ fn terms(network: &Network) -> Vec<u64> {
             _ => None,
         })
     };
-    network
-        .nodes
-        .iter()
-        .filter_map(|node| term(node.as_any()))
-        .collect()
+    let nodes = network.nodes.iter();
+    nodes.filter_map(|node| term(node.as_any())).collect()
 }
 
 #[test]
@@ -69,9 +65,8 @@ fn voters_make_progress_on_any_connected_graph() {
     for links in graphs {
         let mut network = warm_up(Network::new(Name::LinKv, 5, ms(5)));
         network.cut(&VOTERS, &VOTERS);
-        network
-            .cuts
-            .retain(|&(a, b)| !links.contains(&(a, b)) && !links.contains(&(b, a)));
+        let is_linked = |(a, b)| links.contains(&(a, b)) || links.contains(&(b, a));
+        network.cuts.retain(|&pair| !is_linked(pair));
         assert_adapts(&mut network, &VOTERS);
     }
 }
@@ -90,10 +85,8 @@ fn latency_returns_to_normal_after_a_detour() {
     let before = slowest(&network.time_writes(&[2], 5, ms(500)));
     network.cut(&[0], &[2]);
     let during = network.time_writes(&[2], 20, ms(500));
-    assert!(
-        (before * 3 / 2..ms(200)).contains(&during[19]),
-        "{during:?}"
-    );
+    let with_detour = before * 3 / 2..ms(200);
+    assert!(with_detour.contains(&during[19]), "{during:?}");
     network.cuts.clear();
     let after = network.time_writes(&[2], 20, ms(500));
     assert_eq!(slowest(&after[10..]), before);
@@ -123,12 +116,8 @@ fn elections_settle_on_a_network_with_seconds_of_latency() {
         // The first candidate needs extra time to find routes, and may be passed over.
         let max_term = if is_leader_isolated { 2 } else { 0 };
         let terms = terms(&network);
-        assert!(
-            terms[1..]
-                .iter()
-                .all(|term| *term == terms[1] && *term <= max_term),
-            "{terms:?}"
-        );
+        let is_settled = terms[1..].iter().all(|term| *term == terms[1]);
+        assert!(is_settled && terms[1] <= max_term, "{terms:?}");
     }
 }
 
@@ -198,6 +187,25 @@ fn timeout_errors_are_sent_in_time_to_reach_the_client() {
     }
 }
 
+/// Sends a message to a three-node `kafka` cluster with only the first `present` nodes running.
+/// Returns the reply, which must come before the client gives up.
+fn send_to_log(present: usize) -> String {
+    let mut network = Network::with_absent_nodes(Name::Kafka, 3, present);
+    let number = network.write(0, 0, 1);
+    network.run(ms(4999));
+    network.reply(number).unwrap().body.to_string()
+}
+
+#[test]
+fn a_send_succeeds_while_one_of_three_nodes_is_silent() {
+    send_to_log(2).assert_contains(r#""type":"send_ok""#);
+}
+
+#[test]
+fn send_without_a_majority_reports_the_missing_votes() {
+    send_to_log(1).assert_contains_all(&[r#""type":"error""#, "1 of 3 votes"]);
+}
+
 #[test]
 fn hub_gets_every_message_when_catching_up_by_snapshot() {
     let mut network = with_limit(Name::Kafka, 3, Limit::CompactionCommands, 4);
@@ -206,9 +214,8 @@ fn hub_gets_every_message_when_catching_up_by_snapshot() {
     network.cuts.clear();
     network.run(ms(20_000));
     let number = network.request(0, r#""type":"poll","offsets":{"0":0}"#);
-    let messages = network
-        .reply(number)
-        .and_then(|reply| reply.body.get("msgs")?.get("0"));
+    let reply = &network.reply(number).unwrap().body;
+    let messages = reply.get("msgs").unwrap().get("0");
     assert_eq!(messages.and_then(Json::as_array).map(<[_]>::len), Some(51));
 }
 
@@ -223,10 +230,7 @@ fn follower_hub_gets_new_messages_ahead_of_the_log() {
     for _ in 0..3 {
         network.write(1, 0, 1);
         network.run(ms(200));
-        assert!(
-            network.nodes[0].items() > 30,
-            "the hub should not wait for the log"
-        );
+        assert!(network.nodes[0].items() > 30, "the hub waited for the log");
     }
     // The last message may wait for the hub's next slot.
     network.run(ms(200));
@@ -262,7 +266,7 @@ fn returning_voter_gets_the_state_once_while_others_serve() {
         assert!(slowest(&times) < bound, "n{voter}: {times:?}");
         network.run(ms(10_000));
         assert_eq!(network.nodes[voter].items(), 51);
-        assert!(network.bytes[voter] < 1_200_000, "{:?}", network.bytes);
+        network.assert_received_less(&[voter], 1_200_000);
     }
 }
 
@@ -272,18 +276,15 @@ fn transfer_resends_only_the_parts_dropped_in_an_outage() {
     network.bandwidth = Some(100_000);
     network.write(2, 0, 1);
     network.run(ms(4000));
-    assert!(
-        (200_000..900_000).contains(&network.bytes[2]),
-        "{:?}",
-        network.bytes
-    );
+    let bytes = network.bytes[2];
+    assert!((200_000..900_000).contains(&bytes), "{bytes}");
     network.cuts.insert((0, 2));
     network.cut(&[2], &[1, 3, 4]);
     network.run(ms(5000));
     network.cuts.clear();
     network.run(ms(20_000));
     assert_eq!(network.nodes[2].items(), 51);
-    assert!(network.bytes[2] < 1_400_000, "{:?}", network.bytes);
+    network.assert_received_less(&[2], 1_400_000);
 }
 
 #[test]
@@ -307,11 +308,7 @@ fn large_commands_in_flight_are_not_resent_with_every_message() {
         network.run(ms(10));
     }
     network.run(ms(5000));
-    assert!(
-        network.bytes.iter().all(|bytes| *bytes < 1_200_000),
-        "{:?}",
-        network.bytes
-    );
+    network.assert_received_less(&[0, 1, 2], 1_200_000);
 }
 
 #[test]
@@ -321,16 +318,8 @@ fn non_voter_does_not_swamp_a_slow_link_with_retries() {
     network.bytes.fill(0);
     let numbers: Vec<usize> = (0..6).map(|key| network.write(5, key, 50_000)).collect();
     network.run(ms(10_000));
-    assert!(
-        numbers
-            .iter()
-            .all(|&number| network.reply(number).is_some_and(Reply::is_ok))
-    );
-    assert!(
-        network.bytes.iter().take(5).all(|bytes| *bytes < 450_000),
-        "{:?}",
-        network.bytes
-    );
+    assert!(numbers.iter().all(|&write| network.is_acknowledged(write)));
+    network.assert_received_less(&VOTERS, 450_000);
 }
 
 #[test]
@@ -340,7 +329,7 @@ fn non_voter_stops_retrying_when_results_are_merely_slow() {
     network.bytes.fill(0);
     network.write(5, 0, 20_000);
     network.run(ms(10_000));
-    assert!(network.bytes[0] < 30_000, "{:?}", network.bytes);
+    network.assert_received_less(&[0], 30_000);
 }
 
 #[test]
@@ -372,11 +361,7 @@ fn large_write_bursts_need_no_extra_round_trips() {
     let mut network = warm_up(Network::new(Name::LinKv, 3, ms(100)));
     let numbers: Vec<usize> = (0..15).map(|key| network.write(1, key, 100_000)).collect();
     network.run(ms(5000));
-    assert!(
-        numbers
-            .iter()
-            .all(|&number| network.reply(number).is_some_and(Reply::is_ok))
-    );
+    assert!(numbers.iter().all(|&write| network.is_acknowledged(write)));
 }
 
 #[test]
@@ -398,11 +383,9 @@ fn reads_do_not_make_a_transfer_obsolete() {
     }
     network.cuts.clear();
     network.bandwidth = Some(50_000);
+    let reads = r#""type":"txn","txn":[["r",1,null],["r",1,null],["r",1,null],["r",1,null]]"#;
     for _ in 0..80 {
-        network.request(
-            0,
-            r#""type":"txn","txn":[["r",1,null],["r",1,null],["r",1,null],["r",1,null]]"#,
-        );
+        network.request(0, reads);
         network.run(ms(100));
     }
     assert_eq!(network.nodes[2].items(), network.nodes[0].items());
@@ -429,11 +412,7 @@ fn new_leader_does_not_resend_the_log_to_voters_that_have_it() {
     network.bytes.fill(0);
     network.isolate(0);
     assert!(network.time_writes(&[1], 30, ms(100))[29] < ms(100));
-    assert!(
-        network.bytes.iter().all(|bytes| *bytes < 200_000),
-        "{:?}",
-        network.bytes
-    );
+    network.assert_received_less(&VOTERS, 200_000);
 }
 
 #[test]
@@ -444,7 +423,7 @@ fn commands_are_not_retried_while_entries_are_arriving() {
     network.write_all(1, 0..20, 20_000);
     network.run(ms(20_000));
     assert_eq!(network.nodes[1].items(), 20);
-    assert!(network.bytes[0] < 430_000, "{:?}", network.bytes);
+    network.assert_received_less(&[0], 430_000);
 }
 
 #[test]

@@ -32,12 +32,9 @@ fn settle(network: &mut Network, items: usize) -> f64 {
         network.is_quiet()
     });
     assert!(quiet.is_some(), "the network should fall silent");
-    assert!(
-        network
-            .nodes
-            .iter()
-            .all(|node| node.items() == items as u64)
-    );
+    for node in &network.nodes {
+        assert_eq!(node.items(), items as u64);
+    }
     network.bytes.iter_mut().map(std::mem::take).sum::<usize>() as f64
 }
 
@@ -142,10 +139,7 @@ fn a_new_write_overtakes_a_backlog() {
     let expected = Json::parse(br#"[["r",777,"x"]]"#).ok();
     let reply = network.reply(read).unwrap();
     assert_eq!(reply.body.get("txn"), expected.as_ref());
-    assert!(
-        network.nodes[1].items() < 200,
-        "the backlog should still be in transit"
-    );
+    assert!(network.nodes[1].items() < 200, "the backlog came first");
     settle(&mut network, 401);
 }
 

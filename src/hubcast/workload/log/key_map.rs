@@ -198,17 +198,12 @@ mod tests {
             }
             let entries = expected.iter().map(|(key, value)| (key.as_str(), value));
             assert!(map.iter().eq(entries));
-            assert!(
-                expected
-                    .iter()
-                    .all(|(key, value)| map.get(key) == Some(value))
-            );
+            for (key, value) in &expected {
+                assert_eq!(map.get(key), Some(value));
+            }
             assert_eq!(map.get("x"), None);
             let fill = expected.len() / map.blocks.len();
-            assert!(
-                fill >= MAX_KEYS / 2,
-                "a block should be at least half full, but has {fill} keys"
-            );
+            assert!(fill >= MAX_KEYS / 2, "a block has only {fill} keys");
         }
     }
 }

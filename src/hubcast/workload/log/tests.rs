@@ -27,6 +27,12 @@ fn read_item(text: &str) -> LogItem {
     LogItem::read(&Json::parse(text.as_bytes()).expect(text)).expect(text)
 }
 
+/// The entry at this offset of key `k`, from the send with this origin.
+fn entry(origin: [u64; 3], offset: u64, msg: u64) -> LogItem {
+    let text = format!(r#"{{"entry":{origin:?},"key":"k","offset":{offset},"msg":{msg}}}"#);
+    read_item(&text)
+}
+
 #[test]
 fn sends_on_any_node_get_consecutive_offsets() {
     let mut cluster = LogCluster::<Log>::start(3, Vec::new());
@@ -108,12 +114,8 @@ fn entries_survive_leader_changes() {
 #[test]
 fn merging_does_not_overwrite_an_existing_entry() {
     let mut log = Log::default();
-    assert!(log.merge(&read_item(
-        r#"{"entry":[0,17,0],"key":"k","offset":0,"msg":8}"#
-    )));
-    assert!(!log.merge(&read_item(
-        r#"{"entry":[1,17,0],"key":"k","offset":0,"msg":9}"#
-    )));
+    assert!(log.merge(&entry([0, 17, 0], 0, 8)));
+    assert!(!log.merge(&entry([1, 17, 0], 0, 9)));
     let messages: Vec<_> = log.entries("k", 0).map(|(_, msg)| msg.text()).collect();
     assert_eq!(messages, ["8"]);
 }
@@ -121,8 +123,7 @@ fn merging_does_not_overwrite_an_existing_entry() {
 /// The voters have lost the first entry, and have reassigned its offset to another message.
 #[test]
 fn newer_process_wins_an_offset_conflict() {
-    let old = read_item(r#"{"entry":[0,17,0],"key":"k","offset":0,"msg":8}"#);
-    let new = read_item(r#"{"entry":[1,18,0],"key":"k","offset":0,"msg":9}"#);
+    let (old, new) = (entry([0, 17, 0], 0, 8), entry([1, 18, 0], 0, 9));
     for items in [[&old, &new], [&new, &old]] {
         let mut log = Log::default();
         for item in items {
@@ -139,14 +140,8 @@ fn send_without_a_majority_times_out_and_stays_invisible() {
     cluster.away = vec![1, 2];
     cluster.send(0, 7);
     let replies = cluster.run_until(4500);
-    let missing = "1 of 3 votes; 2 are needed";
-    replies.assert_contains(r#""type":"error""#);
-    replies.assert_contains(missing);
-    assert_eq!(
-        cluster.poll(0),
-        "",
-        "a key with no messages should be left out"
-    );
+    replies.assert_contains_all(&[r#""type":"error""#, "1 of 3 votes; 2 are needed"]);
+    assert_eq!(cluster.poll(0), "", "a key with no messages is left out");
     cluster.away.clear();
     cluster.run_until(12_000);
     assert_eq!(cluster.poll(0), "[[0,7]]");
@@ -229,11 +224,7 @@ fn large_sends_from_many_nodes_are_split_into_small_items() {
         }
     }
     cluster.run_until(1500);
-    assert!(
-        cluster.longest < 2 << 20,
-        "a line of {} bytes is too long",
-        cluster.longest
-    );
+    assert!(cluster.longest < 2 << 20, "{} bytes", cluster.longest);
 }
 
 /// A client's offset commit can trigger compaction after a message arrives but before the leader's
@@ -282,11 +273,7 @@ fn wiped_voter_recovers_a_state_longer_than_a_line() {
     assert_eq!(cluster.poll(0), "[[0,9],[1,10]]");
     let offsets = |node: &Log| node.sends.machine().clone();
     assert!(offsets(&cluster.nodes[2]) == offsets(&cluster.nodes[0]));
-    assert!(
-        cluster.longest < 1 << 20,
-        "a line of {} bytes is too long",
-        cluster.longest
-    );
+    assert!(cluster.longest < 1 << 20, "{} bytes", cluster.longest);
 }
 
 #[test]
@@ -300,11 +287,7 @@ fn digest_of_100_000_keys_is_complete_and_fits_in_a_line() {
     }
     let mut text = Vec::new();
     crate::item::Digest::write(&log.digest(), &mut text);
-    assert!(
-        text.len() < 8 << 20,
-        "a reply of {} bytes is too long",
-        text.len()
-    );
+    assert!(text.len() < 8 << 20, "the digest has {} bytes", text.len());
     let digest = Json::parse(&text).expect("the node should send JSON within the limits");
     let digest = crate::item::Digest::read(&digest).unwrap();
     assert_eq!(log.missing(&digest), []);
@@ -367,9 +350,7 @@ fn count_restored_entries(version: u8) -> usize {
 fn poll_from_beyond_a_gap_returns_the_messages_there() {
     let mut log = Log::default();
     for offset in [0, 2, 3, 5] {
-        log.merge(&read_item(&format!(
-            r#"{{"entry":[0,17,{offset}],"key":"k","offset":{offset},"msg":8}}"#
-        )));
+        log.merge(&entry([0, 17, offset], offset, 8));
     }
     let poll = |from| Vec::from_iter(log.entries("k", from).map(|(offset, _)| offset));
     assert_eq!([0, 1, 2].map(poll), [vec![0], vec![], vec![2, 3]]);
@@ -409,10 +390,7 @@ fn failed_send_does_not_create_its_key() {
 #[test]
 fn snapshots_cost_at_most_twice_the_commands() {
     let mut cluster = LogCluster::<Log>::start(1, Vec::new());
-    cluster.nodes[0].set_limits(&Limits::new(|limit| match limit {
-        Limit::CompactionBytes => 1,
-        _ => usize::MAX,
-    }));
+    cluster.nodes[0].set_limits(&Limits::with_one(Limit::CompactionBytes, 1));
     for number in 0..1000 {
         let body = format!(r#""type":"send","key":"{:0200}","msg":1"#, number % 100);
         cluster.request(0, &body).unwrap();

@@ -65,11 +65,7 @@ fn every_node_reads_the_latest_write() {
             let write = format!(r#""type":"write","key":1,"value":{writer}"#);
             assert_eq!(cluster.ask(writer as usize, &write), WRITTEN);
             for reader in 0..nodes {
-                assert_eq!(
-                    cluster.ask(reader, READ),
-                    value(writer),
-                    "stale read with {nodes} nodes"
-                );
+                assert_eq!(cluster.ask(reader, READ), value(writer), "{nodes} nodes");
             }
         }
     }
@@ -162,11 +158,7 @@ fn command_logged_twice_is_executed_once() {
     state.apply(&command(1, 0, CAS));
     assert_eq!(state.apply(&write), None);
     assert_eq!(state.recall(&write), first);
-    let values: Vec<_> = state
-        .service
-        .iter()
-        .map(|(_, value)| value.text())
-        .collect();
+    let values = Vec::from_iter(state.service.iter().map(|(_, value)| value.text()));
     assert_eq!(values, ["2"]);
 }
 
@@ -232,16 +224,9 @@ fn replies_on_a_slow_network_are_timely_or_not_sent() {
         cluster.submit(2, CAS);
         assert_eq!(cluster.wait(away), "");
         cluster.away.clear();
-        assert_eq!(
-            cluster.wait(10_000),
-            reply,
-            "wrong reply after a {away} ms outage with a {round_trip} ms round trip"
-        );
-        assert_eq!(
-            cluster.ask(2, READ),
-            value(2),
-            "the request should have taken effect"
-        );
+        let case = format!("a {away} ms outage with a {round_trip} ms round trip");
+        assert_eq!(cluster.wait(10_000), reply, "{case}");
+        assert_eq!(cluster.ask(2, READ), value(2), "it should take effect");
     }
 }
 
@@ -262,28 +247,20 @@ fn restart_with_journals_loses_nothing() {
     cluster.ask(0, WRITE);
     cluster.ask(1, CAS);
     (0..3).for_each(|node| cluster.restart(node, 200));
-    assert_eq!(
-        cluster.nodes[0].len(),
-        1,
-        "wrong number of items in the log"
-    );
+    assert_eq!(cluster.nodes[0].len(), 1);
     assert_eq!(cluster.ask(2, READ), value(2));
 }
 
 #[test]
 fn rejection_names_the_exceeded_limit() {
     let mut cluster = LogCluster::<LinKv>::start(1, Vec::new());
-    let write = |key: usize, length: usize| {
-        let value = "x".repeat(length);
-        format!(r#""type":"write","key":{key},"value":"{value}""#)
-    };
-    let refusal = cluster.request(0, &write(0, MAX_COMMAND)).unwrap_err();
+    let refusal = cluster
+        .request(0, &sized_write(0, MAX_COMMAND))
+        .unwrap_err();
     refusal.text.assert_contains("limit is 131072");
     let mut registers = lin_kv::Registers::default();
     let mut execute = |key: usize, length: usize| {
-        let body = format!("{{{}}}", write(key, length));
-        let json = Json::parse(body.as_bytes()).expect(&body);
-        let command = Item::read(&json).expect(&body);
+        let command = command(0, 0, &sized_write(key, length)).command;
         let mut result = Ok(());
         Verbatim::from_object(|reply| result = registers.execute(&command, reply));
         result
@@ -323,8 +300,7 @@ fn count_snapshots(cluster: &LogCluster<LinKv>) -> usize {
 /// Starts a single node with one limit overridden.
 fn single_node_with(limit: Limit, value: usize) -> LogCluster<LinKv> {
     let mut cluster = LogCluster::<LinKv>::start(1, Vec::new());
-    let limits = Limits::new(|other| if other == limit { value } else { usize::MAX });
-    cluster.nodes[0].set_limits(&limits);
+    cluster.nodes[0].set_limits(&Limits::with_one(limit, value));
     cluster
 }
 
@@ -365,11 +341,7 @@ fn large_reads_trigger_earlier_compaction() {
 #[test]
 fn only_pending_requests_count_against_the_limit() {
     let mut cluster = LogCluster::with_round_trip(6, 1000);
-    let limits = Limits::new(|limit| match limit {
-        Limit::WaitingRequestBytes => 10_000,
-        _ => usize::MAX,
-    });
-    cluster.nodes[5].set_limits(&limits);
+    cluster.nodes[5].set_limits(&Limits::with_one(Limit::WaitingRequestBytes, 10_000));
     cluster.ask(0, WRITE);
     // This request is dropped, so one is always waiting.
     cluster.away = vec![5];
@@ -390,8 +362,7 @@ fn only_pending_requests_count_against_the_limit() {
 #[ignore = "slow: ./run.sh test-long"]
 fn large_state_and_commands_are_split_into_small_items() {
     let mut cluster = LogCluster::<LinKv>::start(25, Vec::new());
-    let value = "x".repeat(MAX_COMMAND - 10);
-    let write = |key: usize| format!(r#""type":"write","key":{key},"value":"{value}""#);
+    let write = |key| sized_write(key, MAX_COMMAND - 10);
     cluster.ask(0, WRITE);
     cluster.away = vec![4];
     let keys = MAX_LINE / MAX_COMMAND + 1;
@@ -407,9 +378,5 @@ fn large_state_and_commands_are_split_into_small_items() {
     cluster.wait(5000);
     assert_eq!(cluster.nodes[4].state(), cluster.nodes[1].state());
     assert_eq!(cluster.nodes[4].len(), keys as u64);
-    assert!(
-        cluster.longest < 1 << 20,
-        "a line of {} bytes is too long",
-        cluster.longest
-    );
+    assert!(cluster.longest < 1 << 20, "{} bytes", cluster.longest);
 }
