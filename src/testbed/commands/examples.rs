@@ -40,10 +40,6 @@ const FILES: &[(&str, &str)] = files! {
 };
 
 /// Writes any files missing from `dir` and returns a summary. Scripts are made executable.
-///
-/// # Errors
-///
-/// [`Failure`] if the directory or a file cannot be created.
 pub fn main(dir: &Path) -> Result<String, Failure> {
     std::fs::create_dir_all(dir)
         .map_err(with_path(dir))

@@ -68,10 +68,6 @@ pub fn connections(listener: &TcpListener) -> impl Iterator<Item = TcpStream> {
 }
 
 /// Reads one request from a connection, and writes the response.
-///
-/// # Errors
-///
-/// If the connection fails, or the requested file cannot be read.
 pub fn respond(stream: &mut TcpStream, handler: impl Fn(&Request) -> Response) -> io::Result<()> {
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.set_write_timeout(Some(TIMEOUT))?;
@@ -99,10 +95,6 @@ pub struct Request {
 
 impl Request {
     /// Reads a request. If it is invalid, the inner error is the status to respond with.
-    ///
-    /// # Errors
-    ///
-    /// If the connection fails.
     pub fn read(stream: &mut impl Read) -> io::Result<Result<Request, Status>> {
         let (mut head, mut chunk) = (Vec::new(), [0; 4096]);
         while !head.windows(4).any(|end| end == b"\r\n\r\n") {
@@ -237,10 +229,6 @@ impl Response {
     }
 
     /// Writes the response with `Connection: close`.
-    ///
-    /// # Errors
-    ///
-    /// If the connection fails, or the file cannot be read.
     pub fn write(self, stream: &mut impl Write, wants_body: bool) -> io::Result<()> {
         let length = match &self.body {
             Body::Text(text) => text.len() as u64,
