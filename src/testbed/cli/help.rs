@@ -54,16 +54,14 @@ mod tests {
     use hubcast::collections::Sort;
 
     use super::*;
-    use crate::cli::{Command, accepted_options, parse_line};
+    use crate::cli::{accepted_options, parse_line, run_options};
     use crate::run::options::OPTIONS;
     use crate::support::args::{NODE_OPTIONS, Spec};
     use hubcast::config::UsageError;
 
     fn option_names(text: &str) -> Vec<&str> {
-        text.lines()
-            .filter(|line| line.starts_with("  -"))
-            .filter_map(|line| line.split(' ').find(|word| word.starts_with("--")))
-            .collect()
+        let options = documented_options(text);
+        options.iter().map(|spec| spec.long).collect()
     }
 
     fn flatten(text: &str) -> String {
@@ -72,10 +70,7 @@ mod tests {
 
     /// Parses a run's command line and returns its settings in a comparable form.
     fn settings(line: &str) -> String {
-        let Ok(Command::Run(options)) = parse_line(line) else {
-            panic!("{line}: {:?}", parse_line(line));
-        };
-        let mut options = *options;
+        let mut options = run_options(line);
         // These record how the options were typed.
         options.output.typed = Vec::new();
         options.load.has_concurrency = false;
@@ -92,7 +87,7 @@ mod tests {
                 [long] => Spec::flag(long),
                 [long, _] => Spec::value(long),
                 [short, long, _] => Spec::value(long).or(short),
-                _ => panic!("{line}"),
+                _ => panic!("expected an option and at most one value: {line}"),
             }
         };
         text.lines()
@@ -140,25 +135,15 @@ mod tests {
         let count = names.len();
         names.order();
         names.dedup();
-        assert_eq!(names.len(), count);
+        assert_eq!(names.len(), count, "an option is described twice");
     }
 
     #[test]
     fn command_help_shows_only_relevant_options() {
         page("efficient").assert_lacks("--key-count");
         page("partition").assert_lacks("--volatile");
-        assert_eq!(
-            option_names(&page("challenges")),
-            [
-                "--only",
-                "--jobs",
-                "--verbose",
-                "--bin",
-                "--virtual",
-                "--seed",
-                "--maelstrom"
-            ]
-        );
+        let expected = "--only --jobs --verbose --bin --virtual --seed --maelstrom";
+        assert_eq!(option_names(&page("challenges")).join(" "), expected);
     }
 
     #[test]
@@ -166,10 +151,8 @@ mod tests {
         for command in ["test", "efficient", "partition", "crash", "workload"] {
             let words = command.replace("workload", "workload echo");
             let mut checked = 0;
-            for option in page(&command.replace("test", "options"))
-                .split("\n  -")
-                .skip(1)
-            {
+            let text = page(&command.replace("test", "options"));
+            for option in text.split("\n  -").skip(1) {
                 let option = flatten(&format!("-{option}"));
                 let name = option.split([' ', ',']).next().unwrap();
                 // "(default: ...)" is prose; "(default ...)" is a value.
@@ -180,31 +163,18 @@ mod tests {
                     checked += 1;
                 }
             }
-            assert!(
-                checked >= 15,
-                "the help for {command} shows only {checked} defaults"
-            );
+            assert!(checked >= 15, "{command} documents {checked} defaults");
         }
     }
 
     #[test]
     fn help_and_error_messages_list_the_same_values() {
         let text = flatten(&page("options"));
-        for name in [
-            "-w",
-            "--latency-dist",
-            "--topology",
-            "--nemesis",
-            "--nemesis-kind",
-        ] {
+        for name in "-w --latency-dist --topology --nemesis --nemesis-kind".split(' ') {
             let UsageError(error) = parse_line(&format!("efficient {name} ?")).expect_err(name);
-            let values = error
-                .split_once(" takes ")
-                .unwrap_or_default()
-                .1
-                .strip_suffix(", not '?'")
-                .unwrap();
-            assert!(text.contains(&format!(": {values}")), "{name}: {values}");
+            let (_, values) = error.split_once(" takes ").unwrap();
+            let values = values.strip_suffix(", not '?'").unwrap();
+            text.assert_contains(&format!(": {values}"));
         }
     }
 
@@ -215,18 +185,15 @@ mod tests {
             let text = help(topic).expect(topic);
             assert!(text.lines().all(|line| line.len() <= 80), "{text}");
             text.assert_contains("\nUsage: ");
-            assert!(overview.contains(&format!(" {topic}")), "{topic}");
+            overview.assert_contains(&format!(" {topic}"));
             let example = text.lines().find_map(|line| line.strip_prefix("Example: "));
             match example.and_then(|line| line.split_once(' ')) {
-                Some(("hubcast", args)) => drop(settings(&format!(
-                    "efficient -- {}",
-                    args.replace("--workload kafka", "")
-                ))),
+                Some(("hubcast", args)) => {
+                    let args = args.replace("--workload kafka", "");
+                    run_options(&format!("efficient -- {args}"));
+                }
                 Some((_, args)) => drop(parse_line(args).expect(args)),
-                None => assert!(
-                    option_names(&text).is_empty(),
-                    "{topic} has options, so it needs an example"
-                ),
+                None => assert!(option_names(&text).is_empty(), "{topic} needs an example"),
             }
         }
     }

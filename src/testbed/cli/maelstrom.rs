@@ -47,22 +47,16 @@ pub fn adapt(args: &[String], options: &mut Options) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Command, parse_line};
     use super::*;
-
-    fn options(line: &str) -> Options {
-        match parse_line(line) {
-            Ok(Command::Run(options)) => *options,
-            other => panic!("{line}: {other:?}"),
-        }
-    }
+    use crate::cli::{parse_line, run_options};
+    use crate::test_text::Text;
 
     #[test]
     fn the_workload_value_can_be_attached_or_omitted() {
         for line in ["test -wecho", "test -w=echo", "test --workload=echo"] {
-            assert_eq!(options(line).workload, Name::Echo, "{line}");
+            assert_eq!(run_options(line).workload, Name::Echo, "{line}");
         }
-        let command = options("test --rate 7").command_line();
+        let command = run_options("test --rate 7").command_line();
         assert_eq!(command, "./run.sh test -w lin-kv --rate 7 --seed 1");
     }
 
@@ -70,16 +64,13 @@ mod tests {
     fn a_long_option_with_one_dash_is_not_read_as_a_short_one() {
         for name in ["nemesis", "node-count", "workload"] {
             let error = parse_line(&format!("test --bin x -{name} 3")).expect_err(name);
-            assert!(
-                error.0.ends_with(&format!("did you mean --{name}?")),
-                "{error}"
-            );
+            error.0.assert_ends_with(&format!("did you mean --{name}?"));
         }
     }
 
     #[test]
     fn numbers_may_be_ratios() {
-        let options = options("test -w echo --availability 99/100 --nemesis-interval 1/2");
+        let options = run_options("test -w echo --availability 99/100 --nemesis-interval 1/2");
         assert_eq!(options.rules.availability, 0.99);
         assert_eq!(options.faults.interval.as_millis(), 500);
         assert!(parse_line("test --availability 0/0").is_err());
@@ -87,8 +78,8 @@ mod tests {
 
     #[test]
     fn ssh_options_are_accepted_and_recorded() {
-        let line = "test -w echo --username root --no-ssh --log-stderr true --rate 7 -- --no-ssh";
-        let options = options(&line.replace(" -- --no-ssh", " --bin x -- --no-ssh"));
+        let line = "--username root --no-ssh --log-stderr true --rate 7 --bin x -- --no-ssh";
+        let options = run_options(&format!("test -w echo {line}"));
         assert_eq!(options.output.without_effect, ["--username", "--no-ssh"]);
         assert!(options.output.log_stderr && options.load.rate == 7.0);
         assert_eq!(options.nodes.args, ["--no-ssh"]);

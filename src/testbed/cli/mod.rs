@@ -15,11 +15,10 @@ use crate::commands::serve::Serve;
 use crate::commands::torture::Torture;
 use crate::commands::trace::Trace;
 use crate::run::options::{self, Job, Options};
-use crate::support::args::lookalikes;
-use crate::support::args::{self, Arg, Spec, caller};
+use crate::support::args::{self, Arg, Spec, caller, lookalikes};
 use help::{command_names, help};
 #[cfg(test)]
-pub use tests::parse_line;
+pub use tests::{parse_line, run_options};
 
 /// What `--version` prints.
 const VERSION: &str = concat!("hubcast ", env!("CARGO_PKG_VERSION"), "\n");
@@ -29,9 +28,7 @@ const VERSION: &str = concat!("hubcast ", env!("CARGO_PKG_VERSION"), "\n");
 pub enum Command {
     /// Performs one run, or several with `--test-count`.
     Run(Box<Options>),
-    /// Runs the Gossip Glomers challenges.
     Challenges(Challenges),
-    /// Runs the torture test.
     Torture(Torture),
     /// Runs a story, or traces an item.
     Trace(Trace),
@@ -71,14 +68,12 @@ fn accepted_options(command: &str) -> Vec<Spec> {
 /// Replaces lookalike characters in option names. Also returns a note about what was replaced, or
 /// an empty string.
 pub fn fix_lookalikes(args: &[String]) -> (Vec<String>, String) {
-    match args.split_first() {
-        Some((command, rest)) => {
-            let (mut args, change) = lookalikes::fix_lookalikes(&accepted_options(command), rest);
-            args.insert(0, command.clone());
-            (args, change)
-        }
-        None => Default::default(),
-    }
+    let Some((command, rest)) = args.split_first() else {
+        return Default::default();
+    };
+    let (mut args, change) = lookalikes::fix_lookalikes(&accepted_options(command), rest);
+    args.insert(0, command.clone());
+    (args, change)
 }
 
 /// Parses the arguments after the program's name.
@@ -106,10 +101,14 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
             parse_with_shorthand(command, args, Torture::set, |_| "-w").map(Command::Torture)
         }
         "trace" => parse_trace(args),
-        "frontier" => parse_no_options(command, args, Command::Frontier),
-        "scale" => parse_no_options(command, args, Command::Scale),
-        "agreement" => parse_no_options(command, args, Command::Agreement),
-        "bench" => parse_no_options(command, args, Command::Bench),
+        "frontier" | "scale" | "agreement" | "bench" if !args.is_empty() => reject(format!(
+            "unexpected argument '{}': {command} takes no options",
+            args[0]
+        )),
+        "frontier" => Ok(Command::Frontier),
+        "scale" => Ok(Command::Scale),
+        "agreement" => Ok(Command::Agreement),
+        "bench" => Ok(Command::Bench),
         "--help" | "-h" | "help" => {
             let topic = args.first().filter(|arg| !arg.starts_with('-'));
             show_help(topic.map_or("help", String::as_str))
@@ -161,10 +160,8 @@ fn parse_workload(args: &[String]) -> Result<Command, UsageError> {
     defaults.workload = workload;
     let options = defaults.with(args)?;
     if options.workload != workload {
-        return reject(format!(
-            "workload {name} conflicts with -w {}",
-            options.workload.name()
-        ));
+        let other = options.workload.name();
+        return reject(format!("workload {name} conflicts with -w {other}"));
     }
     Ok(Command::Run(Box::new(options)))
 }
@@ -263,16 +260,6 @@ fn parse_trace(args: &[String]) -> Result<Command, UsageError> {
     }
 }
 
-/// Returns `command`, rejecting any arguments.
-fn parse_no_options(name: &str, args: &[String], command: Command) -> Result<Command, UsageError> {
-    match args.first() {
-        None => Ok(command),
-        Some(arg) => reject(format!(
-            "unexpected argument '{arg}': {name} takes no options"
-        )),
-    }
-}
-
 fn reject<T>(text: String) -> Result<T, UsageError> {
     Err(UsageError(text))
 }
@@ -285,6 +272,14 @@ mod tests {
     pub fn parse_line(line: &str) -> Result<Command, UsageError> {
         let args: Vec<String> = line.split_whitespace().map(String::from).collect();
         parse(&args)
+    }
+
+    /// The options of a command line that starts a run.
+    pub fn run_options(line: &str) -> Options {
+        match parse_line(line) {
+            Ok(Command::Run(options)) => *options,
+            other => panic!("expected '{line}' to start a run, but got {other:?}"),
+        }
     }
 
     #[test]
@@ -449,7 +444,7 @@ mod tests {
             ),
         ] {
             let UsageError(text) = parse_line(line).expect_err(line);
-            assert!(text.contains(part), "{line}: {text}");
+            assert!(text.contains(part), "{line}: no {part:?} in {text:?}");
         }
     }
 }
