@@ -13,9 +13,11 @@ use std::fs;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use hubcast::collections::{OrdMap, OrdSet};
+
+use crate::sim::nodes::locked;
 
 /// The files that the testbed writes to the top level of a run's directory.
 const OWN_FILES: [&str; 12] = [
@@ -183,7 +185,7 @@ fn write_list<'a>(file: &Path, paths: impl Iterator<Item = &'a PathBuf>) {
 }
 
 /// A directory's readable entries.
-fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
+pub fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
     fs::read_dir(directory).into_iter().flatten().flatten()
 }
 
@@ -217,13 +219,13 @@ impl NodeFiles {
     /// Call this before the nodes start.
     pub fn watch(directory: &Path) -> NodeFiles {
         let before = list_paths(directory);
-        watched().insert(directory.into(), before);
+        locked(&WATCHED).insert(directory.into(), before);
         NodeFiles(directory.into())
     }
 
     /// Ends all watches, for a process that exits without running destructors.
     pub fn finish_all() {
-        for (directory, before) in std::mem::take(&mut *watched()) {
+        for (directory, before) in std::mem::take(&mut *locked(&WATCHED)) {
             write_node_files(&directory, &before);
         }
     }
@@ -231,14 +233,10 @@ impl NodeFiles {
 
 impl Drop for NodeFiles {
     fn drop(&mut self) {
-        if let Some(before) = watched().remove(&self.0) {
+        if let Some(before) = locked(&WATCHED).remove(&self.0) {
             write_node_files(&self.0, &before);
         }
     }
-}
-
-fn watched() -> MutexGuard<'static, OrdMap<PathBuf, OrdSet<PathBuf>>> {
-    WATCHED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn write_node_files(directory: &Path, before: &OrdSet<PathBuf>) {
@@ -261,42 +259,35 @@ mod tests {
     use super::*;
     use crate::tests::in_scratch_dir;
 
-    fn write(directory: &Path, names: &[&str]) {
-        for path in names.iter().map(|name| directory.join(name)) {
+    /// Creates empty files with these space-separated names.
+    fn write(directory: &Path, names: &str) {
+        for path in names.split(' ').map(|name| directory.join(name)) {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, "").unwrap();
         }
     }
 
-    fn files(directory: &Path) -> Vec<String> {
+    /// The files below `directory`, sorted and separated by spaces.
+    fn files(directory: &Path) -> String {
         list_paths(directory)
             .iter()
             .filter(|path| directory.join(path).is_file())
             .map(|path| path.display().to_string())
-            .collect()
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     #[test]
     fn deleting_a_run_keeps_user_files() {
         in_scratch_dir(|run| {
-            let own = [
-                "report.html",
-                "node-logs/n0.log",
-                "node-logs/n0.times",
-                "data/n0.journal",
-            ];
-            write(run, &own);
+            let own = "report.html node-logs/n0.log node-logs/n0.times data/n0.journal";
+            write(run, own);
             delete(run, &[]);
             assert!(!run.exists());
 
-            let others = [
-                "bug.story",
-                "copy/report.html",
-                "data/notes",
-                "node-logs/mine.log",
-            ];
-            write(run, &own);
-            write(run, &others);
+            let others = "bug.story copy/report.html data/notes node-logs/mine.log";
+            write(run, own);
+            write(run, others);
             delete(run, &[]);
             assert_eq!(files(run), others);
         });
@@ -305,10 +296,10 @@ mod tests {
     #[test]
     fn files_added_after_sealing_are_never_deleted() {
         in_scratch_dir(|run| {
-            write(run, &["report.html", "node-logs/n0.times", "1/results.edn"]);
+            write(run, "report.html node-logs/n0.times 1/results.edn");
             seal(run);
-            let added = ["2/results.edn", "data/n0.journal", "story.svg"];
-            write(run, &added);
+            let added = "2/results.edn data/n0.journal story.svg";
+            write(run, added);
             delete(run, &[run.join("1"), run.join("2")]);
             assert_eq!(files(run), added);
             assert!(!run.join("1").exists());
@@ -320,25 +311,23 @@ mod tests {
         for (link, target) in [("data", ""), ("node-logs", ""), ("report.html", "n0.log")] {
             in_scratch_dir(|root| {
                 let (run, outside) = (root.join("run"), root.join("outside"));
-                let mine = ["n0.journal", "n0.log", "n0.times"];
-                write(&outside, &mine);
+                let mine = "n0.journal n0.log n0.times";
+                write(&outside, mine);
                 let prepare = || {
-                    write(&run, &["results.edn"]);
+                    write(&run, "results.edn");
                     if link != "node-logs" {
-                        write(&run, &["node-logs/n0.times"]);
+                        write(&run, "node-logs/n0.times");
                     }
                 };
                 prepare();
                 std::os::unix::fs::symlink(outside.join(target), run.join(link)).unwrap();
                 delete(&run, &[]);
-                assert!(run.join(link).is_symlink(), "{link}");
+                assert!(run.join(link).is_symlink(), "{link} was deleted");
                 prepare();
                 clear(&run).unwrap();
-                assert_eq!(
-                    Vec::from_iter(list_paths(&run)),
-                    [PathBuf::from(format!("{link}.1"))]
-                );
-                assert_eq!(files(&outside), mine, "{link}");
+                let moved = PathBuf::from(format!("{link}.1"));
+                assert_eq!(Vec::from_iter(list_paths(&run)), [moved]);
+                assert_eq!(files(&outside), mine, "{link} was followed");
             });
         }
     }
@@ -346,13 +335,13 @@ mod tests {
     #[test]
     fn reusing_a_directory_deletes_node_files_but_not_user_files() {
         in_scratch_dir(|run| {
-            write(run, &["before.txt"]);
+            write(run, "before.txt");
             let watch = NodeFiles::watch(run);
-            write(run, &["state.json", "db/n0/log", "during.story"]);
+            write(run, "state.json db/n0/log during.story");
             drop(watch);
-            write(run, &["db/after.txt"]);
+            write(run, "db/after.txt");
             clear(run).unwrap();
-            assert_eq!(files(run), ["before.txt", "db/after.txt", "during.story"]);
+            assert_eq!(files(run), "before.txt db/after.txt during.story");
         });
     }
 }

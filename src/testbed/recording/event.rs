@@ -190,55 +190,52 @@ impl RunEvent<'_, &[u8]> {
         out.push(b'\n');
     }
 
-    fn encode_fields(&self, line: &mut Object<'_>) {
+    fn encode_fields(&self, object: &mut Object<'_>) {
         match self {
             RunEvent::Send { id, message } => {
-                line.int("id", *id as i64);
-                line.field("message").extend_from_slice(message);
+                object.int("id", *id as i64);
+                object.field("message").extend_from_slice(message);
             }
-            RunEvent::Receive { id } | RunEvent::Stale { id } => line.int("id", *id as i64),
+            RunEvent::Receive { id } | RunEvent::Stale { id } => object.int("id", *id as i64),
             RunEvent::Drop { id, why } => {
-                line.int("id", *id as i64);
-                line.word("why", why.name());
+                object.int("id", *id as i64);
+                object.word("why", why.name());
             }
             RunEvent::Cut { kind, directions } => {
-                line.text("kind", kind);
-                line.list("src_dest", directions, |&(src, dest), out| {
+                object.text("kind", kind);
+                object.list("src_dest", directions, |&(src, dest), out| {
                     json::list(out, [src as i64, dest as i64], json::encode_int);
                 });
             }
             RunEvent::Nodes { kind, nodes, .. } => {
-                line.text("kind", kind);
+                object.text("kind", kind);
                 let nodes = nodes.iter().map(|&node| node as i64);
-                line.list("nodes", nodes, json::encode_int);
+                object.list("nodes", nodes, json::encode_int);
             }
             RunEvent::StopReading { node, trigger } => {
-                line.int("node", *node as i64);
+                object.int("node", *node as i64);
                 match trigger {
                     Trigger::LateReply { id } => {
-                        line.word("why", "late-reply");
-                        line.int("id", *id as i64);
+                        object.word("why", "late-reply");
+                        object.int("id", *id as i64);
                     }
-                    Trigger::Malformed {
-                        line: text,
-                        problem,
-                    } => {
-                        line.word("why", "malformed");
-                        line.text("line", text);
-                        line.text("problem", problem);
+                    Trigger::Malformed { line, problem } => {
+                        object.word("why", "malformed");
+                        object.text("line", line);
+                        object.text("problem", problem);
                     }
                 }
             }
             RunEvent::Stall(stall) => {
                 if let Some(node) = stall.node {
-                    line.int("node", node as i64);
+                    object.int("node", node as i64);
                 }
-                line.int("end", stall.end.as_micros() as i64);
-                line.int("length", stall.time.as_micros() as i64);
+                object.int("end", stall.end.as_micros() as i64);
+                object.int("length", stall.time.as_micros() as i64);
             }
             RunEvent::Values { node, values } => {
-                line.int("node", *node as i64);
-                line.list("values", values.iter().copied(), json::encode_int);
+                object.int("node", *node as i64);
+                object.list("values", values.iter().copied(), json::encode_int);
             }
             RunEvent::Heal
             | RunEvent::InputEnd
@@ -260,7 +257,7 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
         let list = |name| Some(line.get(name)?.as_array()?.iter());
         let index = |json: &Json<'_>| usize::try_from(json.as_count()?).ok();
         let node = || index(line.get("node")?);
-        let kind = text("kind").unwrap_or_default();
+        let kind = text_of(line, "kind");
         let nodes = |change| {
             Some(RunEvent::Nodes {
                 change,
@@ -288,9 +285,8 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
             },
             "cut" => RunEvent::Cut {
                 kind,
-                directions: list("src_dest")
-                    .into_iter()
-                    .flatten()
+                directions: array_of(line, "src_dest")
+                    .iter()
                     .filter_map(read_pair)
                     .map(|(src, dest)| (src as usize, dest as usize))
                     .collect(),
@@ -334,6 +330,16 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
             _ => return None,
         })
     }
+}
+
+/// A string field, or `""` if it is missing.
+pub fn text_of<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
+    json.get(name).and_then(Json::as_str).unwrap_or_default()
+}
+
+/// The elements of an array field; empty if it is missing.
+pub fn array_of<'a, 'b>(json: &'a Json<'b>, name: &str) -> &'a [Json<'b>] {
+    json.get(name).and_then(Json::as_array).unwrap_or_default()
 }
 
 /// Reads a two-integer array, such as a range's bounds.

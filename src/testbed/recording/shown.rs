@@ -190,20 +190,16 @@ mod tests {
         let mut encoder = ReadEncoder::default();
         let values: Vec<i64> = (0..500).map(|value| value * 2).collect();
         encode(&mut encoder, 0, &values[..498]);
-        assert_eq!(
-            encode(&mut encoder, 0, &values),
-            r#"{"added":[[996,996],[998,998]]}"#
-        );
+        let line = encode(&mut encoder, 0, &values);
+        assert_eq!(line, r#"{"added":[[996,996],[998,998]]}"#);
     }
 
     #[test]
     fn decodes_unsorted_and_overlapping_ranges() {
         let line = r#"{"ranges":[[4,5],[0,9],[5,5],[9223372036854775807,9223372036854775807]]}"#;
         let shown = decode(&mut ReadDecoder::default(), 0, line);
-        assert_eq!(
-            shown.values(),
-            [0, 1, 2, 3, 4, 4, 5, 5, 5, 6, 7, 8, 9, i64::MAX]
-        );
+        let expected = [0, 1, 2, 3, 4, 4, 5, 5, 5, 6, 7, 8, 9, i64::MAX];
+        assert_eq!(shown.values(), expected);
         assert!((0..=9).all(|value| shown.contains(value)) && !shown.contains(10));
     }
 
@@ -223,7 +219,7 @@ mod tests {
             added += usize::from(line.contains("added"));
             reads.push((values.clone(), decode(&mut decoder, client, &line)));
         }
-        assert!((100..250).contains(&added), "{added}");
+        assert!((100..250).contains(&added), "{added} incremental reads");
         for (mut values, shown) in reads {
             values.sort_unstable();
             assert_eq!(shown.values(), values);

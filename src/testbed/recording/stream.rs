@@ -51,27 +51,21 @@ pub struct Entry<'a> {
     pub event: RunEvent<'a, &'a Json<'a>>,
 }
 
-/// A position in a stream. Each reader has its own.
+/// A position in a file. Each reader has its own.
 struct Cursor<'a> {
-    stream: &'a Stream,
+    file: &'a File,
     offset: u64,
 }
 
 impl Read for Cursor<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let remaining = self.stream.length.saturating_sub(self.offset);
-        let wanted = remaining.min(buffer.len() as u64) as usize;
-        let count = self
-            .stream
-            .file
-            .read_at(&mut buffer[..wanted], self.offset)?;
+        let count = self.file.read_at(buffer, self.offset)?;
         self.offset += count as u64;
         Ok(count)
     }
 }
 
 impl Stream {
-    /// Opens a recording file.
     pub fn open(path: &Path) -> io::Result<Stream> {
         let file = File::open(path)?;
         let length = file.metadata()?.len();
@@ -85,10 +79,8 @@ impl Stream {
 
     /// The raw lines from `offset` onwards. Reports embed them verbatim.
     pub fn lines(&self, mut offset: u64) -> impl Iterator<Item = io::Result<Line>> {
-        let mut reader = BufReader::new(Cursor {
-            stream: self,
-            offset,
-        });
+        let (file, remaining) = (&self.file, self.length.saturating_sub(offset));
+        let mut reader = BufReader::new(Cursor { file, offset }.take(remaining));
         std::iter::from_fn(move || {
             let mut text = Vec::new();
             let length = match reader.read_until(b'\n', &mut text) {

@@ -8,7 +8,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::event::{NodeChange, RunEvent, Stage, Trigger};
-use super::reader::Files;
+use super::reader::{Files, Outage, Unread};
 use super::stream::Stream;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::network::DropReason;
@@ -118,7 +118,8 @@ fn every_event_round_trips() {
         assert_eq!(Some(entry.event), expected.next());
         Ok(())
     });
-    assert!(read.is_ok() && expected.next().is_none());
+    read.unwrap();
+    assert_eq!(expected.next(), None, "an event was not read back");
 }
 
 #[test]
@@ -136,22 +137,12 @@ fn times_are_relative_to_the_story_start() {
 #[test]
 fn kill_ends_a_pause_but_resume_does_not_undo_a_kill() {
     let changes: String = (1..)
-        .zip([
-            "pause", "kill", "resume", "start", "pause", "kill", "start", "resume",
-        ])
+        .zip("pause kill resume start pause kill start resume".split(' '))
         .map(|(t, event)| format!("{{\"t\":{t},\"event\":\"{event}\",\"nodes\":[1]}}\n"))
         .collect();
     let files = Files::from_text(INIT.to_owned() + &changes, "");
-    let outages: Vec<_> = files.parse().outages[1]
-        .iter()
-        .map(|span| {
-            (
-                span.is_kill,
-                span.start.index,
-                span.end.map(|end| end.index),
-            )
-        })
-        .collect();
+    let lines = |it: &Outage| (it.is_kill, it.start.index, it.end.map(|end| end.index));
+    let outages: Vec<_> = files.parse().outages[1].iter().map(lines).collect();
     let expected = [
         (false, 1, Some(2)),
         (true, 2, Some(4)),
@@ -168,12 +159,8 @@ fn node_output_is_ignored_until_restart() {
 {"t":3,"event":"start","nodes":[1]}
 {"t":4,"event":"stop-reading","node":0,"why":"late-reply","id":1}"#;
     let files = Files::from_text(INIT.to_owned() + lines, "");
-    let unread: Vec<_> = files
-        .parse()
-        .unread
-        .iter()
-        .map(|span| (span.node, span.start.index, span.end.map(|end| end.index)))
-        .collect();
+    let lines = |it: &Unread| (it.node, it.start.index, it.end.map(|end| end.index));
+    let unread: Vec<_> = files.parse().unread.iter().map(lines).collect();
     assert_eq!(unread, [(1, 1, Some(3)), (0, 4, None)]);
 }
 
@@ -183,12 +170,7 @@ fn bodies_still_load_after_the_directory_is_deleted() {
     let files = Files::from_text(INIT.to_owned() + write, "");
     let run = files.parse();
     let body = &run.messages[1].body;
-    assert_eq!(
-        (body.kind(), body.get("msg_id")),
-        ("write", Some(&Json::Int(4)))
-    );
-    assert_eq!(
-        body.get("value").map(Json::to_string).as_deref(),
-        Some("[1,2]")
-    );
+    assert_eq!(body.kind(), "write");
+    assert_eq!(body.get("msg_id"), Some(&Json::Int(4)));
+    assert_eq!(body.get("value").unwrap().to_string(), "[1,2]");
 }

@@ -12,7 +12,7 @@ use hubcast::time::Instant;
 
 use super::body::Body;
 use super::{Completion, Message, Operation, Outage, Partition, Party, Recorded, Unread};
-use crate::recording::event::{NodeChange, RunEvent, Stage};
+use crate::recording::event::{NodeChange, RunEvent, Stage, text_of};
 use crate::recording::shown::ReadDecoder;
 use crate::recording::stream::{Span, Stream};
 use crate::recording::{HISTORY, MESSAGES};
@@ -60,14 +60,12 @@ impl Files {
 
     /// When the story began; zero if the run is not a story.
     fn find_begin(&self) -> Instant {
+        let is_begin = |json: Json<'_>| RunEvent::decode(&json) == Some(RunEvent::Begin);
         self.messages
             .lines(0)
             .map_while(Result::ok)
             .filter(|line| line.text.len() <= MAX_BEGIN_LINE)
-            .find(|line| {
-                line.parse()
-                    .is_some_and(|json| RunEvent::decode(&json) == Some(RunEvent::Begin))
-            })
+            .find(|line| line.parse().is_some_and(is_begin))
             .and_then(|line| line.time())
             .unwrap_or(Instant::ZERO)
     }
@@ -100,11 +98,6 @@ impl Files {
         run.join_requests();
         run
     }
-}
-
-/// A string field, or `""` if it is missing.
-fn text_of<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
-    json.get(name).and_then(Json::as_str).unwrap_or_default()
 }
 
 /// A message's type. If that would not show up in a sentence, a description of it.
@@ -235,13 +228,8 @@ impl<'a> Recorded<'a> {
         let body = envelope.get("body").unwrap_or(&Json::Null);
         let kind = &*printable_type(body);
         if self.nodes.is_empty() && kind == "init" {
-            self.nodes = body
-                .get("node_ids")?
-                .as_array()?
-                .iter()
-                .filter_map(Json::as_str)
-                .map(String::from)
-                .collect();
+            let ids = body.get("node_ids")?.as_array()?.iter();
+            self.nodes = ids.filter_map(Json::as_str).map(String::from).collect();
             self.outages = vec![Vec::new(); self.nodes.len()];
             self.logs = vec![OnceCell::new(); self.nodes.len()];
         }
@@ -362,12 +350,8 @@ impl<'a> Recorded<'a> {
             }
         }
         let line_at = |time: Instant| {
-            let later = self
-                .messages
-                .partition_point(|message| message.sent.time <= time);
-            later
-                .checked_sub(1)
-                .map_or(0, |last| self.messages[last].sent.index)
+            let later = self.messages.partition_point(|it| it.sent.time <= time);
+            self.messages[..later].last().map_or(0, |it| it.sent.index)
         };
         for operation in &mut self.operations {
             if let Some(end) = operation.ended.as_mut().filter(|end| end.index == 0) {

@@ -39,7 +39,6 @@ pub enum Party {
 
 #[derive(Debug, Default)]
 pub struct Recorded<'a> {
-    /// Node names.
     pub nodes: Vec<String>,
     /// All messages, in send order.
     pub messages: Vec<Message<'a>>,
@@ -212,13 +211,10 @@ impl<'a> Recorded<'a> {
         let id = request.body.get("msg_id")?;
         self.messages_after(request.arrived?)
             .iter()
-            .find(|message| {
-                let is_back = message.src == request.dest && message.dest == request.src;
-                is_back
-                    && match message.body.get("in_reply_to") {
-                        Some(wanted) => wanted == id,
-                        None => message.kind().strip_suffix("_ok") == Some(request.kind()),
-                    }
+            .filter(|message| message.src == request.dest && message.dest == request.src)
+            .find(|message| match message.body.get("in_reply_to") {
+                Some(wanted) => wanted == id,
+                None => message.kind().strip_suffix("_ok") == Some(request.kind()),
             })
     }
 
