@@ -25,12 +25,15 @@ impl Edn {
         Edn::Word(word.to_string())
     }
 
+    /// A keyword: `:name`.
+    pub fn keyword(name: &str) -> Edn {
+        Edn::Word(format!(":{name}"))
+    }
+
     /// A quoted string.
     pub fn text(text: &str) -> Edn {
-        Edn::Word(format!(
-            "\"{}\"",
-            text.replace('\\', "\\\\").replace('"', "\\\"")
-        ))
+        let escaped = text.replace('\\', "\\\\").replace('"', "\\\"");
+        Edn::Word(format!("\"{escaped}\""))
     }
 
     /// A list: `(1 2)`.
@@ -45,12 +48,8 @@ impl Edn {
 
     /// A map whose keys are keywords: `{:valid? true}`.
     pub fn map<'a>(pairs: impl IntoIterator<Item = (&'a str, Edn)>) -> Edn {
-        Edn::Map(
-            pairs
-                .into_iter()
-                .map(|(key, value)| (Edn::word(key), value))
-                .collect(),
-        )
+        let pair = |(key, value)| (Edn::word(key), value);
+        Edn::Map(pairs.into_iter().map(pair).collect())
     }
 
     /// The value on one line.
@@ -115,32 +114,22 @@ mod tests {
     use super::*;
     use crate::test_text::Text;
 
-    fn numbers(count: usize) -> Vec<Edn> {
-        (0..count).map(Edn::word).collect()
-    }
-
     #[test]
     fn wraps_values_that_run_past_column_70() {
-        let value = Edn::vector([Edn::word("a".repeat(34)), Edn::word("b".repeat(33))]);
-        assert_eq!(
-            value.pretty().len(),
-            71,
-            "expected 70 characters and a line break"
-        );
-        assert_eq!(value.pretty().lines().count(), 1);
-        let value = Edn::vector([Edn::word("a".repeat(34)), Edn::word("b".repeat(34))]);
-        assert_eq!(value.pretty().lines().count(), 2);
+        let pretty =
+            |length| Edn::vector([34, length].map(|it| Edn::word("a".repeat(it)))).pretty();
+        assert_eq!(pretty(33).lines().map(str::len).collect::<Vec<_>>(), [70]);
+        pretty(33).assert_ends_with("]\n");
+        assert_eq!(pretty(34).lines().count(), 2);
     }
 
     #[test]
     fn aligns_the_elements_of_a_long_value() {
-        let clients = ["send", "recv", "msg"].map(|name| {
-            let key = format!(":{name}-count");
-            (Edn::word(key), Edn::word(3960))
-        });
+        let clients =
+            [":send-count", ":recv-count", ":msg-count"].map(|key| (key, Edn::word(3960)));
         let value = Edn::map([
-            (":clients", Edn::Map(clients.into())),
-            (":lost", Edn::list(numbers(25))),
+            (":clients", Edn::map(clients)),
+            (":lost", Edn::list((0..25).map(Edn::word))),
             (":errors", Edn::list([Edn::text(r#"n0 said "\""#)])),
         ]);
         let expected = r#"{:clients {:send-count 3960, :recv-count 3960, :msg-count 3960},

@@ -17,7 +17,7 @@ use std::path::Path;
 
 use super::Edn;
 use crate::recording::HISTORY;
-use crate::recording::event::{RunEvent, Stage};
+use crate::recording::event::{RunEvent, Stage, text_of};
 use crate::recording::shown::{ReadDecoder, Shown};
 use crate::recording::stream::{Entry, Stream};
 use crate::workloads::errors::find_error;
@@ -106,11 +106,8 @@ impl Op {
     fn line(&self) -> String {
         let (process, kind, operation) = (self.process, self.kind, &self.operation);
         let value = self.value().line();
-        let error: String = self
-            .error
-            .iter()
-            .map(|error| format!("\t{}", error.line()))
-            .collect();
+        let error = self.error.as_ref().map(|it| format!("\t{}", it.line()));
+        let error = error.unwrap_or_default();
         format!("{process}\t:{kind}\t:{operation}\t{value}{error}\n")
     }
 
@@ -119,9 +116,9 @@ impl Op {
         let mut pairs = vec![
             (":index", Edn::word(index)),
             (":time", Edn::word(self.time * 1000)),
-            (":type", Edn::word(format!(":{}", self.kind))),
+            (":type", Edn::keyword(self.kind)),
             (":process", Edn::word(self.process)),
-            (":f", Edn::word(format!(":{name}"))),
+            (":f", Edn::keyword(name)),
             (":value", self.value().clone()),
         ];
         pairs.extend(self.error.clone().map(|error| (":error", error)));
@@ -131,15 +128,23 @@ impl Op {
 
 /// Tracks what each process is doing.
 #[derive(Debug)]
-pub struct Processes {
+struct Processes {
     clients: usize,
     reads: ReadDecoder,
-    /// Each client's process, and the name, value and start of its current operation.
-    current: OrdMap<usize, (usize, String, Edn, Instant)>,
+    current: OrdMap<usize, Client>,
+}
+
+/// A client's process, and its current operation.
+#[derive(Debug)]
+struct Client {
+    process: usize,
+    operation: String,
+    value: Edn,
+    begun: Instant,
 }
 
 impl Processes {
-    pub fn new(clients: usize) -> Processes {
+    fn new(clients: usize) -> Processes {
         Processes {
             clients,
             reads: ReadDecoder::default(),
@@ -148,7 +153,7 @@ impl Processes {
     }
 
     /// The op for a recorded event, and the event's details. `None` for non-operation events.
-    pub fn event<'a>(&mut self, entry: &Entry<'a>) -> Option<(Op, &'a Json<'a>)> {
+    fn event<'a>(&mut self, entry: &Entry<'a>) -> Option<(Op, &'a Json<'a>)> {
         let RunEvent::Operation {
             client,
             step,
@@ -157,19 +162,22 @@ impl Processes {
         else {
             return None;
         };
-        let initial = || (client, String::new(), Edn::word("nil"), entry.time);
-        let current = self.current.entry(client);
-        let (process, operation, value, begun) = current.or_insert_with(initial);
+        let current = self.current.entry(client).or_insert_with(|| Client {
+            process: client,
+            operation: String::new(),
+            value: Edn::word("nil"),
+            begun: entry.time,
+        });
         if let Some(name) = line.get("op").and_then(Json::as_str) {
             // A `kafka` client picks its keys and asks where to start.
-            *operation = name.replace("list_committed_offsets", "assign");
-            *value = operation_value(line);
+            current.operation = name.replace("list_committed_offsets", "assign");
+            current.value = operation_value(line);
         }
         if step == Stage::Invoke {
-            *begun = entry.time;
+            current.begun = entry.time;
         }
         let shown = self.reads.decode(client, line);
-        let is_read = matches!(operation.as_str(), "read" | "assign");
+        let is_read = matches!(current.operation.as_str(), "read" | "assign");
         let (kind, error) = match step {
             Stage::Invoke => ("invoke", None),
             Stage::Ok => ("ok", None),
@@ -182,19 +190,19 @@ impl Processes {
         let event = Op {
             time: entry.time.as_micros() as i64,
             kind,
-            process: *process,
-            operation: operation.clone(),
+            process: current.process,
+            operation: current.operation.clone(),
             client,
-            begun: *begun,
+            begun: current.begun,
             value: match shown {
                 Some(_) => OnceCell::new(),
-                None => value.clone().into(),
+                None => current.value.clone().into(),
             },
             shown,
             error,
         };
         if kind == "info" {
-            *process += self.clients;
+            current.process += self.clients;
         }
         Some((event, line))
     }
@@ -212,8 +220,7 @@ fn error(line: &Json<'_>) -> Edn {
 fn operation_value(line: &Json<'_>) -> Edn {
     let field = |name: &str| line.get(name).map_or(Edn::word("nil"), value);
     let pair = |first: &str, second: Edn| Edn::vector([field(first), second]);
-    let step = |name: &str| Edn::word(format!(":{name}"));
-    match line.get("op").and_then(Json::as_str).unwrap_or_default() {
+    match text_of(line, "op") {
         "read" if line.get("key").is_some() => pair("key", field("shown")),
         "write" => pair("key", field("value")),
         "cas" => pair("key", pair("from", field("to"))),
@@ -222,23 +229,20 @@ fn operation_value(line: &Json<'_>) -> Edn {
                 Some(_) => pair("offset", field("msg")),
                 None => field("msg"),
             };
-            Edn::vector([Edn::vector([step("send"), field("key"), message])])
+            Edn::vector([Edn::vector([Edn::keyword("send"), field("key"), message])])
         }
         "poll" => {
             let shown = line.get("msgs").map(value);
-            Edn::vector([Edn::vector([step("poll")].into_iter().chain(shown))])
+            Edn::vector([Edn::vector([Edn::keyword("poll")].into_iter().chain(shown))])
         }
         "list_committed_offsets" => field("keys"),
         "txn" => {
-            let steps = line
-                .get("shown")
-                .or(line.get("txn"))
-                .and_then(Json::as_array)
-                .unwrap_or_default();
+            let steps = line.get("shown").or(line.get("txn"));
+            let steps = steps.and_then(Json::as_array).unwrap_or_default();
             Edn::vector(steps.iter().map(|each| match each.as_array() {
                 Some([name, key, read]) => {
                     let name = name.as_str().unwrap_or_default();
-                    Edn::vector([step(name), value(key), value(read)])
+                    Edn::vector([Edn::keyword(name), value(key), value(read)])
                 }
                 _ => value(each),
             }))
@@ -256,29 +260,33 @@ pub fn value(json: &Json<'_>) -> Edn {
         Json::String(text) => Edn::text(text),
         Json::Array(elements) => Edn::vector(elements.iter().map(value)),
         Json::Object(members) => {
-            let members = members
-                .iter()
-                .map(|(name, member)| (Edn::text(name), value(member)));
-            Edn::Map(members.collect())
+            let pairs = members.iter().map(|(key, it)| (Edn::text(key), value(it)));
+            Edn::Map(pairs.collect())
         }
         other => Edn::word(other),
     }
 }
 
 #[cfg(test)]
-mod tests {
+pub mod tests {
     use super::*;
 
-    /// Converts a three-client `history.jsonl` to `history.txt`.
-    fn lines(history: &str) -> String {
+    /// Calls `observe` with each op of a three-client `history.jsonl`, as [`write`] does.
+    pub fn for_each_op(history: &str, mut observe: impl FnMut(usize, &Op, &Json<'_>)) {
         let mut processes = Processes::new(3);
-        let mut lines = String::new();
         let read = Stream::from_text(history).for_each(|entry| {
-            lines += &processes.event(&entry).unwrap().0.line();
+            let (op, details) = processes.event(&entry).unwrap();
+            observe(entry.index as usize, &op, details);
             Ok(())
         });
         read.unwrap();
-        lines
+    }
+
+    /// Converts the history to `history.txt`, with spaces for tabs.
+    fn lines(history: &str) -> String {
+        let mut lines = String::new();
+        for_each_op(history, |_, op, _| lines += &op.line());
+        lines.replace('\t', " ")
     }
 
     #[test]
@@ -306,7 +314,7 @@ mod tests {
 0 :ok :txn [[:r 8 [1 2]]]
 0 :invoke :add -4
 ";
-        assert_eq!(lines(history).replace('\t', " "), expected);
+        assert_eq!(lines(history), expected);
     }
 
     #[test]
@@ -322,6 +330,6 @@ mod tests {
 5 :fail :read nil :net-timeout
 5 :invoke :read nil
 ";
-        assert_eq!(lines(history).replace('\t', " "), expected);
+        assert_eq!(lines(history), expected);
     }
 }

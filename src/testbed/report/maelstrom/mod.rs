@@ -48,10 +48,8 @@ pub fn write(result: &ExplainedRun, report: &str, dir: &Path) -> io::Result<()> 
     }
     let results = results::results(result, &statistics).pretty();
     let verdict = last_line(result);
-    fs::write(
-        dir.join("jepsen.log"),
-        format!("{report}{results}\n\n{verdict}\n"),
-    )?;
+    let log = format!("{report}{results}\n\n{verdict}\n");
+    fs::write(dir.join("jepsen.log"), log)?;
     // Scripts wait for this file, so it comes last.
     fs::write(dir.join("results.edn"), results)
 }

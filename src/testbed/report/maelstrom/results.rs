@@ -75,7 +75,7 @@ fn stats(result: &RunResult) -> Edn {
         .filter(|(_, kind)| kind.outcomes.all() > 0)
         .map(|(name, kind)| {
             let counts = counts(has_success(kind), &[(name, kind)]);
-            (Edn::word(format!(":{name}")), Edn::map(counts))
+            (Edn::keyword(name), Edn::map(counts))
         });
     // A client crash never succeeds, and that is not an error.
     let mut required = result.counts.kinds_with(Role::Required);
@@ -149,12 +149,11 @@ fn anomalies(result: &RunResult) -> Pairs {
             types.entry(name).or_default().push(Edn::text(&problem));
         }
     }
-    let word = |name: &String| Edn::word(format!(":{name}"));
-    let names = Edn::list(types.keys().map(word));
+    let names = Edn::list(types.keys().map(|name| Edn::keyword(name)));
     let anomalies = if types.is_empty() {
         Edn::word("nil")
     } else {
-        let pair = |(name, cases)| (word(&name), Edn::vector(cases));
+        let pair = |(name, cases): (String, _)| (Edn::keyword(&name), Edn::vector(cases));
         Edn::Map(types.into_iter().map(pair).collect())
     };
     vec![(":anomaly-types", names), (":anomalies", anomalies)]
@@ -162,14 +161,11 @@ fn anomalies(result: &RunResult) -> Pairs {
 
 /// The sums that a counter's final reads returned, and the acceptable ones.
 fn sums(sums: &PossibleSums) -> Pairs {
-    let ranges = sums
-        .ranges
-        .iter()
-        .map(|(first, last)| Edn::vector([first, last].map(Edn::word)));
+    let range = |(first, last): &(i64, i64)| Edn::vector([first, last].map(Edn::word));
     let reads = sums.final_reads.iter().map(Edn::word);
     vec![
         (":final-reads", Edn::list(reads)),
-        (":acceptable", Edn::list(ranges)),
+        (":acceptable", Edn::list(sums.ranges.iter().map(range))),
     ]
 }
 
@@ -238,10 +234,8 @@ mod tests {
     }
 
     fn run(workload: Name, problems: &[&str]) -> RunResult {
-        let options = Options {
-            workload,
-            ..Options::new(Job::Test)
-        };
+        let mut options = Options::new(Job::Test);
+        options.workload = workload;
         let kind = |name, role| {
             let mut kind = KindCounts {
                 name,
@@ -261,10 +255,9 @@ mod tests {
             ..Counts::default()
         };
         RunResult {
-            validity: if problems.is_empty() {
-                Validity::Valid
-            } else {
-                Validity::NotValid
+            validity: match problems {
+                [] => Validity::Valid,
+                _ => Validity::NotValid,
             },
             problems: problems.iter().map(|text| text.to_string()).collect(),
             stable_latency: Some([0; 5]),
@@ -274,10 +267,8 @@ mod tests {
 
     /// The `:workload` entry for a run without a history.
     fn workload_entry(name: Name, problems: &[&str]) -> Edn {
-        workload(
-            &run(name, problems),
-            &Statistics::new(name, &Verdict::default()),
-        )
+        let statistics = Statistics::new(name, &Verdict::default());
+        workload(&run(name, problems), &statistics)
     }
 
     #[test]

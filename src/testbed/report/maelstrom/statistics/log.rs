@@ -1,5 +1,6 @@
 //! The statistics that Jepsen's `kafka` checker (`jepsen.tests.kafka`) reports alongside errors.
 
+use crate::recording::event::{array_of, read_pair};
 use crate::report::maelstrom::Edn;
 use crate::report::maelstrom::history::Op;
 use hubcast::collections::{OrdMap, OrdSet};
@@ -64,12 +65,7 @@ impl KafkaStats {
             }
             ("ok", "assign") => {
                 let process = self.processes.entry(event.process).or_default();
-                let keys = line
-                    .get("keys")
-                    .and_then(Json::as_array)
-                    .unwrap_or_default()
-                    .iter()
-                    .filter_map(Json::as_str);
+                let keys = array_of(line, "keys").iter().filter_map(Json::as_str);
                 let offset = |key: &str| process.offsets.get(key).copied().unwrap_or(-1);
                 process.offsets = keys.map(|key| (key.to_owned(), offset(key))).collect();
             }
@@ -90,7 +86,7 @@ impl KafkaStats {
                 let shown = line.get("msgs").and_then(Json::as_object);
                 for (key, entries) in shown.unwrap_or_default() {
                     let entries = entries.as_array().unwrap_or_default();
-                    self.handle_entries((event.process, time), key, entries);
+                    self.handle_entries(event.process, time, key, entries);
                 }
                 self.measure_lag(event.process);
             }
@@ -99,17 +95,13 @@ impl KafkaStats {
     }
 
     /// Records that a process polled these entries.
-    fn handle_entries(&mut self, (process, time): (usize, i64), key: &str, entries: &[Json<'_>]) {
+    fn handle_entries(&mut self, process: usize, time: i64, key: &str, entries: &[Json<'_>]) {
         let topic = self.topics.entry(key.to_owned()).or_default();
         let mut highest = -1;
-        for entry in entries {
-            if let Some([offset, message]) = entry.as_array()
-                && let (Some(offset), Some(message)) = (offset.as_int(), message.as_int())
-            {
-                highest = highest.max(offset);
-                topic.polled.insert(message);
-                topic.unseen.remove(&message);
-            }
+        for (offset, message) in entries.iter().filter_map(read_pair) {
+            highest = highest.max(offset);
+            topic.polled.insert(message);
+            topic.unseen.remove(&message);
         }
         topic.record_offset(Some(highest), time);
         let process = self.processes.entry(process).or_default();
@@ -125,10 +117,8 @@ impl KafkaStats {
         for (key, &offset) in &process.offsets {
             let ends = self.topics.get(key).map_or(&[][..], |topic| &topic.ends);
             let next = ends.partition_point(|(end, _)| *end <= offset);
-            let lag = ends
-                .get(next)
-                .map_or(0, |(_, time)| process.begun - time)
-                .max(0);
+            let appended = ends.get(next).map(|(_, time)| time);
+            let lag = appended.map_or(0, |time| process.begun - time).max(0);
             if self.worst_lag.as_ref().is_none_or(|worst| worst.lag < lag) {
                 self.worst_lag = Some(Lag {
                     time: process.begun,
@@ -160,19 +150,13 @@ impl KafkaStats {
 
     /// The acknowledged messages that no poll returned; `None` if there are none.
     pub fn unseen(&self) -> Option<Edn> {
-        let topics: Vec<_> = self
-            .topics
-            .iter()
-            .filter(|(_, topic)| !topic.unseen.is_empty())
-            .collect();
+        let topics = self.topics.iter().filter(|(_, it)| !it.unseen.is_empty());
         let map = |describe: fn(&OrdSet<i64>) -> Edn| {
-            let pairs = topics
-                .iter()
-                .map(|(key, topic)| (Edn::text(key), describe(&topic.unseen)));
-            Edn::Map(pairs.collect())
+            let pair = |(key, topic): (&Key, &Topic)| (Edn::text(key), describe(&topic.unseen));
+            Edn::Map(topics.clone().map(pair).collect())
         };
         let first = |unseen: &OrdSet<i64>| Edn::list(unseen.iter().take(MAX_UNSEEN).map(Edn::word));
-        (!topics.is_empty()).then(|| {
+        topics.clone().next().map(|_| {
             Edn::map([
                 (":time", Edn::word(self.last_reply)),
                 (":unseen", map(|unseen| Edn::word(unseen.len()))),

@@ -98,11 +98,8 @@ pub fn compare_ids(one: &Json<'_>, other: &Json<'_>) -> Ordering {
 
 /// The per-key results for `lin-kv`.
 fn registers(keys: &OrdSet<i64>, verdict: &Verdict) -> Pairs {
-    let failures: Vec<i64> = verdict
-        .linearizability_violations
-        .iter()
-        .map(|each| each.key)
-        .collect();
+    let violations = &verdict.linearizability_violations;
+    let failures: Vec<i64> = violations.iter().map(|each| each.key).collect();
     let valid = |is_valid: bool| (":valid?", Edn::word(is_valid));
     let results = keys.iter().map(|key| {
         let is_valid = !failures.contains(key);
@@ -171,8 +168,7 @@ fn log_results(log: &log::KafkaStats, verdict: &Verdict) -> Pairs {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::stream::Stream;
-    use crate::report::maelstrom::history::Processes;
+    use crate::report::maelstrom::history::tests::for_each_op;
 
     /// The results for a three-client `history.jsonl`.
     pub fn results(workload: Name, history: &str) -> String {
@@ -180,14 +176,10 @@ mod tests {
     }
 
     pub fn results_with(workload: Name, verdict: &Verdict, history: &str) -> String {
-        let (mut processes, mut statistics) =
-            (Processes::new(3), Statistics::new(workload, verdict));
-        let read = Stream::from_text(history).for_each(|entry| {
-            let (event, details) = processes.event(&entry).unwrap();
-            statistics.handle_event(entry.index as usize, &event, details);
-            Ok(())
+        let mut statistics = Statistics::new(workload, verdict);
+        for_each_op(history, |index, op, line| {
+            statistics.handle_event(index, op, line)
         });
-        read.unwrap();
         Edn::map(statistics.results(verdict)).line()
     }
 

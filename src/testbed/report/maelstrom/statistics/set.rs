@@ -184,14 +184,11 @@ mod tests {
             :stable-latencies {0 0, 0.5 20, 0.95 20, 0.99 20, 1 20}, :attempt-count 4, \
             :lost-latencies {0 10, 0.5 10, 0.95 10, 0.99 10, 1 10}, :never-read (3), \
             :duplicated {}}";
-        assert_eq!(
-            results_with(Name::Broadcast, &checker.verdict(), history),
-            expected
-        );
+        let results = |history| results_with(Name::Broadcast, &checker.verdict(), history);
+        assert_eq!(results(history), expected);
 
         // Only the quoted ops need the history, so truncating it leaves the figures unchanged.
-        let truncated = results_with(Name::Broadcast, &checker.verdict(), "");
         let figures = &expected[expected.find(":duplicated-count").unwrap()..];
-        truncated.assert_ends_with(&format!(":known nil, :last-absent nil}}), {figures}"));
+        results("").assert_ends_with(&format!(":known nil, :last-absent nil}}), {figures}"));
     }
 }
