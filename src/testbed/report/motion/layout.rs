@@ -24,11 +24,8 @@ pub struct Layout {
 /// Infers the network's shape from its messages, given as (source, destination).
 pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
     let share = |fits: &dyn Fn(usize, usize) -> bool| {
-        let count = messages
-            .iter()
-            .filter(|(src, dest)| fits(*src, *dest))
-            .count();
-        count as f64 / messages.len().max(1) as f64
+        let fitting = messages.iter().filter(|(src, dest)| fits(*src, *dest));
+        fitting.count() as f64 / messages.len().max(1) as f64
     };
     let hub = busiest(nodes, messages);
     if nodes > 2 && share(&|src, dest| src == hub || dest == hub) >= MIN_SHARE {
@@ -37,13 +34,9 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
             edges: edges((0..nodes).map(|leaf| (hub, leaf))),
         };
     }
-    for topology in [Topology::Grid]
-        .into_iter()
-        .chain((2..=4).map(Topology::Tree))
-    {
-        let links: OrdSet<(usize, usize)> = (0..nodes)
-            .flat_map(|node| repeat(node).zip(topology.neighbours(nodes, node)))
-            .collect();
+    let trees = (2..=4).map(Topology::Tree);
+    for topology in [Topology::Grid].into_iter().chain(trees) {
+        let links = OrdSet::from_iter(links(topology, nodes));
         if share(&|src, dest| links.contains(&(src, dest))) >= MIN_SHARE {
             let points = match topology {
                 Topology::Tree(fanout) => tree(nodes, fanout),
@@ -59,6 +52,13 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
     }
 }
 
+/// Every link of a topology, in both directions. Flooding sends a message along each.
+fn links(topology: Topology, nodes: usize) -> Vec<(usize, usize)> {
+    (0..nodes)
+        .flat_map(|node| repeat(node).zip(topology.neighbours(nodes, node)))
+        .collect()
+}
+
 /// The undirected edges of these links, without self-loops.
 fn edges(links: impl IntoIterator<Item = (usize, usize)>) -> OrdSet<(usize, usize)> {
     links
@@ -66,6 +66,17 @@ fn edges(links: impl IntoIterator<Item = (usize, usize)>) -> OrdSet<(usize, usiz
         .filter(|(one, other)| one != other)
         .map(|(one, other)| (one.min(other), one.max(other)))
         .collect()
+}
+
+/// The distance between the two closest points; infinite if there are fewer than two.
+pub fn min_distance(points: &[Point]) -> f64 {
+    let mut nearest = f64::INFINITY;
+    for (index, one) in points.iter().enumerate() {
+        for other in &points[..index] {
+            nearest = nearest.min((one.0 - other.0).hypot(one.1 - other.1));
+        }
+    }
+    nearest
 }
 
 /// The node with the most messages.
@@ -138,37 +149,22 @@ fn place_subtree(node: usize, depth: f64, fanout: usize, leaves: &mut f64, point
 mod tests {
     use super::*;
 
-    /// The messages that flooding sends in this topology.
-    fn flood(topology: Topology, nodes: usize) -> Vec<(usize, usize)> {
-        let edges = |node| {
-            topology
-                .neighbours(nodes, node)
-                .into_iter()
-                .map(move |other| (node, other))
-        };
-        (0..nodes).flat_map(edges).collect()
-    }
-
     #[test]
     fn lays_out_grids_trees_and_stars() {
-        let points = |nodes, messages: &[_]| layout(nodes, messages).points;
-        let grid = points(25, &flood(Topology::Grid, 25));
-        assert_eq!(
-            (grid[0], grid[6], grid[24]),
-            ((0.0, 0.0), (0.25, 0.25), (1.0, 1.0))
-        );
-        let tree = points(7, &flood(Topology::Tree(2), 7));
-        assert_eq!(
-            (tree[0], tree[3], tree[6]),
-            ((0.5, 0.0), (0.0, 1.0), (1.0, 1.0))
-        );
-        let star = points(25, &flood(Topology::Tree(24), 25));
+        let points = |topology, nodes| layout(nodes, &links(topology, nodes)).points;
+        let grid = points(Topology::Grid, 25);
+        let diagonal = [(0.0, 0.0), (0.25, 0.25), (1.0, 1.0)];
+        assert_eq!([grid[0], grid[6], grid[24]], diagonal);
+        let tree = points(Topology::Tree(2), 7);
+        let corners = [(0.5, 0.0), (0.0, 1.0), (1.0, 1.0)];
+        assert_eq!([tree[0], tree[3], tree[6]], corners);
+        let star = points(Topology::Tree(24), 25);
         assert_eq!((star[0], star[1]), ((0.5, 0.5), (0.5, 0.0)));
     }
 
     #[test]
     fn edges_follow_the_shape_rather_than_the_messages() {
-        let mut messages = flood(Topology::Tree(4), 25);
+        let mut messages = links(Topology::Tree(4), 25);
         messages.retain(|pair| ![(5, 24), (24, 5)].contains(pair));
         messages.push((3, 9));
         let edges = layout(25, &messages).edges;
@@ -179,14 +175,8 @@ mod tests {
     #[test]
     fn nodes_never_overlap() {
         for (_, topology) in Topology::ALL {
-            let points = layout(25, &flood(topology, 25)).points;
-            for (index, one) in points.iter().enumerate() {
-                let is_near = |other: &Point| (one.0 - other.0).hypot(one.1 - other.1) < 0.04;
-                assert!(
-                    !points[..index].iter().any(is_near),
-                    "{topology:?}: node {index} overlaps another"
-                );
-            }
+            let points = layout(25, &links(topology, 25)).points;
+            assert!(min_distance(&points) >= 0.04, "{topology:?}: nodes overlap");
         }
     }
 }

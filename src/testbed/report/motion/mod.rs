@@ -11,9 +11,9 @@ use std::time::Duration;
 use crate::explain::causes::flights::{End, Flight, Flights};
 use crate::support::html::escape_html;
 use crate::support::words::plural;
-use hubcast::collections::OrdSet;
+use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::time::Instant;
-use layout::{Point, layout};
+use layout::{Point, layout, min_distance};
 
 /// The side of the square that holds one run's nodes. All sizes here are in pixels.
 const SIDE: f64 = 310.0;
@@ -68,18 +68,13 @@ struct Clock {
 
 impl Clock {
     fn new(scenes: &[Scene], slower: Option<f64>) -> Clock {
-        let length = scenes
-            .iter()
-            .map(|scene| {
-                let flights = scene.flights.messages.iter().map(|flight| flight.ended);
-                let arrivals = scene.flights.arrivals.iter().flatten().copied();
-                let last = flights.chain(arrivals).max();
-                last.map_or(Duration::ZERO, |last| last - scene.flights.start)
-            })
-            .max()
-            .unwrap_or_default()
-            .as_secs_f64()
-            .max(0.001);
+        let mut length: f64 = 0.001;
+        for Scene { flights, .. } in scenes {
+            let ends = flights.messages.iter().map(|flight| &flight.ended);
+            if let Some(last) = ends.chain(flights.arrivals.iter().flatten()).max() {
+                length = length.max((*last - flights.start).as_secs_f64());
+            }
+        }
         let slower = slower.unwrap_or(PLAY_TIME / length);
         Clock {
             slower,
@@ -155,46 +150,34 @@ fn motion(clock: &Clock, frames: &OrdSet<usize>, lengths: &OrdSet<usize>) -> Str
 
 /// The alt text, which describes the whole picture in a sentence or two.
 fn describe(scenes: &[Scene]) -> String {
-    let count = |scene: &Scene, end: End| {
-        scene
-            .flights
-            .messages
-            .iter()
-            .filter(|flight| flight.end == end)
-            .count()
-    };
-    let facts: Vec<String> = scenes
-        .iter()
-        .map(|scene| {
-            let all = plural(scene.flights.messages.len(), "message");
-            let (redundant, dropped) = (count(scene, End::Redundant), count(scene, End::Dropped));
-            let full = scene
-                .flights
-                .arrivals
-                .iter()
-                .filter(|times| times.len() == scene.flights.values)
-                .count();
-            let mut text = format!(
-                "{full} of {} get all of them, with {all}",
-                plural(scene.nodes.len(), "node")
-            );
-            let mut add = |count: usize, one: &str, several: &str| match count {
-                0 => {}
-                1 => text += &format!(", one of which {one}"),
-                count => text += &format!(", {count} of which {several}"),
-            };
-            add(redundant, "brings nothing new", "bring nothing new");
-            add(dropped, "is lost", "are lost");
-            if scene.title.is_empty() {
-                text
-            } else {
-                format!("{}: {text}", scene.title)
-            }
-        })
-        .collect();
+    let facts: Vec<String> = scenes.iter().map(describe_scene).collect();
     let values = scenes.iter().map(|scene| scene.flights.values).max();
     let values = plural(values.unwrap_or_default(), "value");
     format!("How {values} spread. {}.", facts.join(". "))
+}
+
+fn describe_scene(scene: &Scene) -> String {
+    let flights = &scene.flights;
+    let is_full = |times: &&Vec<Instant>| times.len() == flights.values;
+    let full = flights.arrivals.iter().filter(is_full).count();
+    let nodes = plural(scene.nodes.len(), "node");
+    let messages = plural(flights.messages.len(), "message");
+    let mut text = format!("{full} of {nodes} get all of them, with {messages}");
+    for (end, one, several) in [
+        (End::Redundant, "brings nothing new", "bring nothing new"),
+        (End::Dropped, "is lost", "are lost"),
+    ] {
+        match flights.messages.iter().filter(|it| it.end == end).count() {
+            0 => {}
+            1 => text += &format!(", one of which {one}"),
+            count => text += &format!(", {count} of which {several}"),
+        }
+    }
+    if scene.title.is_empty() {
+        text
+    } else {
+        format!("{}: {text}", scene.title)
+    }
 }
 
 /// Draws one run.
@@ -218,30 +201,20 @@ struct Panel<'a> {
 
 impl<'a> Panel<'a> {
     fn new(scene: &'a Scene, clock: &'a Clock, left: f64) -> Panel<'a> {
-        let messages: Vec<_> = scene
-            .flights
-            .messages
-            .iter()
-            .map(|flight| (flight.src, flight.dest))
-            .collect();
+        let flights = scene.flights.messages.iter();
+        let messages: Vec<_> = flights.map(|flight| (flight.src, flight.dest)).collect();
         let layout = layout(scene.nodes.len(), &messages);
         let points: Vec<Point> = layout
             .points
             .iter()
             .map(|(x, y)| (left + x * SIDE, TOP + y * SIDE))
             .collect();
-        let mut nearest = SIDE;
-        for (index, one) in points.iter().enumerate() {
-            for other in &points[..index] {
-                nearest = nearest.min((one.0 - other.0).hypot(one.1 - other.1));
-            }
-        }
         Panel {
             scene,
             clock,
+            radius: (min_distance(&points) * 0.4).clamp(3.0, 18.0),
             points,
             edges: layout.edges,
-            radius: (nearest * 0.4).clamp(3.0, 18.0),
             centre: left + SIDE / 2.0,
             out: String::new(),
             frames: OrdSet::new(),
@@ -276,11 +249,14 @@ impl<'a> Panel<'a> {
         self.out += "\"/>\n";
     }
 
-    /// Returns the CSS class that makes an element appear at this time.
-    fn appear(&mut self, at: Instant) -> String {
-        let frame = self.clock.frame(at - self.scene.flights.start);
-        self.frames.insert(frame);
-        format!("k{frame}")
+    /// Returns each frame in which one of these sorted times falls, with the number of times up to
+    /// the end of that frame. The CSS class `k{frame}` makes an element appear then.
+    fn count_by_frame(&mut self, times: &[Instant]) -> OrdMap<usize, usize> {
+        let frame = |at: &Instant| self.clock.frame(*at - self.scene.flights.start);
+        let mut counts = OrdMap::new();
+        counts.extend(times.iter().map(frame).zip(1..));
+        self.frames.extend(counts.keys().copied());
+        counts
     }
 
     /// Draws a node whose filled area grows with its value count.
@@ -290,18 +266,12 @@ impl<'a> Panel<'a> {
             self.out,
             "<circle class=\"n\" cx=\"{x:.0}\" cy=\"{y:.0}\" r=\"{radius:.0}\"/>"
         );
-        let arrivals = &self.scene.flights.arrivals[node];
-        for (index, at) in arrivals.iter().enumerate() {
-            let class = self.appear(*at);
-            let next = arrivals.get(index + 1);
-            if next.is_some_and(|next| self.appear(*next) == class) {
-                continue;
-            }
-            let share = (index + 1) as f64 / self.scene.flights.values as f64;
+        for (frame, count) in self.count_by_frame(&self.scene.flights.arrivals[node]) {
+            let share = count as f64 / self.scene.flights.values as f64;
             let filled = (radius - 1.0) * share.sqrt();
             let _ = write!(
                 self.out,
-                "<circle class=\"f {class}\" cx=\"{x:.0}\" cy=\"{y:.0}\" r=\"{filled:.1}\"/>"
+                "<circle class=\"f k{frame}\" cx=\"{x:.0}\" cy=\"{y:.0}\" r=\"{filled:.1}\"/>"
             );
         }
         if radius >= 12.0 {
@@ -339,26 +309,14 @@ impl<'a> Panel<'a> {
     /// Draws the running message count. Each number covers the previous one.
     fn draw_count(&mut self) {
         let (centre, y) = (self.centre, TOP + SIDE + 44.0);
-        let sent: Vec<Instant> = self
-            .scene
-            .flights
-            .messages
-            .iter()
-            .map(|flight| flight.sent)
-            .collect();
+        let flights = &self.scene.flights.messages;
+        let sent: Vec<Instant> = flights.iter().map(|flight| flight.sent).collect();
         let _ = writeln!(self.out, "<text x=\"{centre}\" y=\"{y}\">0 messages</text>");
-        for (index, at) in sent.iter().enumerate() {
-            let class = self.appear(*at);
-            if sent
-                .get(index + 1)
-                .is_some_and(|next| self.appear(*next) == class)
-            {
-                continue;
-            }
-            let count = plural(index + 1, "message");
+        for (frame, count) in self.count_by_frame(&sent) {
+            let count = plural(count, "message");
             let _ = writeln!(
                 self.out,
-                "<g class=\"{class}\"><rect class=\"b\" x=\"{}\" y=\"{}\" width=\"200\" height=\"24\"/>\
+                "<g class=\"k{frame}\"><rect class=\"b\" x=\"{}\" y=\"{}\" width=\"200\" height=\"24\"/>\
                  <text x=\"{centre}\" y=\"{y}\">{count}</text></g>",
                 centre - 100.0,
                 y - 18.0
@@ -373,7 +331,7 @@ mod tests {
 
     /// A two-node scene in which n1 gets only one of the two values.
     fn scene(title: &str) -> Scene {
-        let at = |ms: u64| Instant::from_micros(ms * 1000);
+        let at = Instant::from_millis;
         let flight = |sent, end| Flight {
             src: 0,
             dest: 1,
