@@ -19,36 +19,12 @@ fn percent(chance: f64) -> String {
 /// The name and value of each setting, for the HTML report. Faults, losses and stalls are omitted
 /// if there are none.
 pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
-    let network = &options.network;
-    let mut settings = Vec::new();
-    let mut add = |is_shown: bool, name, value| settings.extend(is_shown.then_some((name, value)));
-    add(true, "nodes", options.nodes.count.to_string());
+    let (network, faults, nodes) = (&options.network, &options.faults, &options.nodes);
     let (latency, distribution) = (millis(network.latency), network.latency_dist.name());
-    add(true, "latency", format!("{latency} {distribution}"));
-    add(true, "load", load(options));
-    add(network.loss > 0.0, "lost", percent(network.loss));
-    add(
-        network.duplicate > 0.0,
-        "duplicated",
-        percent(network.duplicate),
-    );
+    let (loss, duplicate) = (network.loss, network.duplicate);
     let service = format!("{} per message", millis(network.service));
-    add(!network.service.is_zero(), "inbox", service);
-    add(
-        !options.faults.stall.is_zero(),
-        "stalls of a node",
-        stalls(options),
-    );
-    let faults = format!(
-        "{}, about every {}",
-        options.fault_names(" "),
-        seconds(options.faults.interval)
-    );
-    add(!options.faults.types.is_empty(), "faults", faults);
-    add(options.nodes.volatile, "journals", "none".into());
-    add(true, "quiet at the end", seconds(options.load.quiet));
-    // Maelstrom has no seed, so no two runs are the same.
-    add(!options.maelstrom, "seed", options.seed.to_string());
+    let (names, interval) = (options.fault_names(" "), seconds(faults.interval));
+    let schedule = format!("{names}, about every {interval}");
     let clock = if options.maelstrom {
         "real, on Maelstrom"
     } else if options.virtual_time {
@@ -56,100 +32,88 @@ pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
     } else {
         "real, one process per node"
     };
+    let mut settings = Vec::new();
+    let mut add = |is_shown: bool, name, value| settings.extend(is_shown.then_some((name, value)));
+    add(true, "nodes", nodes.count.to_string());
+    add(true, "latency", format!("{latency} {distribution}"));
+    add(true, "load", load(options));
+    add(loss > 0.0, "lost", percent(loss));
+    add(duplicate > 0.0, "duplicated", percent(duplicate));
+    add(!network.service.is_zero(), "inbox", service);
+    add(!faults.stall.is_zero(), "stalls of a node", stalls(options));
+    add(!faults.types.is_empty(), "faults", schedule);
+    add(nodes.volatile, "journals", "none".into());
+    add(true, "quiet at the end", seconds(options.load.quiet));
+    // Maelstrom has no seed, so no two runs are the same.
+    add(!options.maelstrom, "seed", options.seed.to_string());
     add(true, "clock", clock.into());
-    match (
-        &options.nodes.bin,
-        options::node_config(&options.nodes.args),
-    ) {
-        (None, Ok(config)) => {
-            add(true, "latency target", millis(config.within));
-            add(true, "hubs", options.hubs().to_string());
-        }
-        (Some(bin), _) => add(true, "node", bin.display().to_string()),
-        (None, Err(_)) => {}
+    if let Some(bin) = &nodes.bin {
+        add(true, "node", bin.display().to_string());
+    } else if let Ok(config) = options::node_config(&nodes.args) {
+        add(true, "latency target", millis(config.within));
+        add(true, "hubs", options.hubs().to_string());
     }
-    let arguments = options.nodes.args.join(" ");
+    let arguments = nodes.args.join(" ");
     add(!arguments.is_empty(), "node options", arguments);
     settings
 }
 
 fn load(options: &Options) -> String {
-    format!(
-        "{} ops/s for {}",
-        options.load.rate,
-        seconds(options.load.time_limit)
-    )
+    let load = &options.load;
+    format!("{} ops/s for {}", load.rate, seconds(load.time_limit))
 }
 
 fn stalls(options: &Options) -> String {
-    format!(
-        "up to {} every {}",
-        millis(options.faults.stall),
-        seconds(options.faults.stall_every)
-    )
+    let (length, interval) = (options.faults.stall, options.faults.stall_every);
+    format!("up to {} every {}", millis(length), seconds(interval))
 }
 
 /// The line that introduces a run in the terminal, followed by a blank line.
 pub fn headline(options: &Options, layout: Layout) -> String {
-    let network = &options.network;
-    let mut parts = vec![format!(
-        "{}: {}",
-        options.workload.name(),
-        plural(options.nodes.count, "node")
-    )];
-    if let Some(name) = options.nodes.bin.as_ref().and_then(|bin| bin.file_name()) {
+    let (network, faults, nodes) = (&options.network, &options.faults, &options.nodes);
+    let size = plural(nodes.count, "node");
+    let mut parts = vec![format!("{}: {size}", options.workload.name())];
+    if let Some(name) = nodes.bin.as_ref().and_then(|bin| bin.file_name()) {
         parts[0] += &format!(" running {}", name.display());
     }
-    let mut add = |is_shown: bool, part: String| parts.extend(is_shown.then_some(part));
-    let latency = match network.latency_dist {
-        Distribution::Constant => millis(network.latency),
-        other => format!("{} {}", millis(network.latency), other.name()),
-    };
-    add(!network.latency.is_zero(), format!("{latency} latency"));
-    add(true, load(options));
-    add(
-        network.loss > 0.0,
-        format!("{} loss", percent(network.loss)),
-    );
-    add(
-        network.duplicate > 0.0,
-        format!("{} duplication", percent(network.duplicate)),
-    );
-    add(
-        !network.service.is_zero(),
-        format!("{} service time", millis(network.service)),
-    );
-    add(
-        !options.faults.stall.is_zero(),
-        format!("stalls of {}", stalls(options)),
-    );
+    if !network.latency.is_zero() {
+        parts.push(match network.latency_dist {
+            Distribution::Constant => format!("{} latency", millis(network.latency)),
+            other => format!("{} {} latency", millis(network.latency), other.name()),
+        });
+    }
+    parts.push(load(options));
+    if network.loss > 0.0 {
+        parts.push(format!("{} loss", percent(network.loss)));
+    }
+    if network.duplicate > 0.0 {
+        parts.push(format!("{} duplication", percent(network.duplicate)));
+    }
+    if !network.service.is_zero() {
+        parts.push(format!("{} service time", millis(network.service)));
+    }
+    if !faults.stall.is_zero() {
+        parts.push(format!("stalls of {}", stalls(options)));
+    }
     // `partition` and `crash` always have faults, and list them.
-    let faults: Vec<String> = options
-        .faults
-        .types
-        .iter()
-        .map(|fault_type| format!("{}s", fault_type.name()))
-        .collect();
-    add(
-        !faults.is_empty() && !matches!(options.job, Job::Partition | Job::Crash),
-        format!("with {}", list(&faults)),
-    );
-    add(options.nodes.volatile, "no journals".into());
-    add(
-        !options.nodes.args.is_empty(),
-        format!("node options: {}", options.nodes.args.join(" ")),
-    );
-    let reason = if options.chooses_seed() {
-        ", chosen to separate nodes"
-    } else {
-        ""
-    };
+    if !faults.types.is_empty() && !matches!(options.job, Job::Partition | Job::Crash) {
+        let names = faults.types.iter().map(|it| format!("{}s", it.name()));
+        parts.push(format!("with {}", list(names)));
+    }
+    parts.extend(nodes.volatile.then(|| "no journals".into()));
+    if !nodes.args.is_empty() {
+        parts.push(format!("node options: {}", nodes.args.join(" ")));
+    }
+    let mut seed = format!("seed {}", options.seed);
+    if options.chooses_seed() {
+        seed += ", chosen to separate nodes";
+    }
     let mode = if options.maelstrom {
         "on Maelstrom".into()
     } else if options.virtual_time {
-        format!("simulated, seed {}{reason}", options.seed)
+        format!("simulated, {seed}")
     } else {
-        format!("seed {}{reason}", options.seed)
+        seed
     };
     let last = parts.len() - 1;
     parts[last] += &format!(" ({mode})");
@@ -162,8 +126,7 @@ mod tests {
     use crate::test_text::Text;
 
     fn headline_of(line: &str) -> String {
-        let args: Vec<String> = line.split_whitespace().map(String::from).collect();
-        let options = Options::new(Job::Efficient).with(&args).expect(line);
+        let options = crate::cli::run_options(&format!("efficient {line}"));
         headline(&options, Layout::for_stdout(&options))
     }
 

@@ -10,7 +10,7 @@ use crate::run::options::Options;
 use crate::run::result::{compared, limits};
 use crate::support::terminal::strip_controls;
 use crate::workloads;
-use hubcast::{json, tree};
+use hubcast::{json::Json, tree};
 
 /// The maximum number of stable latencies in the chart.
 const MAX_STABLE: usize = 25_000;
@@ -78,22 +78,18 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         .map(|row| strings(&[row.name.trim().into(), row.figure, row.remark]));
     let optional = |figure: Option<String>| figure.map_or("null".into(), |text| string(&text));
     let faults = result.counts.faults.iter();
+    let fault_times = faults.map(|fault| strings(&fault.format_times()));
+    let stalls = result.stall_warning().unwrap_or_default();
     vec![
         ("results", result.to_json().to_string()),
         // The terminal's figures. Rounding those in `results` again could give others.
         ("messages_per_op", optional(result.format_messages_per_op())),
         ("availability", optional(result.format_availability())),
         ("quiet_after", optional(result.format_quiet_after())),
-        (
-            "fault_times",
-            list(faults.map(|fault| strings(&fault.format_times()))),
-        ),
+        ("fault_times", list(fault_times)),
         ("outcome", string(result.outcome().label())),
         ("verdict", string(&result.verdict_line())),
-        (
-            "stalls",
-            string(&result.stall_warning().unwrap_or_default()),
-        ),
+        ("stalls", string(&stalls)),
         ("target_rows", list(target)),
         ("other_problems", strings(&result.unexplained_problems())),
         ("command", string(&options.command_line())),
@@ -115,9 +111,7 @@ pub fn program(options: &Options) -> String {
 
 /// Encodes a JSON string, without control codes.
 pub fn string(text: &str) -> String {
-    let mut out = Vec::new();
-    json::encode_str(&strip_controls(text), &mut out);
-    String::from_utf8_lossy(&out).into_owned()
+    Json::String(strip_controls(text).into()).to_string()
 }
 
 /// A JSON array of strings.

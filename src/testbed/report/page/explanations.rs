@@ -103,13 +103,9 @@ fn explain(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String 
             .sentences
             .iter()
             .map(|sentence| sentence_json(run, sentence));
-        let texts = [
-            &explanation.item,
-            &explanation.title,
-            &explanation.paragraph(),
-        ]
-        .map(|text| string(text));
-        let explanation = format!("[{},{}]", texts.join(","), list(sentences));
+        let (item, title) = (string(&explanation.item), string(&explanation.title));
+        let conclusion = string(&explanation.paragraph());
+        let explanation = list([item, title, conclusion, list(sentences)]);
         length += explanation.len();
         if length > MAX_EXPLANATIONS {
             break;
@@ -122,16 +118,11 @@ fn explain(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String 
 }
 
 fn sentence_json(run: &Recorded<'_>, sentence: &Sentence) -> String {
-    format!(
-        "[{},{},{},{},{}]",
-        sentence.at.as_micros(),
-        sentence.node().map_or(-1, |node| node as i64),
-        sentence
-            .message
-            .map_or(-1, |index| line_of(run, index) as i64),
-        u8::from(sentence.is_arrival()),
-        string(&sentence.words)
-    )
+    let (at, words) = (sentence.at.as_micros(), string(&sentence.words));
+    let node = sentence.node().map_or(-1, |node| node as i64);
+    let line = sentence.message.map_or(-1, |it| line_of(run, it) as i64);
+    let is_arrival = u8::from(sentence.is_arrival());
+    format!("[{at},{node},{line},{is_arrival},{words}]")
 }
 
 /// Lists each item with the messages that carry it. Also returns whether all items fit.

@@ -141,14 +141,10 @@ mod tests {
     #[ignore = "slow: ./run.sh test-long"]
     fn truncates_an_incompressible_recording_earlier() {
         let mut rng = Rng::new(1, "texts");
-        let mut line = |_| {
-            format!(
-                "{{\"t\":5,\"text\":\"{:x}{:x}\"}}\n",
-                rng.next(),
-                rng.next()
-            )
-        };
-        let recording: String = (0..150_000).map(&mut line).collect();
+        let recording: String = (0..150_000)
+            .map(|_| [rng.next(), rng.next()])
+            .map(|[high, low]| format!("{{\"t\":5,\"text\":\"{high:x}{low:x}\"}}\n"))
+            .collect();
         let (lines, is_complete) = embedded_lines(&recording, &[]);
         assert!(!is_complete && lines.len() > MAX_PACKED / 2);
         assert!(recording.starts_with(&lines) && lines.ends_with('\n'));

@@ -19,8 +19,6 @@
 //! nodes use. How full a node is drawn depends on what its reads return.
 
 mod data;
-
-pub use data::string;
 mod explanations;
 mod lines;
 mod pack;
@@ -31,7 +29,7 @@ use std::path::Path;
 
 use crate::explain::ExplainedRun;
 use crate::recording::MESSAGES;
-use crate::recording::event::RunEvent;
+use crate::recording::event::{RunEvent, text_of};
 use crate::recording::stream::Stream;
 use crate::report::style;
 use crate::run::options::Options;
@@ -40,18 +38,22 @@ use crate::support::html::escape_html;
 use crate::support::words::plural;
 use crate::workloads::{Kind, Verdict};
 use data::{Member, data};
-use hubcast::json::Json;
+pub use data::{list, string, strings};
 
 const TEMPLATE: &str = include_str!("page.html");
 
 const STYLE: &str = include_str!("page.css");
 
-/// Concatenates files from `script/`.
+/// Joins files from the `script/` directory next to the caller.
 macro_rules! script {
-    ($($name:literal)*) => {
-        concat!($(include_str!(concat!("script/", $name, ".js")), "\n"),*)
+    ($first:literal $($name:literal)*) => {
+        concat!(
+            include_str!(concat!("script/", $first, ".js")),
+            $("\n", include_str!(concat!("script/", $name, ".js")),)*
+        )
     };
 }
+pub(crate) use script;
 
 /// The files share one scope, and at load time each may use the earlier ones.
 const SCRIPT: &str = script!(
@@ -82,14 +84,10 @@ pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result
             return Ok(());
         };
         let is_client = |end| {
-            let name = message.get(end).and_then(Json::as_str);
-            name.is_some_and(|name| name.starts_with('c') && !nodes.iter().any(|node| node == name))
+            let name = text_of(message, end);
+            name.starts_with('c') && !nodes.iter().any(|node| node == name)
         };
-        let kind = message
-            .get("body")
-            .and_then(|body| body.get("type"))
-            .and_then(Json::as_str)
-            .unwrap_or_default();
+        let kind = message.get("body").map_or("", |body| text_of(body, "type"));
         let is_operation = is_client("src") && !["init", "topology"].contains(&kind);
         counts.ops += u64::from(is_operation);
         counts.server.total += u64::from(!is_client("src") && !is_client("dest"));
@@ -116,12 +114,8 @@ fn empty_counts(options: &Options) -> Counts {
 /// Renders a run's report. `others` are the optional members of its data.
 fn render(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<String> {
     let options = &result.options;
-    let title = format!(
-        "{}, {}, seed {}",
-        options.title(),
-        plural(options.nodes.count, "node"),
-        options.seed
-    );
+    let nodes = plural(options.nodes.count, "node");
+    let title = format!("{}, {nodes}, seed {}", options.title(), options.seed);
     let data = data(result, dir, others)?;
     let program = data::program(options);
     Ok(fill(&program, &title, &result.text(), &data))
@@ -144,11 +138,10 @@ fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
     ];
     let (mut page, mut rest) = (String::new(), TEMPLATE);
     for (marker, content) in slots {
-        let Some((before, after)) = rest.split_once(marker) else {
-            unreachable!("page.html has every marker, in this order");
-        };
-        page += before;
-        page += content;
+        let (before, after) = rest
+            .split_once(marker)
+            .expect("page.html has every marker, in this order");
+        page.extend([before, content]);
         rest = after;
     }
     page + rest
@@ -156,47 +149,36 @@ fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
 
 /// Makes JSON safe inside a script element. A `<` occurs only in strings, where it can be escaped,
 /// and that rules out `</script>` and `<!--`.
-fn escape_for_script(json: &str) -> String {
+pub fn escape_for_script(json: &str) -> String {
     json.replace('<', "\\u003c")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::options::Job;
+    use crate::cli::run_options;
     use crate::test_text::Text;
     use crate::tests::in_scratch_dir;
+    use hubcast::json::Json;
 
-    fn render_report(recording: &str, bin: Option<&str>) -> String {
-        let mut options = Options::new(Job::Partition);
-        options.nodes.count = 3;
-        options.virtual_time = true;
-        options.nodes.bin = bin.map(crate::sim::nodes::program::Program::resolve);
-        let result = ExplainedRun::from(RunResult::new(
-            &options,
-            Counts::default(),
-            Verdict::default(),
-        ));
+    fn empty_run(line: &str) -> RunResult {
+        RunResult::new(&run_options(line), Counts::default(), Verdict::default())
+    }
+
+    fn render_report(result: RunResult, recording: &str) -> String {
         in_scratch_dir(|dir| {
             fs::create_dir_all(dir).unwrap();
             fs::write(dir.join("messages.jsonl"), recording).unwrap();
-            render(&result, dir, Vec::new()).unwrap()
+            render(&result.into(), dir, Vec::new()).unwrap()
         })
     }
 
     #[test]
     fn the_report_gets_the_figure_that_the_terminal_shows() {
-        let options = Options::new(Job::Efficient);
-        let result = ExplainedRun::from(RunResult {
-            // Rounded to three decimals and then to two, this would be 1.74.
-            messages_per_op: Some(3482.0 / 2007.0),
-            ..RunResult::new(&options, Counts::default(), Verdict::default())
-        });
-        let page = in_scratch_dir(|dir| {
-            fs::create_dir_all(dir).unwrap();
-            fs::write(dir.join("messages.jsonl"), "").unwrap();
-            render(&result, dir, Vec::new()).unwrap()
-        });
+        let mut result = empty_run("efficient");
+        // Rounded to three decimals and then to two, this would be 1.74.
+        result.messages_per_op = Some(3482.0 / 2007.0);
+        let page = render_report(result, "");
         page.assert_contains(r#""messages_per_op":"1.73""#);
         page.assert_lacks("formatNumber(results.msgs_per_op");
     }
@@ -208,53 +190,41 @@ mod tests {
         let line =
             r#"{"t":601,"event":"send","id":7,"message":{"src":"n2","dest":"n0","body":{"x":""#;
         let recording = format!("{line}{text}\"}}}}}}\n");
-        let page = render_report(&recording, None);
+        let page = render_report(empty_run("partition --virtual"), &recording);
         let begin = r#"<script type="application/json" id="data">"#;
         let (_, rest) = page.split_once(begin).unwrap();
         let (data, rest) = rest.split_once("</script>").unwrap();
-        assert!(
-            rest.contains("JSON.parse"),
-            "the script should follow the data"
-        );
-        assert!(!data.contains('<'));
+        rest.assert_contains("JSON.parse");
+        data.assert_lacks("<");
         let data = Json::parse(data.as_bytes()).unwrap();
-        let lines = data.get("lines").and_then(Json::as_str).unwrap();
-        assert_eq!(pack::unpack(lines), recording);
+        assert_eq!(pack::unpack(text_of(&data, "lines")), recording);
     }
 
     #[test]
     fn names_the_program_under_test() {
-        let page = render_report("", Some("solutions/my.py"));
+        let page = render_report(empty_run("partition --bin solutions/my.py"), "");
         page.assert_contains("<title>my.py: partition");
         page.assert_contains("<h1>my.py <small");
     }
 
     #[test]
     fn inserted_text_cannot_break_the_template() {
-        let page = fill(
-            "my.py",
-            "a <b> & \"c\" <!--DATA-->",
-            "<pre>",
-            r#"{"x":"</script>"}"#,
-        );
+        let title = "a <b> & \"c\" <!--DATA-->";
+        let page = fill("my.py", title, "<pre>", r#"{"x":"</script>"}"#);
         page.assert_contains("a &lt;b&gt; &amp; &quot;c&quot; &lt;!--DATA--&gt;");
         page.assert_contains("&lt;pre&gt;");
         page.assert_contains(r#"{"x":"\u003c/script>"}"#);
-        assert!(
-            !page.contains("<!--"),
-            "every placeholder should be replaced"
-        );
-        assert_eq!(
-            page.matches("<script").count(),
-            page.matches("</script>").count()
-        );
+        // Every placeholder is replaced.
+        page.assert_lacks("<!--");
+        let count = |tag| page.matches(tag).count();
+        assert_eq!(count("<script"), count("</script>"));
     }
 
     #[test]
     fn the_report_is_self_contained() {
         let page = fill("my.py", "a run", "PASS", "{}");
         for part in ["http:", "https:", "src=", "@import", "url(", "fetch("] {
-            assert!(!page.contains(part), "{part}");
+            page.assert_lacks(part);
         }
     }
 }

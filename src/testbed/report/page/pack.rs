@@ -128,6 +128,7 @@ pub use tests::unpack;
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::support::rng::Rng;
 
     /// Unpacks a string, as `script/unpack.js` does.
     pub fn unpack(packed: &str) -> String {
@@ -176,19 +177,14 @@ mod tests {
             } else {
                 let twice: i64 = digits.parse().unwrap();
                 let last = &mut last_numbers[hash(before.as_bytes())];
-                *last += if twice % 2 == 0 {
-                    twice / 2
-                } else {
-                    -(twice + 1) / 2
-                };
+                let sign = if twice % 2 == 0 { 1 } else { -1 };
+                *last += sign * ((twice + 1) / 2);
                 out += &last.to_string();
             }
             rest = &rest[start + length..];
         }
         out + rest
     }
-
-    use crate::support::rng::Rng;
 
     #[test]
     fn repeated_text_becomes_a_back_reference() {

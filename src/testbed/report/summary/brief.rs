@@ -7,7 +7,6 @@ use crate::explain::causes::availability::ITEM as ERRORS;
 use crate::run::result::Outcome;
 use crate::support::failure::Failure;
 use crate::support::screen::{Part, Rank};
-use crate::support::terminal::Style;
 
 /// What to say about a run that did not pass.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -67,19 +66,13 @@ impl ExplainedRun {
         evidence.extend(self.closing_paragraphs(layout));
         let others = (1..causes.len()).filter_map(|index| self.describe_cause(index, layout));
         evidence.extend(others.map(|text| Rank::Verbose.of(text)));
-        let warning = |text: String| layout.labeled(Style::Warning, "warning", &text);
         let low_load = self
             .describe_slow_clients()
             .filter(|_| self.options.maelstrom && !self.fails());
-        evidence.extend(
-            self.stall_warning()
-                .or(low_load)
-                .map(|it| Rank::Cause.of(warning(it))),
-        );
-        evidence.extend(
-            self.describe_excess_messages()
-                .map(|it| Rank::Detail.of(warning(it))),
-        );
+        let delay = self.stall_warning().or(low_load);
+        evidence.extend(delay.map(|text| Rank::Cause.of(layout.warning(&text))));
+        let excess = self.describe_excess_messages();
+        evidence.extend(excess.map(|text| Rank::Detail.of(layout.warning(&text))));
         evidence.extend(self.trace_commands().take(1).map(|it| Rank::Detail.of(it)));
         Brief { evidence, reasons }
     }
@@ -102,10 +95,9 @@ impl ExplainedRun {
 
     /// What the nodes' stderr says about the failure.
     pub fn quote_stderr(&self, layout: Layout) -> Vec<Part> {
-        let race = self.describe_race();
-        let race = race.map(|text| layout.labeled(Style::Warning, "warning", &text));
         let mut parts = self.findings_in_stderr(layout);
-        parts.extend(race.map(|text| Rank::Cause.of(text)));
+        let race = self.describe_race();
+        parts.extend(race.map(|text| Rank::Cause.of(layout.warning(&text))));
         parts
     }
 }

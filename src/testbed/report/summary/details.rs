@@ -7,13 +7,8 @@ use crate::support::words::plural;
 use crate::workloads::{Role, quantile};
 
 impl ExplainedRun {
-    /// The sections with reply times and counters.
-    pub(super) fn details(&self, layout: Layout) -> [String; 2] {
-        [self.operations_table(), self.counters(layout)]
-    }
-
     /// Outcomes and reply times for each kind of operation.
-    fn operations_table(&self) -> String {
+    pub(super) fn operations_table(&self) -> String {
         let row = |[name, ok, failed, unknown, median, max]: [&str; 6]| {
             format!("{name:<23}{ok:>8}{failed:>8}{unknown:>9}{median:>15}{max:>15}\n")
         };
@@ -47,7 +42,7 @@ impl ExplainedRun {
         text
     }
 
-    fn counters(&self, layout: Layout) -> String {
+    pub(super) fn counters(&self, layout: Layout) -> String {
         let counts = &self.counts;
         let list = |label: &str, mut parts: Vec<String>| match parts.first_mut() {
             Some(first) => {
@@ -60,7 +55,7 @@ impl ExplainedRun {
         // Other programs have their own message types.
         if self.options.nodes.bin.is_none() {
             let server = counts.server;
-            let kinds = nonzero([
+            let kinds = nonzero(&[
                 (server.delta, "deltas"),
                 (server.retransmitted, "of them without new items"),
                 (server.ack, "standalone acks"),

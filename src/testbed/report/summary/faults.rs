@@ -25,14 +25,8 @@ impl ExplainedRun {
             }
             row.trim_end().to_owned() + "\n"
         };
-        let mut text = row([
-            only.unwrap_or("fault"),
-            "from",
-            "to",
-            "recovered in",
-            "reached",
-            "took",
-        ]);
+        let heading = only.unwrap_or("fault");
+        let mut text = row([heading, "from", "to", "recovered in", "reached", "took"]);
         for fault in &self.counts.faults {
             let name = match only {
                 Some(_) => fault.kind.to_owned(),
@@ -42,14 +36,8 @@ impl ExplainedRun {
             text += &row([&name, &from, &to, &recovery, &reached(fault), &took(fault)]);
         }
         if let Some(median) = self.median_recovery().filter(|_| layout.is_verbose) {
-            text += &row([
-                "median",
-                "",
-                "",
-                &format!("{} ms", median.as_millis()),
-                "",
-                "",
-            ]);
+            let median = format!("{} ms", median.as_millis());
+            text += &row(["median", "", "", &median, "", ""]);
         }
         if has_spread {
             text += &layout.sentence(&format!(

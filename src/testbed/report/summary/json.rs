@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::floor;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::MessageBreakdown;
-use crate::run::result::{KindCounts, Metric, Outcome, QUANTILES, Validity, compared};
+use crate::run::result::{Fault, KindCounts, Metric, Outcome, QUANTILES, Validity, compared};
 use crate::sim::world::nemesis::FaultType;
 use crate::workloads::quantile;
 use hubcast::collections::Sort;
@@ -13,7 +13,6 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 impl ExplainedRun {
-    /// The contents of `results.json`.
     pub fn to_json(&self) -> Json<'static> {
         let (counts, options) = (&self.counts, &self.options);
         let stable = self.stable_latency.map(|values| {
@@ -26,12 +25,14 @@ impl ExplainedRun {
         let links = counts
             .links
             .iter()
-            .map(|(name, count)| (name.clone().into(), Json::Int(*count)))
-            .collect();
+            .map(|(name, count)| (&**name, Json::Int(*count)));
         let lost = self.verdict.lost.iter().map(|&value| Json::Int(value));
         let limits = compared(options)
             .iter()
             .map(|each| (each.name, is_met(self.outcome_under(each))));
+        let broadcasts = counts.kinds.iter().find(|kind| kind.name == "broadcast");
+        let latencies = counts.kinds.iter().map(latency);
+        let breakdown = self.breakdown.as_ref().map(MessageBreakdown::to_json);
         let stricter = [self.unusable_replies(), self.stricter_notes()].concat();
         object([
             ("valid", Json::Bool(self.validity == Validity::Valid)),
@@ -42,21 +43,18 @@ impl ExplainedRun {
             ("nodes", int(options.nodes.count as u64)),
             ("node_args", strings(&options.nodes.args)),
             ("ops", int(counts.ops)),
-            ("broadcasts", int(self.begun("broadcast"))),
+            ("broadcasts", int(broadcasts.map_or(0, |kind| kind.begun))),
             ("timeouts", int(counts.timeouts.len() as u64)),
             ("operations", self.operations_json()),
             ("availability", or_null(availability)),
             ("msgs_per_op", or_null(self.messages_per_op.map(float))),
             ("server_messages", self.server_json()),
-            ("links", Json::Object(links)),
+            ("links", object(links)),
             ("quiet_after_ms", ms(self.quiet_after())),
             ("stable_latency_ms", or_null(stable)),
-            (
-                "client_latency_ms",
-                object(counts.kinds.iter().map(latency)),
-            ),
+            ("client_latency_ms", object(latencies)),
             ("item", string(self.verdict.item)),
-            ("lost", Json::Array(lost.collect())),
+            ("lost", array(lost)),
             ("stale", int(self.verdict.stale() as u64)),
             ("never_read", int(self.verdict.never_read as u64)),
             ("faults", self.faults_json(None)),
@@ -68,10 +66,7 @@ impl ExplainedRun {
             ("latency_judged", Json::Bool(self.is_latency_conclusive())),
             ("problems", strings(&self.problems)),
             ("causes", self.causes_json()),
-            (
-                "bill",
-                or_null(self.breakdown.as_ref().map(MessageBreakdown::to_json)),
-            ),
+            ("bill", or_null(breakdown)),
             ("warnings", strings(&self.warnings())),
             ("stricter", strings(&stricter)),
             ("decided", Json::Bool(self.validity != Validity::Undecided)),
@@ -89,9 +84,8 @@ impl ExplainedRun {
             .all(|check| check.metric == Metric::Messages || check.outcome != Outcome::Inconclusive)
     }
 
-    /// The causes of the problems.
     fn causes_json(&self) -> Json<'static> {
-        let causes = self.causes.iter().map(|cause| {
+        array(self.causes.iter().map(|cause| {
             object([
                 ("mistake", string(cause.failure)),
                 ("count", int(cause.count as u64)),
@@ -100,48 +94,42 @@ impl ExplainedRun {
                 ("why", string(&cause.why)),
                 ("command", string(&cause.command)),
             ])
-        });
-        Json::Array(causes.collect())
+        }))
     }
 
     /// The operations that cannot be linearized, by key.
     fn violations_json(&self) -> Json<'static> {
         let seconds = |time: Instant| Json::Number(format!("{:.6}", time.as_secs_f64()).into());
-        let linearizability_violations =
-            self.verdict
-                .linearizability_violations
-                .iter()
-                .map(|violation| {
-                    let operations = violation.operations.iter().map(|shown| {
-                        object([
-                            ("client", string(&format!("c{}", shown.id.client))),
-                            ("node", string(&shown.node)),
-                            ("start_s", seconds(shown.id.begun.time)),
-                            ("end_s", or_null(shown.ended.map(seconds))),
-                            ("did", string(&shown.text())),
-                        ])
-                    });
-                    object([
-                        ("key", Json::Int(violation.key)),
-                        ("operations", Json::Array(operations.collect())),
-                        ("why", string(&violation.why())),
-                    ])
-                });
-        Json::Array(linearizability_violations.collect())
+        let violations = &self.verdict.linearizability_violations;
+        array(violations.iter().map(|violation| {
+            let operations = violation.operations.iter().map(|shown| {
+                object([
+                    ("client", string(&format!("c{}", shown.id.client))),
+                    ("node", string(&shown.node)),
+                    ("start_s", seconds(shown.id.begun.time)),
+                    ("end_s", or_null(shown.ended.map(seconds))),
+                    ("did", string(&shown.text())),
+                ])
+            });
+            object([
+                ("key", Json::Int(violation.key)),
+                ("operations", array(operations)),
+                ("why", string(&violation.why())),
+            ])
+        }))
     }
 
     /// The longest stalls, in descending order.
     fn stalls_json(&self) -> Json<'static> {
         let mut stalls = self.counts.stalls.clone();
         stalls.order_by_key(|stall| std::cmp::Reverse(stall.time));
-        let stalls = stalls.iter().take(MAX_STALLS).map(|stall| {
+        array(stalls.iter().take(MAX_STALLS).map(|stall| {
             object([
                 ("node", or_null(stall.node.map(|node| int(node as u64)))),
                 ("end_s", float(stall.end.as_secs_f64())),
                 ("ms", ms(stall.time)),
             ])
-        });
-        Json::Array(stalls.collect())
+        }))
     }
 
     /// The latency target, or `null` if the node has none. `kept` is `null` if it is unchecked or
@@ -157,15 +145,6 @@ impl ExplainedRun {
             ("allowed_ms", ms(target.allowed)),
             ("kept", or_null(kept)),
         ])
-    }
-
-    /// How many operations of this kind began; 0 if the workload has no such kind.
-    fn begun(&self, name: &str) -> u64 {
-        self.counts
-            .kinds
-            .iter()
-            .find(|kind| kind.name == name)
-            .map_or(0, |kind| kind.begun)
     }
 
     fn operations_json(&self) -> Json<'static> {
@@ -195,32 +174,27 @@ impl ExplainedRun {
     /// All faults, or only faults of one type. Other programs rely on the list of partitions.
     /// [`spread`](crate::run::spread) defines `given`, `reached` and the two times.
     fn faults_json(&self, only: Option<FaultType>) -> Json<'static> {
-        let faults = self
-            .counts
-            .faults
-            .iter()
-            .filter(|fault| only.is_none_or(|only| fault.fault_type == only))
-            .map(|fault| {
-                let end = fault.end.map(|end| float(end.as_secs_f64()));
-                let nodes = fault.nodes.iter().map(|&node| int(node as u64));
-                let target = [
-                    ("fault", string(fault.fault_type.name())),
-                    ("nodes", Json::Array(nodes.collect())),
-                ];
-                let row = [
-                    ("kind", string(fault.kind)),
-                    ("start_s", float(fault.start.as_secs_f64())),
-                    ("end_s", or_null(end)),
-                    ("recovery_ms", ms(fault.recovery)),
-                    ("given", int(fault.accepted as u64)),
-                    ("reached", int(fault.spread_times.len() as u64)),
-                    ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),
-                    ("spread_max_ms", ms(quantile(&fault.spread_times, 1.0))),
-                ];
-                let target = target.into_iter().filter(|_| only.is_none());
-                object(target.chain(row))
-            });
-        Json::Array(faults.collect())
+        let is_listed = |fault: &&Fault| only.is_none_or(|only| fault.fault_type == only);
+        array(self.counts.faults.iter().filter(is_listed).map(|fault| {
+            let end = fault.end.map(|end| float(end.as_secs_f64()));
+            let nodes = fault.nodes.iter().map(|&node| int(node as u64));
+            let target = [
+                ("fault", string(fault.fault_type.name())),
+                ("nodes", array(nodes)),
+            ];
+            let row = [
+                ("kind", string(fault.kind)),
+                ("start_s", float(fault.start.as_secs_f64())),
+                ("end_s", or_null(end)),
+                ("recovery_ms", ms(fault.recovery)),
+                ("given", int(fault.accepted as u64)),
+                ("reached", int(fault.spread_times.len() as u64)),
+                ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),
+                ("spread_max_ms", ms(quantile(&fault.spread_times, 1.0))),
+            ];
+            let target = target.into_iter().filter(|_| only.is_none());
+            object(target.chain(row))
+        }))
     }
 }
 
@@ -257,7 +231,11 @@ fn string(text: &str) -> Json<'static> {
 }
 
 fn strings(items: &[String]) -> Json<'static> {
-    Json::Array(items.iter().map(|item| string(item)).collect())
+    array(items.iter().map(|item| string(item)))
+}
+
+fn array(elements: impl Iterator<Item = Json<'static>>) -> Json<'static> {
+    Json::Array(elements.collect())
 }
 
 /// An operation kind's name and latency quantiles.

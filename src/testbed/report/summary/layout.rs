@@ -3,7 +3,6 @@
 use crate::run::options::Options;
 use crate::support::terminal::{self, Style, wrap};
 
-/// The layout of a report.
 #[derive(Clone, Copy, Debug)]
 pub struct Layout {
     /// The column at which sentences wrap. Tables, paths and commands never do.
@@ -22,12 +21,20 @@ impl Layout {
         is_verbose: true,
     };
 
-    /// The layout for printing a run with these options to stdout.
-    pub fn for_stdout(options: &Options) -> Layout {
+    /// The layout for stdout, without details.
+    pub fn for_terminal() -> Layout {
         Layout {
             width: terminal::width(),
             is_colored: terminal::is_colored(),
+            is_verbose: false,
+        }
+    }
+
+    /// The layout for printing a run with these options to stdout.
+    pub fn for_stdout(options: &Options) -> Layout {
+        Layout {
             is_verbose: options.output.verbose,
+            ..Layout::for_terminal()
         }
     }
 
@@ -97,6 +104,10 @@ impl Layout {
             .replacen(label, &self.paint(style, label), 1)
     }
 
+    pub fn warning(self, text: &str) -> String {
+        self.labeled(Style::Warning, "warning", text)
+    }
+
     /// Joins `parts` with commas, and wraps between them unless one is too long for a line.
     pub fn list(self, parts: &[String]) -> String {
         let unbreakable: Vec<String> = parts
@@ -125,14 +136,9 @@ mod tests {
 
     #[test]
     fn a_labeled_sentence_wraps_with_a_hanging_indent() {
-        assert_eq!(
-            NARROW.labeled(
-                Style::Fail,
-                "FAIL",
-                "three values were lost in the last partition"
-            ),
-            "FAIL: three values\n      were lost in\n      the last\n      partition\n"
-        );
+        let text = "three values were lost in the last partition";
+        let expected = "FAIL: three values\n      were lost in\n      the last\n      partition\n";
+        assert_eq!(NARROW.labeled(Style::Fail, "FAIL", text), expected);
     }
 
     #[test]
@@ -145,9 +151,7 @@ mod tests {
     #[test]
     fn lists_wrap_only_between_items() {
         let parts = ["976 broadcasts", "31 reads", "9 dropped"].map(String::from);
-        assert_eq!(
-            NARROW.list(&parts),
-            "976 broadcasts,\n  31 reads,\n  9 dropped\n"
-        );
+        let expected = "976 broadcasts,\n  31 reads,\n  9 dropped\n";
+        assert_eq!(NARROW.list(&parts), expected);
     }
 }

@@ -19,6 +19,7 @@ use std::time::Duration;
 
 pub use brief::Brief;
 pub use layout::Layout;
+pub use text::nonzero;
 
 /// Rounds down to `decimals` places, so that 99.999% is not shown as 100%.
 fn floor(part: f64, decimals: i32) -> f64 {

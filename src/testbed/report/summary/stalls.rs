@@ -28,12 +28,8 @@ impl ExplainedRun {
 
     /// Says how the machine held up a run that [was delayed](crate::run::result::RunResult::was_delayed).
     pub fn describe_delay(&self) -> String {
-        let longest = self
-            .counts
-            .backlogs
-            .iter()
-            .map(|it| it.end - it.start)
-            .max();
+        let backlogs = self.counts.backlogs.iter();
+        let longest = backlogs.map(|it| it.end - it.start).max();
         let backlog = longest.filter(|time| *time >= LONG_STALL).map(|time| {
             let time = time.as_secs_f64();
             format!("the testbed was behind in reading the nodes' output for {time:.1} s")

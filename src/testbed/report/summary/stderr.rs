@@ -1,17 +1,14 @@
 //! Reports what the nodes have [said on stderr](crate::sim::nodes::diagnosis).
 
+use std::iter::zip;
+
 use crate::explain::ExplainedRun;
 use crate::sim::nodes::diagnosis::Diagnosis;
 
 impl ExplainedRun {
     /// Each node's name and diagnosis, starting with the node that the first cause is about.
     fn diagnoses(&self) -> impl Iterator<Item = (String, &Diagnosis)> {
-        let mut all = Vec::from_iter(
-            self.options
-                .node_ids()
-                .into_iter()
-                .zip(&self.counts.diagnoses),
-        );
+        let mut all = Vec::from_iter(zip(self.options.node_ids(), &self.counts.diagnoses));
         let first = self.causes.first().and_then(|cause| cause.node);
         let first = first.filter(|node| *node < all.len());
         all.rotate_left(first.unwrap_or_default());
@@ -21,10 +18,8 @@ impl ExplainedRun {
     /// Reports the first data race that Go's race detector found.
     pub fn describe_race(&self) -> Option<String> {
         self.diagnoses().find_map(|(name, diagnosis)| {
-            Some(format!(
-                "{name} reported a data race: {}",
-                diagnosis.race()?
-            ))
+            let race = diagnosis.race()?;
+            Some(format!("{name} reported a data race: {race}"))
         })
     }
 

@@ -1,4 +1,6 @@
 use super::*;
+use crate::cli::run_options;
+use crate::commands::series::efficient;
 use crate::explain::ExplainedRun;
 use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, Fault, Outcome, RunResult, Timeout, Validity};
@@ -22,25 +24,14 @@ fn result(max: u64, options: &Options) -> ExplainedRun {
     })
 }
 
-/// Options for a virtual `efficient` run with these node arguments.
-fn options(args: &str) -> Options {
-    let mut options = Options::new(Job::Efficient);
-    options.virtual_time = true;
-    options.nodes.args = args.split_whitespace().map(String::from).collect();
-    options
-}
-
 #[test]
 fn missing_the_target_fails_and_reports_both_times() {
-    let options = options("");
+    let options = efficient("");
     assert!(result(400, &options).passes() && !result(401, &options).passes());
     let text = result(401, &options).verdict_text(Layout::FILE);
     let expected = "FAIL: a value took 401 ms, over the latency target of 400 ms\n";
     text.assert_starts_with(expected);
-    let real = Options {
-        virtual_time: false,
-        ..options
-    };
+    let real = Options::new(Job::Efficient);
     assert!(result(410, &real).passes() && !result(411, &real).passes());
     let text = result(411, &real).verdict_text(Layout::FILE);
     text.assert_contains("target of 400 ms (410 ms allowed)");
@@ -61,10 +52,8 @@ fn a_run_fails_as_undecided_if_a_checker_gives_up() {
         (result.text(), result.to_json().to_string())
     };
     let (text, json) = outputs(&[]);
-    let expected = "\nFAIL: not decided: key 3 has too many orders\n";
-    text.assert_ends_with(expected);
-    json.assert_contains(r#""valid":false"#);
-    json.assert_contains(r#""decided":false"#);
+    text.assert_ends_with("\nFAIL: not decided: key 3 has too many orders\n");
+    json.assert_contains_all(&[r#""valid":false"#, r#""decided":false"#]);
     let (text, json) = outputs(&["key 4 has no order"]);
     text.assert_contains("\nFAIL: key 4 has no order\n");
     json.assert_contains(r#""decided":true"#);
@@ -75,10 +64,9 @@ fn a_run_fails_below_the_required_availability() {
     let with_95_percent = |availability| {
         let mut options = Options::new(Job::Workload);
         options.rules.availability = availability;
-        ExplainedRun::from(RunResult {
-            availability: Some(0.95),
-            ..result(390, &options).result
-        })
+        let mut run = result(390, &options);
+        run.result.availability = Some(0.95);
+        run
     };
     assert!(with_95_percent(0.9).passes() && !with_95_percent(1.0).passes());
     let text = with_95_percent(0.97).verdict_text(Layout::FILE);
@@ -91,44 +79,53 @@ fn a_run_fails_below_the_required_availability() {
 
 #[test]
 fn the_table_shows_the_target_even_if_it_is_impossible() {
-    let text = result(390, &options("--within-ms 585")).metrics_table(Layout::FILE);
-    let last = text.lines().next_back();
-    assert_eq!(last, Some("latency target             585 ms  met"));
-    let impossible = result(390, &options("--within-ms 150"));
+    let text = result(390, &efficient("--within-ms 585")).metrics_table(Layout::FILE);
+    text.assert_ends_with("\nlatency target             585 ms  met\n");
+    let impossible = result(390, &efficient("--within-ms 150"));
     let text = impossible.metrics_table(Layout::FILE);
-    let row = "150 ms  impossible: the network takes 200 ms\n";
-    text.assert_ends_with(row);
-    assert!(
-        impossible.passes(),
-        "an impossible target should not fail the run"
-    );
+    text.assert_ends_with("150 ms  impossible: the network takes 200 ms\n");
+    assert!(impossible.passes(), "an impossible target is not checked");
+}
+
+/// A stall that lasted `length` until `end`, in milliseconds.
+fn stall(node: Option<usize>, end: u64, length: u64) -> Stall {
+    let (end, time) = (Instant::from_millis(end), Duration::from_millis(length));
+    Stall { node, end, time }
+}
+
+/// A verdict with a stable value for each (time known, latency), in milliseconds.
+fn stable(times: &[(u64, u64)]) -> Verdict {
+    let item = |&(known, latency): &(u64, u64)| StableItem {
+        value: known as i64,
+        known: Instant::from_millis(known),
+        latency: Duration::from_millis(latency),
+    };
+    Verdict {
+        item: "value",
+        stable: times.iter().map(item).collect(),
+        ..Verdict::default()
+    }
 }
 
 /// A run with these stalls, each as (end, length) in milliseconds. It has ten values, 1 s apart,
 /// and the last one is late.
 fn stalled(options: &Options, stalls: &[(u64, u64)]) -> ExplainedRun {
-    let at = Instant::from_millis;
-    let latency = |value| Duration::from_millis(if value == 9 { 700 } else { 300 });
-    let stable = (0..10).map(|value| StableItem {
-        value,
-        known: at(value as u64 * 1000),
-        latency: latency(value),
-    });
-    let stall = |&(end, time): &(u64, u64)| Stall {
-        node: Some(3),
-        end: at(end),
-        time: Duration::from_millis(time),
-    };
-    let verdict = Verdict {
-        item: "value",
-        stable: stable.collect(),
-        ..Verdict::default()
-    };
+    let mut times: Vec<_> = (0..9).map(|second| (second * 1000, 300)).collect();
+    times.push((9000, 700));
+    let stall = |&(end, length): &(u64, u64)| stall(Some(3), end, length);
     let counts = Counts {
         stalls: stalls.iter().map(stall).collect(),
         ..Counts::default()
     };
-    explain(options, counts, verdict)
+    explain(options, counts, stable(&times))
+}
+
+/// An `efficient` run with these stalls, messages per operation and stable latencies.
+fn measured(stalls: &[(u64, u64)], messages: f64, median: u64, max: u64) -> ExplainedRun {
+    let mut run = stalled(&Options::new(Job::Efficient), stalls);
+    run.result.messages_per_op = Some(messages);
+    run.result.stable_latency = Some([0, median, max, max, max]);
+    run
 }
 
 /// The terminal layout without `--verbose`.
@@ -169,14 +166,7 @@ fn warns_about_a_long_stall_if_values_were_lost() {
 
 #[test]
 fn a_missed_target_is_excused_if_stalls_explain_it() {
-    let with_maximum = |max, stalls: &[(u64, u64)]| {
-        ExplainedRun::from(RunResult {
-            messages_per_op: Some(2.0),
-            stable_latency: Some([0, 300, max, max, max]),
-            ..stalled(&Options::new(Job::Efficient), stalls).result
-        })
-    };
-    let excused = with_maximum(450, &FREQUENT_STALLS);
+    let excused = measured(&FREQUENT_STALLS, 2.0, 300, 450);
     let text = excused.report(BRIEF);
     let row = "\nlatency target             400 ms  missed; stalls explain it (410 ms allowed)\n";
     assert!(excused.passes() && text.contains(row), "{text}");
@@ -188,7 +178,7 @@ fn a_missed_target_is_excused_if_stalls_explain_it() {
         (410, Outcome::Pass, "400 ms  met (410 ms allowed)\n"),
         (411, Outcome::Fail, "400 ms  missed (410 ms allowed)\n"),
     ] {
-        let result = with_maximum(max, &[]);
+        let result = measured(&[], 2.0, 300, max);
         let table = result.metrics_table(BRIEF);
         assert_eq!(result.outcome(), outcome);
         table.assert_ends_with(row);
@@ -198,23 +188,10 @@ fn a_missed_target_is_excused_if_stalls_explain_it() {
 /// An `efficient` result with this one-way latency. The value at `late_at` takes `late_latency`;
 /// all others take 390 ms. The first value is known at 1000 ms. All times are in milliseconds.
 fn with_late_value(latency: u64, late_at: u64, late_latency: u64) -> ExplainedRun {
-    let mut options = options("");
+    let mut options = efficient("");
     options.network.latency = Duration::from_millis(latency);
-    let stable = [
-        (1000, 390),
-        (late_at, late_latency),
-        (5000, 390),
-        (8000, 390),
-    ]
-    .map(|(known, latency)| StableItem {
-        value: known as i64,
-        known: Instant::from_millis(known),
-        latency: Duration::from_millis(latency),
-    });
-    let verdict = Verdict {
-        stable: stable.into(),
-        ..Verdict::default()
-    };
+    let late = (late_at, late_latency);
+    let verdict = stable(&[(1000, 390), late, (5000, 390), (8000, 390)]);
     explain(&options, Counts::default(), verdict)
 }
 
@@ -239,18 +216,10 @@ fn only_the_first_round_trip_may_exceed_the_target() {
 #[test]
 fn a_stall_explains_only_the_late_values_near_it() {
     for (end, outcome) in [(3100, Outcome::Pass), (8100, Outcome::Fail)] {
-        let mut late = with_late_value(190, 3000, 500);
-        late.result.verdict.stable[0].latency = Duration::from_millis(440);
-        late.result.counts.stalls.push(Stall {
-            node: None,
-            end: Instant::from_millis(end),
-            time: Duration::from_millis(100),
-        });
-        let result = explain(
-            &late.result.options,
-            late.result.counts,
-            late.result.verdict,
-        );
+        let mut late = with_late_value(190, 3000, 500).result;
+        late.verdict.stable[0].latency = Duration::from_millis(440);
+        late.counts.stalls.push(stall(None, end, 100));
+        let result = explain(&late.options, late.counts, late.verdict);
         assert_eq!(result.outcome(), outcome, "{}", result.text());
     }
 }
@@ -285,11 +254,7 @@ fn a_late_value_is_inconclusive_only_near_a_stall() {
 #[test]
 fn frequent_stalls_do_not_excuse_large_overruns() {
     let outcome = |messages, median, max| {
-        let result = ExplainedRun::from(RunResult {
-            messages_per_op: Some(messages),
-            stable_latency: Some([0, median, max, max, max]),
-            ..stalled(&Options::new(Job::Efficient), &FREQUENT_STALLS).result
-        });
+        let result = measured(&FREQUENT_STALLS, messages, median, max);
         (result.outcome(), result.exits_successfully())
     };
     assert_eq!(outcome(2.0, 300, 400), (Outcome::Pass, true));
@@ -307,20 +272,17 @@ fn a_node_that_batches_for_650_ms_never_passes_3d() {
     for length in [11, 119, 5300] {
         for count in 0..10 {
             let stalls: Vec<_> = (0..count).map(|k| (9300 - k * 1000, length)).collect();
-            let result = ExplainedRun::from(RunResult {
-                stable_latency: Some([0, 420, 700, 740, 752]),
-                ..stalled(&options, &stalls).result
-            });
-            assert!(!result.passes(), "{stalls:?}");
+            let mut run = stalled(&options, &stalls);
+            run.result.stable_latency = Some([0, 420, 700, 740, 752]);
+            assert!(!run.passes(), "passed with the stalls {stalls:?}");
         }
     }
 }
 
 #[test]
 fn the_test_command_enforces_challenge_limits_only_with_strict() {
-    let line = "--node-count 25 --rate 100 --latency 100 --bin ./node";
-    let args: Vec<String> = line.split(' ').map(String::from).collect();
-    let options = Options::new(Job::Test).with(&args).unwrap();
+    let options =
+        run_options("test -w broadcast --node-count 25 --rate 100 --latency 100 --bin ./node");
     let lenient = result(791, &options);
     assert!(lenient.passes());
     let expected = "PASS: meets 3e; no values lost; misses 3d (not enforced by test)\n";
@@ -333,23 +295,20 @@ fn the_test_command_enforces_challenge_limits_only_with_strict() {
 #[test]
 fn median_recovery_averages_the_middle_two() {
     let median = |times: &[u64]| {
-        let mut result = result(390, &options(""));
-        result
-            .result
-            .counts
-            .faults
-            .extend(times.iter().map(|&time| Fault {
-                fault_type: FaultType::Partition,
-                kind: "one",
-                nodes: Vec::new(),
-                start: Instant::from_millis(0),
-                end: None,
-                recovery: Some(Duration::from_millis(time)),
-                was_interrupted: false,
-                accepted: 0,
-                spread_times: Vec::new(),
-                is_unobservable: false,
-            }));
+        let mut result = result(390, &efficient(""));
+        let fault = |&time: &u64| Fault {
+            fault_type: FaultType::Partition,
+            kind: "one",
+            nodes: Vec::new(),
+            start: Instant::from_millis(0),
+            end: None,
+            recovery: Some(Duration::from_millis(time)),
+            was_interrupted: false,
+            accepted: 0,
+            spread_times: Vec::new(),
+            is_unobservable: false,
+        };
+        result.result.counts.faults = times.iter().map(fault).collect();
         result.median_recovery()
     };
     assert_eq!(median(&[1143, 38]), Some(Duration::from_micros(590_500)));
@@ -377,32 +336,19 @@ fn a_timeout_is_inconclusive_only_if_the_machine_held_it_up() {
         assert!(!result.exits_successfully());
         result.outcome()
     };
-    let stall = |node| Stall {
-        node,
-        end: at(4000),
-        time: Duration::from_secs(2),
-    };
-    let behind = |counts: &mut Counts| counts.backlogs.push(at(2000)..at(5000));
+    let backlog = |from, to| outcome(&|counts, _| counts.backlogs.push(at(from)..at(to)));
+    let stall_of = |node| outcome(&|counts, _| counts.stalls.push(stall(Some(node), 4000, 2000)));
     assert_eq!(outcome(&|_, _| {}), Outcome::Fail);
-    assert_eq!(outcome(&|counts, _| behind(counts)), Outcome::Inconclusive);
-    assert_eq!(
-        outcome(&|counts, _| counts.backlogs.push(at(7000)..at(9000))),
-        Outcome::Fail
-    );
-    assert_eq!(
-        outcome(&|counts, _| counts.stalls.push(stall(Some(0)))),
-        Outcome::Inconclusive
-    );
-    assert_eq!(
-        outcome(&|counts, _| counts.stalls.push(stall(Some(1)))),
-        Outcome::Fail
-    );
+    assert_eq!(backlog(2000, 5000), Outcome::Inconclusive);
+    assert_eq!(backlog(7000, 9000), Outcome::Fail);
+    assert_eq!(stall_of(0), Outcome::Inconclusive);
+    assert_eq!(stall_of(1), Outcome::Fail);
     let floods = outcome(&|counts, _| {
-        behind(counts);
+        counts.backlogs.push(at(2000)..at(5000));
         counts.server.total = 1_000_000;
     });
     let is_wrong = outcome(&|counts, verdict| {
-        behind(counts);
+        counts.backlogs.push(at(2000)..at(5000));
         verdict
             .problems
             .add_anomaly(Rule::Maelstrom, AnomalyKind::DuplicateId, "twice".into());

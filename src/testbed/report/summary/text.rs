@@ -24,7 +24,7 @@ impl ExplainedRun {
         sections.push(self.metrics_table(layout));
         if has_counts {
             if layout.is_verbose {
-                sections.extend(self.details(layout));
+                sections.extend([self.operations_table(), self.counters(layout)]);
             }
             sections.push(self.summary(layout) + &self.notes(layout));
         }
@@ -97,7 +97,7 @@ impl ExplainedRun {
                 1 => kind.name.into(),
                 _ => plural_name(kind.name),
             };
-            let unsuccessful = nonzero([
+            let unsuccessful = nonzero(&[
                 (outcomes.failed, "failed"),
                 (outcomes.indeterminate, "unknown"),
             ]);
@@ -108,7 +108,7 @@ impl ExplainedRun {
         }
         let server = self.counts.server;
         parts.push(plural(server.total as usize, "message") + " between nodes");
-        parts.extend(nonzero([
+        parts.extend(nonzero(&[
             (server.dropped, "dropped"),
             (server.duplicated, "duplicated"),
         ]));
@@ -141,10 +141,10 @@ impl ExplainedRun {
 }
 
 /// Formats each nonzero count with its label.
-pub(super) fn nonzero<const N: usize>(counts: [(u64, &str); N]) -> Vec<String> {
+pub fn nonzero(counts: &[(u64, &str)]) -> Vec<String> {
     counts
-        .into_iter()
-        .filter(|&(count, _)| count > 0)
+        .iter()
+        .filter(|(count, _)| *count > 0)
         .map(|(count, label)| format!("{count} {label}"))
         .collect()
 }

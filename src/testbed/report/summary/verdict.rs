@@ -11,8 +11,7 @@ use crate::run::result::{Check, Metric, Outcome, Validity, deciding, limits};
 use crate::sim::world::nemesis::FaultType;
 use crate::support::screen::{Part, Rank};
 use crate::support::terminal::Style;
-use crate::support::words::list;
-use crate::support::words::plural;
+use crate::support::words::{list, plural};
 use crate::workloads::Rule;
 
 impl Outcome {
@@ -59,7 +58,7 @@ impl ExplainedRun {
             .stall_warning()
             .into_iter()
             .chain(self.warnings())
-            .map(|warning| layout.labeled(Style::Warning, "warning", &warning))
+            .map(|warning| layout.warning(&warning))
             .collect();
         text += &layout.labeled(outcome.style(), outcome.label(), &summary);
         for problem in &problems {
@@ -105,12 +104,9 @@ impl ExplainedRun {
         // Next to other evidence, they may be beside the point.
         let is_main = self.causes.first().is_none_or(|cause| cause.is_hang);
         let rank = if is_main { Rank::Cause } else { Rank::Detail };
-        let findings = [
-            self.describe_stuck_goroutines(),
-            self.describe_repeated_error(),
-        ];
-        let findings = findings.into_iter().flatten();
-        findings
+        self.describe_stuck_goroutines()
+            .into_iter()
+            .chain(self.describe_repeated_error())
             .map(|text| rank.of(layout.paragraph(2, 2, &text)))
             .collect()
     }
@@ -130,11 +126,9 @@ impl ExplainedRun {
             let timeline = self.timeline_of(cause).map(|it| it.text(layout.width));
             paragraphs.extend(timeline.filter(|text| !text.is_empty()));
         }
-        let rest = [
-            self.findings_in_stderr(layout),
-            self.closing_paragraphs(layout),
-        ];
-        paragraphs.extend(rest.into_iter().flatten().map(|part| part.text));
+        let mut rest = self.findings_in_stderr(layout);
+        rest.extend(self.closing_paragraphs(layout));
+        paragraphs.extend(rest.into_iter().map(|part| part.text));
         paragraphs
     }
 
@@ -224,18 +218,13 @@ impl ExplainedRun {
             .map(|problems| problems.select(Rule::STRICT))
             .concat();
         let summary = id.and_then(|id| self.verdict.problems.summary_of(id));
-        let text = match problems
-            .iter()
-            .position(|each| Some(each) == summary.as_ref())
-        {
+        let same = summary.and_then(|text| problems.iter().position(|each| *each == text));
+        let text = match same {
             Some(same) => problems.remove(same),
             None => format!("{rule}{}", self.causes[index].others),
         };
-        let at = problems
-            .iter()
-            .take_while(|each| !broken.contains(each))
-            .count();
-        problems.insert(at, text);
+        let first_broken = problems.iter().position(|each| broken.contains(each));
+        problems.insert(first_broken.unwrap_or(problems.len()), text);
         (problems, Some(index))
     }
 
@@ -330,19 +319,14 @@ impl ExplainedRun {
     /// there were no faults. Partitions are left out if none separated any nodes, as they prove
     /// nothing.
     fn describe_faults(&self) -> String {
-        let counts: Vec<String> = FaultType::ALL
-            .into_iter()
-            .filter(|&fault_type| fault_type != FaultType::Partition || self.counts.separations > 0)
-            .filter_map(|fault_type| {
-                let count = self
-                    .counts
-                    .faults
-                    .iter()
-                    .filter(|fault| fault.fault_type == fault_type)
-                    .count();
-                (count > 0).then(|| plural(count, fault_type.name()))
-            })
-            .collect();
+        let mut counts = Vec::new();
+        for fault_type in FaultType::ALL {
+            let faults = self.counts.faults.iter();
+            let count = faults.filter(|it| it.fault_type == fault_type).count();
+            if count > 0 && (fault_type != FaultType::Partition || self.counts.separations > 0) {
+                counts.push(plural(count, fault_type.name()));
+            }
+        }
         match counts[..] {
             [] => String::new(),
             _ => format!(" despite {}", list(&counts)),

@@ -26,13 +26,8 @@ impl ExplainedRun {
         let is_said = |text: &&String| {
             self.counts.unread_nodes.contains(text) && (is_delayed || !self.causes.is_empty())
         };
-        warnings.extend(
-            self.verdict
-                .warnings
-                .iter()
-                .filter(|it| !is_said(it))
-                .cloned(),
-        );
+        let from_checker = self.verdict.warnings.iter();
+        warnings.extend(from_checker.filter(|it| !is_said(it)).cloned());
         let stricter = self.stricter_notes().into_iter().filter(|_| !self.fails());
         warnings.extend(stricter.map(|note| match self.options.job {
             Job::Challenge(_) => format!("Maelstrom does not check this: {note}"),
@@ -79,10 +74,7 @@ impl ExplainedRun {
         let nodes = self.options.nodes.count as f64;
         let (count, all) = (self.messages_per_op?, nodes * (nodes - 1.0));
         self.has_excess_messages().then(|| {
-            let breakdown = self
-                .breakdown
-                .as_ref()
-                .map_or(String::new(), |breakdown| format!("; {breakdown}"));
+            let breakdown: String = self.breakdown.iter().map(|it| format!("; {it}")).collect();
             format!(
                 "{count:.0} messages per operation; {all} are enough for each node to send each \
                  operation to all others{breakdown}"
