@@ -4,8 +4,8 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use super::{check_for_signal, print, print_error, programs_on_path};
 use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
-use super::{print, print_error, programs_on_path};
 use crate::explain::ExplainedRun;
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
@@ -14,7 +14,7 @@ use crate::report::store::RunDir;
 use crate::report::store::listing::{Listed, describe_program};
 use crate::report::summary::Layout;
 use crate::report::{self, page, settings};
-use crate::run::options::{self, Job, Options};
+use crate::run::options::{Job, OPTIONS, Options};
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::program::Kind;
@@ -37,10 +37,7 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
         ));
     }
     if !options.nodes.words.is_empty() {
-        print(&lookalikes::describe_words(
-            options::OPTIONS,
-            &options.nodes.words,
-        ));
+        print(&lookalikes::describe_words(OPTIONS, &options.nodes.words));
     }
     let runs = options.test_count;
     for index in 0..runs {
@@ -126,7 +123,7 @@ fn warn_about_old_journals(options: &Options, layout: Layout) -> Option<String> 
              use an empty --data-dir for each run",
             caller::quote_path(directory)
         );
-        layout.labeled(Style::Warning, "warning", &text)
+        layout.warning(&text)
     })
 }
 
@@ -224,8 +221,8 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
     let options = &options;
     // The progress line would overwrite other lines.
     let show_progress = is_interactive(&io::stderr()) && !options.logs_to_stderr();
-    let explain = |(result, recording)| (ExplainedRun::new(result, dir), recording);
-    let (mut explained, recording) = if options.virtual_time {
+    let explain = |(result, _)| ExplainedRun::new(result, dir);
+    let mut explained = if options.virtual_time {
         explain(run_virtual(options, recording, Some(dir), show_progress)?)
     } else {
         super::handle_signals();
@@ -245,14 +242,17 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
     };
     let warnings = log_warnings(dir, &options.node_ids());
     explained.result.verdict.warnings.extend(warnings);
-    recording.write_file("results.json", &format!("{}\n", explained.to_json()))?;
+    write_results(&explained, dir)?;
     page::write(&explained, dir).map_err(Failure::cannot_write)?;
     report::maelstrom::write(&explained, &report(&explained, dir, Layout::FILE), dir)
         .map_err(Failure::cannot_write)?;
-    match signals::signal_received() {
-        Some(number) => Err(Failure::new(format!("interrupted by signal {number}"))),
-        None => Ok(explained),
-    }
+    check_for_signal()?;
+    Ok(explained)
+}
+
+fn write_results(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {
+    std::fs::write(dir.join("results.json"), format!("{}\n", result.to_json()))
+        .map_err(Failure::cannot_write)
 }
 
 /// Starts one `program` process per node, logging to `dir`.
@@ -265,10 +265,8 @@ pub fn start_nodes(options: &Options, program: &Path, dir: &Path) -> Result<Proc
 fn report(result: &ExplainedRun, dir: &Path, layout: Layout) -> String {
     let text = result.report(layout);
     if result.options.maelstrom {
-        format!(
-            "{text}Maelstrom's own files: {}/store/latest/\n",
-            dir.display()
-        )
+        let store = dir.display();
+        format!("{text}Maelstrom's own files: {store}/store/latest/\n")
     } else {
         format!("{text}report: {}\n", report_path(dir))
     }
@@ -291,10 +289,9 @@ fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<ExplainedRun, Fa
         }
     }
     // The list of runs takes its figures from this file.
-    let results = dir.join("results.json");
-    let _ = std::fs::remove_file(&results);
+    let _ = std::fs::remove_file(dir.join("results.json"));
     let result = ExplainedRun::from(maelstrom::run(&options, &find_node(&options)?, dir)?);
-    std::fs::write(results, format!("{}\n", result.to_json())).map_err(Failure::cannot_write)?;
+    write_results(&result, dir)?;
     Ok(result)
 }
 
@@ -336,10 +333,7 @@ pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
 ///
 /// [`Failure`] if the path does not exist, is a directory, or is not executable.
 pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
-    let path = match bin {
-        Some(path) => path.to_owned(),
-        None => own_program()?,
-    };
+    let path = bin.map_or_else(own_program, |path| Ok(path.to_owned()))?;
     let location = describe_path(&path);
     let no_program = |why: &str| Failure::usage(format!("no node program at {location}: {why}"));
     let metadata = std::fs::metadata(&path).map_err(|error| {

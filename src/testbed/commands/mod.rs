@@ -63,6 +63,14 @@ fn handle_signals() {
     });
 }
 
+/// Fails if the testbed has received a signal.
+fn check_for_signal() -> Result<(), Failure> {
+    match signals::signal_received() {
+        Some(number) => Err(Failure::new(format!("interrupted by signal {number}"))),
+        None => Ok(()),
+    }
+}
+
 /// Creates the directory for a run of `command`, and prints the store's warnings. In `store/`, the
 /// run is filed under `name`.
 fn open_run_dir(command: &str, name: &str) -> Result<RunDir, Failure> {

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -18,6 +18,11 @@ use hubcast::time::Instant;
 ///
 /// The standard 20 s run takes about 2 MB. Lines past the limit are replaced by a marker.
 pub const MAX_FILE: u64 = 1 << 30;
+
+/// Turns an error from writing a run's files into a failure that names `path`.
+pub fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
+    move |error| Failure::cannot_write(with_path(path)(error))
+}
 
 /// A line-based file capped at [`MAX_FILE`].
 #[derive(Debug)]
@@ -50,10 +55,9 @@ impl LineFile {
     }
 }
 
-/// The run's directory and its open files.
+/// A run's open files.
 #[derive(Debug)]
 pub struct Recording {
-    dir: PathBuf,
     messages: LineFile,
     history: LineFile,
     reads: ReadEncoder,
@@ -72,13 +76,12 @@ impl Recording {
     ///
     /// If an I/O operation fails. The error names the directory.
     pub fn create(dir: &Path) -> Result<Recording, Failure> {
-        let to_failure = |error| Failure::cannot_write(with_path(dir)(error));
+        let to_failure = &cannot_write(dir);
         super::cleanup::clear(dir).map_err(to_failure)?;
         let guard = super::scratch::delay_removal();
         fs::create_dir_all(dir.join("node-logs")).map_err(to_failure)?;
         drop(guard);
         Ok(Recording {
-            dir: dir.to_owned(),
             messages: LineFile::create(&dir.join(MESSAGES)).map_err(to_failure)?,
             history: LineFile::create(&dir.join(HISTORY)).map_err(to_failure)?,
             reads: ReadEncoder::default(),
@@ -191,17 +194,9 @@ impl Recording {
         self.messages.remaining.is_none() || self.history.remaining.is_none()
     }
 
-    /// Writes a file into the run's directory.
-    pub fn write_file(&self, name: &str, text: &str) -> Result<(), Failure> {
-        fs::write(self.dir.join(name), text).map_err(Failure::cannot_write)
-    }
-
     pub fn flush(&mut self) -> Result<(), Failure> {
-        self.messages
-            .out
-            .flush()
-            .and_then(|()| self.history.out.flush())
-            .map_err(Failure::cannot_write)
+        self.messages.out.flush().map_err(Failure::cannot_write)?;
+        self.history.out.flush().map_err(Failure::cannot_write)
     }
 }
 
@@ -222,10 +217,8 @@ mod tests {
             }
             recording.flush().unwrap();
             let text = fs::read_to_string(dir.join(MESSAGES)).unwrap();
-            assert_eq!(
-                text,
-                "{\"t\":0,\"event\":\"heal\"}\n{\"event\":\"truncated\"}\n"
-            );
+            let expected = "{\"t\":0,\"event\":\"heal\"}\n{\"event\":\"truncated\"}\n";
+            assert_eq!(text, expected);
             assert!(Files::read(dir).unwrap().parse().is_truncated);
         });
     }

@@ -13,6 +13,7 @@ use hubcast::json::Json;
 
 use super::MAELSTROM_LOG;
 use super::listing::{self, Listed};
+use crate::recording::cleanup;
 use crate::report::style::{STYLESHEET, header};
 use crate::support::html::escape_html;
 use crate::support::words::plural;
@@ -84,10 +85,7 @@ pub fn link(path: &str, text: &str) -> String {
 
 /// The names in a directory, sorted. Names that are not UTF-8 are left out.
 pub fn names(directory: &Path) -> Vec<String> {
-    let mut names: Vec<String> = fs::read_dir(directory)
-        .into_iter()
-        .flatten()
-        .flatten()
+    let mut names: Vec<String> = cleanup::entries(directory)
         .filter_map(|entry| entry.file_name().into_string().ok())
         .collect();
     names.order();
@@ -163,6 +161,8 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
     let [name, time, part] = [(); 3].map(|()| parts.next().unwrap_or_default());
     let link = |file: &str, text: &str| link(&format!("{base}{run}/{file}"), text);
     let report = Some("report.html").filter(|file| dir.join(file).exists());
+    let command = command(&results, name, part);
+    let own_store = if is_maelstrom { "store/latest" } else { "" };
     let figures = FIGURES.map(|(heading, path, decimals, unit)| {
         let figure = path.iter().try_fold(&results, |json, key| json.get(key));
         match figure.and_then(|figure| figure.to_string().parse::<f64>().ok()) {
@@ -181,20 +181,9 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
     format!(
         "<tr><td class=\"run\">{}<div class=\"soft small\">{}</div><td class=\"verdict\">{}{}\
          <td class=\"started\">{}<td class=\"files\">{}\n",
-        link(
-            report.unwrap_or_default(),
-            command(&results, name, part).trim_end()
-        ),
+        link(report.unwrap_or_default(), command.trim_end()),
         escape_html(&describe_setup(&results, listed, is_maelstrom)),
-        verdict(
-            &if is_maelstrom {
-                dir.join("store/latest")
-            } else {
-                dir.clone()
-            },
-            name,
-            listed
-        ),
+        verdict(&dir.join(own_store), name, listed),
         figures.concat(),
         escape_html(&readable_time(time)),
         files.collect::<Vec<_>>().join(" ")
@@ -216,21 +205,16 @@ fn command(results: &Json<'_>, name: &str, part: &str) -> String {
 
 /// A run's program, cluster size, seed and clock, where known.
 fn describe_setup(results: &Json<'_>, listed: Option<&Listed>, is_maelstrom: bool) -> String {
-    let nodes = results
-        .get("nodes")
-        .and_then(|nodes| nodes.to_string().parse::<usize>().ok());
-    let parts = [
-        listed
-            .map(|listed| listed.program.clone())
-            .filter(|program| !program.is_empty()),
-        nodes.map(|nodes| plural(nodes, "node")),
-        match results.get("seed") {
-            _ if is_maelstrom => Some("on Maelstrom".into()),
-            seed => seed.map(|seed| format!("seed {seed}")),
-        },
-        (results.get("virtual") == Some(&Json::Bool(true))).then(|| "virtual".into()),
-    ];
-    parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
+    let mut parts = Vec::from_iter(listed.map(|listed| listed.program.clone()));
+    parts.retain(|program| !program.is_empty());
+    let nodes = results.get("nodes").and_then(Json::as_count);
+    parts.extend(nodes.map(|nodes| plural(nodes as usize, "node")));
+    parts.extend(match results.get("seed") {
+        _ if is_maelstrom => Some("on Maelstrom".into()),
+        seed => seed.map(|seed| format!("seed {seed}")),
+    });
+    parts.extend((results.get("virtual") == Some(&Json::Bool(true))).then(|| "virtual".into()));
+    parts.join(", ")
 }
 
 /// Renders a run's verdict as HTML.

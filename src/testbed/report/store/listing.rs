@@ -111,13 +111,10 @@ pub fn describe_program(path: Option<&Path>) -> String {
     let Some(path) = path else {
         return "hubcast".into();
     };
-    let name = path
-        .file_name()
-        .unwrap_or(path.as_os_str())
-        .to_string_lossy();
+    let name = path.file_name().unwrap_or(path.as_os_str()).display();
     match find_interpreter(path).filter(|_| path.extension().is_none()) {
         Some(interpreter) => format!("{name} ({interpreter})"),
-        None => name.into(),
+        None => name.to_string(),
     }
 }
 
@@ -144,19 +141,16 @@ mod tests {
 
     #[test]
     fn parses_current_and_legacy_entries() {
-        let listed = Listed {
-            verdict: "FAIL".into(),
-            program: "my \"node\".py".into(),
+        let listed = |verdict: &str, program: &str| Listed {
+            verdict: verdict.into(),
+            program: program.into(),
         };
-        let line = line("echo/20261218T051822.123Z/report.html", &listed);
-        let run = || "echo/20261218T051822.123Z".to_owned();
-        assert_eq!(parse(&line), Some((run(), listed)));
+        let run = "echo/20261218T051822.123Z";
+        let current = listed("FAIL", "my \"node\".py");
+        let line = line(&format!("{run}/report.html"), &current);
+        assert_eq!(parse(&line), Some((run.into(), current)));
         let older = "hubcastPage(\"echo/20261218T051822.123Z/report.html\", \"PASS\");";
-        let listed = Listed {
-            verdict: "PASS".into(),
-            program: String::new(),
-        };
-        assert_eq!(parse(older), Some((run(), listed)));
+        assert_eq!(parse(older), Some((run.into(), listed("PASS", ""))));
     }
 
     #[test]

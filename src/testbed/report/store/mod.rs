@@ -26,6 +26,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 use crate::recording::cleanup;
+use crate::recording::writer::cannot_write;
 use crate::support::args::caller;
 use crate::support::failure::{Failure, with_path};
 use eviction::{Kind, MAX_RUNS};
@@ -56,16 +57,13 @@ impl RunDir {
         let runs = caller::runs_dir();
         if caller::is_hubcast() {
             return RunDir::new_in_store(&runs, name).map_err(|error| {
-                let owner = fs::metadata(&runs).map(|dir| dir.uid());
-                let hint = match owner {
-                    // A common cause is a container writing to it as root.
-                    Ok(user) if error.kind() == io::ErrorKind::PermissionDenied => {
-                        format!("; it is owned by uid {user}")
-                    }
-                    _ => String::new(),
-                };
-                let error = with_path(&runs)(error);
-                Failure::cannot_write(io::Error::new(error.kind(), format!("{error}{hint}")))
+                let is_denied = error.kind() == io::ErrorKind::PermissionDenied;
+                let mut failure = cannot_write(&runs)(error);
+                // A common cause is a container writing to it as root.
+                if is_denied && let Ok(dir) = fs::metadata(&runs) {
+                    failure.text += &format!("; it is owned by uid {}", dir.uid());
+                }
+                failure
             });
         }
         Ok(RunDir {
@@ -175,9 +173,7 @@ impl RunDir {
         let text = fs::read_to_string(&report)
             .map_err(with_path(&report))
             .map_err(Failure::cannot("read the report"))?;
-        fs::write(&report, self.add_links(part, text))
-            .map_err(with_path(&report))
-            .map_err(Failure::cannot_write)?;
+        fs::write(&report, self.add_links(part, text)).map_err(cannot_write(&report))?;
         self.list_report(part, listed)
     }
 
@@ -216,16 +212,10 @@ pub fn index_path(store: &Path) -> Option<PathBuf> {
 
 /// Keeps other runs of `command` out of its directory until the returned file is dropped.
 pub fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
-    fs::create_dir_all(runs)
-        .map_err(with_path(runs))
-        .map_err(Failure::cannot_write)?;
+    fs::create_dir_all(runs).map_err(cannot_write(runs))?;
     let path = runs.join(format!("{command}.lock"));
-    let file = File::options()
-        .append(true)
-        .create(true)
-        .open(&path)
-        .map_err(with_path(&path))
-        .map_err(Failure::cannot_write)?;
+    let file = File::options().append(true).create(true).open(&path);
+    let file = file.map_err(cannot_write(&path))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(Failure::new(format!(
             "'{command}' is already running here and writing to {}/{command}/: wait for it to \
@@ -260,21 +250,19 @@ fn set_link(link: &Path, run: &str) -> Option<String> {
             .inspect_err(|_| drop(fs::remove_file(&new)))
     });
     match replaced {
-        Ok(moved) => moved.map(|moved| {
-            format!(
-                "{} was a {}, perhaps from a copy of store/. It was moved to {} and \
-                 replaced with a link to the latest run",
-                link.display(),
-                if moved.is_symlink() {
-                    "symlink to something else"
-                } else if moved.is_dir() {
-                    "directory"
-                } else {
-                    "file"
-                },
-                moved.display()
-            )
-        }),
+        Ok(None) => None,
+        Ok(Some(moved)) => {
+            let kind = match &moved {
+                path if path.is_symlink() => "symlink to something else",
+                path if path.is_dir() => "directory",
+                _ => "file",
+            };
+            let (link, moved) = (link.display(), moved.display());
+            Some(format!(
+                "{link} was a {kind}, perhaps from a copy of store/. It was moved to {moved} and \
+                 replaced with a link to the latest run"
+            ))
+        }
         Err(error) => Some(format!(
             "{} does not point to this run, because the symlink could not be created: {error}",
             link.display()
@@ -297,28 +285,23 @@ fn is_run_link(link: &Path) -> bool {
 fn format_timestamp(since_epoch: Duration) -> String {
     let (seconds, millis) = (since_epoch.as_secs(), since_epoch.subsec_millis());
     let (mut days, second) = (seconds / 86_400, seconds % 86_400);
-    let is_leap = |year: u64| {
-        year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400))
-    };
-    let mut year = 1970;
-    while days >= 365 + u64::from(is_leap(year)) {
-        days -= 365 + u64::from(is_leap(year));
-        year += 1;
+    let (mut year, mut month) = (1970, 1);
+    while days >= days_in_month(year, month) {
+        days -= days_in_month(year, month);
+        (year, month) = (year + month / 12, month % 12 + 1);
     }
-    let february = 28 + u64::from(is_leap(year));
-    let mut month = 1;
-    for length in [31, february, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31] {
-        if days < length {
-            break;
-        }
-        days -= length;
-        month += 1;
+    let (day, hour, minute, second) = (days + 1, second / 3600, second / 60 % 60, second % 60);
+    format!("{year}{month:02}{day:02}T{hour:02}{minute:02}{second:02}.{millis:03}Z")
+}
+
+/// January is month 1.
+fn days_in_month(year: u64, month: u64) -> u64 {
+    let is_leap = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
+    match month {
+        2 => 28 + u64::from(is_leap),
+        4 | 6 | 9 | 11 => 30,
+        _ => 31,
     }
-    let (hour, minute, second) = (second / 3600, second / 60 % 60, second % 60);
-    format!(
-        "{year}{month:02}{:02}T{hour:02}{minute:02}{second:02}.{millis:03}Z",
-        days + 1
-    )
 }
 
 #[cfg(test)]

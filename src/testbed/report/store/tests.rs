@@ -2,6 +2,22 @@ use super::*;
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 
+fn start(store: &Path, name: &str) -> RunDir {
+    RunDir::new_in_store(store, name).unwrap()
+}
+
+/// Starts and ends `count` runs, one after the other. Returns their directories.
+fn finish_runs(store: &Path, name: &str, count: usize) -> Vec<PathBuf> {
+    (0..count)
+        .map(|_| start(store, name).path.clone())
+        .collect()
+}
+
+#[track_caller]
+fn assert_links_to(link: &Path, run: &Path) {
+    assert_eq!(link.canonicalize().unwrap(), run.canonicalize().unwrap());
+}
+
 #[test]
 fn directory_names_are_utc_timestamps() {
     let name = |seconds| format_timestamp(Duration::from_secs(seconds));
@@ -23,18 +39,14 @@ fn lock_error_names_the_unwritable_directory() {
 
 #[test]
 fn eviction_keeps_recent_runs_and_maelstroms_runs() {
-    in_scratch_dir(|dir| {
-        let store = dir.join("store");
+    in_scratch_dir(|store| {
         let maelstrom_run = store.join("echo/20200101T000000.000Z");
         fs::create_dir_all(&maelstrom_run).unwrap();
-        let start = |name| RunDir::new_in_store(&store, name).unwrap();
-        let first = start("kafka").path.clone();
-        let only_echo = start("echo").path.clone();
-        let runs: Vec<PathBuf> = (0..MAX_RUNS).map(|_| start("kafka").path.clone()).collect();
+        let [first, only_echo] = ["kafka", "echo"].map(|name| start(store, name).path.clone());
+        let runs = finish_runs(store, "kafka", MAX_RUNS);
         assert!(!first.exists() && only_echo.exists() && maelstrom_run.exists());
         assert!(runs.iter().all(|run| run.exists()));
-        let latest = store.join("latest").canonicalize().unwrap();
-        assert_eq!(latest, runs[MAX_RUNS - 1].canonicalize().unwrap());
+        assert_links_to(&store.join("latest"), &runs[MAX_RUNS - 1]);
     });
 }
 
@@ -42,12 +54,7 @@ fn eviction_keeps_recent_runs_and_maelstroms_runs() {
 fn warns_once_before_the_first_eviction() {
     in_scratch_dir(|store| {
         let warned: Vec<usize> = (1..=MAX_RUNS + 2)
-            .filter(|_| {
-                !RunDir::new_in_store(store, "echo")
-                    .unwrap()
-                    .warnings
-                    .is_empty()
-            })
+            .filter(|_| !start(store, "echo").warnings.is_empty())
             .collect();
         assert_eq!(warned, [MAX_RUNS]);
     });
@@ -55,15 +62,10 @@ fn warns_once_before_the_first_eviction() {
 
 #[test]
 fn a_story_does_not_move_the_latest_link() {
-    in_scratch_dir(|dir| {
-        let run = RunDir::new_in_store(dir, "kafka").unwrap();
-        let story = RunDir::new_in_store(dir, "trace").unwrap();
-        let target = |link: &str| dir.join(link).canonicalize().unwrap();
-        assert_eq!(target("latest"), target(&run.path.display().to_string()));
-        assert_eq!(
-            target("trace/latest"),
-            target(&story.path.display().to_string())
-        );
+    in_scratch_dir(|store| {
+        let (run, story) = (start(store, "kafka"), start(store, "trace"));
+        assert_links_to(&store.join("latest"), &run.path);
+        assert_links_to(&store.join("trace/latest"), &story.path);
     });
 }
 
@@ -75,28 +77,25 @@ fn a_directory_in_place_of_a_link_is_moved_aside() {
             let _ = fs::remove_file(store.join("latest"));
             fs::create_dir_all(store.join("latest")).unwrap();
             fs::write(&old, content).unwrap();
-            let run = RunDir::new_in_store(store, "echo").unwrap();
-            run.warnings[0].assert_contains("latest was a directory");
+            start(store, "echo").warnings[0].assert_contains("latest was a directory");
             assert!(store.join("latest").is_symlink() && !old.exists());
         }
         for (copy, content) in [("latest.1", "first"), ("latest.2", "second")] {
             let path = store.join(copy).join("results.edn");
             assert_eq!(fs::read_to_string(path).unwrap(), content);
         }
-        let next = RunDir::new_in_store(store, "echo").unwrap();
-        assert!(next.warnings.is_empty());
+        assert!(start(store, "echo").warnings.is_empty());
     });
 }
 
 #[test]
 fn no_run_is_deleted_while_another_process_uses_the_store() {
     in_scratch_dir(|dir| {
-        let start = || RunDir::new_in_store(dir, "echo").unwrap();
-        let first = start();
-        let others: Vec<PathBuf> = (0..MAX_RUNS + 2).map(|_| start().path.clone()).collect();
+        let first = start(dir, "echo");
+        let others = finish_runs(dir, "echo", MAX_RUNS + 2);
         assert!(first.path.exists() && others.iter().all(|path| path.exists()));
         drop(first);
-        let last = start();
+        let last = start(dir, "echo");
         // The count includes the `latest` link.
         let entries = fs::read_dir(dir.join("echo")).unwrap().count();
         assert_eq!(entries, MAX_RUNS + 1);
@@ -113,7 +112,7 @@ fn listed_paths_outside_the_store_are_never_deleted() {
         }
         let line = format!("{RUN}../other\");\n{RUN}{}\");\n", other.display());
         fs::write(store.join("runs.js"), line.repeat(MAX_RUNS + 1)).unwrap();
-        RunDir::new_in_store(&store, "echo").unwrap();
+        start(&store, "echo");
         assert!(other.exists());
     });
 }
@@ -121,16 +120,14 @@ fn listed_paths_outside_the_store_are_never_deleted() {
 #[test]
 fn stories_evict_only_stories_and_repair_dangling_links() {
     in_scratch_dir(|store| {
-        let start = |name| RunDir::new_in_store(store, name).unwrap().path.clone();
-        let tests = [start("echo"), start("echo"), start("echo")];
+        let tests = finish_runs(store, "echo", 3);
         fs::remove_dir(&tests[2]).unwrap();
         for name in ["trace", "play"] {
-            let runs: Vec<PathBuf> = (0..=MAX_RUNS).map(|_| start(name)).collect();
+            let runs = finish_runs(store, name, MAX_RUNS + 1);
             assert!(!runs[0].exists() && runs[1].exists());
         }
         assert!(tests[0].exists());
-        let target = |path: &Path| path.canonicalize().unwrap();
-        assert_eq!(target(&store.join("latest")), target(&tests[1]));
+        assert_links_to(&store.join("latest"), &tests[1]);
     });
 }
 
@@ -143,8 +140,7 @@ fn a_foreign_runs_js_is_left_alone_and_eviction_still_works() {
             fs::write(store.join("mine"), RUN).unwrap();
             symlink("mine", store.join("hubcast-runs.js")).unwrap();
             symlink("mine", store.join("current")).unwrap();
-            let start = |_| RunDir::new_in_store(store, "echo").unwrap().path.clone();
-            let runs: Vec<PathBuf> = (0..=MAX_RUNS).map(start).collect();
+            let runs = finish_runs(store, "echo", MAX_RUNS + 1);
             assert!(!runs[0].exists() && runs[1].exists());
             assert_eq!(fs::read(store.join("runs.js")).unwrap(), content);
             assert_eq!(fs::read(store.join("current.1")).unwrap(), RUN.as_bytes());
@@ -155,8 +151,7 @@ fn a_foreign_runs_js_is_left_alone_and_eviction_still_works() {
 #[test]
 fn eviction_preserves_user_files() {
     in_scratch_dir(|store| {
-        let start = || RunDir::new_in_store(store, "echo").unwrap().path.clone();
-        let first = start();
+        let first = start(store, "echo").path.clone();
         let (story, report) = (first.join("bug.story"), first.join("report.html"));
         let (index, list) = (store.join("index.html"), store.join("runs.js"));
         fs::remove_file(store.join("current")).unwrap();
@@ -165,15 +160,10 @@ fn eviction_preserves_user_files() {
         }
         let text = fs::read_to_string(&list).unwrap();
         fs::write(&list, text + "// mine\n").unwrap();
-        for _ in 0..MAX_RUNS {
-            start();
-        }
+        finish_runs(store, "echo", MAX_RUNS);
         assert!(!report.exists() && store.join("hubcast-index.html").exists());
         for path in [story, index, list, store.join("current.1")] {
-            assert!(
-                fs::read_to_string(&path).unwrap().contains("mine"),
-                "{path:?}"
-            );
+            fs::read_to_string(path).unwrap().assert_contains("mine");
         }
     });
 }
