@@ -24,8 +24,7 @@ use crate::sim::nodes::processes::error_hint;
 use crate::sim::nodes::signals;
 use crate::support::args::caller;
 use crate::support::failure::Failure;
-use crate::support::terminal;
-use crate::support::threads;
+use crate::support::{terminal, threads};
 
 /// The environment variable that marks a process as a child. Its value is `WIDTH:DIRECTORY`: the
 /// wrap width for notes, and the run's directory, which is named after the run.
@@ -129,13 +128,8 @@ impl Children {
     }
 
     fn draw_progress(&self) {
-        let share = |run: &Running| {
-            run.started
-                .elapsed()
-                .div_duration_f64(TYPICAL_RUN)
-                .min(0.95)
-        };
-        let partial: f64 = self.running.iter().map(share).sum();
+        let share = |run: &Running| run.started.elapsed().div_duration_f64(TYPICAL_RUN);
+        let partial: f64 = self.running.iter().map(|run| share(run).min(0.95)).sum();
         let (ended, planned, ids) = (self.ended, self.planned, self.running_ids());
         let seconds = self.started.elapsed().as_secs();
         if ended < planned {
@@ -186,28 +180,22 @@ impl Runner for Children {
         terminal::clear_progress();
         let (id, output) = output?;
         let index = self.running.iter().position(|run| run.id == id);
-        let run = self
-            .running
-            .remove(index.expect("only a started run can end"));
+        let index = index.expect("`start` lists every run that can send output");
+        let run = self.running.remove(index);
         self.ended += 1;
         let status = run.process.and_then(|mut child| child.wait());
-        let summary = output
-            .lines()
-            .last()
-            .and_then(Summary::decode)
-            .unwrap_or_else(|| {
-                let reason = match status {
-                    Ok(status) => {
-                        format!("the testbed ended without a result ({status})\n{output}")
-                    }
-                    Err(error) => format!(
-                        "cannot start a testbed process: {error}{}",
-                        error_hint(&error)
-                    ),
-                };
-                Summary::new(&Err(Failure::new(reason)), notes_width(id))
-            });
-        Ok((id, summary))
+        if let Some(summary) = output.lines().last().and_then(Summary::decode) {
+            return Ok((id, summary));
+        }
+        let reason = match status {
+            Ok(status) => format!("the testbed ended without a result ({status})\n{output}"),
+            Err(error) => format!(
+                "cannot start a testbed process: {error}{}",
+                error_hint(&error)
+            ),
+        };
+        let failure = Err(Failure::new(reason));
+        Ok((id, Summary::new(&failure, notes_width(id))))
     }
 }
 

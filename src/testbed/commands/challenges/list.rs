@@ -24,6 +24,14 @@ const fn challenge(id: &'static str, title: &'static str, args: &'static str) ->
     Challenge { id, title, args }
 }
 
+/// The options of 3d and 3e, which differ only in their limits.
+const EFFICIENT: &str = "-w broadcast --node-count 25 --rate 100 --latency 100";
+const PARTITIONED: &str =
+    "-w broadcast --node-count 25 --rate 100 --latency 100 --nemesis partition";
+
+/// The options of both 5b and 5c.
+const MULTI_NODE_LOG: &str = "-w kafka --node-count 2 --concurrency 2n --rate 1000 --latency 0";
+
 /// All runs, in challenge order. 3d and 3e have latency and message limits, plus a second run under
 /// partitions where the limits do not apply.
 pub const CHALLENGES: [Challenge; 16] = [
@@ -53,26 +61,10 @@ pub const CHALLENGES: [Challenge; 16] = [
         "fault-tolerant broadcast",
         "-w broadcast --node-count 5 --rate 10 --latency 0 --nemesis partition",
     ),
-    challenge(
-        "3d",
-        "efficient broadcast I",
-        "-w broadcast --node-count 25 --rate 100 --latency 100",
-    ),
-    challenge(
-        "3d-partition",
-        "(validity only)",
-        "-w broadcast --node-count 25 --rate 100 --latency 100 --nemesis partition",
-    ),
-    challenge(
-        "3e",
-        "efficient broadcast II",
-        "-w broadcast --node-count 25 --rate 100 --latency 100",
-    ),
-    challenge(
-        "3e-partition",
-        "(validity only)",
-        "-w broadcast --node-count 25 --rate 100 --latency 100 --nemesis partition",
-    ),
+    challenge("3d", "efficient broadcast I", EFFICIENT),
+    challenge("3d-partition", "(validity only)", PARTITIONED),
+    challenge("3e", "efficient broadcast II", EFFICIENT),
+    challenge("3e-partition", "(validity only)", PARTITIONED),
     challenge(
         "4",
         "grow-only counter",
@@ -83,16 +75,8 @@ pub const CHALLENGES: [Challenge; 16] = [
         "single-node log",
         "-w kafka --node-count 1 --concurrency 2n --rate 1000 --latency 0",
     ),
-    challenge(
-        "5b",
-        "multi-node log",
-        "-w kafka --node-count 2 --concurrency 2n --rate 1000 --latency 0",
-    ),
-    challenge(
-        "5c",
-        "efficient log",
-        "-w kafka --node-count 2 --concurrency 2n --rate 1000 --latency 0",
-    ),
+    challenge("5b", "multi-node log", MULTI_NODE_LOG),
+    challenge("5c", "efficient log", MULTI_NODE_LOG),
     challenge(
         "6a",
         "single-node transactions",
@@ -122,18 +106,13 @@ pub fn numbers<'a>(runs: impl IntoIterator<Item = &'a Challenge>) -> Vec<&'stati
 
 impl Challenge {
     pub fn options(&self, challenges: &Challenges) -> Result<Options, Failure> {
-        let mut own_args: Vec<String> = challenges
-            .run_options()
-            .split_whitespace()
-            .map(String::from)
-            .collect();
+        let words = |text: &str| Vec::from_iter(text.split_whitespace().map(String::from));
+        let mut own_args = words(&challenges.run_options());
         if let Some(program) = challenges.program_for(self.number()) {
             own_args.extend(["--bin".into(), program.display().to_string()]);
         }
-        let mut args: Vec<String> = self.args.split_whitespace().map(String::from).collect();
-        args.extend_from_slice(&own_args);
         let mut options = Options::new(Job::Workload)
-            .with(&args)
+            .with(&[words(self.args), own_args.clone()].concat())
             .map_err(|error| Failure::new(error.to_string()))?;
         options.job = Job::Challenge(self.id);
         options.seed = challenges.seed;
@@ -145,9 +124,7 @@ impl Challenge {
 
     /// The number of the challenge that this run belongs to, such as `3d`.
     pub fn number(&self) -> &'static str {
-        self.id
-            .split_once('-')
-            .map_or(self.id, |(number, _)| number)
+        self.id.trim_end_matches("-partition")
     }
 
     /// Looks up an option's value in the run's arguments.

@@ -7,6 +7,7 @@ use super::list::{CHALLENGES, Challenge, numbers};
 use super::schedule::{self, Runner};
 use super::summary::Summary;
 use crate::commands::bin_option;
+use crate::report::summary::nonzero;
 use crate::run::options::DEFAULT_SEED;
 use crate::run::result::{Outcome, limits};
 use crate::support::args::caller;
@@ -36,8 +37,7 @@ pub fn run(
     mut print: impl FnMut(&str),
 ) -> Result<bool, Failure> {
     let runs = challenges.runnable();
-    let has_reply_times = runs.iter().any(|run| !run.is_broadcast());
-    let title = if has_reply_times {
+    let title = if runs.iter().any(|run| !run.is_broadcast()) {
         "challenge (* reply time)"
     } else {
         "challenge"
@@ -83,11 +83,9 @@ impl Finished {
 
     /// The run's warnings or reasons, each prefixed with its ID.
     fn notes(&self) -> impl Iterator<Item = Part> {
-        let format = |part: &Part| {
-            part.rank
-                .of(format_note(self.run.id, self.summary.outcome, &part.text))
-        };
-        self.summary.brief.reasons.iter().map(format)
+        let Summary { outcome, brief, .. } = &self.summary;
+        let format = |part: &Part| part.rank.of(format_note(self.run.id, *outcome, &part.text));
+        brief.reasons.iter().map(format)
     }
 }
 
@@ -99,19 +97,13 @@ fn describe_total(challenges: &Challenges, results: &[Finished], verdict: Outcom
     };
     let (all, not_passed) = (count(|_| true), count(|outcome| outcome != Outcome::Pass));
     let label = paint(verdict.style(), verdict.label());
-    let mut line = format!("\n{label}: {} of {all} passed", all - not_passed);
-    for (count, what) in [
-        (
-            not_passed - count(|outcome| outcome == Outcome::Fail),
-            "inconclusive",
-        ),
-        (challenges.without_program().len(), "left out"),
-    ] {
-        if count > 0 {
-            line += &format!(", {count} {what}");
-        }
-    }
-    line + "\n"
+    let inconclusive = not_passed - count(|outcome| outcome == Outcome::Fail);
+    let mut parts = vec![format!("{} of {all} passed", all - not_passed)];
+    parts.extend(nonzero(&[
+        (inconclusive as u64, "inconclusive"),
+        (challenges.without_program().len() as u64, "left out"),
+    ]));
+    format!("\n{label}: {}\n", parts.join(", "))
 }
 
 fn describe_success(challenges: &Challenges, results: &[Finished], all_reports: &Path) -> String {
@@ -140,13 +132,11 @@ fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> 
     let mut passing = runs.clone();
     passing.retain(|run| !not_passed.contains(&run.number()));
     // A missed limit speaks for itself, and an inconclusive run has no evidence.
-    let needs_no_evidence = |it: &&&Finished| {
-        (
-            it.summary.outcome != Outcome::Fail,
-            it.summary.missed_only_limits,
-        )
-    };
-    let shown = others.iter().min_by_key(needs_no_evidence).map(|it| it.run);
+    let needs_no_evidence = |it: &Summary| (it.outcome != Outcome::Fail, it.missed_only_limits);
+    let shown = others
+        .iter()
+        .min_by_key(|it| needs_no_evidence(&it.summary))
+        .map(|it| it.run);
     let is_shown = |it: &Finished| shown.is_some_and(|run| run.id == it.run.id);
 
     let mut parts = vec![Rank::Verdict.of("\n")];
@@ -155,20 +145,19 @@ fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> 
     parts.push(Rank::Detail.of(describe_programs(challenges, &runs)));
     for it in &others {
         let name = paint(it.summary.outcome.style(), it.run.id);
-        let heading = (results.len() > 1).then(|| format!("{name} {}\n", it.run.title));
-        let report = it
-            .report
-            .as_ref()
-            .map(|path| format!("report: {}\n", path.display()));
-        let evidence = (heading.map(|text| Rank::Cause.of(text)).into_iter())
-            .chain(it.summary.brief.evidence.iter().cloned())
-            .chain(report.map(|text| Rank::Verdict.of(text)));
+        let mut evidence = it.summary.brief.evidence.clone();
+        if results.len() > 1 {
+            evidence.insert(0, Rank::Cause.of(format!("{name} {}\n", it.run.title)));
+        }
+        if let Some(path) = &it.report {
+            evidence.push(Rank::Verdict.of(format!("report: {}\n", path.display())));
+        }
         let min_rank = if is_shown(it) {
             Rank::Verdict
         } else {
             Rank::Verbose
         };
-        parts.extend(evidence.map(|part| part.rank.max(min_rank).of(part.text)));
+        parts.extend(evidence.iter().map(|it| it.rank.max(min_rank).of(&it.text)));
     }
     // If everything failed, the rerun command would just repeat what the user typed.
     if !passing.is_empty() {
@@ -178,13 +167,10 @@ fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> 
     }
     parts.push(Rank::Verdict.of(describe_total(challenges, results, Outcome::Fail)));
     for it in &others {
-        let is_same = shown.is_some_and(|run| run.number() == it.run.number());
-        let min_rank = if is_shown(it) {
-            Rank::Verdict
-        } else if is_same {
-            Rank::Cause
-        } else {
-            Rank::Detail
+        let min_rank = match shown {
+            _ if is_shown(it) => Rank::Verdict,
+            Some(run) if run.number() == it.run.number() => Rank::Cause,
+            _ => Rank::Detail,
         };
         parts.extend(it.notes().map(|part| part.rank.max(min_rank).of(part.text)));
     }
@@ -253,10 +239,8 @@ fn suggest_torture(challenges: &Challenges, passing: &[&Challenge]) -> Option<St
 /// Suggests the challenge after the last one that the user's node has passed.
 fn suggest_next(challenges: &Challenges, runs: &[&Challenge]) -> String {
     let last = runs.last().map(|run| run.id);
-    let next = CHALLENGES
-        .iter()
-        .skip_while(|run| Some(run.id) != last)
-        .nth(1);
+    let mut later = CHALLENGES.iter().skip_while(|run| Some(run.id) != last);
+    let next = later.nth(1);
     match next.filter(|_| challenges.bin.is_some() && !challenges.virtual_time) {
         Some(next) => format!("next:   {}\n", rerun_command(challenges, &[next.number()])),
         None => String::new(),

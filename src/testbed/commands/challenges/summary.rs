@@ -7,7 +7,6 @@ use crate::report::summary::{Brief, Layout};
 use crate::run::result::{Outcome, Validity};
 use crate::support::failure::Failure;
 use crate::support::screen::{Part, Rank};
-use crate::support::terminal::{self, Style};
 
 /// The cell for a figure that was not measured.
 const NO_FIGURE: &str = "-";
@@ -27,15 +26,11 @@ pub struct Summary {
 impl Summary {
     /// Summarizes a run. The notes wrap at `width` columns.
     pub fn new(run: &Result<ExplainedRun, Failure>, width: usize) -> Summary {
-        let layout = Layout {
-            width,
-            is_colored: false,
-            is_verbose: false,
-        };
         let wide = Layout {
-            width: terminal::width(),
-            ..layout
+            is_colored: false,
+            ..Layout::for_terminal()
         };
+        let layout = Layout { width, ..wide };
         let result = match run {
             Ok(result) => result,
             Err(failure) => {
@@ -61,23 +56,16 @@ impl Summary {
         let [median, max] = latency.unwrap_or([NO_FIGURE; 2].map(String::from));
         let messages = result.format_messages_per_op();
         let brief = if result.passes() {
-            let label =
-                |text: &String| Rank::Aside.of(layout.labeled(Style::Warning, "warning", text));
-            let reasons = result.warnings().iter().map(label).collect();
-            Brief {
-                reasons,
-                ..Brief::default()
-            }
+            let label = |text: &String| Rank::Aside.of(layout.warning(text));
+            let (evidence, reasons) = (Vec::new(), result.warnings().iter().map(label).collect());
+            Brief { evidence, reasons }
         } else {
             result.brief(wide, layout)
         };
+        let misses_limit = result.checks().iter().any(|it| it.outcome != Outcome::Pass);
         Summary {
             outcome: result.outcome(),
-            missed_only_limits: result.validity == Validity::Valid
-                && result
-                    .checks()
-                    .iter()
-                    .any(|check| check.outcome != Outcome::Pass),
+            missed_only_limits: result.validity == Validity::Valid && misses_limit,
             figures: [messages.unwrap_or(NO_FIGURE.into()), median, max],
             brief,
         }
@@ -98,16 +86,7 @@ impl Summary {
     /// The inverse of [`Summary::encode`]; `None` for any other line.
     pub fn decode(line: &str) -> Option<Summary> {
         let json = Json::parse(line.as_bytes()).ok()?;
-        let [
-            Json::Bool(missed),
-            label,
-            messages,
-            median,
-            max,
-            reasons,
-            evidence,
-        ] = json.as_array()?
-        else {
+        let [Json::Bool(missed), label, figures @ .., reasons, evidence] = json.as_array()? else {
             return None;
         };
         let string = |json: &Json<'_>| json.as_str().map(String::from);
@@ -116,11 +95,12 @@ impl Summary {
             _ => None,
         };
         let parts = |json: &Json<'_>| json.as_array()?.iter().map(part).collect::<Option<_>>();
+        let figures: Vec<String> = figures.iter().map(string).collect::<Option<_>>()?;
         let mut outcomes = [Outcome::Pass, Outcome::Fail, Outcome::Inconclusive].into_iter();
         Some(Summary {
             outcome: outcomes.find(|outcome| label.as_str() == Some(outcome.label()))?,
             missed_only_limits: *missed,
-            figures: [string(messages)?, string(median)?, string(max)?],
+            figures: figures.try_into().ok()?,
             brief: Brief {
                 evidence: parts(evidence)?,
                 reasons: parts(reasons)?,
