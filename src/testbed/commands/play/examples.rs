@@ -2,7 +2,7 @@
 
 use hubcast::workload::Name;
 
-use crate::report::page::string;
+use crate::report::page::{list, strings};
 use crate::sim::nodes::program::{Kind, Program};
 
 /// Pairs a title with the contents of a story file, given by its path from the repository root. The
@@ -102,15 +102,6 @@ pub fn as_json(program: Option<&Program>, workload: Name) -> String {
     } else {
         ""
     };
-    let pairs: Vec<String> = examples
-        .iter()
-        .map(|(title, text)| {
-            format!(
-                "[{},{}]",
-                string(title),
-                string(&format!("{setting}{text}"))
-            )
-        })
-        .collect();
-    format!("[{}]", pairs.join(","))
+    let pair = |&(title, text): &(&str, &str)| strings(&[title.into(), format!("{setting}{text}")]);
+    list(examples.iter().map(pair))
 }

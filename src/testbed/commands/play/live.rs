@@ -9,12 +9,13 @@ use std::time::Duration;
 use hubcast::time::Instant;
 
 use super::story::Sent;
-use super::{parse_lose_step, parse_story, story, string};
+use super::{parse_lose_step, parse_story, story};
 use crate::commands::job;
 use crate::commands::stories::story_options;
 use crate::recording::cleanup::NodeFiles;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
+use crate::report::page::{list, string};
 use crate::run::engine::interactive_steps::{InteractiveStep, InteractiveSteps, StepReply};
 use crate::run::options::Concurrency;
 use crate::run::run_live;
@@ -82,11 +83,8 @@ impl Live {
                 .ok_or("there is no such message".into());
         }
         let text = story::truncate(text, MAX_TIME);
-        let last = parse_story(&text)?
-            .actions
-            .last()
-            .map(|(at, _)| *at)
-            .map_or(Duration::ZERO, |at| at - Instant::ZERO);
+        let actions = parse_story(&text)?.actions;
+        let last = actions.last().map_or(Instant::ZERO, |(at, _)| *at) - Instant::ZERO;
         // A step's meaning and validity depend on the steps before it.
         let parsed = parse_story(&story::add_step(&text, last, step))?;
         let (_, action) = parsed.actions.last().ok_or("there is no step")?;
@@ -119,12 +117,11 @@ impl Live {
     }
 
     fn submit(&self, step: InteractiveStep) -> Result<Duration, String> {
-        {
-            let shared = locked(&self.shared);
-            if shared.has_ended && shared.next.is_none() {
-                return Err("the nodes are not running".into());
-            }
+        let shared = locked(&self.shared);
+        if shared.has_ended && shared.next.is_none() {
+            return Err("the nodes are not running".into());
         }
+        drop(shared);
         let (sender, reply) = mpsc::channel();
         let _ = self.steps.send((step, sender));
         reply
@@ -146,7 +143,7 @@ impl Live {
 
     /// Returns the recording from a byte offset and the node logs from a given time. The cursor is
     /// offset/time/run, as in `700/1200000/2`. A cursor from another run is meaningless and gets no
-    /// lines.
+    /// lines. The result is the members of a JSON object.
     pub fn lines(&self, cursor: &str) -> String {
         let mut numbers = cursor.split('/').map(|number| number.parse::<u64>().ok());
         let [first, time, run] = [(); 3].map(|()| numbers.next().flatten());
@@ -163,11 +160,9 @@ impl Live {
             (0, Vec::new())
         };
         drop(shared);
-        let lines = lines.join(",");
-        let logs = self.logs(time);
+        let (lines, logs) = (list(lines), self.logs(time));
         format!(
-            "{{\"now\":{now},\"run\":{runs},\"next\":{next},\"failure\":{failure},\"lines\":[{lines}],\
-             \"logs\":[{logs}]}}"
+            r#""now":{now},"run":{runs},"next":{next},"failure":{failure},"lines":{lines},"logs":{logs}"#
         )
     }
 
@@ -188,14 +183,11 @@ impl Live {
     /// What the nodes have written to stderr since `after`, in microseconds.
     fn logs(&self, after: u64) -> String {
         let since = Instant::from_micros(after.saturating_add(1));
-        (0..MAX_NODES)
-            .flat_map(|node| {
-                read_log_since(&self.dir, &cluster::name(node), since)
-                    .into_iter()
-                    .map(move |(at, text)| format!("[{},{node},{}]", at.as_micros(), string(&text)))
-            })
-            .collect::<Vec<_>>()
-            .join(",")
+        list((0..MAX_NODES).flat_map(|node| {
+            read_log_since(&self.dir, &cluster::name(node), since)
+                .into_iter()
+                .map(move |(at, text)| format!("[{},{node},{}]", at.as_micros(), string(&text)))
+        }))
     }
 
     /// Runs one story after another, each with new processes.

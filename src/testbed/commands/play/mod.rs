@@ -34,7 +34,7 @@ use hubcast::config::UsageError;
 use hubcast::json::Json;
 
 use super::serve::browser;
-use super::serve::http::{self, Body, Request, Response, Status};
+use super::serve::http::{self, Request, Response, Status};
 use super::stories::{is_in_memory, read_story, story_options};
 use super::{bin_option, job, open_run_dir, print, print_error};
 use crate::explain::causes;
@@ -97,20 +97,15 @@ impl Play {
 /// [`Failure`] if there is no such program or story, or if the port is in use.
 pub fn main(options: &Play) -> Result<(), Failure> {
     let has_processes = !is_in_memory(options.bin.as_ref());
-    let story = match &options.file {
-        Some(file) => read_story(Some(file)).map_err(Failure::usage)?.text,
-        None => {
-            let initial = if has_processes {
-                NEW_LIVE_STORY
-            } else {
-                NEW_STORY
-            };
-            let setting = options
-                .workload
-                .as_ref()
-                .map_or(String::new(), |name| format!("workload {name}\n"));
-            setting + initial
-        }
+    let initial = if has_processes {
+        NEW_LIVE_STORY
+    } else {
+        NEW_STORY
+    };
+    let story = match (&options.file, &options.workload) {
+        (Some(file), _) => read_story(Some(file)).map_err(Failure::usage)?.text,
+        (None, Some(name)) => format!("workload {name}\n{initial}"),
+        (None, None) => initial.into(),
     };
     let parsed = parse_story(&story).map_err(Failure::usage)?;
     story_options(&parsed, options.bin.as_ref(), Path::new("")).map_err(Failure::usage)?;
@@ -171,29 +166,25 @@ struct Site {
 }
 
 impl Site {
+    /// Each handler returns the members of the JSON object to respond with.
     fn respond(&self, request: &Request) -> Response {
         if !request.is_for_loopback() || !request.is_same_origin() {
             return Response::error(Status::Forbidden);
         }
-        let result = match (request.path.as_str(), &request.body, &self.live) {
+        let path = request.path.as_str();
+        let result = match (path, &request.body, &self.live) {
             ("/", None, _) => return Response::page(self.page()),
             ("/story", Some(story), _) => self.restart(story),
             ("/step", Some(sent), _) => self.add_step(sent),
             ("/page", Some(story), _) => self.save(story),
-            (path, None, _) if path.starts_with("/why/") => {
-                self.explain_value(&path["/why/".len()..])
-            }
-            (path, None, Some(live)) if path.starts_with("/lines/") => {
+            (_, None, _) if path.starts_with("/why/") => self.explain_value(&path["/why/".len()..]),
+            (_, None, Some(live)) if path.starts_with("/lines/") => {
                 Ok(live.lines(&path["/lines/".len()..]))
             }
             _ => return Response::error(Status::NotFound),
         };
-        let text = result.unwrap_or_else(|error| format!("{{\"error\":{}}}", string(&error)));
-        Response {
-            status: Status::Ok,
-            content_type: "application/json",
-            body: Body::Text(text),
-        }
+        let members = result.unwrap_or_else(|error| format!(r#""error":{}"#, string(&error)));
+        Response::text(Status::Ok, "application/json", format!("{{{members}}}"))
     }
 
     /// Explains what happened to a value.
@@ -205,10 +196,7 @@ impl Site {
                 None => Err("no story has run yet".into()),
             },
         }?;
-        Ok(format!(
-            "{{\"text\":{}}}",
-            string(&explain_why(&explanation))
-        ))
+        Ok(format!(r#""text":{}"#, string(&explain_why(&explanation))))
     }
 
     fn page(&self) -> String {
@@ -244,7 +232,7 @@ impl Site {
             None => memory::run(&parsed, program)?,
         };
         let page = saved_page(&parsed, program, &command, "", &files, &sentences);
-        Ok(format!("{{\"page\":{}}}", Json::String(page.into())))
+        Ok(format!(r#""page":{}"#, Json::String(page.into())))
     }
 
     /// Executes a step, and adds it to the story.
@@ -252,10 +240,7 @@ impl Site {
         let (first, story) = sent.split_once('\n').unwrap_or((sent, ""));
         let (time, step) = first.split_once(' ').ok_or("a step needs a time")?;
         if let (Some(live), "now") = (&self.live, time) {
-            return Ok(format!(
-                "{{{}}}",
-                self.set_current(&live.step(step, story)?)?
-            ));
+            return self.set_current(&live.step(step, story)?);
         }
         let time = time
             .parse()
@@ -288,10 +273,7 @@ impl Site {
                 json
             }
         };
-        Ok(format!(
-            "{{{},\"run\":{recorded}}}",
-            self.set_current(story)?
-        ))
+        Ok(format!(r#"{},"run":{recorded}"#, self.set_current(story)?))
     }
 }
 

@@ -124,10 +124,8 @@ mod tests {
     fn adding_a_step_in_the_past_discards_later_steps() {
         let at = Duration::from_micros(699_100);
         let story = add_step(&truncate(STORY, at), at, "cut n2");
-        assert_eq!(
-            story,
-            "# A story.\nnodes 3\n0 broadcast n1 11\n700 cut n2\n"
-        );
+        let expected = "# A story.\nnodes 3\n0 broadcast n1 11\n700 cut n2\n";
+        assert_eq!(story, expected);
     }
 
     #[test]
@@ -138,25 +136,14 @@ mod tests {
             src: 1,
             dest: 0,
         };
-        let sent = [sent(1, 0), sent(4, 1000), sent(5, 1001), sent(8, 1100)];
-        let loss = |id| {
-            add_loss(STORY, &sent, id)?
-                .lines()
-                .map(String::from)
-                .find(|line| line.contains("lose"))
-        };
-        assert_eq!(loss(1).as_deref(), Some("0 lose n1 n0"));
-        assert_eq!(loss(4).as_deref(), Some("700 lose n1 n0"));
-        assert_eq!(loss(5).as_deref(), Some("700 lose n1 n0 2"));
-        assert_eq!(loss(8).as_deref(), Some("1050 lose n1 n0"));
-        assert_eq!(loss(9), None);
-        let slow = [Sent {
-            at: Duration::from_millis(650),
-            ..sent[0]
-        }];
-        let story = add_loss(STORY, &slow, 1).unwrap();
-        story.assert_contains("3\n0 lose n1 n0\n0 broadcast");
-        let story = add_loss(STORY, &sent, 4).unwrap();
-        story.assert_contains("11\n700 lose n1 n0\n700 kill");
+        let messages = [sent(1, 0), sent(4, 1000), sent(5, 1001), sent(8, 1100)];
+        let loss = |id| add_loss(STORY, &messages, id).unwrap();
+        loss(1).assert_contains("\n0 lose n1 n0\n");
+        loss(4).assert_contains("11\n700 lose n1 n0\n700 kill");
+        loss(5).assert_contains("\n700 lose n1 n0 2\n");
+        loss(8).assert_contains("\n1050 lose n1 n0\n");
+        assert_eq!(add_loss(STORY, &messages, 9), None);
+        let slow = add_loss(STORY, &[sent(1, 650)], 1).unwrap();
+        slow.assert_contains("3\n0 lose n1 n0\n0 broadcast");
     }
 }

@@ -69,10 +69,8 @@ mod tests {
 
     fn commands(variables: &[(&str, &str)], has_terminal: bool) -> Vec<String> {
         let variable = |name: &str| {
-            variables
-                .iter()
-                .find(|(known, _)| *known == name)
-                .map(|(_, value)| value.to_string())
+            let (_, value) = variables.iter().find(|(known, _)| *known == name)?;
+            Some(value.to_string())
         };
         openers("URL", variable, has_terminal)
             .iter()

@@ -7,23 +7,18 @@ use std::path::{Path, PathBuf};
 use super::http::{Body, Response, Status};
 use crate::report::store::index;
 
-/// MIME types by extension. Results and logs are plain text, so that browsers display them.
-const TYPES: [(&str, &str); 12] = [
-    ("html", "text/html; charset=utf-8"),
-    ("js", "text/javascript; charset=utf-8"),
-    ("css", "text/css; charset=utf-8"),
-    ("svg", "image/svg+xml"),
-    ("png", "image/png"),
-    ("txt", TEXT),
-    ("log", TEXT),
-    ("edn", TEXT),
-    ("json", TEXT),
-    ("jsonl", TEXT),
-    ("journal", TEXT),
-    ("md", TEXT),
-];
-
-const TEXT: &str = "text/plain; charset=utf-8";
+/// A file's MIME type. Results and logs are plain text, so that browsers display them.
+fn content_type(file: &Path) -> &'static str {
+    match file.extension().and_then(OsStr::to_str).unwrap_or_default() {
+        "html" => "text/html; charset=utf-8",
+        "js" => "text/javascript; charset=utf-8",
+        "css" => "text/css; charset=utf-8",
+        "svg" => "image/svg+xml",
+        "png" => "image/png",
+        "txt" | "log" | "edn" | "json" | "jsonl" | "journal" | "md" => "text/plain; charset=utf-8",
+        _ => "application/octet-stream",
+    }
+}
 
 /// Serves a file or directory under `store/`; `None` if there is nothing to read.
 pub fn respond(store: &Path, path: &str) -> Option<Response> {
@@ -34,11 +29,9 @@ pub fn respond(store: &Path, path: &str) -> Option<Response> {
     // Opening anything but a regular file, such as a pipe, may block.
     let file = File::open(found.is_file().then_some(&found)?).ok()?;
     let length = file.metadata().ok()?.len();
-    let extension = found.extension().and_then(OsStr::to_str);
-    let known = TYPES.iter().find(|(known, _)| Some(*known) == extension);
     Some(Response {
         status: Status::Ok,
-        content_type: known.map_or("application/octet-stream", |(_, kind)| kind),
+        content_type: content_type(&found),
         body: Body::File(file, length),
     })
 }

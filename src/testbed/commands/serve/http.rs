@@ -97,17 +97,18 @@ impl Request {
     /// Reads a request. If it is invalid, the inner error is the status to respond with.
     pub fn read(stream: &mut impl Read) -> io::Result<Result<Request, Status>> {
         let (mut head, mut chunk) = (Vec::new(), [0; 4096]);
-        while !head.windows(4).any(|end| end == b"\r\n\r\n") {
-            if head.len() > MAX_HEADERS {
-                return Ok(Err(Status::TooLarge));
+        let end = loop {
+            match head.windows(4).position(|end| end == b"\r\n\r\n") {
+                Some(end) => break end,
+                None if head.len() > MAX_HEADERS => return Ok(Err(Status::TooLarge)),
+                None => {}
             }
             match stream.read(&mut chunk)? {
                 0 => return Ok(Err(Status::BadRequest)),
                 count => head.extend_from_slice(&chunk[..count]),
             }
-        }
-        let end = head.windows(4).position(|end| end == b"\r\n\r\n");
-        let mut body = head.split_off(end.unwrap_or_default() + 4);
+        };
+        let mut body = head.split_off(end + 4);
         let head = String::from_utf8_lossy(&head);
         let request = Request::parse(&head);
         let Ok(mut request) = request else {
@@ -152,23 +153,15 @@ impl Request {
     /// A proxy may rewrite `Host` so that it no longer matches `Origin`. In that case we rely on
     /// `Sec-Fetch-Site`, which pages cannot forge.
     pub fn is_same_origin(&self) -> bool {
-        let authority = self
-            .origin
-            .split_once("://")
-            .map(|(_, authority)| authority);
+        let origin = self.origin.split_once("://");
         self.origin.is_empty()
-            || authority.is_some_and(|authority| authority.eq_ignore_ascii_case(&self.host))
+            || origin.is_some_and(|(_, authority)| authority.eq_ignore_ascii_case(&self.host))
             || self.is_from_own_page
     }
 
     fn parse(head: &str) -> Result<Request, Status> {
-        let first: Vec<&str> = head
-            .split("\r\n")
-            .next()
-            .unwrap_or_default()
-            .split(' ')
-            .collect();
-        let [method, target, version] = first[..] else {
+        let (first, _) = head.split_once("\r\n").ok_or(Status::BadRequest)?;
+        let [method, target, version] = first.split(' ').collect::<Vec<_>>()[..] else {
             return Err(Status::BadRequest);
         };
         if !version.starts_with("HTTP/1.") {
@@ -212,20 +205,21 @@ pub enum Body {
 }
 
 impl Response {
-    pub fn page(html: String) -> Response {
+    pub fn text(status: Status, content_type: &'static str, text: String) -> Response {
         Response {
-            status: Status::Ok,
-            content_type: "text/html; charset=utf-8",
-            body: Body::Text(html),
+            status,
+            content_type,
+            body: Body::Text(text),
         }
     }
 
+    pub fn page(html: String) -> Response {
+        Response::text(Status::Ok, "text/html; charset=utf-8", html)
+    }
+
     pub fn error(status: Status) -> Response {
-        Response {
-            status,
-            content_type: "text/plain; charset=utf-8",
-            body: Body::Text(format!("{}\n", status.text())),
-        }
+        let text = format!("{}\n", status.text());
+        Response::text(status, "text/plain; charset=utf-8", text)
     }
 
     /// Writes the response with `Connection: close`.

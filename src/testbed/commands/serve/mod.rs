@@ -13,7 +13,7 @@ mod files;
 pub mod http;
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
@@ -107,7 +107,7 @@ fn serve(listener: &TcpListener, site: &Site) {
             running.fetch_add(1, Ordering::Relaxed);
             let respond = move || {
                 // Errors are ignored: a disconnected client affects no one else.
-                let _ = site.handle_stream(&mut stream);
+                let _ = http::respond(&mut stream, |request| site.respond(request));
                 running.fetch_sub(1, Ordering::Relaxed);
             };
             if thread::Builder::new().spawn_scoped(scope, respond).is_err() {
@@ -124,10 +124,6 @@ struct Site {
 }
 
 impl Site {
-    fn handle_stream(&self, stream: &mut TcpStream) -> io::Result<()> {
-        http::respond(stream, |request| self.respond(request))
-    }
-
     fn respond(&self, request: &Request) -> Response {
         if !self.is_own_name(request.host_name()) || !request.is_same_origin() {
             return Response::error(Status::Forbidden);

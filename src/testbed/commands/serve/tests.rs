@@ -1,5 +1,7 @@
 use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::path::Path;
+use std::process::Command;
 
 use super::*;
 use crate::test_text::Text;
@@ -16,10 +18,8 @@ fn send(request_line: &str, host: &str) -> String {
         write(&run.join("node-logs/<b>&.log"), "it says hello\n");
         write(&dir.join("secret.txt"), "not yours\n");
         std::os::unix::fs::symlink("../secret.txt", store.join("link.txt")).unwrap();
-        let pipe = std::process::Command::new("mkfifo")
-            .arg(store.join("pipe"))
-            .status();
-        assert!(pipe.is_ok_and(|status| status.success()));
+        let mkfifo = Command::new("mkfifo").arg(store.join("pipe")).status();
+        assert!(mkfifo.unwrap().success());
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let mut stream = TcpStream::connect(address).unwrap();
@@ -29,7 +29,7 @@ fn send(request_line: &str, host: &str) -> String {
             host: "my-box".into(),
         };
         let (mut accepted, _) = listener.accept().unwrap();
-        site.handle_stream(&mut accepted).unwrap();
+        http::respond(&mut accepted, |request| site.respond(request)).unwrap();
         drop(accepted);
         let mut response = String::new();
         stream.read_to_string(&mut response).unwrap();
@@ -50,12 +50,10 @@ fn the_index_lists_each_run_with_its_verdict_and_files() {
 
 #[test]
 fn directory_listings_escape_file_names() {
-    let page = send(
-        "GET /files/echo/20261223T172250.313Z/node-logs HTTP/1.1",
-        "127.0.0.1",
-    );
-    page.assert_contains("&lt;b&gt;&amp;.log");
-    assert!(page.contains("%3Cb%3E%26.log") && !page.contains("<b>"));
+    let path = "/files/echo/20261223T172250.313Z/node-logs";
+    let page = send(&format!("GET {path} HTTP/1.1"), "127.0.0.1");
+    page.assert_contains_all(&["&lt;b&gt;&amp;.log", "%3Cb%3E%26.log"]);
+    page.assert_lacks("<b>");
 }
 
 #[test]
@@ -93,11 +91,6 @@ fn rejects_writes_foreign_hosts_and_malformed_requests() {
         ("GET /%zz HTTP/1.1", "localhost", "400"),
         ("hello", "localhost", "400"),
     ] {
-        let response = send(request_line, host);
-        let expected = format!("HTTP/1.1 {status} ");
-        assert!(
-            response.starts_with(&expected),
-            "{request_line}, {host}: {response}"
-        );
+        send(request_line, host).assert_starts_with(&format!("HTTP/1.1 {status} "));
     }
 }

@@ -7,7 +7,7 @@ use crate::commands::stories::items;
 use crate::explain::causes;
 use crate::explain::causes::diagram::Sentence;
 use crate::recording::reader::Files;
-use crate::report::page::string;
+use crate::report::page::{escape_for_script, list, script, string};
 use crate::report::style::{STYLESHEET, header};
 use crate::sim::nodes::program::{Kind, Program};
 use crate::sim::story::{Action, Story};
@@ -17,24 +17,10 @@ const TEMPLATE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 
 /// The scripts share one scope. Each starts with a one-line description.
-const SCRIPTS: &[&str] = &[
-    include_str!("script/basics.js"),
-    include_str!("script/recording.js"),
-    include_str!("script/wording.js"),
-    include_str!("script/clients.js"),
-    include_str!("script/protocol.js"),
-    include_str!("script/actions.js"),
-    include_str!("script/layout.js"),
-    include_str!("script/graph.js"),
-    include_str!("script/table.js"),
-    include_str!("script/timeline.js"),
-    include_str!("script/events.js"),
-    include_str!("script/playback.js"),
-    include_str!("script/live.js"),
-    include_str!("script/why.js"),
-    include_str!("script/controls.js"),
-    include_str!("script/start.js"),
-];
+const SCRIPT: &str = script!(
+    "basics" "recording" "wording" "clients" "protocol" "actions" "layout" "graph" "table"
+    "timeline" "events" "playback" "live" "why" "controls" "start"
+);
 
 /// The header button that hides everything but the headline, graph and timeline.
 const PRESENT: &str =
@@ -86,21 +72,19 @@ pub fn fill(story: &Story, program: Option<&Program>, command: &str, fields: &st
     };
     let (story, command) = (story_as_json(story), string(command));
     let data = format!(r#"{{"story":{story},"program":"{kind}","command":{command},{fields}}}"#);
-    // In JSON, `<` occurs only in strings, where it can be escaped. The data goes in last, so that
-    // nothing in it is mistaken for a placeholder.
+    // The data goes in last, so that nothing in it is mistaken for a placeholder.
     TEMPLATE
         .replace("<!--STYLE-->", &[STYLESHEET, STYLE].concat())
         .replace("<!--HEADER-->", &header("hubcast", "playground", PRESENT))
-        .replace("<!--SCRIPT-->", &SCRIPTS.join("\n"))
-        .replace("<!--DATA-->", &data.replace('<', "\\u003c"))
+        .replace("<!--SCRIPT-->", SCRIPT)
+        .replace("<!--DATA-->", &escape_for_script(&data))
 }
 
 /// Returns a run as JSON for the page, with the first `max` bytes of its recording.
 pub fn run_as_json(files: &Files, sentences: &[Sentence], max: u64) -> String {
     let lines = strip_controls(&files.events_as_json(max));
-    let sentences: Vec<String> = sentences.iter().map(sentence_as_json).collect();
-    let sentences = sentences.join(",");
-    format!(r#"{{"lines":{lines},"sentences":[{sentences}]}}"#)
+    let sentences = list(sentences.iter().map(sentence_as_json));
+    format!(r#"{{"lines":{lines},"sentences":{sentences}}}"#)
 }
 
 /// Returns a line of the transcript as JSON. `message` is a zero-based index into the messages
@@ -137,15 +121,15 @@ pub fn story_as_json(story: &Story) -> String {
         }
     }
     format!(
-        r#"{{"text":{},"about":{},"nodes":{},"workload":"{}","latency":{},"nextValue":{},"steps":[{}],"captions":[{}]}}"#,
+        r#"{{"text":{},"about":{},"nodes":{},"workload":"{}","latency":{},"nextValue":{},"steps":{},"captions":{}}}"#,
         string(&story.text),
         string(&opening_comment(&story.text)),
         story.nodes,
         story.workload.name(),
         story.latency.as_millis(),
         highest.saturating_add(1),
-        steps.join(","),
-        captions.join(","),
+        list(steps),
+        list(captions),
     )
 }
 
