@@ -4,6 +4,7 @@
 //! covers the whole node process. Requests are prepared in advance; one thread writes them and
 //! another only counts newlines, so that the node is the bottleneck.
 
+use std::hint::black_box;
 use std::io::{Read, Write};
 use std::path::Path;
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
@@ -16,8 +17,7 @@ use crate::support::failure::Failure;
 use crate::support::rng::Rng;
 use hubcast::collections::Sort;
 use hubcast::interval_set::IntervalSet;
-use hubcast::json::{Json, Object, encode_str};
-use hubcast::link::Segment;
+use hubcast::json::{Json, Object, encode_int, encode_str};
 use hubcast::message::{self, Message};
 use hubcast::stdio;
 
@@ -114,26 +114,17 @@ impl Node {
     fn cpu_time(&self) -> Option<Duration> {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.process.id())).ok()?;
         // The program's name is in parentheses, and may contain spaces.
-        let (_, fields) = stat.rsplit_once(')')?;
-        let ticks: u64 = fields
-            .split_whitespace()
-            .skip(11)
-            .take(2)
-            .filter_map(|ticks| ticks.parse::<u64>().ok())
-            .sum();
-        Some(TICK * ticks as u32)
+        let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
+        let user: u32 = fields.nth(11)?.parse().ok()?;
+        let system: u32 = fields.next()?.parse().ok()?;
+        Some(TICK * (user + system))
     }
 
     /// The node's peak memory in KiB, if the system reports it.
     fn peak_memory(&self) -> Option<u64> {
-        std::fs::read_to_string(format!("/proc/{}/status", self.process.id()))
-            .ok()?
-            .lines()
-            .find(|line| line.starts_with("VmHWM:"))?
-            .split_whitespace()
-            .nth(1)?
-            .parse()
-            .ok()
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).ok()?;
+        let (_, rest) = status.split_once("\nVmHWM:")?;
+        rest.split_whitespace().next()?.parse().ok()
     }
 }
 
@@ -141,13 +132,9 @@ fn count_lines(bytes: &[u8]) -> usize {
     bytes.iter().filter(|&&byte| byte == b'\n').count()
 }
 
-fn write_line(
-    out: &mut Vec<u8>,
-    src: &str,
-    kind: &'static str,
-    fields: impl FnOnce(&mut Object<'_>),
-) {
-    message::write(out, src, "n1", |body| {
+/// Writes a message from a client to the node.
+fn write_line(out: &mut Vec<u8>, kind: &'static str, fields: impl FnOnce(&mut Object<'_>)) {
+    message::write(out, "c0", "n1", |body| {
         body.word("type", kind);
         fields(body);
     });
@@ -155,7 +142,7 @@ fn write_line(
 
 fn create_init(nodes: &[&str]) -> Vec<u8> {
     let mut out = Vec::new();
-    write_line(&mut out, "c0", "init", |body| {
+    write_line(&mut out, "init", |body| {
         body.int("msg_id", 1);
         body.text("node_id", "n1");
         body.list("node_ids", nodes, |id, out| encode_str(id, out));
@@ -166,7 +153,7 @@ fn create_init(nodes: &[&str]) -> Vec<u8> {
 fn broadcasts(values: impl Iterator<Item = i64>) -> Vec<u8> {
     let mut out = Vec::new();
     for (value, id) in values.zip(2..) {
-        write_line(&mut out, "c0", "broadcast", |body| {
+        write_line(&mut out, "broadcast", |body| {
             body.int("msg_id", id);
             body.int("message", value);
         });
@@ -177,7 +164,7 @@ fn broadcasts(values: impl Iterator<Item = i64>) -> Vec<u8> {
 fn reads(count: usize) -> Vec<u8> {
     let mut out = Vec::new();
     for id in 0..count as i64 {
-        write_line(&mut out, "c0", "read", |body| body.int("msg_id", id));
+        write_line(&mut out, "read", |body| body.int("msg_id", id));
     }
     out
 }
@@ -186,30 +173,18 @@ fn reads(count: usize) -> Vec<u8> {
 /// handled them all.
 fn deltas() -> Vec<u8> {
     let mut out = Vec::new();
-    for number in 0..DELTAS {
-        let offset = (number * DELTA_VALUES) as u64;
-        let segment = Segment {
-            una: offset,
-            offset,
-            items: (offset as i64..).take(DELTA_VALUES).collect(),
-            epoch: 1,
-            peer: 0,
-            ack: 0,
-            ts: None,
-            echo: None,
-            held: 0,
-            waited: 0,
-            next: None,
-            digest: false,
-            end: None,
-            need: 0,
-            watch: false,
-            missing: Vec::new(),
-            probe: false,
-        };
-        message::write(&mut out, "n0", "n1", |body| segment.write(body));
+    for offset in (0..).step_by(DELTA_VALUES).take(DELTAS) {
+        message::write(&mut out, "n0", "n1", |body| {
+            body.word("type", "delta");
+            body.int("epoch", 1);
+            body.int("peer", 0);
+            body.int("offset", offset);
+            body.list("values", (offset..).take(DELTA_VALUES), encode_int);
+            body.int("ack", 0);
+            body.int("held", 0);
+        });
     }
-    write_line(&mut out, "c0", "echo", |body| {
+    write_line(&mut out, "echo", |body| {
         body.int("msg_id", 2);
         body.value("echo", &Json::Null);
     });
@@ -221,19 +196,21 @@ fn median(mut results: Vec<f64>) -> f64 {
     results[results.len() / 2]
 }
 
-/// Measures requests per second on a fresh node. The `setup` requests are not timed.
+/// Measures messages per second on a fresh node. The `setup` requests are not timed, and `send`
+/// returns the time that `count` messages took.
 fn measure_rate(
     program: &Path,
     journal: Option<&Path>,
     setup: &[u8],
-    requests: &[u8],
+    count: usize,
+    send: &dyn Fn(&mut Node) -> Result<(Duration, usize), Failure>,
 ) -> Result<f64, Failure> {
     let mut rates = Vec::new();
     for _ in 0..ROUNDS {
         let mut node = Node::start(program, journal)?;
         node.exchange(setup)?;
-        let (time, _) = node.exchange(requests)?;
-        rates.push(count_lines(requests) as f64 / time.as_secs_f64());
+        let (time, _) = send(&mut node)?;
+        rates.push(count as f64 / time.as_secs_f64());
     }
     Ok(median(rates))
 }
@@ -281,45 +258,57 @@ fn row(name: &str, result: String) -> String {
     format!("{name:<56}{result:>20}\n")
 }
 
-fn megabytes(rate: f64) -> String {
-    format!("{:.0} MB/s", rate / 1e6)
+/// Measures how fast the parser gets through this line, in bytes per second.
+fn measure_parser(line: &[u8]) -> f64 {
+    measure_throughput(line.len(), || {
+        black_box(Json::parse(line).is_ok());
+    })
+}
+
+/// Measures how fast `encode` fills a buffer, in bytes per second.
+fn measure_encoder(encode: &dyn Fn(&mut Vec<u8>)) -> f64 {
+    let mut wire = Vec::new();
+    encode(&mut wire);
+    measure_throughput(wire.len(), || {
+        wire.clear();
+        encode(&mut wire);
+        black_box(&wire);
+    })
 }
 
 /// Measures requests and deltas per second.
 fn measure_requests(program: &Path) -> Result<String, Failure> {
     let per_second = |rate: f64| format!("{:.2} M/s", rate / 1e6);
     let mut text = String::new();
-    let single_node_init = create_init(&["n1"]);
+    let init = create_init(&["n1"]);
     let requests = broadcasts(0..REQUESTS as i64);
     let dir = &*caller::runs_dir().join("bench");
     for (name, journal) in [("in memory", None), ("with a journal", Some(dir))] {
-        let rate = measure_rate(program, journal, &single_node_init, &requests)?;
+        let send = |node: &mut Node| node.exchange(&requests);
+        let rate = measure_rate(program, journal, &init, REQUESTS, &send)?;
         text += &row(&format!("broadcasts, {name}"), per_second(rate));
     }
 
-    let setup = [single_node_init, broadcasts(0..READ_VALUES)].concat();
+    let setup = [init, broadcasts(0..READ_VALUES)].concat();
     for (name, journal) in [("", None), (", with a journal", Some(dir))] {
-        let rate = measure_rate(program, journal, &setup, &reads(READS))?;
+        let send = |node: &mut Node| node.exchange(&reads(READS));
+        let rate = measure_rate(program, journal, &setup, READS, &send)?;
         let name = format!("reads of {READ_VALUES} values{name}");
         text += &row(&name, format!("{:.0} k/s", rate / 1e3));
     }
     cleanup::delete_journal(dir, "n1");
 
-    let deltas = deltas();
-    let mut delta_rates = Vec::new();
-    for _ in 0..ROUNDS {
-        let mut node = Node::start(program, None)?;
-        node.exchange(&create_init(&["n0", "n1"]))?;
+    let (init, deltas) = (create_init(&["n0", "n1"]), deltas());
+    let rate = measure_rate(program, None, &init, DELTAS, &|node| {
         // The output also contains acks, so counting lines would not work.
         let mut output = Vec::new();
-        let (time, _) = node.exchange_until(&deltas, |chunk| {
+        node.exchange_until(&deltas, |chunk| {
             output.extend_from_slice(chunk);
             output.windows(7).any(|part| part == b"echo_ok")
-        })?;
-        delta_rates.push(DELTAS as f64 / time.as_secs_f64());
-    }
+        })
+    })?;
     let name = format!("deltas of {DELTA_VALUES} values");
-    Ok(text + &row(&name, per_second(median(delta_rates))))
+    Ok(text + &row(&name, per_second(rate)))
 }
 
 /// Compares the CPU cost of a read after a broadcast with encoding all values from scratch. The two
@@ -332,8 +321,8 @@ fn measure_reads(program: &Path) -> Result<String, Failure> {
             let mut node = Node::start(program, None)?;
             node.exchange(&create_init(&["n1"]))?;
             node.exchange(&broadcasts(values(0, count)))?;
-            let (mut set, mut from_scratch) =
-                (values(0, count).collect::<IntervalSet>(), Duration::ZERO);
+            let mut set: IntervalSet = values(0, count).collect();
+            let mut from_scratch = Duration::ZERO;
             let (mut list, before) = (Vec::new(), node.cpu_time());
             for read in 0..reads as i64 {
                 let value = count + read;
@@ -344,7 +333,7 @@ fn measure_reads(program: &Path) -> Result<String, Failure> {
                 let started = Instant::now();
                 list.clear();
                 set.encode(&mut list);
-                std::hint::black_box(&list);
+                black_box(&list);
                 from_scratch += started.elapsed();
             }
             let after = node.cpu_time();
@@ -353,10 +342,8 @@ fn measure_reads(program: &Path) -> Result<String, Failure> {
                 let each = time / reads as f64 * 1e6;
                 format!("{each:.0} us, x{:.2}", time / from_scratch.as_secs_f64())
             });
-            text += &row(
-                &format!("read of {count} values{name}"),
-                result.unwrap_or("-".into()),
-            );
+            let name = format!("read of {count} values{name}");
+            text += &row(&name, result.unwrap_or("-".into()));
         }
     }
     text += "(x: CPU time relative to encoding every value from scratch)\n";
@@ -365,7 +352,6 @@ fn measure_reads(program: &Path) -> Result<String, Failure> {
 
 /// Measures the throughput of the parser and the encoder.
 fn measure_codec() -> String {
-    let mut text = String::new();
     let requests = broadcasts(0..100_000);
     let lines: Vec<&[u8]> = requests
         .trim_ascii_end()
@@ -375,47 +361,33 @@ fn measure_codec() -> String {
     let decode = measure_throughput(bytes, || {
         for line in &lines {
             let json = Json::parse(line);
-            std::hint::black_box(json.is_ok_and(|json| Message::read(&json).is_ok()));
+            black_box(json.is_ok_and(|json| Message::read(&json).is_ok()));
         }
     });
-    text += &row("decoding broadcasts", megabytes(decode));
     let messages: IntervalSet = (0..1_000_000).collect();
     let read_ok = |out: &mut Vec<u8>| {
-        write_line(out, "c0", "read_ok", |body| {
+        write_line(out, "read_ok", |body| {
             messages.encode(body.field("messages"))
         });
     };
     let mut wire = Vec::new();
     read_ok(&mut wire);
-    let parse = measure_throughput(wire.len(), || {
-        std::hint::black_box(Json::parse(&wire).is_ok());
-    });
-    text += &row("parsing a read of a million values", megabytes(parse));
-    let size = wire.len();
-    let encode = measure_throughput(size, || {
-        wire.clear();
-        read_ok(&mut wire);
-        std::hint::black_box(&wire);
-    });
-    text += &row("encoding a read of a million values", megabytes(encode));
+    let (parse, encode) = (measure_parser(&wire), measure_encoder(&read_ok));
 
     let mut rng = Rng::new(1, "sparse values");
     let sparse: IntervalSet = (0..SPARSE_VALUES)
         .map(|_| rng.below(10_000_000_000) as i64)
         .collect();
-    wire.clear();
-    sparse.encode(&mut wire);
-    let encode = measure_throughput(wire.len(), || {
-        wire.clear();
-        sparse.encode(&mut wire);
-        std::hint::black_box(&wire);
-    });
-    text += &row(
-        "encoding a read of 300,000 sparse values",
-        megabytes(encode),
-    );
-
-    text
+    let encode_sparse = measure_encoder(&|out| sparse.encode(out));
+    let rates = [
+        ("decoding broadcasts", decode),
+        ("parsing a read of a million values", parse),
+        ("encoding a read of a million values", encode),
+        ("encoding a read of 300,000 sparse values", encode_sparse),
+    ];
+    rates
+        .map(|(name, rate)| row(name, format!("{:.0} MB/s", rate / 1e6)))
+        .concat()
 }
 
 /// Times the parser on worst-case lines of the maximum length, and compares the cost per byte with
@@ -424,19 +396,11 @@ fn measure_worst_case_lines() -> String {
     let mut text = String::new();
     let (small, large) = (worst_case_lines(1 << 20), worst_case_lines(stdio::MAX_LINE));
     for ((name, small), (_, large)) in small.iter().zip(&large) {
-        let time = |line: &[u8]| {
-            1.0 / measure_throughput(line.len(), || {
-                std::hint::black_box(Json::parse(line).is_ok());
-            })
-        };
-        let (small, per_byte) = (time(small), time(large));
-        let ms = per_byte * large.len() as f64 * 1e3;
+        let (small_rate, rate) = (measure_parser(small), measure_parser(large));
+        let ms = large.len() as f64 / rate * 1e3;
         // With a quadratic parser this ratio would be 16.
-        let ratio = per_byte / small;
-        text += &row(
-            &format!("parsing 16 MiB, {name}"),
-            format!("{ms:.1} ms, x{ratio:.1}"),
-        );
+        let result = format!("{ms:.1} ms, x{:.1}", small_rate / rate);
+        text += &row(&format!("parsing 16 MiB, {name}"), result);
     }
     text += "(x: time per byte relative to a 1 MiB line)\n";
     text
@@ -451,17 +415,13 @@ fn measure_memory(program: &Path) -> Result<String, Failure> {
         let input = [create_init(&["n1"]), broadcasts(values)].concat();
         let mut node = Node::start(program, None)?;
         node.exchange(&input)?;
-        text += &row(
-            &format!("peak memory, a million {name} values"),
-            format_kib(node.peak_memory()),
-        );
+        let name = format!("peak memory, a million {name} values");
+        text += &row(&name, format_kib(node.peak_memory()));
         let (_, reply) = node.exchange(&reads(1))?;
         let reply = reply as u64 / 1024;
         let excluding_reply = node.peak_memory().map(|kib| kib.saturating_sub(reply));
-        text += &row(
-            &format!("  after one read, excluding the {reply} KiB reply"),
-            format_kib(excluding_reply),
-        );
+        let name = format!("  after one read, excluding the {reply} KiB reply");
+        text += &row(&name, format_kib(excluding_reply));
     }
     Ok(text)
 }
