@@ -43,10 +43,7 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
 
     cleanup::delete(dir, &[]);
 
-    let messages = |result: &RunResult| match result.messages_per_op {
-        Some(messages) => format!("{messages:.2}"),
-        None => "-".into(),
-    };
+    let messages = |result: &RunResult| result.format_messages_per_op().unwrap_or("-".into());
     let recovery = |result: &RunResult| match result.median_recovery() {
         Some(time) => format!("{} ms", time.as_millis()),
         None => "-".into(),
@@ -54,10 +51,8 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
     let lost = |result: &RunResult| result.verdict.lost.len().to_string();
     let heading = ["star".into(), "hubcast".into()];
     let long_target = format!("messages per op, {LONG_TARGET} ms latency target");
-    let (partitions, kills) = (
-        partitions.each_ref().map(recovery),
-        kills.each_ref().map(lost),
-    );
+    let partitions = partitions.each_ref().map(recovery);
+    let kills = kills.each_ref().map(lost);
     let rows = [
         ("hubcast compared with the minimal node", heading),
         ("messages per op", [messages(&star), messages(result)]),
@@ -89,11 +84,13 @@ fn with_faults(fault_type: FaultType, kind: &'static str) -> Options {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::run_options;
     use crate::tests::in_scratch_dir;
 
-    fn table_for(options: &Options) -> Option<String> {
+    fn table_for(args: &str) -> Option<String> {
+        let options = run_options(&format!("efficient --virtual --verbose {args}"));
         in_scratch_dir(|dir| {
-            let result = measure(options, dir).unwrap();
+            let result = measure(&options, dir).unwrap();
             table(&result, &dir.join("comparison")).unwrap()
         })
     }
@@ -101,33 +98,17 @@ mod tests {
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn the_full_node_beats_the_star_in_every_row() {
-        let mut options = efficient("");
-        options.output.typed = vec!["--virtual".into()];
-        options.output.verbose = true;
-        let table = table_for(&options).unwrap();
-        let rows: Vec<_> = table
-            .lines()
-            .skip(1)
-            .map(|row| {
-                let numbers: Vec<f64> = row[47..]
-                    .split_whitespace()
-                    .filter_map(|cell| cell.parse().ok())
-                    .collect();
-                (row, numbers)
-            })
-            .collect();
-        assert_eq!(rows.len(), 4, "{table}");
-        for (row, numbers) in rows {
-            assert!(numbers[1] < numbers[0], "{row}");
+        let table = table_for("").unwrap();
+        assert_eq!(table.lines().count(), 5, "{table}");
+        for row in table.lines().skip(1) {
+            let cells = row[47..].split_whitespace();
+            let numbers: Vec<f64> = cells.filter_map(|cell| cell.parse().ok()).collect();
+            assert!(numbers[1] < numbers[0], "hubcast should be lower: {row}");
         }
     }
 
     #[test]
     fn the_table_is_omitted_for_non_default_settings() {
-        let mut options = efficient("");
-        options.output.typed = ["--virtual", "--rate", "1"].map(String::from).into();
-        options.output.verbose = true;
-        options.load.rate = 1.0;
-        assert_eq!(table_for(&options), None);
+        assert_eq!(table_for("--rate 1"), None);
     }
 }

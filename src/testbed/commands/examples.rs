@@ -41,9 +41,9 @@ const FILES: &[(&str, &str)] = files! {
 
 /// Writes any files missing from `dir` and returns a summary. Scripts are made executable.
 pub fn main(dir: &Path) -> Result<String, Failure> {
-    std::fs::create_dir_all(dir)
-        .map_err(with_path(dir))
-        .map_err(Failure::cannot("write the examples"))?;
+    let cannot_write =
+        |path: &Path, error| Failure::cannot("write the examples")(with_path(path)(error));
+    std::fs::create_dir_all(dir).map_err(|error| cannot_write(dir, error))?;
     let mut kept = 0;
     for (name, text) in FILES {
         let mode = if text.starts_with("#!") { 0o777 } else { 0o666 };
@@ -54,9 +54,7 @@ pub fn main(dir: &Path) -> Result<String, Failure> {
             .open(dir.join(name));
         match file.and_then(|mut file| file.write_all(text.as_bytes())) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => kept += 1,
-            result => result
-                .map_err(with_path(&dir.join(name)))
-                .map_err(Failure::cannot("write the examples"))?,
+            result => result.map_err(|error| cannot_write(&dir.join(name), error))?,
         }
     }
     let written = plural(FILES.len() - kept, "file");

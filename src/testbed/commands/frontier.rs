@@ -304,10 +304,9 @@ mod tests {
         };
         let xs: Vec<f64> = draw_plots(&[point(250.0), point(2500.0)], &[point(1.0), point(1000.0)])
             .split("<circle cx=\"")
-            .skip(1)
-            .map(|part| part.split('"').next().and_then(|x| x.parse().ok()))
-            .map(|x| x.unwrap())
-            .skip(1)
+            // The first circle is the legend's.
+            .skip(2)
+            .map(|part| part.split_once('"').unwrap().0.parse().unwrap())
             .collect();
         assert!(xs.len() == 4 && xs.is_sorted(), "{xs:?}");
         assert!(xs[1] < 450.0 && xs[2] > 520.0, "{xs:?}");

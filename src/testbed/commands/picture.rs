@@ -8,8 +8,7 @@ use hubcast::config::UsageError;
 use crate::explain::causes::flights::find_flights;
 use crate::recording::reader::Files;
 use crate::report::motion::{Scene, picture};
-use crate::support::args::caller;
-use crate::support::args::{Arg, Spec};
+use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::{Failure, describe_path};
 
 /// Options for `picture`.

@@ -8,7 +8,7 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use crate::explain::ExplainedRun;
-use crate::explain::causes;
+use crate::explain::causes::{self, Cause};
 use crate::explain::transcript;
 use crate::recording::reader::Recorded;
 use crate::run::options::Options;
@@ -107,20 +107,14 @@ fn hubcast_args(story: &Story, program: Option<&Program>, dir: &Path) -> Vec<Str
 
 /// Finds an item that shows why the story failed, if there is one.
 pub fn find_failed_item(result: &ExplainedRun, run: &Recorded<'_>) -> Option<String> {
+    let has_rows = |cause: &Cause| cause.timeline.iter().any(|it| !it.rows.is_empty());
     let cause = result
         .causes
         .first()
         .cloned()
-        .or_else(|| causes::causes(run, &[], "").into_iter().next());
-    let errors = || {
-        causes::unsuccessful_operations(run, "").filter(|cause| {
-            cause
-                .timeline
-                .as_ref()
-                .is_some_and(|it| !it.rows.is_empty())
-        })
-    };
-    Some(cause.or_else(errors)?.item)
+        .or_else(|| causes::causes(run, &[], "").into_iter().next())
+        .or_else(|| causes::unsuccessful_operations(run, "").filter(has_rows));
+    Some(cause?.item)
 }
 
 /// The maximum number of items explained automatically. Each explanation scans the whole run.
@@ -133,12 +127,8 @@ pub fn items(story: &Story, run: &Recorded<'_>) -> (Vec<String>, usize) {
     let mut items = story.items();
     items.extend(causes::explanations(run).map_or(Vec::new(), |all| all.find_wrong_items()));
     if items.len() > MAX_EXPLAINED {
-        items.splice(
-            ..0,
-            causes::causes(run, &[], "")
-                .into_iter()
-                .map(|cause| cause.item),
-        );
+        let causes = causes::causes(run, &[], "");
+        items.splice(..0, causes.into_iter().map(|cause| cause.item));
     }
     let mut seen = OrdSet::new();
     items.retain(|item| seen.insert(item.clone()));
@@ -159,7 +149,6 @@ mod tests {
         let args = options("target/release/hubcast").unwrap().nodes.args;
         let expected = "--within-ms 400 --workload kafka --data-dir runs/data";
         assert_eq!(args.join(" "), expected);
-        let others = options("./node.py").unwrap().nodes.args;
-        assert!(others.is_empty(), "{others:?}");
+        assert!(options("./node.py").unwrap().nodes.args.is_empty());
     }
 }

@@ -22,6 +22,7 @@ use crate::explain::causes::ending::{
 };
 use crate::explain::causes::timeline::Exchanges;
 use crate::explain::transcript::{self, picture};
+use crate::recording::cleanup;
 use crate::recording::reader::{Completion, Files, Message, Operation, Party, Recorded};
 use crate::report::store::RunDir;
 use crate::report::store::listing::Listed;
@@ -34,20 +35,13 @@ use crate::support::failure::Failure;
 use crate::support::terminal::{Style, fill, paint};
 use crate::support::words::plural;
 
-/// The events in the built-in counter story.
-const ADDS: &str = "0 add n1 1\n0 add n2 2\n2000 read n0\n";
-
-/// The workloads that support stories, each with its built-in story's events. Broadcast uses the
-/// default story instead.
-const BUILT_IN: [(Name, Option<&str>); 5] = [
-    (Name::Broadcast, None),
-    (
-        Name::Kafka,
-        Some("0 send n1 11\n0 send n2 12\n2000 read n0\n"),
-    ),
-    (Name::GCounter, Some(ADDS)),
-    (Name::PnCounter, Some(ADDS)),
-    (Name::Txn, Some("0 txn n1 r 1 w 1 6\n2000 txn n2 r 1\n")),
+/// The workloads that support stories.
+const WORKLOADS: [Name; 5] = [
+    Name::Broadcast,
+    Name::Kafka,
+    Name::GCounter,
+    Name::PnCounter,
+    Name::Txn,
 ];
 
 /// Arguments to `trace`.
@@ -57,8 +51,8 @@ pub struct Trace {
     pub words: Vec<String>,
     /// The program to run the story against. `None` means hubcast.
     pub bin: Option<Program>,
-    /// The workload selected with `-w`, and its built-in story's events.
-    workload: Option<(Name, Option<&'static str>)>,
+    /// The workload whose built-in story to run.
+    workload: Option<Name>,
 }
 
 impl Trace {
@@ -67,7 +61,7 @@ impl Trace {
     pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
         match arg.name {
             "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
-            "-w" => self.workload = Some(arg.one_of(BUILT_IN.map(|each| (each.0.name(), each)))?),
+            "-w" => self.workload = Some(arg.one_of(WORKLOADS.map(|it| (it.name(), it)))?),
             _ => arg.unhandled(),
         }
         Ok(())
@@ -75,24 +69,30 @@ impl Trace {
 
     /// The story to run: the built-in story for `-w`, the given file, or the default.
     fn story(&self) -> Result<Story, String> {
-        match (self.workload, self.words.first()) {
-            (Some((workload, _)), Some(word)) => Err(format!(
-                "-w selects a built-in story, and '{word}' has its own workload; remove -w {}",
-                workload.name()
-            )),
-            (Some((workload, Some(events))), None) => {
-                format!("workload {}\nnodes 3\n{events}", workload.name())
-                    .parse()
-                    .map_err(|bad| format!("the built-in story's {bad}"))
-            }
-            (_, file) => read_story(file.map(Path::new)),
+        let Some(workload) = self.workload else {
+            return read_story(self.words.first().map(Path::new));
+        };
+        let name = workload.name();
+        if let Some(word) = self.words.first() {
+            return Err(format!(
+                "-w selects a built-in story, and '{word}' has its own workload; remove -w {name}"
+            ));
         }
+        let events = match workload {
+            Name::Kafka => "0 send n1 11\n0 send n2 12\n2000 read n0\n",
+            Name::GCounter | Name::PnCounter => "0 add n1 1\n0 add n2 2\n2000 read n0\n",
+            Name::Txn => "0 txn n1 r 1 w 1 6\n2000 txn n2 r 1\n",
+            _ => return read_story(None),
+        };
+        format!("workload {name}\nnodes 3\n{events}")
+            .parse()
+            .map_err(|bad| format!("the built-in story's {bad}"))
     }
 
     /// The command that reruns the story.
     fn command(&self) -> String {
         let mut command = caller::adapt_text("./run.sh trace");
-        if let Some((workload, _)) = self.workload {
+        if let Some(workload) = self.workload {
             command += &format!(" -w {}", workload.name());
         }
         if let Some(file) = self.words.first() {
@@ -250,13 +250,11 @@ fn describe_captions_and_reads(story: &Story, run: &Recorded<'_>) -> String {
         Action::Read(_) | Action::Committed(_) => reads.next().map(|read| {
             let node = read.node.map_or("", |node| &run.nodes[node]);
             let at = read.begun.time.as_secs_f64();
-            match describe_read(read) {
-                Some(shown) => fill(&format!("at {at:.3} s a read on {node} returns {shown}")),
-                None => fill(&format!(
-                    "at {at:.3} s a read on {node} {}",
-                    describe_failure(run, Some(read))
-                )),
-            }
+            let result = match describe_read(read) {
+                Some(shown) => format!("returns {shown}"),
+                None => describe_failure(run, Some(read)),
+            };
+            fill(&format!("at {at:.3} s a read on {node} {result}"))
         }),
         _ => None,
     };
@@ -281,36 +279,26 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
     let warning = |text: &String| labeled(Style::Warning, "warning:", text);
     let warnings: String = warnings.iter().map(warning).collect();
     let suspended = suspended_time(&run.stalls);
-    let stall = (!suspended.is_zero()).then(|| {
-        format!(
-            "the testbed was suspended or starved of CPU for {:.1} s",
-            suspended.as_secs_f64()
-        )
-    });
+    let seconds = suspended.as_secs_f64();
+    let stall = (!suspended.is_zero())
+        .then(|| format!("the testbed was suspended or starved of CPU for {seconds:.1} s"));
     if !story.expects_all {
         let stall = stall.map(|stall| warning(&format!("{stall}, which delayed the story")));
         return (warnings + &stall.unwrap_or_default(), true);
     }
-    // A stall can make a value or a reply late, but it cannot make a reply wrong.
-    let may_be_late = || {
-        !find_missing(run).is_empty()
-            || run
-                .operations
-                .iter()
-                .any(|each| each.outcome != Completion::Ok)
-    };
-    if let Some(stall) = stall.filter(|_| !problems.is_empty() && may_be_late()) {
-        let text = format!(
-            "{}, but {stall}, which may be the reason. Run the story again.",
-            problems.join("; ")
-        );
-        return (
-            warnings + &labeled(Style::Warning, "INCONCLUSIVE:", &text),
-            false,
-        );
-    }
     if !problems.is_empty() {
-        let verdict = labeled(Style::Fail, "FAIL:", &problems.join("; "));
+        let problems = problems.join("; ");
+        // A stall can make a value or a reply late, but it cannot make a reply wrong.
+        let has_failures = run.operations.iter().any(|it| it.outcome != Completion::Ok);
+        let verdict = match stall.filter(|_| has_failures || !find_missing(run).is_empty()) {
+            Some(stall) => {
+                let text = format!(
+                    "{problems}, but {stall}, which may be the reason. Run the story again."
+                );
+                labeled(Style::Warning, "INCONCLUSIVE:", &text)
+            }
+            None => labeled(Style::Fail, "FAIL:", &problems),
+        };
         return (warnings + &verdict, false);
     }
     let items = match story.workload {
@@ -372,17 +360,11 @@ fn find_newest_run(dir: &Path) -> Option<PathBuf> {
     fn add_runs(dir: &Path, depth: usize, runs: &mut Vec<(SystemTime, PathBuf)>) {
         let time = fs::metadata(dir.join("history.jsonl")).and_then(|file| file.modified());
         runs.extend(time.map(|time| (time, dir.to_owned())));
-        let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-        // Skip links such as `store/latest`, which are aliases.
-        let is_dir = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
-        for entry in entries.filter(is_dir) {
-            if depth > 0
-                && !matches!(
-                    entry.file_name().to_str(),
-                    Some("trace" | "play" | "torture")
-                )
-            {
-                add_runs(&entry.path(), depth - 1, runs);
+        // This skips links such as `store/latest`, which are aliases.
+        for child in cleanup::subdirectories(dir) {
+            let is_ignored = |name| child.ends_with(name);
+            if depth > 0 && !["trace", "play", "torture"].iter().any(is_ignored) {
+                add_runs(&child, depth - 1, runs);
             }
         }
     }

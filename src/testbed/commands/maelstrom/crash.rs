@@ -27,10 +27,8 @@ pub fn describe(
     path: &Path,
 ) -> Failure {
     // When Maelstrom rejects a nemesis, it lists the ones it supports.
-    if let Some(line) = log
-        .lines()
-        .find(|line| line.ends_with("Must be one of partition"))
-    {
+    let is_rejection = |line: &&str| line.ends_with("Must be one of partition");
+    if let Some(line) = log.lines().find(is_rejection) {
         return Failure::new(format!("{NEMESIS_REJECTED}\nMaelstrom said: {line}"));
     }
     let dir = path.parent().unwrap_or(path);
@@ -40,13 +38,11 @@ pub fn describe(
         let reason = lines.iter().rposition(|line| line.ends_with("Here's why:"));
         let from = reason.map_or(lines.len().saturating_sub(MAX_QUOTED), |at| at + 1);
         let quoted = lines[from..].iter().take(MAX_QUOTED);
-        let quoted: String = quoted.map(|line| format!("\n  {}", clip(line))).collect();
-        let heading = if quoted.is_empty() {
-            ""
-        } else {
-            "\nfrom its output:"
-        };
-        Failure::new(format!("Maelstrom {what} ({status}){heading}{quoted}"))
+        let mut quoted: String = quoted.map(|line| format!("\n  {}", clip(line))).collect();
+        if !quoted.is_empty() {
+            quoted.insert_str(0, "\nfrom its output:");
+        }
+        Failure::new(format!("Maelstrom {what} ({status}){quoted}"))
     });
     for warning in unread::describe_unread_nodes(log) {
         failure.text += &format!("\n{warning}");
@@ -63,14 +59,14 @@ fn find_crashed_node(options: &Options, log: &str, dir: &Path) -> Option<Failure
     let (status, report) = report.split_once('.')?;
     let (_, report) = report.split_once("And to STDERR:\n")?;
     let (stderr, rest) = report.split_once("Full STDERR logs are available in ")?;
-    let file = rest.lines().next().unwrap_or_default();
+    let file = dir.join(rest.lines().next().unwrap_or_default());
     // Maelstrom quotes only the last lines, which may all be stacks.
-    let mut diagnosis = Diagnosis::of_file(&dir.join(file));
-    if !dir.join(file).is_file() {
+    let mut diagnosis = Diagnosis::of_file(&file);
+    if !file.is_file() {
         diagnosis.read(stderr.trim_start().as_bytes());
     }
     let last_lines = diagnosis.describe_last_lines(true);
-    let file = dir.join(file).display().to_string();
+    let file = file.display();
     let text = format!("{name} crashed with exit status {status}{last_lines}\nfull log: {file}");
     Some(Failure::of(node, text))
 }

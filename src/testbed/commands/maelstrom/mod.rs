@@ -7,19 +7,20 @@ mod crash;
 mod results;
 mod unread;
 
+use std::fmt::Display;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use super::{handle_signals, own_program, programs_on_path};
+use super::{check_for_signal, handle_signals, own_program, programs_on_path};
 use crate::report::store::MAELSTROM_LOG;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::log_path;
 use crate::sim::nodes::processes::with_absolute_paths;
-use crate::sim::nodes::signals::{self, Group};
+use crate::sim::nodes::signals::Group;
 use crate::sim::world::network::Distribution;
 use crate::support::args::caller;
 use crate::support::failure::{Failure, describe_path};
@@ -42,24 +43,20 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Rejects options that Maelstrom does not support.
 pub fn check_options(options: &Options) -> Result<(), Failure> {
     let defaults = Options::new(options.job);
-    let network = options.network;
+    let (network, faults) = (options.network, &options.faults);
+    let is_jvm = network.latency_dist == Distribution::Jvm;
+    let has_stalls = faults.stall_every != defaults.faults.stall_every;
     let unsupported: Vec<&str> = [
         (network.loss > 0.0, "--loss"),
         (network.duplicate > 0.0, "--duplicate"),
         (!network.service.is_zero(), "--service-ms"),
-        (
-            network.latency_dist == Distribution::Jvm,
-            "--latency-dist jvm",
-        ),
-        (
-            options.faults.stall_every != defaults.faults.stall_every,
-            "--stall-every",
-        ),
+        (is_jvm, "--latency-dist jvm"),
+        (has_stalls, "--stall-every"),
         (options.load.quiet != defaults.load.quiet, "--quiet"),
         (options.seed != defaults.seed || options.has_seed, "--seed"),
         (options.rules.strict, "--strict"),
         (options.output.verbose, "--verbose"),
-        (options.faults.kind.is_some(), "--nemesis-kind"),
+        (faults.kind.is_some(), "--nemesis-kind"),
         (options.rules.quirks.is_some(), "--accidents"),
     ]
     .into_iter()
@@ -78,52 +75,47 @@ pub fn check_options(options: &Options) -> Result<(), Failure> {
 /// Converts options that have passed [`check_options`] to Maelstrom's arguments.
 fn arguments(options: &Options, program: &Path) -> Vec<String> {
     let defaults = Options::new(options.job);
-    let mut args: Vec<String> = ["test", "-w", options.workload.name(), "--bin"]
-        .map(String::from)
-        .into();
-    args.push(program.display().to_string());
-    let mut option = |name: &str, value: String| args.extend([name.to_owned(), value]);
+    let (load, network) = (&options.load, &options.network);
+    let mut args = vec!["test".to_owned()];
+    let mut option =
+        |name: &str, value: &dyn Display| args.extend([name.into(), value.to_string()]);
+    option("-w", &options.workload.name());
+    option("--bin", &program.display());
     match &options.nodes.names {
-        Some(names) => option("--nodes", names.join(",")),
-        None => option("--node-count", options.nodes.count.to_string()),
+        Some(names) => option("--nodes", &names.join(",")),
+        None => option("--node-count", &options.nodes.count),
     }
-    option(
-        "--time-limit",
-        options.load.time_limit.as_secs_f64().ceil().to_string(),
-    );
-    option("--rate", options.load.rate.to_string());
-    option("--latency", options.network.latency.as_millis().to_string());
-    option("--latency-dist", options.network.latency_dist.name().into());
+    option("--time-limit", &load.time_limit.as_secs_f64().ceil());
+    option("--rate", &load.rate);
+    option("--latency", &network.latency.as_millis());
+    option("--latency-dist", &network.latency_dist.name());
     if options.is_broadcast() {
-        option("--topology", options.nodes.topology.name());
+        option("--topology", &options.nodes.topology.name());
     }
-    if options.load.concurrency != defaults.load.concurrency {
-        option("--concurrency", options.load.concurrency.name());
+    if load.concurrency != defaults.load.concurrency {
+        option("--concurrency", &load.concurrency.name());
     }
     // `efficient` has its own rule for availability.
     if options.rules.availability > 0.0 && options.job != Job::Efficient {
-        option("--availability", options.availability_name());
+        option("--availability", &options.availability_name());
     }
     if let Some(models) = options.consistency() {
         // Maelstrom only splits on commas surrounded by spaces.
-        option("--consistency-models", models.names().join(" , "));
+        option("--consistency-models", &models.names().join(" , "));
     }
-    let (given, default) = (options.load.keys, defaults.load.keys);
+    let (given, default) = (load.keys, defaults.load.keys);
     for (name, value, default) in [
         ("--key-count", given.keys as u64, default.keys as u64),
         ("--max-txn-length", given.max_steps, default.max_steps),
         ("--max-writes-per-key", given.max_writes, default.max_writes),
     ] {
         if value != default {
-            option(name, value.to_string());
+            option(name, &value);
         }
     }
     if !options.faults.types.is_empty() {
-        option("--nemesis", options.fault_names(","));
-        option(
-            "--nemesis-interval",
-            options.faults.interval.as_secs_f64().to_string(),
-        );
+        option("--nemesis", &options.fault_names(","));
+        option("--nemesis-interval", &options.faults.interval.as_secs_f64());
     }
     for (is_given, name) in [
         (options.output.log_stderr, "--log-stderr"),
@@ -143,12 +135,11 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
 
 /// The path of `results.edn` for a run in `dir`. The real Maelstrom keeps its own store there.
 pub fn results_path(options: &Options, dir: &Path) -> PathBuf {
-    let store = if options.maelstrom {
-        "store/latest"
+    dir.join(if options.maelstrom {
+        "store/latest/results.edn"
     } else {
-        ""
-    };
-    dir.join(store).join("results.edn")
+        "results.edn"
+    })
 }
 
 /// Runs Maelstrom in `dir`, where it creates its `store`, and reads the results.
@@ -178,10 +169,8 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
         .stdout(log);
     handle_signals();
     let group = Group::start(&mut command).map_err(|error| {
-        Failure::new(format!(
-            "cannot start {}: {error}; {HOW_TO_GET}",
-            maelstrom.display()
-        ))
+        let path = maelstrom.display();
+        Failure::new(format!("cannot start {path}: {error}; {HOW_TO_GET}"))
     })?;
     let status = wait_with_progress(group, options.load.time_limit);
     terminal::clear_progress();
@@ -204,13 +193,9 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
 fn wait_with_progress(mut group: Group, time_limit: Duration) -> Result<ExitStatus, Failure> {
     let started = Instant::now();
     loop {
-        if let Some(number) = signals::signal_received() {
-            return Err(Failure::new(format!("interrupted by signal {number}")));
-        }
-        if let Some(status) = group
-            .exit_status()
-            .map_err(Failure::cannot("wait for Maelstrom"))?
-        {
+        check_for_signal()?;
+        let status = group.exit_status();
+        if let Some(status) = status.map_err(Failure::cannot("wait for Maelstrom"))? {
             return Ok(status);
         }
         let fraction = started.elapsed().div_duration_f64(time_limit + OVERHEAD);
@@ -232,21 +217,17 @@ pub fn is_set() -> bool {
 fn program_from_env() -> Option<PathBuf> {
     let name = PathBuf::from(std::env::var_os(ENV_VAR).filter(|path| !path.is_empty())?);
     let is_name = name.components().count() == 1 && !name.exists();
-    Some(
-        is_name
-            .then(|| programs_on_path(&name).into_iter().next())
-            .flatten()
-            .unwrap_or_else(|| caller::find_path(&name)),
-    )
+    if is_name && let Some(path) = programs_on_path(&name).into_iter().next() {
+        return Some(path);
+    }
+    Some(caller::find_path(&name))
 }
 
 /// Whether `path` resolves to hubcast or this testbed.
 fn is_own_program(path: &Path) -> bool {
-    let mut own = [std::env::current_exe().ok(), own_program().ok()]
-        .into_iter()
-        .flatten()
-        .map(fs::canonicalize);
-    fs::canonicalize(path).is_ok_and(|path| own.any(|own| own.is_ok_and(|own| own == path)))
+    let own = [std::env::current_exe().ok(), own_program().ok()];
+    let mut own = own.iter().flatten().flat_map(fs::canonicalize);
+    fs::canonicalize(path).is_ok_and(|path| own.any(|own| own == path))
 }
 
 /// The program that `MAELSTROM` names, or the first `maelstrom` on the `PATH`. Neither may be
@@ -261,10 +242,8 @@ fn find_maelstrom() -> Result<PathBuf, Failure> {
         }
         // Maelstrom runs in a different directory, so the path must be absolute.
         return fs::canonicalize(&path).map_err(|error| {
-            Failure::new(format!(
-                "cannot use MAELSTROM={}: {error}",
-                describe_path(&path)
-            ))
+            let path = describe_path(&path);
+            Failure::new(format!("cannot use MAELSTROM={path}: {error}"))
         });
     }
     programs_on_path(Path::new("maelstrom"))
@@ -276,38 +255,28 @@ fn find_maelstrom() -> Result<PathBuf, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::options::Concurrency;
+    use crate::cli::run_options;
     use crate::test_text::Text;
-    use hubcast::workload::Name;
 
     #[test]
     fn options_become_maelstrom_arguments() {
-        let mut options = Options::new(Job::Partition);
-        options.nodes.args = vec!["--within-ms".into(), "300".into()];
-        let args = arguments(&options, Path::new("/x/hubcast")).join(" ");
+        let args = |options: &Options| arguments(options, Path::new("/x/hubcast")).join(" ");
         assert_eq!(
-            args,
+            args(&run_options("partition -- --within-ms 300")),
             "test -w broadcast --bin /x/hubcast --node-count 25 --time-limit 20 --rate 100 \
              --latency 100 --latency-dist constant --topology grid --nemesis partition \
              --nemesis-interval 2 -- --within-ms 300"
         );
         let mut crash = Options::new(Job::Crash);
         crash.nodes.data_dir = Some("/run/data".into());
-        let args = arguments(&crash, Path::new("x")).join(" ");
-        args.assert_contains("--nemesis partition,kill,pause --nemesis-interval 1.5");
-        args.assert_ends_with("-- --data-dir /run/data");
-        let mut total = Options::new(Job::Workload);
-        total.workload = Name::Txn;
-        total.load.concurrency = Concurrency::EachNode(2);
-        total.rules.availability = 1.0;
-        let args = arguments(&total, Path::new("x")).join(" ");
-        args.assert_ends_with(
+        args(&crash).assert_contains("--nemesis partition,kill,pause --nemesis-interval 1.5");
+        args(&crash).assert_ends_with("-- --data-dir /run/data");
+        let total = run_options("workload txn-rw-register --concurrency 2n --availability total");
+        args(&total).assert_ends_with(
             "--latency-dist constant --concurrency 2n --availability total \
-                 --consistency-models read-committed -- --workload txn-rw-register",
+             --consistency-models read-committed -- --workload txn-rw-register",
         );
-        options.nodes.names = Some(vec!["a".into(), "b".into()]);
-        let args = arguments(&options, Path::new("x"));
-        args.join(" ")
-            .assert_contains("--bin x --nodes a,b --time-limit");
+        crash.nodes.names = Some(vec!["a".into(), "b".into()]);
+        args(&crash).assert_contains("--bin /x/hubcast --nodes a,b --time-limit");
     }
 }

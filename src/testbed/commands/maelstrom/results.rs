@@ -13,13 +13,8 @@ pub fn read_results(options: &Options, edn: &str) -> Option<RunResult> {
     let map = Map::new(&tokens)?;
     let servers = map.get(":net")?.get(":servers")?;
     let latency = |key: &str| {
-        Some(
-            map.get(":workload")?
-                .get(":stable-latencies")?
-                .word(key)?
-                .parse::<f64>()
-                .ok()? as u64,
-        )
+        let latencies = map.get(":workload")?.get(":stable-latencies")?;
+        Some(latencies.word(key)?.parse::<f64>().ok()? as u64)
     };
     let stable = ["0", "0.5", "0.95", "0.99", "1"].map(latency);
     let is_complete = stable.iter().all(Option::is_some);
@@ -33,12 +28,10 @@ pub fn read_results(options: &Options, edn: &str) -> Option<RunResult> {
         // The run had no operations.
         None => None,
     };
-    let ops = map
-        .get(":stats")
-        .and_then(|stats| stats.word(":count")?.parse().ok());
+    let ops = || map.get(":stats")?.word(":count")?.parse().ok();
     Some(RunResult {
         counts: Counts {
-            ops: ops.unwrap_or_default(),
+            ops: ops().unwrap_or_default(),
             ..Counts::default()
         },
         validity,
@@ -214,12 +207,9 @@ impl<'a> Map<'a> {
 /// The length of the first value, in tokens. A tag (`#jepsen.history.Op`) belongs to the value
 /// after it.
 fn value_length(tokens: &[&str]) -> Option<usize> {
-    let tags = tokens
-        .iter()
-        .take_while(|token| token.starts_with('#'))
-        .count();
+    let start = tokens.iter().position(|token| !token.starts_with('#'))?;
     let mut depth = 0;
-    for (at, token) in tokens.iter().enumerate().skip(tags) {
+    for (at, token) in tokens.iter().enumerate().skip(start) {
         match *token {
             "{" | "(" | "[" => depth += 1,
             "}" | ")" | "]" => depth -= 1,
@@ -280,14 +270,12 @@ mod tests {
 
     #[test]
     fn reads_invalid_and_unknown_verdicts() {
-        let verdicts = [
-            ("false", Validity::NotValid),
-            (":unknown", Validity::Undecided),
-        ];
-        for (verdict, expected) in verdicts {
+        let validity = |verdict: &str| {
             let edn = RESULTS.replace(" :valid? true}\n", &format!(" :valid? {verdict}}}\n"));
-            assert_eq!(read(&edn).unwrap().validity, expected);
-        }
+            read(&edn).unwrap().validity
+        };
+        assert_eq!(validity("false"), Validity::NotValid);
+        assert_eq!(validity(":unknown"), Validity::Undecided);
     }
 
     #[test]
@@ -302,17 +290,16 @@ mod tests {
     #[test]
     fn truncated_results_are_rejected() {
         for end in [0, 1, 100, RESULTS.len() / 2, RESULTS.len() - 3] {
-            assert!(read(&RESULTS[..end]).is_none(), "{end}");
+            assert!(read(&RESULTS[..end]).is_none(), "accepted {end} bytes");
         }
     }
 
     #[test]
     fn a_failed_run_reports_what_maelstrom_found() {
-        let options = Options::new(Job::Workload);
         let results = RESULTS
             .replace(":lost ()", ":lost (17 40)")
             .replace(":workload {", ":workload {:valid? false, ");
-        let result = read_results(&options, &results).unwrap();
+        let result = read(&results).unwrap();
         assert_eq!(result.problems, ["the workload check failed: lost (17 40)"]);
     }
 }

@@ -11,8 +11,8 @@
 use hubcast::collections::OrdMap;
 use hubcast::message::clip;
 
-/// The maximum number of nodes named in a warning. The rest are only counted.
-const MAX_NAMED: usize = 5;
+use crate::recording::event::client_number;
+use crate::support::words::name_some;
 
 /// Why Maelstrom stopped reading a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,13 +30,9 @@ enum Reason<'a> {
 impl<'a> Reason<'a> {
     /// Classifies the first line of an exception.
     fn parse(line: &'a str) -> Reason<'a> {
-        let is_client = |name: &str| {
-            name.strip_prefix('c')
-                .is_some_and(|number| number.parse::<u64>().is_ok())
-        };
         let malformed = ["not well-formed JSON", "Malformed network message"];
         match undeliverable_field(line, ":dest \"") {
-            Some(dest) if is_client(dest) => Reason::LateReply,
+            Some(dest) if client_number(dest).is_some() => Reason::LateReply,
             Some(dest) => Reason::UnknownDestination(dest),
             None if malformed.iter().any(|text| line.contains(text)) => Reason::MalformedLine,
             None => Reason::Other(line),
@@ -49,10 +45,8 @@ impl<'a> Reason<'a> {
                                   when a node is paused or slow for more than 5 s"
                 .into(),
             Reason::UnknownDestination(name) => {
-                format!(
-                    "a message to the unknown name {} (Invalid dest)",
-                    clip(name)
-                )
+                let name = clip(name);
+                format!("a message to the unknown name {name} (Invalid dest)")
             }
             Reason::MalformedLine => "a line on stdout that is not a message".into(),
             Reason::Other(line) => format!("an error ({})", clip(line)),
@@ -70,11 +64,8 @@ fn undeliverable_field<'a>(line: &'a str, start: &str) -> Option<&'a str> {
 
 /// If this line reports an exception in a reader thread, returns that thread's node.
 fn failed_reader(line: &str) -> Option<&str> {
-    Some(
-        line.strip_suffix(" stdout - maelstrom.process Error!")?
-            .split_once("] ")?
-            .1,
-    )
+    let start = line.strip_suffix(" stdout - maelstrom.process Error!")?;
+    Some(start.split_once("] ")?.1)
 }
 
 /// The nodes that Maelstrom stopped reading during the run, by reason.
@@ -111,10 +102,7 @@ pub fn describe_unread_nodes(log: &str) -> Vec<String> {
     find_unread_nodes(log)
         .into_iter()
         .map(|(reason, nodes)| {
-            let mut names = nodes[..nodes.len().min(MAX_NAMED)].join(", ");
-            if nodes.len() > MAX_NAMED {
-                names += &format!(" and {} more", nodes.len() - MAX_NAMED);
-            }
+            let names = name_some(&nodes);
             format!(
                 "Maelstrom stopped reading {names} after {}. It dropped all later output of such \
                  a process, which can lose acknowledged values; see maelstrom.log",
@@ -175,11 +163,7 @@ mod tests {
         let log: String = (0..25)
             .map(|i| invalid_dest(&format!("n{i}"), "c1"))
             .collect();
-        let warnings = describe_unread_nodes(&log);
-        assert!(
-            warnings[0].contains("n3, n4 and 20 more after"),
-            "{warnings:?}"
-        );
+        describe_unread_nodes(&log)[0].assert_contains("n3, n4 and 20 more after");
     }
 
     #[test]
@@ -189,10 +173,8 @@ mod tests {
         let launch =
             "INFO [2026-12-26 09:51:12,771] jepsen node n0 - maelstrom.process launching x []\n";
         let error = invalid_dest("n1", "n0");
-        assert!(describe_unread_nodes(&format!("{launch}{teardown}{error}")).is_empty());
-        assert_eq!(
-            describe_unread_nodes(&format!("{teardown}{launch}{error}")).len(),
-            1
-        );
+        let count = |lines: [&str; 3]| find_unread_nodes(&lines.concat()).len();
+        assert_eq!(count([launch, teardown, &error]), 0);
+        assert_eq!(count([teardown, launch, &error]), 1);
     }
 }

@@ -7,12 +7,14 @@ use std::time::Duration;
 use hubcast::collections::Sort;
 use hubcast::workload::Name;
 
-use super::plays::{Finding, MAX_NODES, Player, Symptom, layout};
+use super::plays::{Finding, MAX_NODES, Player, Symptom};
 use crate::commands::{handle_signals, job, print, stories::story_options};
+use crate::recording::writer::cannot_write;
 use crate::report::store;
+use crate::report::summary::Layout;
 use crate::sim::nodes::program::Program;
 use crate::support::args::caller::{self, quote_path};
-use crate::support::failure::{Failure, FailureKind, with_path};
+use crate::support::failure::{Failure, FailureKind};
 use crate::support::screen::{self, Part, Rank};
 use crate::support::terminal::{Style, fill, paint};
 use crate::support::words::list;
@@ -79,14 +81,10 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
     let (verdict, has_passed) = match torture(&player, &stories, &mut parts) {
         Ok(Some((verdict, story, finding))) => {
             let file = choose_story_file(&dir, story.name, &stories);
-            fs::write(&file, &story.parsed.text)
-                .map_err(with_path(&file))
-                .map_err(Failure::cannot_write)?;
+            fs::write(&file, &story.parsed.text).map_err(cannot_write(&file))?;
             parts.extend(describe_story(story, &finding, &file, &bin, is_verbose));
-            (
-                describe_verdict(verdict, story, &finding),
-                verdict >= Verdict::Late,
-            )
+            let has_passed = verdict >= Verdict::Late;
+            (describe_verdict(verdict, story, &finding), has_passed)
         }
         Ok(None) => {
             let text = format!("{count} stories did not break {bin}");
@@ -107,11 +105,8 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
         Err(failure) => return Err(failure),
     };
     parts.push(Rank::Verdict.of(verdict));
-    print(&screen::fit(
-        &parts,
-        screen::height(&heading) + 1,
-        is_verbose,
-    ));
+    let used = screen::height(&heading) + 1;
+    print(&screen::fit(&parts, used, is_verbose));
     Ok(has_passed)
 }
 
@@ -126,29 +121,23 @@ fn torture<'a>(
     let (mut failed, mut warnings) = (Vec::new(), Vec::new());
     parts.push(Rank::Verbose.of("\n"));
     for seeds in stories.chunk_by(|a, b| a.name == b.name) {
-        let found: Vec<_> = seeds
+        let (warned, mut found): (Vec<_>, Vec<_>) = seeds
             .iter()
             .zip(findings.by_ref())
             .filter_map(|(story, finding)| Some((story, finding?)))
-            .collect();
-        let (warned, mut found): (Vec<_>, Vec<_>) = found
-            .into_iter()
             .partition(|(_, finding)| finding.symptom == Symptom::Warning);
         warnings.extend(warned.into_iter().take(1));
         let mark = paint(Style::Fail, "failed");
-        let result = match (found.len(), seeds.len()) {
+        let mut result = match (found.len(), seeds.len()) {
             (0, _) => paint(Style::Pass, "ok"),
             (_, 1) => mark,
             (count, all) => format!("{mark} with {count} of {all} seeds"),
         };
         let (name, class) = (seeds[0].name, seeds[0].class());
-        let has_abort = found.iter().any(|(_, it)| it.symptom == Symptom::Abort);
-        let note = if has_abort {
-            " (aborted by a node)"
-        } else {
-            ""
-        };
-        parts.push(Rank::Verbose.of(format!("  {name:<9}{class:<18}{result}{note}\n")));
+        if found.iter().any(|(_, it)| it.symptom == Symptom::Abort) {
+            result += " (aborted by a node)";
+        }
+        parts.push(Rank::Verbose.of(format!("  {name:<9}{class:<18}{result}\n")));
         found.order_by_key(|(_, finding)| finding.symptom as u8);
         failed.extend(found.into_iter().next());
     }
@@ -235,52 +224,45 @@ fn describe_story(
 }
 
 fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> String {
-    let (name, class) = (story.name, story.class());
     let class = if story.has_fault() && !finding.had_fault {
         "its fault had no effect"
     } else {
-        class
+        story.class()
     };
-    let what = format!("in '{name}' ({class}), {}", finding.summary);
+    let what = format!("in '{}' ({class}), {}", story.name, finding.summary);
     let replays = count_replays(story);
     let (short, long) = (SILENCE.as_secs(), LONG_SILENCE.as_secs());
-    match verdict {
+    let latency = story.parsed.latency.as_millis();
+    let text = match verdict {
+        Verdict::Broken(0) => format!("{what}. All {replays} replays passed, so suspect a race."),
         Verdict::Broken(count) => {
-            let text = match count {
-                0 => format!("{what}. All {replays} replays passed, so suspect a race."),
-                _ => format!("{what}. It failed again in {count} of {replays} replays."),
-            };
-            labeled(Style::Fail, "FAIL", &text)
+            format!("{what}. It failed again in {count} of {replays} replays.")
         }
-        Verdict::Unconfirmed => {
-            let text = format!(
-                "{what}, but all {replays} replays passed. Suspect a race, or a timeout that is too \
-                 short for a busy machine."
-            );
-            labeled(Style::Warning, "INCONCLUSIVE", &text)
-        }
-        Verdict::Delayed => labeled(Style::Warning, "INCONCLUSIVE", &format!("{what}.")),
-        Verdict::Slow => {
-            let text = format!(
-                "{what}. No answer was wrong, and without the story's {} ms of latency all {replays} \
-                 replays passed. The challenges have no latency, but a real network does.",
-                story.parsed.latency.as_millis()
-            );
-            labeled(Style::Warning, "SLOW", &text)
-        }
-        Verdict::Late => {
-            let text = format!(
-                "{what} after {short} s of silence, which is all that a challenge allows. After \
-                 {long} s, all {replays} replays passed, so the node looks slow rather than broken."
-            );
-            labeled(Style::Warning, "LATE", &text)
-        }
+        Verdict::Unconfirmed => format!(
+            "{what}, but all {replays} replays passed. Suspect a race, or a timeout that is too \
+             short for a busy machine."
+        ),
+        Verdict::Delayed => format!("{what}."),
+        Verdict::Slow => format!(
+            "{what}. No answer was wrong, and without the story's {latency} ms of latency all \
+             {replays} replays passed. The challenges have no latency, but a real network does."
+        ),
+        Verdict::Late => format!(
+            "{what} after {short} s of silence, which is all that a challenge allows. After \
+             {long} s, all {replays} replays passed, so the node looks slow rather than broken."
+        ),
+    };
+    match verdict {
+        Verdict::Broken(_) => labeled(Style::Fail, "FAIL", &text),
+        Verdict::Unconfirmed | Verdict::Delayed => labeled(Style::Warning, "INCONCLUSIVE", &text),
+        Verdict::Slow => labeled(Style::Warning, "SLOW", &text),
+        Verdict::Late => labeled(Style::Warning, "LATE", &text),
     }
 }
 
 /// The verdict line, preceded by a blank line.
 fn labeled(style: Style, label: &str, text: &str) -> String {
-    format!("\n{}", layout().labeled(style, label, text))
+    format!("\n{}", Layout::for_terminal().labeled(style, label, text))
 }
 
 /// Where to save a story: `<name>.story`, or a numbered file if the user has edited that one.
@@ -317,12 +299,10 @@ mod tests {
             let stories = stories::for_workload(Name::Kafka);
             let saved = dir.join("one.story");
             fs::write(&saved, &stories[0].parsed.text).unwrap();
-            assert_eq!(choose_story_file(dir, "one", &stories), saved);
+            let choose = || choose_story_file(dir, "one", &stories);
+            assert_eq!(choose(), saved);
             fs::write(&saved, "nodes 2").unwrap();
-            assert_eq!(
-                choose_story_file(dir, "one", &stories),
-                dir.join("one-2.story")
-            );
+            assert_eq!(choose(), dir.join("one-2.story"));
         });
     }
 }

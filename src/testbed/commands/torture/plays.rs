@@ -11,7 +11,8 @@ use hubcast::collections::Sort;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-use crate::commands::{job, stories::find_failed_item, stories::story_options};
+use crate::commands::stories::{find_failed_item, story_options};
+use crate::commands::{check_for_signal, job};
 use crate::explain::ExplainedRun;
 use crate::explain::causes::{self, Cause, ending};
 use crate::explain::transcript::findings;
@@ -21,7 +22,6 @@ use crate::recording::writer::Recording;
 use crate::report::summary::{Brief, Layout};
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::program::Program;
-use crate::sim::nodes::signals;
 use crate::sim::nodes::stalls::suspended_time;
 use crate::support::failure::Failure;
 use crate::support::screen::{self, Part, Rank};
@@ -121,13 +121,11 @@ impl Player<'_> {
     ) -> Result<Vec<Option<Finding>>, Failure> {
         let mut waiting: Vec<usize> = (0..stories.len()).collect();
         waiting.order_by_key(|&index| std::cmp::Reverse(stories[index].duration()));
+        let longest = waiting
+            .first()
+            .map_or(Duration::ZERO, |&index| stories[index].duration());
         let mut waiting = VecDeque::from(waiting);
         let mut findings: Vec<Option<Finding>> = stories.iter().map(|_| None).collect();
-        let longest = stories
-            .iter()
-            .map(BuiltIn::duration)
-            .max()
-            .unwrap_or_default();
         let started = Instant::now();
         let ended = thread::scope(|scope| {
             let mut running: Vec<Running<'_>> = Vec::new();
@@ -138,14 +136,10 @@ impl Player<'_> {
                 let nodes = |index: usize| stories[index].parsed.nodes;
                 let busy: usize = running.iter().map(|play| nodes(play.index)).sum();
                 for play in running.extract_if(.., |play| play.thread.is_finished()) {
-                    findings[play.index] = play
-                        .thread
-                        .join()
-                        .expect("a play reports its failures instead of panicking")?;
+                    let ended = play.thread.join();
+                    findings[play.index] = ended.expect("a play returns its failures")?;
                 }
-                if let Some(number) = signals::signal_received() {
-                    return Err(Failure::new(format!("interrupted by signal {number}")));
-                }
+                check_for_signal()?;
                 if let Some(&index) = waiting.front()
                     && is_ready
                     && busy + nodes(index) <= MAX_NODES
@@ -204,15 +198,10 @@ impl Player<'_> {
                     .inspect(|_| nodes.stop())
             };
             match ended {
-                Ok(result) => {
-                    let finding = check(story, &result, dir)?;
-                    let is_delayed = finding
-                        .as_ref()
-                        .is_some_and(|it| it.symptom == Symptom::Delayed);
-                    if !is_delayed || attempts == MAX_ATTEMPTS {
-                        return Ok(finding);
-                    }
-                }
+                Ok(result) => match check(story, &result, dir)? {
+                    Some(it) if it.symptom == Symptom::Delayed && attempts < MAX_ATTEMPTS => {}
+                    finding => return Ok(finding),
+                },
                 Err(failure) if failure.node.is_none() => return Err(failure),
                 Err(failure) if has_begun.load(Ordering::Relaxed) => {
                     return Ok(Some(Finding::abort(&failure)));
@@ -227,7 +216,7 @@ impl Player<'_> {
 impl Finding {
     /// The finding for a node that ended the story early, for example by crashing.
     pub fn abort(failure: &Failure) -> Finding {
-        let layout = layout();
+        let layout = Layout::for_terminal();
         let (reason, mut evidence) = Brief::split_abort(failure, layout);
         evidence.insert(0, Rank::Cause.of(layout.sentence(reason)));
         let summary = format!("n{} aborted the story", failure.node.unwrap_or_default());
@@ -249,14 +238,6 @@ impl Finding {
     }
 }
 
-pub fn layout() -> Layout {
-    Layout {
-        width: terminal::width(),
-        is_colored: terminal::is_colored(),
-        is_verbose: false,
-    }
-}
-
 /// Checks the recording of a story as `expect all` does.
 fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Finding>, Failure> {
     let files = Files::read(dir).map_err(Failure::new)?;
@@ -274,12 +255,10 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
     let symptom = find_symptom(story, result, &run);
     let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
     if symptom != Symptom::WrongReply && (was_suspended || result.was_delayed()) {
-        return Ok(Some(Finding::new(
-            Symptom::Delayed,
-            result.describe_delay(),
-        )));
+        let summary = result.describe_delay();
+        return Ok(Some(Finding::new(Symptom::Delayed, summary)));
     }
-    let (item, layout) = (find_failed_item(result, &run), layout());
+    let (item, layout) = (find_failed_item(result, &run), Layout::for_terminal());
     let explain = |run: &Recorded<'_>| causes::explain(run, item.as_deref()).ok();
     let stderr = result.quote_stderr(layout);
     let mut trace = explain(&run).map_or(String::new(), |trace| trace.text(&run));
@@ -301,19 +280,14 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
 
 fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> Symptom {
     let is_definite = |operation: &Operation<'_>| {
-        operation
-            .answer
-            .get("code")
-            .and_then(Json::as_int)
-            .and_then(find_error)
+        let code = operation.answer.get("code").and_then(Json::as_int);
+        code.and_then(find_error)
             .is_some_and(|error| error.is_definite)
     };
     let has_wrong_read = ending::has_wrong_read(run);
     let anomalies = result.verdict.problems.anomalies(&[Rule::Maelstrom]);
-    if anomalies
-        .iter()
-        .any(|(kind, _)| !AnomalyKind::ABSENCES.contains(kind))
-    {
+    let is_absence = |(kind, _): &(AnomalyKind, _)| AnomalyKind::ABSENCES.contains(kind);
+    if !anomalies.iter().all(is_absence) {
         Symptom::WrongReply
     } else if has_wrong_read && ending::may_be_late(&story.parsed, run) {
         Symptom::Incomplete
