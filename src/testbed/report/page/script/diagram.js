@@ -28,7 +28,7 @@ let diagramMarks = [];
 const laneOrder = [];
 const addLanes = node => {
   laneOrder.push(node);
-  const children = neighbours[node].filter(other => other !== parentOf(node));
+  const children = childrenOf(node);
   const hasChildren = child => neighbours[child].length > 1;
   [...children.filter(child => !hasChildren(child)), ...children.filter(hasChildren)].forEach(
     addLanes,
@@ -195,7 +195,7 @@ const drawSlots = () => {
   c.setLineDash([2, 3]);
   slotTimes.forEach((times, hub) => {
     if (!times.length || !laneIndices.has(hub)) return;
-    const leaves = neighbours[hub].filter(node => node !== parentOf(hub) && laneIndices.has(node));
+    const leaves = childrenOf(hub).filter(node => laneIndices.has(node));
     const lanes = [hub, ...leaves].map(y);
     const [y1, y2] = [Math.min(...lanes) - pitch / 2, Math.max(...lanes) + pitch / 2];
     for (const t of times.slice(upperBound(times, begin), upperBound(times, end))) {

@@ -85,13 +85,7 @@ const directionsToHub = neighbours.map((list, node) =>
     false,
   ),
 );
-const directionsToLeaves = neighbours.map((list, node) =>
-  newDirection(
-    node,
-    list.filter(other => other !== parentOf(node)),
-    true,
-  ),
-);
+const directionsToLeaves = neighbours.map((_, node) => newDirection(node, childrenOf(node), true));
 const directionTo = (node, other) =>
   (other === parentOf(node) ? directionsToHub : directionsToLeaves)[node];
 

@@ -3,6 +3,8 @@
 // The verdict without its label. In a failed run this is the first problem.
 const summary = data.verdict.replace(`${data.outcome}: `, '');
 
+const appendNote = (id, text) => $(id).append(element('p', {className: 'note'}, text));
+
 const showResults = () => {
   $('subtitle').textContent = document.title.replace(data.program + ': ', '');
   $('badge').textContent = data.outcome;
@@ -12,25 +14,20 @@ const showResults = () => {
   $('verdict').textContent = capitalizeUnlessName(headline) + (/[.:]$/.test(headline) ? '' : '.');
   if (logLines.length)
     $('problems').append(element('p', {className: 'note bad log'}, logLines.join('\n')));
-  if (data.stalls)
-    $('problems').append(element('p', {className: 'note'}, `${capitalize(data.stalls)}.`));
+  if (data.stalls) appendNote('problems', `${capitalize(data.stalls)}.`);
   $('problems').append(...results.causes.map(causeNote), ...listProblems());
   $('problems').append(...mistakes.map(mistakeNote));
-  if (results.bill) {
-    const text = `${capitalize(results.bill.text)}.`;
-    $('problems').append(element('p', {className: 'note'}, text));
-  }
+  if (results.bill) appendNote('problems', `${capitalize(results.bill.text)}.`);
   listDisorders();
   showMetrics();
   showCounts();
   const settings = data.settings.map(([name, value]) => [capitalize(name), value]);
   appendFacts('settings', settings);
   if (results.faults.length) showFaults();
-  if (!data.has_all_lines)
-    $('leftout').append(element('p', {className: 'note'}, describeBeginning()));
+  if (!data.has_all_lines) appendNote('leftout', describeBeginning());
   if (data.lacks_traces) {
     const note = 'The run is too long for this report to trace every item. Use the trace command.';
-    $('leftout').append(element('p', {className: 'note'}, note));
+    appendNote('leftout', note);
   }
   $('foot').textContent = describeSources();
 };

@@ -89,4 +89,5 @@ for (const [a, b] of edges) {
   neighbours[b].push(a);
 }
 neighbours.forEach(list => list.sort((a, b) => a - b));
+const childrenOf = node => neighbours[node].filter(other => other !== parentOf(node));
 const isHub = node => !isForeign && (neighbours[node].length > 1 || parentOf(node) < 0);

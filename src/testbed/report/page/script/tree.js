@@ -16,7 +16,6 @@ const placeForeignNodes = () => {
   return (2 * Math.PI * 0.8) / nodeCount;
 };
 const placeTree = () => {
-  const childrenOf = node => neighbours[node].filter(other => other !== parentOf(node));
   const hubs = childrenOf(root).filter(node => childrenOf(node).length);
   const leaves = childrenOf(root).filter(node => !childrenOf(node).length);
   const slots = serverCount - 1 - hubs.length || 1;
