@@ -54,6 +54,12 @@ struct Node {
     stdout: ChildStdout,
 }
 
+/// The elapsed time, and the number of bytes read.
+struct Exchange {
+    time: Duration,
+    bytes: usize,
+}
+
 impl Node {
     /// Starts a node, with a fresh journal in `dir` if given.
     fn start(program: &Path, dir: Option<&Path>) -> Result<Node, Failure> {
@@ -75,13 +81,12 @@ impl Node {
         })
     }
 
-    /// Writes `input`, and reads chunks of output until `is_end` accepts one. Returns the elapsed
-    /// time and the number of bytes read.
+    /// Writes `input`, and reads chunks of output until `is_end` accepts one.
     fn exchange_until(
         &mut self,
         input: &[u8],
         mut is_end: impl FnMut(&[u8]) -> bool,
-    ) -> Result<(Duration, usize), Failure> {
+    ) -> Result<Exchange, Failure> {
         let Node { stdin, stdout, .. } = self;
         let started = Instant::now();
         let bytes = std::thread::scope(|scope| {
@@ -98,11 +103,11 @@ impl Node {
         });
         let time = started.elapsed();
         let bytes = bytes.ok_or_else(|| Failure::new("the node exited before its last reply"))?;
-        Ok((time, bytes))
+        Ok(Exchange { time, bytes })
     }
 
     /// Writes the requests in `input`, and reads a reply to each.
-    fn exchange(&mut self, input: &[u8]) -> Result<(Duration, usize), Failure> {
+    fn exchange(&mut self, input: &[u8]) -> Result<Exchange, Failure> {
         let (replies, mut lines) = (count_lines(input), 0);
         self.exchange_until(input, |chunk| {
             lines += count_lines(chunk);
@@ -203,14 +208,13 @@ fn measure_rate(
     journal: Option<&Path>,
     setup: &[u8],
     count: usize,
-    send: &dyn Fn(&mut Node) -> Result<(Duration, usize), Failure>,
+    send: &dyn Fn(&mut Node) -> Result<Exchange, Failure>,
 ) -> Result<f64, Failure> {
     let mut rates = Vec::new();
     for _ in 0..ROUNDS {
         let mut node = Node::start(program, journal)?;
         node.exchange(setup)?;
-        let (time, _) = send(&mut node)?;
-        rates.push(count as f64 / time.as_secs_f64());
+        rates.push(count as f64 / send(&mut node)?.time.as_secs_f64());
     }
     Ok(median(rates))
 }
@@ -417,8 +421,7 @@ fn measure_memory(program: &Path) -> Result<String, Failure> {
         node.exchange(&input)?;
         let name = format!("peak memory, a million {name} values");
         text += &row(&name, format_kib(node.peak_memory()));
-        let (_, reply) = node.exchange(&reads(1))?;
-        let reply = reply as u64 / 1024;
+        let reply = node.exchange(&reads(1))?.bytes as u64 / 1024;
         let excluding_reply = node.peak_memory().map(|kib| kib.saturating_sub(reply));
         let name = format!("  after one read, excluding the {reply} KiB reply");
         text += &row(&name, format_kib(excluding_reply));
