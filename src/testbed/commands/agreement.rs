@@ -24,6 +24,10 @@ const MAX_LATENCY_DIFFERENCE: u64 = 30;
 
 /// Runs the same settings with real processes and in virtual time, and prints the table. Returns
 /// whether the results agree.
+///
+/// # Errors
+///
+/// [`Failure`] if a node dies or files cannot be written.
 pub fn main() -> Result<bool, Failure> {
     let dir = open_run_dir("agreement", "agreement")?;
     let (dir, program) = (&dir.path, own_program()?);

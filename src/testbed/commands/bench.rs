@@ -246,6 +246,10 @@ fn worst_case_lines(size: usize) -> [(&'static str, Vec<u8>); 6] {
 }
 
 /// Measures everything, and returns the report.
+///
+/// # Errors
+///
+/// [`Failure`] if a node cannot be started or does not reply.
 pub fn main() -> Result<String, Failure> {
     let program = &super::own_program()?;
     let parts = [

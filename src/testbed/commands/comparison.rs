@@ -21,6 +21,10 @@ const FAULT_RUN_SECS: u64 = 5;
 
 /// Returns the table if `result` is hubcast's default verbose virtual run, or else `None`. The
 /// extra runs write to `dir`, which is deleted afterwards.
+///
+/// # Errors
+///
+/// [`Failure`] if a run fails or its files cannot be written.
 pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> {
     let options = &result.options;
     if !options.output.verbose

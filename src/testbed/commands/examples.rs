@@ -40,6 +40,10 @@ const FILES: &[(&str, &str)] = files! {
 };
 
 /// Writes any files missing from `dir` and returns a summary. Scripts are made executable.
+///
+/// # Errors
+///
+/// [`Failure`] if the directory or a file cannot be created.
 pub fn main(dir: &Path) -> Result<String, Failure> {
     let cannot_write =
         |path: &Path, error| Failure::cannot("write the examples")(with_path(path)(error));

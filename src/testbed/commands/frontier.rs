@@ -57,6 +57,10 @@ impl Point {
 }
 
 /// Measures all latency targets and rates. Returns the tables, and writes the plots to a file.
+///
+/// # Errors
+///
+/// [`Failure`] if a run fails or its files cannot be written.
 pub fn main() -> Result<String, Failure> {
     let dir = open_run_dir("frontier", "frontier")?;
     let header = |name: &str| {

@@ -11,6 +11,10 @@ use hubcast::tree::ONE_HUB_LIMIT;
 const SIZES: [usize; 5] = [25, 100, 400, 1000, 2000];
 
 /// Runs each cluster size n with one hub and with sqrt(n) hubs. Returns the table.
+///
+/// # Errors
+///
+/// [`Failure`] if a run fails or its files cannot be written.
 pub fn main() -> Result<String, Failure> {
     let dir = open_run_dir("scale", "scale")?;
     let mut text = format!(

@@ -28,6 +28,10 @@ pub fn efficient(node_options: &str) -> Options {
 }
 
 /// Runs `options` in virtual time, overwriting the previous run's files in `dir`.
+///
+/// # Errors
+///
+/// [`Failure`] if the run fails or its files cannot be written.
 pub fn measure(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
     let show_progress = is_interactive(&std::io::stderr());
     let recording = Recording::create(dir)?;

@@ -114,6 +114,10 @@ pub fn clear(directory: &Path) -> io::Result<()> {
 }
 
 /// Renames a file to `NAME.1`, `NAME.2` or the next free name, and returns the new path.
+///
+/// # Errors
+///
+/// If the rename fails.
 pub fn move_aside(path: &Path) -> io::Result<PathBuf> {
     let numbered = |number: u32| {
         let mut name = path.as_os_str().to_owned();

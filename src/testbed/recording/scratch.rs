@@ -18,6 +18,10 @@ pub struct Scratch(PathBuf);
 
 impl Scratch {
     /// Creates an empty directory.
+    ///
+    /// # Errors
+    ///
+    /// If an I/O operation fails.
     pub fn new() -> io::Result<Scratch> {
         static RUNS: AtomicUsize = AtomicUsize::new(0);
         let run = RUNS.fetch_add(1, Ordering::Relaxed);

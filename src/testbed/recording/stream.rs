@@ -66,6 +66,11 @@ impl Read for Cursor<'_> {
 }
 
 impl Stream {
+    /// Opens a recording file.
+    ///
+    /// # Errors
+    ///
+    /// If an I/O operation fails.
     pub fn open(path: &Path) -> io::Result<Stream> {
         let file = File::open(path)?;
         let length = file.metadata()?.len();
@@ -117,6 +122,10 @@ impl Stream {
     }
 
     /// Rereads a single line.
+    ///
+    /// # Errors
+    ///
+    /// If an I/O operation fails.
     pub fn line_at(&self, span: Span) -> io::Result<Line> {
         let mut text = vec![0; span.length];
         self.file.read_exact_at(&mut text, span.offset)?;

@@ -160,6 +160,10 @@ impl Challenges {
 
     /// Adds comma-separated challenges to the selection. A bare number selects all its parts, and
     /// selecting a challenge selects all its runs.
+    ///
+    /// # Errors
+    ///
+    /// [`UsageError`] for an unknown challenge.
     pub fn select(&mut self, ids: &str) -> Result<(), UsageError> {
         for id in ids.split_terminator(',').map(str::trim) {
             let is_selected = |run: &&Challenge| {

@@ -41,6 +41,10 @@ const OVERHEAD: Duration = Duration::from_secs(25);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Rejects options that Maelstrom does not support.
+///
+/// # Errors
+///
+/// A usage [`Failure`] that names them.
 pub fn check_options(options: &Options) -> Result<(), Failure> {
     let defaults = Options::new(options.job);
     let (network, faults) = (options.network, &options.faults);

@@ -68,6 +68,10 @@ pub fn connections(listener: &TcpListener) -> impl Iterator<Item = TcpStream> {
 }
 
 /// Reads one request from a connection, and writes the response.
+///
+/// # Errors
+///
+/// If the connection fails, or the requested file cannot be read.
 pub fn respond(stream: &mut TcpStream, handler: impl Fn(&Request) -> Response) -> io::Result<()> {
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.set_write_timeout(Some(TIMEOUT))?;
@@ -95,6 +99,10 @@ pub struct Request {
 
 impl Request {
     /// Reads a request. If it is invalid, the inner error is the status to respond with.
+    ///
+    /// # Errors
+    ///
+    /// If the connection fails.
     pub fn read(stream: &mut impl Read) -> io::Result<Result<Request, Status>> {
         let (mut head, mut chunk) = (Vec::new(), [0; 4096]);
         let end = loop {
@@ -223,6 +231,10 @@ impl Response {
     }
 
     /// Writes the response with `Connection: close`.
+    ///
+    /// # Errors
+    ///
+    /// If the connection fails, or the file cannot be read.
     pub fn write(self, stream: &mut impl Write, wants_body: bool) -> io::Result<()> {
         let length = match &self.body {
             Body::Text(text) => text.len() as u64,

@@ -64,6 +64,10 @@ impl Serve {
 }
 
 /// Serves until the process is stopped.
+///
+/// # Errors
+///
+/// [`Failure`] if the address cannot be used.
 pub fn main(options: &Serve) -> Result<(), Failure> {
     let Serve { host, port } = options;
     let listener = TcpListener::bind((host.trim_matches(['[', ']']), *port)).map_err(|error| {

@@ -37,6 +37,10 @@ const TOO_LONG: &str = "The history is too long for this form. history.jsonl has
 /// Converts the run's `history.jsonl` to both files. `clients` is the number of clients, and
 /// `observe` is called with each event's index, op and details. Returns whether the history is
 /// complete.
+///
+/// # Errors
+///
+/// If a file cannot be read or written.
 pub fn write(
     clients: usize,
     dir: &Path,

@@ -37,6 +37,10 @@ pub fn last_line(result: &ExplainedRun) -> &'static str {
 }
 
 /// Writes the files to the run's directory. `report` is the text that the run prints.
+///
+/// # Errors
+///
+/// If a file cannot be read or written.
 pub fn write(result: &ExplainedRun, report: &str, dir: &Path) -> io::Result<()> {
     let mut statistics = Statistics::new(result.options.workload, &result.verdict);
     let is_complete = history::write(result.options.clients(), dir, |index, op, details| {

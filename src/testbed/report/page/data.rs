@@ -22,6 +22,10 @@ const MAX_SAFE: i64 = (1 << 53) - 1;
 pub type Member = (&'static str, String);
 
 /// All the report's data, as a JSON object. `others` are the optional members.
+///
+/// # Errors
+///
+/// If the recording cannot be read.
 pub fn data(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<String> {
     let options = &result.options;
     let names = options.node_ids();

@@ -28,6 +28,10 @@ pub const MAX_LINES: usize = 12_000_000;
 const MAX_PACKED: usize = 4_000_000;
 
 /// Packs as much of the start of the run as fits, and returns whether everything fit.
+///
+/// # Errors
+///
+/// If the recording cannot be read.
 pub fn pack_lines(dir: &Path, nodes: &[String]) -> io::Result<(String, bool)> {
     let mut lines = read_lines(dir, nodes)?;
     let (all, mut max) = (lines.len(), MAX_LINES);

@@ -68,12 +68,20 @@ const SCRIPT: &str = script!(
 );
 
 /// Writes `report.html` to the run's directory, which must already hold `messages.jsonl`.
+///
+/// # Errors
+///
+/// If a file cannot be read or written.
 pub fn write(result: &ExplainedRun, dir: &Path) -> io::Result<()> {
     let traces = explanations::members(result, dir);
     fs::write(dir.join("report.html"), render(result, dir, traces)?)
 }
 
 /// Writes `report.html` for a run that ended in `failure`, covering the events up to that point.
+///
+/// # Errors
+///
+/// If a file cannot be read or written.
 pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result<()> {
     let mut counts = empty_counts(options);
     counts.problems.add(failure.to_owned());

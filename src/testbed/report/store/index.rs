@@ -40,6 +40,10 @@ const FIGURES: [(&str, &[&str], usize, &str); 4] = [
 ];
 
 /// Rewrites `store/index.html` to list the current runs.
+///
+/// # Errors
+///
+/// If the file cannot be written.
 pub(super) fn write(store: &Path) -> io::Result<()> {
     let Some(path) = super::index_path(store) else {
         return Ok(());

@@ -162,6 +162,10 @@ impl RunDir {
 
     /// Links `report.html`, in the run's directory or its subdirectory `part`, to the other runs in
     /// `store`.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if the files cannot be written.
     pub fn link_report(&self, part: &str, listed: &Listed) -> Result<(), Failure> {
         let report = self.path.join(part).join("report.html");
         if report.with_file_name(MAELSTROM_LOG).exists() {
@@ -178,6 +182,10 @@ impl RunDir {
     }
 
     /// Adds an already linked report to the list of runs.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if the list cannot be written.
     pub fn list_report(&self, part: &str, listed: &Listed) -> Result<(), Failure> {
         let Some(mut list) = self.list.as_ref() else {
             return Ok(());

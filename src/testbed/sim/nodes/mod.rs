@@ -81,6 +81,10 @@ pub trait Host {
     }
 
     /// Kills a node (SIGKILL).
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if the operation fails. The same goes for the next three methods.
     fn kill(&mut self, node: usize) -> Result<(), Failure>;
 
     /// Restarts a killed node with the same arguments.

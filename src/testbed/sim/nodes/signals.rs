@@ -222,6 +222,10 @@ pub struct Group {
 
 impl Group {
     /// Starts the leader of a new group.
+    ///
+    /// # Errors
+    ///
+    /// If the program cannot be started.
     pub fn start(command: &mut Command) -> io::Result<Group> {
         let mut groups = live_groups();
         let leader = command.process_group(0).spawn()?;
@@ -249,6 +253,10 @@ impl Group {
 
     /// The leader's exit status, if it has exited on its own. This reaps it, so the rest of its
     /// group can no longer be killed.
+    ///
+    /// # Errors
+    ///
+    /// If waiting for the leader fails.
     pub fn exit_status(&mut self) -> io::Result<Option<ExitStatus>> {
         if self.status.is_none() {
             let mut groups = live_groups();
@@ -286,6 +294,10 @@ impl Group {
 
     /// Kills the whole group, reaps the leader and returns its exit status, which may predate the
     /// kill. Later calls return the same status.
+    ///
+    /// # Errors
+    ///
+    /// If waiting for the leader fails.
     pub fn end(&mut self) -> io::Result<ExitStatus> {
         if let Some(status) = self.status {
             return Ok(status);

@@ -28,6 +28,10 @@ pub struct Simulation {
 
 impl Simulation {
     /// Creates the nodes. Their logs go to `dir`, if given.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if a log cannot be created.
     pub fn new(
         names: Vec<String>,
         config: &Config,
@@ -44,6 +48,10 @@ impl Simulation {
     }
 
     /// Starts another run on the same nodes, with its clock at 0. Logs go to `dir`, if given.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if a log cannot be created.
     pub fn begin_run(&mut self, dir: Option<&Path>) -> Result<(), Failure> {
         self.logs = self
             .names

@@ -58,6 +58,10 @@ pub fn set_caller(name: Option<OsString>) {
 }
 
 /// Builds a command that relaunches the testbed exactly as the user invoked it.
+///
+/// # Errors
+///
+/// If the testbed cannot find its own executable.
 pub fn own_command() -> io::Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
     let mut args = std::env::args_os();

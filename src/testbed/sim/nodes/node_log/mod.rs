@@ -110,6 +110,10 @@ pub struct NodeLog {
 
 impl NodeLog {
     /// Opens a node's log for appending.
+    ///
+    /// # Errors
+    ///
+    /// If an I/O operation fails.
     pub fn open(dir: &Path, node: &str) -> io::Result<NodeLog> {
         let path = log_path(dir, node);
         let open = |path: &Path| File::options().append(true).create(true).open(path);
@@ -126,6 +130,10 @@ impl NodeLog {
     }
 
     /// Appends a chunk of output. `starts_line` is true if it starts a line.
+    ///
+    /// # Errors
+    ///
+    /// If an I/O operation fails.
     pub fn write(&mut self, now: Instant, chunk: &[u8], starts_line: bool) -> io::Result<()> {
         let first_line = if starts_line || self.since_entry >= MAX_LINE {
             Some(0)
@@ -157,6 +165,10 @@ impl NodeLog {
     }
 
     /// Flushes the log and its index.
+    ///
+    /// # Errors
+    ///
+    /// If an I/O operation fails.
     pub fn flush(&mut self) -> io::Result<()> {
         self.times.flush()?;
         self.text.flush()
