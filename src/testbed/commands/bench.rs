@@ -17,7 +17,8 @@ use crate::support::failure::Failure;
 use crate::support::rng::Rng;
 use hubcast::collections::Sort;
 use hubcast::interval_set::IntervalSet;
-use hubcast::json::{Json, Object, encode_int, encode_str};
+use hubcast::json::{Json, Object, encode_str};
+use hubcast::link::Segment;
 use hubcast::message::{self, Message};
 use hubcast::stdio;
 
@@ -178,16 +179,28 @@ fn reads(count: usize) -> Vec<u8> {
 /// handled them all.
 fn deltas() -> Vec<u8> {
     let mut out = Vec::new();
-    for offset in (0..).step_by(DELTA_VALUES).take(DELTAS) {
-        message::write(&mut out, "n0", "n1", |body| {
-            body.word("type", "delta");
-            body.int("epoch", 1);
-            body.int("peer", 0);
-            body.int("offset", offset);
-            body.list("values", (offset..).take(DELTA_VALUES), encode_int);
-            body.int("ack", 0);
-            body.int("held", 0);
-        });
+    for number in 0..DELTAS {
+        let offset = (number * DELTA_VALUES) as u64;
+        let segment = Segment {
+            una: offset,
+            offset,
+            items: (offset as i64..).take(DELTA_VALUES).collect(),
+            epoch: 1,
+            peer: 0,
+            ack: 0,
+            ts: None,
+            echo: None,
+            held: 0,
+            waited: 0,
+            next: None,
+            digest: false,
+            end: None,
+            need: 0,
+            watch: false,
+            missing: Vec::new(),
+            probe: false,
+        };
+        message::write(&mut out, "n0", "n1", |body| segment.write(body));
     }
     write_line(&mut out, "echo", |body| {
         body.int("msg_id", 2);
