@@ -158,7 +158,11 @@ fn each_turn_writes_one_record_and_long_journals_are_compacted() {
     let output = dir.run_node(&values);
     assert_eq!(output.stdout.lines().count(), 100_001);
     let journal = dir.journal_text();
-    assert!(journal.len() < 100_000, "{} bytes", journal.len());
+    let bytes = journal.len();
+    assert!(
+        bytes < 100_000,
+        "the journal should be compacted, but has {bytes} bytes"
+    );
     journal.assert_contains(r#"{"holds":[[0,"#);
     assert!(!dir.0.join("n1.journal.new").exists());
     let Restarted { values, log } = dir.restart_node();
@@ -186,7 +190,7 @@ fn find_last(word: &str, bytes: &[u8]) -> usize {
     bytes
         .windows(word.len())
         .rposition(|part| part == word.as_bytes())
-        .expect(word)
+        .unwrap_or_else(|| panic!("expected {word:?} in the journal"))
 }
 
 #[test]
@@ -401,11 +405,14 @@ fn a_full_disk_stops_the_node_before_it_acknowledges() {
     }
     let log = node.stop().with_status(1).stderr;
     log.assert_contains("cannot write");
-    assert!(acknowledged > 100, "{acknowledged}");
+    assert!(
+        acknowledged > 100,
+        "over 100 values should fit before the disk is full, got {acknowledged}"
+    );
     let stored = dir.restart_node().values.len() as i64;
     assert!(
         (acknowledged..=acknowledged + 1).contains(&stored),
-        "{acknowledged} values were acknowledged, but {stored} are stored"
+        "expected the {acknowledged} acknowledged values and at most one more, got {stored}"
     );
 }
 
@@ -435,7 +442,7 @@ fn compaction_on_a_full_disk_warns_once_and_retries_later() {
     let has_snapshot = || dir.journal_text().contains("holds");
     assert!(dir.read_journal().len() > 64 << 10 && !has_snapshot());
     broadcast_with_gaps(9000..18_000, &mut node);
-    assert!(has_snapshot(), "the second attempt should succeed");
+    assert!(has_snapshot(), "the second compaction should succeed");
     let log = node.stop().with_status(0).stderr;
     let warnings = Vec::from_iter(log.lines().filter(|line| line.contains("level=warn")));
     let [warning] = warnings[..] else {

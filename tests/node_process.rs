@@ -202,7 +202,7 @@ fn a_500_node_hub_forwards_8000_values_in_under_16_mib() {
         .expect("8000 values should arrive within three minutes");
     assert!(
         added < 16 << 10,
-        "the node uses {added} KiB more than its values need"
+        "forwarding should need less than 16 MiB, but needed {added} KiB"
     );
 }
 
@@ -233,9 +233,15 @@ fn check_bytes_per_key(workload: &str, limit: u64, body: impl Fn(i64) -> String)
     }
     let peaks = [end(node), end(start())];
     let [loaded, restarted] = peaks.map(|peak| (peak - before) * 1024 / KEYS as u64);
-    assert!(loaded < limit, "{workload}: {loaded} bytes per key");
+    assert!(
+        loaded < limit,
+        "{workload} should use under {limit} bytes per key, but uses {loaded}"
+    );
     // Reading the longest journal lines takes about 2 MB, however many keys there are.
-    assert!(restarted < limit + 150, "{workload}: {restarted} bytes");
+    assert!(
+        restarted < limit + 150,
+        "{workload} should use under {limit} + 150 bytes per key after a restart, not {restarted}"
+    );
 }
 
 /// For comparison, a `BTreeMap` of the same strings takes 150 bytes per key, 260 with a list per
@@ -295,9 +301,12 @@ fn malformed_lines_are_logged_and_valid_ones_still_get_replies() {
     }
     let Exited { stdout, stderr, .. } = run_node(input).with_status(0);
     let count = malformed.len();
-    assert_eq!(stdout.matches("echo_ok").count(), count, "{stdout}");
-    assert_eq!(stdout.lines().count(), 1 + count, "{stdout}");
-    assert_eq!(stderr.matches("level=warn").count(), count, "{stderr}");
+    let echoes = stdout.matches("echo_ok").count();
+    assert_eq!(echoes, count, "expected a reply to each echo:\n{stdout}");
+    let replies = stdout.lines().count();
+    assert_eq!(replies, 1 + count, "expected no extra reply:\n{stdout}");
+    let warnings = stderr.matches("level=warn").count();
+    assert_eq!(warnings, count, "each bad line should be logged:\n{stderr}");
     assert!(stderr.len() < 5000, "the log should clip a long line");
 }
 
@@ -315,7 +324,11 @@ fn an_overlong_line_is_dropped_and_the_next_gets_a_reply() {
 fn bad_arguments_print_one_line_and_exit_with_status_2() {
     let error = |args: &[&str]| {
         let Exited { stdout, stderr, .. } = run_command(2, hubcast(args));
-        assert_eq!((&*stdout, stderr.lines().count()), ("", 1), "{stderr}");
+        assert_eq!(
+            (&*stdout, stderr.lines().count()),
+            ("", 1),
+            "expected no stdout and one line of stderr for {args:?}:\n{stderr}"
+        );
         stderr
     };
     error(&["--fast"]).assert_contains("unknown option '--fast'");
@@ -359,8 +372,14 @@ fn pid_1_in_a_container_exits_on_a_signal() {
         let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
         send_signal(signal, children.trim());
         // Stdin is still open, so only the signal can stop the node.
-        assert!(node.replies.next().is_none(), "{signal}");
+        assert!(
+            node.replies.next().is_none(),
+            "the node should exit silently on kill {signal}"
+        );
         let status = wait(node.child).status;
-        assert!(status > Some(128), "{signal}: {status:?}");
+        assert!(
+            status > Some(128),
+            "expected an exit status above 128 after kill {signal}, got {status:?}"
+        );
     }
 }

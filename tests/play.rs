@@ -56,7 +56,10 @@ impl Session {
         let fields = format!("{}Origin: http://{}\r\n", self.host(), self.server.address);
         let response = self.send(first, &fields, body);
         let (head, body) = response.split_once("\r\n\r\n").unwrap();
-        assert!(head.starts_with("HTTP/1.1 200 OK"), "{first}: {response}");
+        assert!(
+            head.starts_with("HTTP/1.1 200 OK"),
+            "expected 200 OK for {first}, got: {response}"
+        );
         Json::parse(body.as_bytes()).unwrap().to_static()
     }
 
@@ -271,7 +274,11 @@ fn play_random_sessions(args: &str, step: &str, session_count: u64) -> (u32, u32
                 if let Some(id) = step.strip_prefix("lose ") {
                     let id: i64 = id.parse().unwrap();
                     let sent = shown.flights[&id].start;
-                    assert_eq!(after.flights[&id], sent..sent, "{step}:\n{next}");
+                    assert_eq!(
+                        after.flights[&id],
+                        sent..sent,
+                        "message {id} should be dropped at the time it was sent:\n{next}"
+                    );
                     dropped += 1;
                 }
                 (story, shown) = (next, after);
@@ -316,7 +323,10 @@ fn a_transcript_shows_what_reads_and_transactions_returned() {
     let trace = |story: &str| {
         let stdout = output(trace_story(&dir, story, "")).stdout;
         let page = std::fs::read_to_string(dir.join("target/runs/trace/report.html")).unwrap();
-        assert!(page.contains("\"whys\":{\""), "no explanations for {story}");
+        assert!(
+            page.contains("\"whys\":{\""),
+            "the report should contain explanations for this story:\n{story}"
+        );
         stdout
     };
     trace("0 add n1 2\n9 read n1\n900 read n2")
@@ -334,10 +344,6 @@ fn the_playground_explains_why_a_node_is_missing_a_value() {
     let text = str_field(&why, "text");
     text.assert_starts_with("n0 sent it to n3 ");
     text.assert_contains("none arrived; a partition dropped the last");
-    assert!(
-        text.contains("none arrived; a partition dropped the last"),
-        "{why}"
-    );
 }
 
 #[test]
@@ -428,7 +434,7 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     assert!(again.is_err_and(|error| error.contains("already arrived")));
     session.wait(|state| state.contains(r#""event":"values","node":1,"values":[11]"#));
     let why = session.request_json("GET /why/11", "").to_string();
-    assert!(why.contains("n2") && why.contains("dropped"), "{why}");
+    why.assert_contains_all(&["n2", "dropped"]);
     let bin = format!("--bin {}", node.display());
     let traced = session.trace(&format!("{story}expect all\n"), &bin);
     let printed = traced.with_status(1).printed();
@@ -445,7 +451,10 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
 
     drop(session);
     let pids = std::fs::read_to_string(dir.join("pids")).unwrap();
-    assert!(pids.lines().count() >= 6, "{pids}");
+    assert!(
+        pids.lines().count() >= 6,
+        "expected at least 6 node processes, got these ids:\n{pids}"
+    );
     pids.lines().for_each(wait_for_exit);
 }
 
@@ -518,13 +527,17 @@ fn every_example_is_a_valid_story_for_its_workload() {
         let (data, _) = data.split_once("</script>").unwrap();
         let data = Json::parse(data.as_bytes()).unwrap();
         let examples = data.get("examples").and_then(Json::as_array);
-        assert!(examples.is_some_and(|all| all.len() >= 3), "{workload}");
+        assert!(
+            examples.is_some_and(|all| all.len() >= 3),
+            "expected at least 3 examples for {workload}"
+        );
         for example in examples.unwrap_or_default() {
             let story = example.as_array().and_then(|pair| pair[1].as_str());
             let response = parser.request_json("POST /story", story.unwrap());
             let parsed = response.get("parsed").unwrap();
             assert_eq!(str_field(parsed, "workload"), workload);
-            assert_ne!(str_field(parsed, "about"), "", "{example}");
+            let about = str_field(parsed, "about");
+            assert_ne!(about, "", "expected a description in {example}");
         }
     }
 }

@@ -20,7 +20,8 @@ fn make_tools_dir(name: &str) -> PathBuf {
     let tools = empty_dir(&format!("{name}-tools"));
     for tool in ["sh", "dirname", "readlink", "find", "touch"] {
         let paths = ["/bin", "/usr/bin"].map(|dir| Path::new(dir).join(tool));
-        let found = paths.iter().find(|path| path.exists()).expect(tool);
+        let found = paths.iter().find(|path| path.exists());
+        let found = found.unwrap_or_else(|| panic!("{tool} should be in /bin or /usr/bin"));
         symlink(found, tools.join(tool)).unwrap();
     }
     tools
@@ -49,7 +50,10 @@ fn run_without_cargo(name: &str, args: &[&str]) -> String {
     let stdout = run_command(0, command(name, &root().join("run.sh"), args)).stdout;
     // The stub's lines start with a path.
     let is_call = |line: &str| line.starts_with('/') && line.contains(": cargo ");
-    assert!(!stdout.lines().any(is_call), "{args:?}: {stdout}");
+    assert!(
+        !stdout.lines().any(is_call),
+        "run.sh {args:?} should not call cargo:\n{stdout}"
+    );
     stdout
 }
 
@@ -97,7 +101,7 @@ fn run_sh_without_cargo_points_to_rustup() {
     command.arg("efficient").env("PATH", make_tools_dir("bare"));
     let stderr = run_command(127, command).stderr;
     stderr.assert_contains("https://rustup.rs");
-    assert_eq!(stderr.lines().count(), 1, "{stderr}");
+    assert_eq!(stderr.lines().count(), 1, "expected one line:\n{stderr}");
 }
 
 #[test]
@@ -326,9 +330,12 @@ fn test_long_skips_only_tests_that_have_their_own_command() {
         include_str!("lesson/programs.rs"),
     ];
     let skipped: Vec<&str> = parts.collect();
-    assert_eq!(skipped.len(), sources.len(), "{skipped:?}");
+    assert_eq!(skipped.len(), sources.len(), "skipped tests: {skipped:?}");
     for (name, source) in skipped.iter().zip(sources) {
-        assert!(source.contains(&format!("fn {name}()")), "no test {name}");
+        assert!(
+            source.contains(&format!("fn {name}()")),
+            "test-long skips {name}, which is not a test in the expected file"
+        );
     }
 }
 
@@ -363,10 +370,16 @@ fn run_sh_prints_the_same_help_as_the_testbed() {
         let mut testbed = Command::new(env!("CARGO_BIN_EXE_testbed"));
         testbed.args(["help", topic]).env("RUN_SH", &script);
         let from_testbed = output(testbed).stdout;
-        let extra = from_script.strip_prefix(&from_testbed).expect(topic);
+        let extra = from_script
+            .strip_prefix(&from_testbed)
+            .unwrap_or_else(|| panic!("run.sh's help for {topic} should start with the testbed's"));
         // Only these two help topics mention development commands.
         let has_extra = ["help", "test"].contains(&topic);
-        assert_eq!(!extra.is_empty(), has_extra, "{topic}: {extra}");
+        assert_eq!(
+            !extra.is_empty(),
+            has_extra,
+            "run.sh should extend only the topics help and test; to {topic} it adds {extra:?}"
+        );
     }
 }
 
@@ -378,5 +391,6 @@ fn the_testbed_gets_the_script_name_and_the_callers_directory() {
     let mut command = command_with_cargo("variables", &script, &["trace", "my.story"], stub);
     let stdout = output(command.current_dir(&caller)).stdout;
     let variables = format!("{}|{}", script.display(), caller.display());
-    assert_eq!(stdout.lines().last(), Some(variables.as_str()), "{stdout}");
+    let last = stdout.lines().last();
+    assert_eq!(last, Some(variables.as_str()), "last line of:\n{stdout}");
 }

@@ -39,7 +39,8 @@ fn a_story_is_read_in_any_common_encoding() {
 #[test]
 fn a_story_may_consist_only_of_settings() {
     let Exited { stdout, stderr, .. } = trace("settings", "nodes 3\n");
-    assert!(!stdout.is_empty() && stderr.is_empty(), "{stderr}");
+    assert_eq!(stderr, "");
+    assert!(!stdout.is_empty());
 }
 
 #[test]
@@ -64,7 +65,10 @@ fn a_node_accepts_byte_order_marks_and_crlf() {
         format!("\u{feff}{init}\u{feff}\n\u{feff}"),
     ] {
         let Exited { stdout, stderr, .. } = run_with_input(hubcast(&[]), &*input);
-        assert!(stdout.contains("init_ok"), "{input:?}: {stderr}");
+        assert!(
+            stdout.contains("init_ok"),
+            "expected init_ok for the input {input:?}; the node logged: {stderr}"
+        );
         stderr.assert_lacks("refused");
     }
 }

@@ -74,13 +74,16 @@ fn tracing_a_value_before_any_run_reports_that_none_exist() {
 fn transcripts_match_their_golden_files_and_fit_80_columns() {
     let mut files = find_files("story");
     files.push(default_story());
-    assert!(files.len() >= 10, "{files:?}");
+    assert!(files.len() >= 10, "expected at least 10 stories: {files:?}");
     let mut changed = Vec::new();
     for story in &files {
         let name = story.file_stem().unwrap().display();
         let actual = trace(0, "transcripts", "", Some(story)).stdout;
         let too_long = actual.lines().find(|line| line.chars().count() > MAX_WIDTH);
-        assert_eq!(too_long, None, "{name}");
+        assert_eq!(
+            too_long, None,
+            "the transcript of {name} should fit {MAX_WIDTH} columns"
+        );
         let golden = read_golden(&stories().join(format!("{name}.txt")), &actual);
         if golden != actual {
             let mut lines = actual.lines().zip(golden.lines());
@@ -91,7 +94,7 @@ fn transcripts_match_their_golden_files_and_fit_80_columns() {
     }
     assert!(
         changed.is_empty(),
-        "{}\nIf this is intended: REFRESH=1 cargo test --test stories",
+        "transcripts have changed:\n{}\nIf this is intended: REFRESH=1 cargo test --test stories",
         changed.join("\n")
     );
 }
@@ -111,13 +114,19 @@ fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
         // A README shows the picture 900 pixels wide, as an image that cannot load other files.
         let width = actual.split("width=\"").nth(1).unwrap().split('"').next();
         let width: f64 = width.unwrap().parse().unwrap();
-        assert!(width <= 900.0, "{name} is too wide: {width}");
+        assert!(
+            width <= 900.0,
+            "{name} should be at most 900 pixels wide, not {width}"
+        );
         for size in actual.split("font-size=\"").skip(1) {
             let size: f64 = size.split('"').next().unwrap().parse().unwrap();
-            assert!(size >= 14.0, "{name} has a font of size {size}");
+            assert!(
+                size >= 14.0,
+                "{name} should have no font size below 14, but has {size}"
+            );
         }
         for word in ["<script", "href", "url(", "@import", "<foreignObject"] {
-            assert!(!actual.contains(word), "{name}: {word}");
+            assert!(!actual.contains(word), "{name} should not contain {word:?}");
         }
     }
 }

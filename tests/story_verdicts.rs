@@ -20,7 +20,8 @@ impl TraceResult {
     #[track_caller]
     fn assert(&self, status: i32, words: &str) {
         self.output.assert_contains(words);
-        assert_eq!(self.status, Some(status), "{}", self.output);
+        let output = &self.output;
+        assert_eq!(self.status, Some(status), "wrong exit status:\n{output}");
     }
 
     /// The types of the requests that a shell node received after `init`.
@@ -196,5 +197,8 @@ fn a_story_with_25_nodes_fits_in_80_columns() {
     let story = "nodes 25\n0 broadcast n24 11";
     let printed = output(trace_story(&empty_dir("wide"), story, "")).stdout;
     printed.assert_contains("all nodes have 11");
-    assert!(printed.lines().all(|line| line.len() <= 80), "{printed}");
+    assert!(
+        printed.lines().all(|line| line.len() <= 80),
+        "the transcript should fit 80 columns:\n{printed}"
+    );
 }

@@ -33,7 +33,11 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
     let output = run(1, &dir, "torture -w broadcast --bin flood");
     verdict(&output).assert_starts_with("FAIL: in 'away' (partition), ");
     verdict(&output).assert_ends_with("in 8 of 8 replays.");
-    assert!(output.lines().count() < 24, "{output}");
+    let lines = output.lines().count();
+    assert!(
+        lines < 24,
+        "expected under 24 lines, got {lines}:\n{output}"
+    );
     let verbose = run(1, &dir, "torture -w broadcast --bin flood --verbose");
     for part in [
         ", with 60 s of silence",
@@ -44,7 +48,10 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
         output.assert_lacks(part);
     }
     let fits = |line: &str| line.chars().count() <= 80 || line.contains(" --bin ");
-    assert!(output.lines().all(fits), "{output}");
+    assert!(
+        output.lines().all(fits),
+        "the output should fit 80 columns:\n{output}"
+    );
     let trace = "trace target/runs/torture/broadcast/away.story --bin flood";
     output.assert_contains(trace);
     run(1, &dir, trace).assert_contains("\nFAIL: ");
@@ -140,7 +147,7 @@ fn a_node_that_cannot_start_fails_without_evicting_a_run() {
 fn a_node_that_never_replies_to_init_is_inconclusive() {
     let output = torture_script(1, "mute", "exec sleep 100");
     output.assert_contains("did not reply to init");
-    assert!(verdict(&output).starts_with("INCONCLUSIVE: "), "{output}");
+    verdict(&output).assert_starts_with("INCONCLUSIVE: ");
 }
 
 #[test]

@@ -233,17 +233,19 @@ const INVALID_JSON: &[&[u8]] = &[
 fn valid_json_round_trips() {
     for text in VALID_JSON {
         let shown = String::from_utf8_lossy(text);
-        let value = Json::parse(text).unwrap_or_else(|error| panic!("{shown}: {error}"));
+        let value =
+            Json::parse(text).unwrap_or_else(|error| panic!("{shown} should parse: {error}"));
         let mut encoded = Vec::new();
         value.encode(&mut encoded);
-        assert_eq!(Json::parse(&encoded).as_ref(), Ok(&value), "{shown}");
+        assert_eq!(Json::parse(&encoded).as_ref(), Ok(&value), "for {shown}");
     }
 }
 
 #[test]
 fn invalid_json_is_rejected() {
     for text in INVALID_JSON {
-        assert!(Json::parse(text).is_err(), "{}", text.escape_ascii());
+        let shown = text.escape_ascii();
+        assert!(Json::parse(text).is_err(), "`{shown}` should be rejected");
     }
 }
 
@@ -252,7 +254,10 @@ fn every_truncation_of_valid_json_is_rejected() {
     let text = br#"{"a":[1,-2.5e3,"x\u00e9\ud83d\ude00\n"],"b":{"c":null,"d":[true,false]}}"#;
     assert!(Json::parse(text).is_ok());
     for end in 0..text.len() {
-        assert!(Json::parse(&text[..end]).is_err(), "cut at {end} bytes");
+        assert!(
+            Json::parse(&text[..end]).is_err(),
+            "the first {end} bytes alone should be rejected"
+        );
     }
 }
 
@@ -260,7 +265,10 @@ fn every_truncation_of_valid_json_is_rejected() {
 fn deep_nesting_of_any_shape_is_rejected() {
     for part in ["[", "{\"\":", "[[],", "[{\"a\":", "{\"a\":["] {
         let text = part.repeat((16 << 20) / part.len());
-        let error = Json::parse(text.as_bytes()).expect_err(part);
-        assert!(error.expected.contains("128 nested"), "{part}: {error}");
+        let error = Json::parse(text.as_bytes()).expect_err("deep nesting should be rejected");
+        assert!(
+            error.expected.contains("128 nested"),
+            "repeating `{part}` should hit the nesting limit, got: {error}"
+        );
     }
 }

@@ -38,7 +38,7 @@ fn no_command_ends_in_a_comment() {
             }
         }
     }
-    assert!(commands > 60, "found only {commands} commands in the pages");
+    assert!(commands > 60, "expected over 60 commands, got {commands}");
     let files = ["README.md", "run.sh"].map(String::from);
     let paths = find_files("src").into_iter().chain(files);
     for path in paths.filter(|path| !path.ends_with(".png")) {
@@ -49,5 +49,8 @@ fn no_command_ends_in_a_comment() {
             .filter(|command| has_comment(command));
         comments.extend(lines.map(|line| format!("{path}: {line}")));
     }
-    assert!(comments.is_empty(), "{comments:#?}");
+    assert!(
+        comments.is_empty(),
+        "no command should end in a comment, but these do: {comments:#?}"
+    );
 }

@@ -17,7 +17,7 @@ pub fn find_figures(text: &str) -> Vec<Figure<'_>> {
         if rest.starts_with(' ') {
             continue;
         }
-        let (marker, _) = rest.split_once("-->").expect("a marker should be closed");
+        let (marker, _) = rest.split_once("-->").expect("`<!--` should have a `-->`");
         let before = &text[..marker_start];
         let last_digit = before.rfind(|c: char| c.is_ascii_digit());
         let end = last_digit.expect("a marker should follow a figure") + 1;

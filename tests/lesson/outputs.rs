@@ -153,5 +153,8 @@ fn documented_outputs_and_figures_match_the_commands() {
         all.examples > 0 && all.figures > 0,
         "found no examples or no figures in the pages"
     );
-    assert_eq!(all.differences, 0, "the pages differ from the outputs");
+    assert_eq!(
+        all.differences, 0,
+        "the pages should match the commands' outputs; the differences are printed above"
+    );
 }

@@ -76,7 +76,7 @@ fn each_listing_matches_the_tested_file() {
     let mut differences = Vec::new();
     for block in blocks() {
         let [kind, words @ ..] = &block.marker[..] else {
-            panic!("{}: the marker is empty", block.page);
+            panic!("{}: a code block's marker should not be empty", block.page);
         };
         for word in words {
             files.remove(&format!("{PROGRAMS}/{word}"));
@@ -99,7 +99,10 @@ fn each_listing_matches_the_tested_file() {
             differences.push(format!("{page}:{start}: not in {}", words[0]));
         }
     }
-    assert!(differences.is_empty(), "{differences:#?}");
+    assert!(
+        differences.is_empty(),
+        "each listing should match its file: {differences:#?}"
+    );
     assert!(files.is_empty(), "no page mentions {files:?}");
 }
 
@@ -137,7 +140,8 @@ fn the_contents_list_only_challenges_each_chapter_passes() {
         let page = chapters()
             .into_iter()
             .find(|page| page.starts_with(&prefix));
-        let passed = passed_challenges(&blocks, &page.expect(&prefix));
+        let page = page.unwrap_or_else(|| panic!("expected a chapter {prefix}*.md"));
+        let passed = passed_challenges(&blocks, &page);
         for id in row[column].split([',', ' ']).filter(|id| !id.is_empty()) {
             // A bare number such as 5 stands for all of its parts.
             let parts: &[&str] = match id {
@@ -147,12 +151,18 @@ fn the_contents_list_only_challenges_each_chapter_passes() {
             };
             for part in parts {
                 let id = format!("{id}{part}");
-                assert!(passed.contains(&id), "{prefix} should show {id} passing");
+                assert!(
+                    passed.contains(&id),
+                    "chapter {number} should show challenge {id} passing"
+                );
                 count += 1;
             }
         }
     }
-    assert!(count >= 10, "found only {count} challenges in the contents");
+    assert!(
+        count >= 10,
+        "the table of contents should list at least 10 challenges, got {count}"
+    );
 }
 
 /// Returns the path to a runnable program, building it first if it is written in Go.
@@ -322,7 +332,7 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
             let (_, actual) = program.rsplit_once('.').unwrap();
             assert!(
                 ["py", "js", "go"].contains(&actual),
-                "{program} has an unsupported extension"
+                "{program} should end in .py, .js or .go"
             );
             if actual != extension {
                 continue;
@@ -337,7 +347,11 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
             });
         }
     }
-    assert!(runs.len() >= min_runs, "found only {} runs", runs.len());
+    assert!(
+        runs.len() >= min_runs,
+        "expected at least {min_runs} runs in the pages, got {}",
+        runs.len()
+    );
     check_all(&format!("stories-{extension}"), &runs, JOBS);
 }
 

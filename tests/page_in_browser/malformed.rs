@@ -81,7 +81,8 @@ fn node_output_is_rendered_as_plain_text_everywhere() {
         let command = format!("test -w {workload} --bin {node} {options}");
         let mut command = installed(DIR.as_ref(), &command);
         let output = command.env_remove("RUN_SH").output().unwrap();
-        assert_eq!(output.status.code(), Some(1), "{output:?}");
+        let status = output.status.code();
+        assert_eq!(status, Some(1), "the run should fail: {output:?}");
         open_file(page, &format!("store/{workload}/latest/report.html"));
         check_page(page, &format!("report, {workload}"), REPORT_TOUR);
     }

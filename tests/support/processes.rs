@@ -43,7 +43,7 @@ pub fn require(tool: &str, what: &str) -> bool {
     let is_installed = command.output().is_ok_and(|output| output.status.success());
     if !is_installed {
         let is_ci = std::env::var_os("CI").is_some_and(|value| !value.is_empty());
-        assert!(!is_ci, "{what} needs {tool}, and CI may not skip it");
+        assert!(!is_ci, "{tool} should be installed in CI: {what} needs it");
         // The harness would capture `eprintln!`, and hide it when the test passes.
         let notice = format!("SKIPPED: {what} needs {tool}, which is not installed\n");
         let _ = std::io::stderr().write_all(notice.as_bytes());
@@ -279,8 +279,11 @@ impl Server {
         let mut child = command.borrow_mut().stdout(Stdio::piped()).spawn().unwrap();
         let mut stdout = BufReader::new(child.stdout.as_mut().unwrap()).lines();
         let first = stdout.next().unwrap().unwrap();
-        let address = first.split('/').nth(2).expect(&first).to_owned();
-        assert!(address.starts_with("127.0.0.1:"), "{first}");
+        let address = first.split('/').nth(2).unwrap_or_default().to_owned();
+        assert!(
+            address.starts_with("127.0.0.1:"),
+            "the server should first print a URL on 127.0.0.1, got: {first}"
+        );
         Server { child, address }
     }
 }
@@ -306,7 +309,7 @@ pub fn try_signal(signal: &str, pid: impl ToString) -> bool {
 
 #[track_caller]
 pub fn send_signal(signal: &str, pid: impl ToString) {
-    assert!(try_signal(signal, pid), "the process should still run");
+    assert!(try_signal(signal, pid), "the process should be running");
 }
 
 /// Polls until `is_done`, and fails after a minute.
@@ -314,7 +317,7 @@ pub fn send_signal(signal: &str, pid: impl ToString) {
 pub fn wait_until(mut is_done: impl FnMut() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(60);
     while !is_done() {
-        assert!(Instant::now() < deadline, "still waiting after a minute");
+        assert!(Instant::now() < deadline, "timed out after a minute");
         std::thread::sleep(Duration::from_millis(20));
     }
 }

@@ -11,7 +11,7 @@ fn fail_with_script(dir: &Path, script: &str, args: &str) -> String {
 fn fail_with_file(dir: &Path, contents: &str, args: &str) -> String {
     write_program(&dir.join("my.sh"), contents);
     let exited = output(testbed(dir, args));
-    assert_ne!(exited.status, Some(0), "{args}");
+    assert_ne!(exited.status, Some(0), "`{args}` should fail");
     exited.stderr
 }
 

@@ -193,7 +193,8 @@ fn a_node_crash_logs_the_reason_and_writes_no_results() {
     let args = format!("test -w echo --node-count 1 --time-limit 1 --bin {node}");
     run(1, "died", &args);
     let log = read("died/target/runs/test-echo/jepsen.log");
-    assert!(log.starts_with("n0 died") && log.contains("oops"), "{log}");
+    log.assert_starts_with("n0 died");
+    log.assert_contains("oops");
     let results = dir("died/target/runs/test-echo/results.edn");
     assert!(!results.exists());
 }

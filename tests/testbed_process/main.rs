@@ -42,7 +42,7 @@ fn run(status: i32, name: &str, args: &str) -> Exited {
 /// Reads a file that a run wrote. The path starts with the name of the run's directory.
 fn read(path: &str) -> String {
     let path = dir(path);
-    fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+    fs::read_to_string(&path).unwrap_or_else(|error| panic!("cannot read {path:?}: {error}"))
 }
 
 /// Writes an executable shell script, and returns its path.

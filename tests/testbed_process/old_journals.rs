@@ -10,8 +10,10 @@ fn warns_about_old_journals_before_a_run_and_after_a_failure() {
     let args = "test -w g-counter --node-count 1 --time-limit 1 --rate 30 --quiet 1 --test-count 2 \
                 -- --data-dir=d";
     let stdout = output(testbed(&dir, args)).stdout;
-    let (first, second) = stdout.split_once("run 2 of 2").expect(&stdout);
-    let (before, after) = second.split_once("FAIL").expect(&stdout);
+    stdout.assert_contains("run 2 of 2");
+    let (first, second) = stdout.split_once("run 2 of 2").unwrap();
+    second.assert_contains("FAIL");
+    let (before, after) = second.split_once("FAIL").unwrap();
     first.assert_lacks(WARNING);
     before.assert_contains(WARNING);
     after.assert_contains(WARNING);

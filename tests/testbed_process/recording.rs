@@ -22,7 +22,8 @@ fn stop_reading(name: &str, bug: &str) -> (String, String) {
     let messages = read(&format!("{name}/target/runs/test-g-set/messages.jsonl"));
     let event = messages.lines().find(|line| line.contains("stop-reading"));
     let trace = run_command(0, testbed(&dir, "trace target/runs/test-g-set")).stdout;
-    (event.expect(&messages).into(), trace.unwrapped())
+    messages.assert_contains("stop-reading");
+    (event.unwrap().into(), trace.unwrapped())
 }
 
 #[test]

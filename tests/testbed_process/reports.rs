@@ -11,7 +11,10 @@ fn a_small_run_passes_and_writes_its_files() {
     let stdout = run(0, "small", &format!("efficient --node-count 5 {SHORT}")).stdout;
     // On a busy machine, stalls can push a real run past its latency limit.
     let verdicts = ["\nPASS: ", "\nINCONCLUSIVE: "];
-    assert!(verdicts.iter().any(|v| stdout.contains(v)), "{stdout}");
+    assert!(
+        verdicts.iter().any(|v| stdout.contains(v)),
+        "expected PASS or INCONCLUSIVE in:\n{stdout}"
+    );
     stdout.assert_ends_with("\nreport: target/runs/efficient/report.html\n");
     let read = |name: &str| read(&format!("small/target/runs/efficient/{name}"));
     read("results.json").assert_starts_with(r#"{"valid":true,"command":"efficient","seed":1,"#);
@@ -45,7 +48,10 @@ fn star_needs_under_two_messages_per_value() {
     let star = env!("CARGO_BIN_EXE_star");
     for time in ["", "--virtual"] {
         let messages = messages_per_value("star", &format!("{time} --bin {star}"));
-        assert!(messages < 2.0, "{messages}");
+        assert!(
+            messages < 2.0,
+            "expected under 2 messages per value, got {messages}"
+        );
     }
 }
 
@@ -118,8 +124,14 @@ fn partition_shows_recovery_per_fault_kind_and_the_median() {
     median.assert_starts_with("median ");
     median.assert_ends_with(" ms");
     let kinds = BTreeSet::from_iter(rows.iter().map(|row| row.split(' ').next()));
-    assert!(kinds.len() >= 3 && kinds.len() == rows.len(), "{stdout}");
-    assert!(rows.iter().all(|row| row.ends_with(" ms")), "{stdout}");
+    assert!(
+        kinds.len() >= 3 && kinds.len() == rows.len(),
+        "expected at least 3 fault kinds, with one row each:\n{stdout}"
+    );
+    assert!(
+        rows.iter().all(|row| row.ends_with(" ms")),
+        "each fault's row should end in a time:\n{stdout}"
+    );
 }
 
 #[test]
@@ -135,15 +147,18 @@ fn counts_values_that_spread_within_a_long_partition() {
     let numbers =
         |text: &str| -> Vec<u64> { text.split('/').map(|part| part.parse().unwrap()).collect() };
     let (counts, times) = (numbers(reached), numbers(took));
-    assert_eq!(counts[0], counts[1], "all should be reached: {stdout}");
-    assert!(times[0] <= times[1] && times[1] < 500, "{stdout}");
+    assert_eq!(counts[0], counts[1], "every value should spread:\n{stdout}");
+    assert!(
+        times[0] <= times[1] && times[1] < 500,
+        "expected median <= maximum < 500 ms for the spread times:\n{stdout}"
+    );
     stdout.assert_contains("from 2 s after its start to 2.5 s before its end");
     let results = read("spread/target/runs/partition/results.json");
     let fields = format!(
         r#""given":{},"reached":{},"spread_median_ms":{}."#,
         counts[1], counts[0], times[0]
     );
-    assert!(results.contains(&fields), "{fields}: {results}");
+    results.assert_contains(&fields);
 }
 
 #[test]
@@ -152,7 +167,10 @@ fn crash_loses_values_only_without_journals() {
     let stdout = run(0, "crash", "crash --virtual").stdout;
     stdout.assert_contains("\nPASS: no values lost");
     for fault in ["\nkill ", "\npause ", "\npartition "] {
-        assert!(stdout.matches(fault).count() > 1, "{fault}: {stdout}");
+        assert!(
+            stdout.matches(fault).count() > 1,
+            "expected {fault:?} more than once in:\n{stdout}"
+        );
     }
     let results = read("crash/target/runs/crash/results.json");
     results.assert_contains(r#"{"fault":"kill","nodes":["#);
@@ -171,11 +189,17 @@ fn real_nodes_survive_kills_and_pauses() {
         .map(|node| read(&format!("node-logs/n{node}.log")))
         .map(|log| log.matches("event=restored").count())
         .sum();
-    assert!(starts > 3, "only {starts} starts in the logs");
+    assert!(
+        starts > 3,
+        "expected a restart, but the 3 nodes logged only {starts} starts"
+    );
     let messages = read("messages.jsonl");
     for event in ["kill", "start", "pause", "resume"] {
         let event = format!(r#""event":"{event}""#);
-        assert!(messages.contains(&event), "{event}");
+        assert!(
+            messages.contains(&event),
+            "expected {event} in messages.jsonl"
+        );
     }
 }
 
@@ -193,7 +217,10 @@ fn reports_fit_80_columns() {
         let stdout = run(status, "columns", &format!("{args} --virtual")).stdout;
         // Commands are never wrapped, so that they can be pasted.
         let fits = |line: &str| line.chars().count() <= 80 || line.starts_with("trace: ");
-        assert!(stdout.lines().all(fits), "{stdout}");
+        assert!(
+            stdout.lines().all(fits),
+            "the report should fit 80 columns:\n{stdout}"
+        );
     };
     check(0, "efficient --verbose --time-limit 3");
     check(0, "crash --verbose --nemesis-interval 8");
@@ -237,7 +264,10 @@ fn partition_keeps_the_rows_that_scripts_read() {
         "stable latency, maximum   3063 ms",
         "PASS: no values lost; all 976 reached all 25 nodes despite 6 partitions",
     ] {
-        assert!(stdout.lines().any(|each| each == line), "{line}: {stdout}");
+        assert!(
+            stdout.lines().any(|each| each == line),
+            "expected the line {line:?} in:\n{stdout}"
+        );
     }
 }
 
@@ -268,5 +298,8 @@ fn test_prints_a_verdict_and_the_maelstrom_footer_after_a_crash() {
     let stdout = run(1, "aborted", &args).stdout;
     stdout.assert_contains("\nFAIL: n0 ");
     let last = stdout.lines().next_back().unwrap_or_default();
-    assert!(last.starts_with("Analysis invalid!"), "{stdout}");
+    assert!(
+        last.starts_with("Analysis invalid!"),
+        "the last line should start with \"Analysis invalid!\":\n{stdout}"
+    );
 }

@@ -16,8 +16,8 @@ fn an_evicted_run_leaves_nothing_behind() {
     }
     for name in ["store/broadcast", "store/trace"] {
         let entries = fs::read_dir(dir.join(name)).unwrap();
-        // Ten runs and `latest`.
-        assert_eq!(entries.count(), 11, "{name}");
+        let count = entries.count();
+        assert_eq!(count, 11, "{name} should hold ten runs and `latest`");
     }
 }
 

@@ -21,8 +21,9 @@ fn assert_unproven(flaw: &str, workload: &str, reason: &str) {
     let args = format!("{workload} {SHORT} --latency 0");
     assert_fails(flaw, &format!("efficient -w {args}"), reason);
     let text = report(0, flaw, &format!("test -w {args}"));
-    let (_, warnings) = text.split_once("warning").expect(&text);
-    assert!(warnings.contains(reason), "{text}");
+    text.assert_contains("warning");
+    let (_, warnings) = text.split_once("warning").unwrap();
+    warnings.assert_contains(reason);
 }
 
 #[test]

@@ -85,7 +85,8 @@ fn test_count_repeats_the_run_with_new_seeds_until_one_fails() {
         stdout.assert_contains(&format!("run {seed} of 3\necho: 5 nodes, "));
         stdout.assert_contains(&format!(", seed {seed})\n"));
     }
-    assert_eq!(stdout.matches("\nPASS: ").count(), 3, "{stdout}");
+    let passes = stdout.matches("\nPASS: ").count();
+    assert_eq!(passes, 3, "all three runs should pass:\n{stdout}");
     // This fails, because no value is sent and so none becomes stable.
     let args = format!("test -w broadcast --rate 0 {args}");
     let stdout = run(1, "test-count", &args).stdout;

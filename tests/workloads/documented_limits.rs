@@ -11,6 +11,7 @@ use hubcast::workload::service::MAX_STATE;
 use hubcast::workload::txn::Txn;
 
 use crate::LocalCluster;
+use crate::text::Text;
 
 /// The table's rows, each with its limit as a plain number.
 fn documented_limits() -> Vec<(&'static str, usize)> {
@@ -40,8 +41,12 @@ fn number_in_error<W: Workload>(body: &str, words: &str) -> usize {
     cluster.send(0, body);
     cluster.run_ms(1);
     let reply = cluster.take_replies().pop().unwrap();
-    assert!(reply.contains(r#""code":12"#), "{reply:.200}");
-    let (_, rest) = reply.split_once(words).expect(&reply);
+    assert!(
+        reply.contains(r#""code":12"#),
+        "expected error 12, got: {reply:.200}"
+    );
+    reply.assert_contains(words);
+    let (_, rest) = reply.split_once(words).unwrap();
     let digits = rest.split(|c: char| !c.is_ascii_digit()).next();
     digits.unwrap().parse().expect(&reply)
 }
@@ -99,8 +104,11 @@ fn documented_limits_match_the_enforced_ones() {
             "their size in `kafka`" => Limit::WaitingSendBytes.default_value(),
             "their size in the others" => Limit::WaitingRequestBytes.default_value(),
             "replies kept for retries" => Limit::ReplyCacheBytes.default_value(),
-            _ => panic!("no check for '{what}'"),
+            _ => panic!("this test needs a check for the documented limit on '{what}'"),
         };
-        assert_eq!(enforced, documented, "{what}");
+        assert_eq!(
+            enforced, documented,
+            "the enforced limit on {what} (left) should be the documented one"
+        );
     }
 }

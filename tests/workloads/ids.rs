@@ -11,8 +11,9 @@ use crate::{CLOCK, EARLIER_CLOCK, LocalCluster};
 fn generate(cluster: &mut LocalCluster<UniqueIds>, node: usize) -> String {
     let reply = cluster.request(node, r#""type":"generate""#);
     let json = Json::parse(reply.as_bytes()).expect(&reply);
-    let id = json.get("id").and_then(Json::as_str).expect(&reply);
-    assert_eq!(id.len(), 16, "{id}");
+    let id = json.get("id").and_then(Json::as_str);
+    let id = id.unwrap_or_else(|| panic!("expected a string id in: {reply}"));
+    assert_eq!(id.len(), 16, "wrong length of the id {id:?}");
     id.to_owned()
 }
 

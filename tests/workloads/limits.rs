@@ -62,9 +62,18 @@ fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String)
     assert!(cluster.take_replies().concat().contains("_ok"));
     cluster.run_ms(20_000);
     // Every line stays well below the length that a reader accepts.
-    let assert_short = |bytes| assert!(bytes < MAX_LINE / 4, "a line has {bytes} bytes");
+    let assert_short = |bytes| {
+        assert!(
+            bytes < MAX_LINE / 4,
+            "a line should be well below the limit of {MAX_LINE} bytes, but has {bytes}"
+        )
+    };
     assert_short(cluster.longest_line);
-    assert!(cluster.faults.is_empty(), "{:?}", cluster.faults);
+    assert!(
+        cluster.faults.is_empty(),
+        "expected no rejected or torn input, got {:?}",
+        cluster.faults
+    );
     for disk in &disks {
         for line in disk.file.borrow().split_inclusive(|&byte| byte == b'\n') {
             assert_short(line.len());
@@ -76,7 +85,7 @@ fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String)
     for (after, before) in restarted.nodes.iter().zip(&cluster.nodes) {
         assert!(
             pieces(after) == pieces(before),
-            "a restart changed the state"
+            "a restart should preserve the state"
         );
     }
 }

@@ -18,7 +18,10 @@ fn check_polls(cluster: &mut LocalCluster<Log>, logs: &[&str]) {
     for node in 0..cluster.nodes.len() {
         let polled = cluster.request(node, POLL);
         let is_expected = |log: &&str| polled.contains(&format!(r#""msgs":{{"k":{log}}}"#));
-        assert!(logs.iter().any(is_expected), "n{node}: {polled}");
+        assert!(
+            logs.iter().any(is_expected),
+            "n{node}'s poll should return one of {logs:?}, got: {polled}"
+        );
     }
 }
 
@@ -29,10 +32,10 @@ fn a_majority_assigns_offsets_and_all_nodes_agree() {
     for (node, message, offset) in [(0, "1", r#""offset":0"#), (2, "[2,null]", r#""offset":1"#)] {
         cluster.take_replies();
         cluster.send(node, &send(message));
-        assert!(cluster.take_replies().is_empty(), "no majority has it yet");
+        assert!(cluster.take_replies().is_empty(), "expected no reply yet");
         cluster.run_ms(50);
         let replies = cluster.take_replies();
-        assert!(replies[0].contains(offset), "{replies:?}");
+        replies[0].assert_contains(offset);
     }
     cluster.run_ms(1000);
     check_polls(&mut cluster, &["[[0,1],[1,[2,null]]]"]);
@@ -83,7 +86,11 @@ fn a_send_pending_during_an_epoch_change_takes_effect_once() {
         cluster.send(2, &send("3"));
         cluster.run_ms(2500);
         let replies = cluster.take_replies().concat();
-        assert_eq!(replies.matches("send_ok").count(), 3, "n{node}: {replies}");
+        assert_eq!(
+            replies.matches("send_ok").count(),
+            3,
+            "every send should succeed when n{node} restarts, got: {replies}"
+        );
         let logs = ["[[0,1],[1,2],[2,3]]", "[[0,1],[1,3],[2,2]]"];
         check_polls(&mut cluster, &logs);
     }

@@ -25,13 +25,13 @@ fn every_lin_kv_node_reads_an_acknowledged_write() {
         cluster.send(writer, &write);
         cluster.run_ms(1500);
         let replies = cluster.take_replies();
-        assert!(replies[0].contains("write_ok"), "{replies:?}");
+        replies[0].assert_contains("write_ok");
         for reader in 0..7 {
             cluster.send(reader, &format!(r#""type":"read","key":"k{writer}""#));
             cluster.run_ms(100);
             let replies = cluster.take_replies();
             let value = format!(r#""value":{value}"#);
-            assert!(replies[0].contains(&value), "{replies:?}");
+            replies[0].assert_contains(&value);
         }
     }
 }
@@ -48,7 +48,7 @@ fn a_transaction_reads_all_previously_acknowledged_appends() {
         list.push(node.to_string());
         let replies = cluster.take_replies();
         let read = format!(r#"["r",1,[{}]]"#, list.join(","));
-        assert!(replies[0].contains(&read), "{replies:?}");
+        replies[0].assert_contains(&read);
     }
 }
 
@@ -98,7 +98,10 @@ fn a_transaction_with_an_oversized_reply_writes_nothing() {
     // Key 1 is already stored; key 2 is written by the transaction itself.
     for key in [1, 2] {
         let reply = cluster.request(0, &txn(&format!(r#"["w",2,{value}],{}"#, reads(key))));
-        assert!(reply.contains("reads too much: 16000000 bytes"), "{key}");
+        assert!(
+            reply.contains("reads too much: 16000000 bytes"),
+            "reading key {key} should be rejected as too large, got: {reply:.200}"
+        );
     }
     let reply = cluster.request(0, &txn(r#"["r",2,null]"#));
     reply.assert_contains(r#"["r",2,null]"#);

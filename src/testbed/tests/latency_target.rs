@@ -25,7 +25,7 @@ struct Metrics {
 
 fn run(options: Options) -> Metrics {
     let result = in_scratch_dir(|dir| measure(&options, dir).unwrap());
-    assert_eq!(result.validity, Validity::Valid, "{options:?}");
+    assert_eq!(result.validity, Validity::Valid, "with {options:?}");
     let (messages, [median, _, max]) = metrics(&result);
     Metrics {
         messages,
@@ -35,7 +35,7 @@ fn run(options: Options) -> Metrics {
 }
 
 fn assert_no_failures(failures: &[String]) {
-    assert!(failures.is_empty(), "out of bounds: {failures:#?}");
+    assert_eq!(failures, [""; 0], "these runs exceeded their bounds");
 }
 
 /// A short run on a healthy network, with a round trip no longer than the target or one second.
@@ -65,7 +65,7 @@ fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
         assert_eq!(
             (result.validity, result.target_outcome()),
             (Validity::Valid, Some(Outcome::Pass)),
-            "{options:?}\n{}",
+            "the run should be valid and meet its target, with {options:?}\n{}",
             ExplainedRun::from(result.clone()).text()
         );
     }

@@ -121,7 +121,7 @@ fn check_layers(directory: &str, root: &str) {
     let imports = find_imports(&sources);
     assert!(
         imports.len() > 20,
-        "found imports in only {} modules",
+        "expected imports in over 20 modules, got {}",
         imports.len()
     );
     for module in sources.keys().filter(|module| module.len() == 1) {
@@ -133,7 +133,7 @@ fn check_layers(directory: &str, root: &str) {
             );
         }
     }
-    assert_eq!(find_cycles(&imports), [""; 0], "these import each other");
+    assert_eq!(find_cycles(&imports), [""; 0], "expected no import cycles");
 }
 
 #[test]

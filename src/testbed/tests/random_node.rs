@@ -232,6 +232,6 @@ fn nonsense_messages_never_crash_the_testbed() {
     assert!(crashes.is_empty(), "these seeds panicked: {crashes:?}");
     assert!(
         verdicts > seeds / 2,
-        "only {verdicts} of {seeds} runs reached a verdict"
+        "most runs should reach a verdict, but only {verdicts} of {seeds} did"
     );
 }

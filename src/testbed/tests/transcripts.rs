@@ -101,7 +101,7 @@ fn each_batch_is_flushed_at_the_last_announced_time() {
                 let is_due = |due: f64| (due - time(each)).abs() < 0.0015;
                 assert!(
                     announced.take().is_some_and(is_due),
-                    "the batch was not announced for this time: {each:?}\n{story}"
+                    "a batch should be flushed at its announced time, unlike {each:?}\n{story}"
                 );
             } else if each.mark() == '#' && each.words.starts_with("KILL") {
                 announced = None;
@@ -109,12 +109,12 @@ fn each_batch_is_flushed_at_the_last_announced_time() {
         }
         assert_eq!(
             announced, None,
-            "an announced batch did not depart:\n{story}"
+            "every announced batch should be flushed:\n{story}"
         );
     }
     assert!(
         flushes > 12 && changes > 0,
-        "too few flushes ({flushes}) or changes ({changes})"
+        "expected over 12 flushes and a rescheduled one, got {flushes} and {changes}"
     );
 }
 
@@ -143,7 +143,7 @@ fn each_probe_is_on_time_or_says_why_it_is_early() {
                     time(each) < due + 0.011 && (may_be_early || time(each) >= due - 0.011);
                 assert!(
                     is_on_time,
-                    "the probe missed its time of {due} s: {each:?}\n{story}"
+                    "the probe should be sent at {due} s, or say why it is early: {each:?}\n{story}"
                 );
             }
             if let Some(due) = announced_time(each, "next probe in ", 1.0) {
@@ -151,5 +151,5 @@ fn each_probe_is_on_time_or_says_why_it_is_early() {
             }
         }
     }
-    assert!(probes > 20, "the stories have only {probes} probes");
+    assert!(probes > 20, "expected over 20 probes, got {probes}");
 }

@@ -136,9 +136,15 @@ mod tests {
         for _ in 0..10_000 {
             counts[pool.draw_read(&mut rng) as usize] += 1;
         }
-        assert!((4700..5300).contains(&counts[KEYS - 1]), "{counts:?}");
-        assert!((2300..2700).contains(&counts[KEYS - 2]), "{counts:?}");
-        assert!(counts[0] > 0, "{counts:?}");
+        assert!(
+            (4700..5300).contains(&counts[KEYS - 1]),
+            "the last key should get about half of the draws; draws per key: {counts:?}"
+        );
+        assert!(
+            (2300..2700).contains(&counts[KEYS - 2]),
+            "the second-last key should get about a quarter; draws per key: {counts:?}"
+        );
+        assert!(counts[0] > 0, "the first key should be drawn at least once");
         let mut writes = OrdSet::new();
         for _ in 0..1000 {
             let (key, value) = pool.draw_write(&mut rng);
@@ -168,7 +174,10 @@ mod tests {
                 None => reads += 1,
             }
         }
-        assert!((4700..5300).contains(&reads), "{reads}");
+        assert!(
+            (4700..5300).contains(&reads),
+            "about half of 10,000 draws should be reads, got {reads}"
+        );
         assert!(writes.values().all(|&write| write <= 16));
     }
 
@@ -181,8 +190,9 @@ mod tests {
         };
         let (mut pool, mut rng) = (Pool::new(distribution), Rng::new(1, "pool"));
         let writes: Vec<_> = (0..100).map(|_| pool.draw_write(&mut rng)).collect();
-        assert!(writes.iter().all(|&(_, write)| write <= 2), "{writes:?}");
-        assert!(pool.count() > 40, "{writes:?}");
+        assert!(writes.iter().all(|&(_, write)| write <= 2));
+        let keys = pool.count();
+        assert!(keys > 40, "expected over 40 keys, got {keys}");
         assert_eq!(pool.active.len(), 3);
     }
 }

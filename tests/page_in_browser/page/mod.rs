@@ -229,7 +229,7 @@ impl Page {
              }})()"
         ));
         let Some([x, y]) = point.as_array() else {
-            panic!("the page has no {id}");
+            panic!("expected a point in the element #{id}, got {point}");
         };
         for kind in ["mousePressed", "mouseReleased"] {
             let params = format!(
@@ -329,7 +329,11 @@ fn generate_report(name: &str, command: &str, status: i32) -> PathBuf {
         .env("RUN_SH", "./run.sh")
         .output()
         .unwrap();
-    assert_eq!(output.status.code(), Some(status), "{command}: {output:?}");
+    assert_eq!(
+        output.status.code(),
+        Some(status),
+        "wrong exit status of `{command}`: {output:?}"
+    );
     dir.join(run_dir(command)).join("report.html")
 }
 

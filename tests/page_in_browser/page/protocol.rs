@@ -138,12 +138,12 @@ impl Page {
             let Ok(message) = self.replies.recv_timeout(remaining) else {
                 let log = fs::read_to_string(format!("{DIR}/chromium.log"));
                 let console = self.problems.join("; ");
-                panic!("no reply to {method}\nconsole: {console}\nbrowser: {log:?}")
+                panic!("the browser did not reply to {method}\nconsole: {console}\nlog: {log:?}")
             };
             let json = Json::parse(&message).unwrap();
             if json.get("id").and_then(Json::as_int) == Some(id) {
                 let result = json.get("result").map(Json::to_static);
-                return result.unwrap_or_else(|| panic!("{request}: {json}"));
+                return result.unwrap_or_else(|| panic!("expected a result for {request}: {json}"));
             }
             self.problems.extend(find_problem(&json));
         }
@@ -157,7 +157,7 @@ impl Page {
             format!(r#"{{"expression":{block},"returnByValue":true,"awaitPromise":true}}"#);
         let reply = self.call("Runtime.evaluate", &params);
         if let Some(details) = reply.get("exceptionDetails") {
-            panic!("{expression}: {details}");
+            panic!("evaluating `{expression}` threw an exception: {details}");
         }
         let value = reply.get("result").and_then(|result| result.get("value"));
         value.map_or(Json::Null, Json::to_static)
@@ -229,5 +229,5 @@ pub fn quote(text: &str) -> String {
 pub fn text<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
     json.get(name)
         .and_then(Json::as_str)
-        .unwrap_or_else(|| panic!("no {name} in {json}"))
+        .unwrap_or_else(|| panic!("expected a string field {name:?} in {json}"))
 }

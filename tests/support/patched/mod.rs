@@ -71,7 +71,8 @@ impl Copy {
 
     /// Calls `action` with the patch applied, then reverts it.
     pub fn with<T>(&self, patch: &Patch, action: impl FnOnce(&Copy) -> T) -> T {
-        assert_eq!(count_matches(patch), 1, "{}", patch.name);
+        let (matches, name) = (count_matches(patch), patch.name);
+        assert_eq!(matches, 1, "the patch '{name}' should match exactly once");
         let path = self.dir.join(patch.file);
         let right = std::fs::read_to_string(&path).expect(patch.file);
         let wrong = right.replacen(patch.right, patch.wrong, 1);

@@ -22,7 +22,7 @@ pub fn check_headline(result: &ExplainedRun) {
         let text = timeline.text(200);
         assert!(
             missing.is_empty(),
-            "the rows omit {missing:?}, which the cause names: {cause}\n{text}"
+            "the timeline should show {missing:?}, which the cause names: {cause}\n{text}"
         );
         let rows = timeline.rows.iter().map(|row| &row.words);
         let mut before_stale = rows.clone().take_while(|row| !row.contains("(stale: "));
@@ -30,7 +30,7 @@ pub fn check_headline(result: &ExplainedRun) {
             before_stale.any(|row| row.contains("seq-kv  write") || row.contains("seq-kv  cas"));
         assert!(
             has_write || !text.contains("(stale: "),
-            "the missed write is not shown:\n{text}"
+            "the timeline should show the write that a stale read missed:\n{text}"
         );
         if let Some(sums) = &result.verdict.sums {
             check_increments(&timeline.facts, sums.acknowledged);

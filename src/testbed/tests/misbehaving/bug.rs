@@ -132,7 +132,7 @@ impl Node for MisbehavingNode {
             Effect::Write(line) => write_line(&line, out),
             Effect::Drop => {}
             Effect::Exit => self.has_exited = true,
-            Effect::Delay(..) => panic!("Delay is not supported for incoming messages"),
+            Effect::Delay(..) => panic!("a bug should not delay an incoming message"),
         }
     }
 
@@ -147,7 +147,7 @@ impl Node for MisbehavingNode {
                 Effect::Delay(time, line) => self.delayed.push((now + time, line)),
                 Effect::Drop => {}
                 Effect::Duplicate(_) | Effect::Write(_) | Effect::Exit => {
-                    panic!("unsupported effect for an outgoing message")
+                    panic!("a bug should only deliver, delay or drop an outgoing message")
                 }
             }
         }

@@ -91,7 +91,10 @@ fn a_linearizable_store_is_valid_under_partitions() {
         assert_eq!(verdict.undecided, [""; 0], "seed {seed}");
         (runs, timeouts) = (runs + 1, timeouts + run_timeouts);
     }
-    assert!(timeouts > 20 * runs, "too few timeouts: {timeouts}");
+    assert!(
+        timeouts > 20 * runs,
+        "expected over 20 timeouts per run, got {timeouts} in {runs} runs"
+    );
 }
 
 #[test]
@@ -105,7 +108,10 @@ fn most_counterexamples_have_only_a_few_operations() {
             .collect();
         lengths.sort_unstable();
         // An unanswered operation may explain a wrong read, so it has to be listed too.
-        assert!(lengths[6] <= 4, "too long for {variant:?}: {lengths:?}");
+        assert!(
+            lengths[6] <= 4,
+            "most counterexamples for {variant:?} should have at most 4 operations, got {lengths:?}"
+        );
     }
 }
 

@@ -147,7 +147,7 @@ fn check(cases: &'static [Case]) {
             failures.extend(wrong.map(|seed| run.describe(case, seed)));
         }
     }
-    assert!(failures.is_empty(), "wrong verdicts: {failures:#?}");
+    assert!(failures.is_empty(), "unexpected verdicts: {failures:#?}");
 }
 
 impl Run {

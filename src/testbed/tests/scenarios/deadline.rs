@@ -17,6 +17,9 @@ fn the_lin_kv_deadline_preserves_availability_on_a_slow_network() {
              {network}"
         );
         let availability = run_options(&parse_run(&line)).availability.unwrap();
-        assert!(availability >= bound, "{line}: {availability}");
+        assert!(
+            availability >= bound,
+            "expected an availability of at least {bound}, got {availability} from `{line}`"
+        );
     }
 }

@@ -85,7 +85,7 @@ fn check_failovers(cases: usize) {
     times.retain(|(time, _)| *time > BOUND);
     assert!(
         times.is_empty(),
-        "{} values arrived late: {:?}",
+        "every value should spread within {BOUND:?}, but {} did not; the slowest: {:?}",
         times.len(),
         times.last()
     );
@@ -113,7 +113,11 @@ fn rare_coincidences_do_not_delay_a_failover() {
             leaf,
             sent_at: ms(sent_at),
         };
-        assert!(case.spread_time() <= BOUND, "{case:?}");
+        let time = case.spread_time();
+        assert!(
+            time <= BOUND,
+            "the value should spread within {BOUND:?}, but took {time:?} in {case:?}"
+        );
     }
 }
 

@@ -377,6 +377,7 @@ fn run_options(options: &Options) -> RunResult {
         let recording = Recording::create(dir).unwrap();
         run_virtual(options, recording, None, false).unwrap()
     });
-    assert_eq!(result.verdict.lost, [], "lost with seed {}", options.seed);
+    let seed = options.seed;
+    assert_eq!(result.verdict.lost, [], "values were lost with seed {seed}");
     result
 }

@@ -32,7 +32,7 @@ fn check_one_way_partitions(nodes: usize) {
                 "{nodes} nodes, no messages {name}: {one} messages {period}; cut in both \
                  directions: {both}; ratio {ratio:.2} (bound 1.5)"
             );
-            assert!(ratio <= 1.5, "{ratio}");
+            assert!(ratio <= 1.5);
         }
     }
 }
@@ -89,8 +89,8 @@ fn check_spread_during(fault_type: FaultType, kind: &'static str, bound: Duratio
         "{name} {kind}: {reached} of {accepted} values, median {median:?} (bound 800 ms), maximum \
          {maximum:?} (bound {bound:?})"
     );
-    assert!(accepted > 50 && reached == accepted, "{name} {kind}");
-    assert!(median <= ms(800) && maximum <= bound, "{name} {kind}");
+    assert!(accepted > 50 && reached == accepted);
+    assert!(median <= ms(800) && maximum <= bound);
 }
 
 /// The links between the hub and its 24 leaves, in both directions.
@@ -136,7 +136,10 @@ fn a_backup_takes_over_if_the_hub_is_cut_off_before_any_load() {
         let times: Vec<Option<Duration>> = values.map(time).collect();
         let longest = times.iter().map(|time| time.unwrap_or(Duration::MAX)).max();
         println!("the hub is cut off after {idle} ms: maximum {longest:?} (bound 1.5 s)");
-        assert!(times.len() > 50 && longest <= Some(ms(1500)), "{times:?}");
+        assert!(
+            times.len() > 50 && longest <= Some(ms(1500)),
+            "expected over 50 values, each on every leaf within 1.5 s, got these times: {times:?}"
+        );
     }
 }
 
@@ -173,7 +176,7 @@ fn backup_links_close_within_10_s_of_the_hubs_return() {
         test.reset_counts();
         test.run_until_quiet();
         let afterwards = test.count_sent(is_between_leaves);
-        assert_eq!(afterwards.messages(), 0, "{afterwards:?}");
+        assert_eq!(afterwards.messages(), 0, "the leaves sent {afterwards:?}");
         assert_eq!(test.count_incomplete(), 0);
         let mut links = test.cluster.nodes().iter().flat_map(|node| node.links());
         assert!(links.all(|(_, link)| link.is_quiet && link.due.is_none()));
@@ -226,7 +229,7 @@ fn an_idle_leaf_probes_its_backup_hub_five_times_a_minute() {
     assert_eq!(between_leaves.messages(), between_leaves.acks);
     assert!(
         between_leaves.acks <= 24 * 5 * 2,
-        "leaves should exchange only probes and their answers"
+        "expected at most 5 probes and replies per leaf, but the leaves sent {between_leaves:?}"
     );
 }
 
@@ -249,6 +252,6 @@ fn median_recovery_from_a_partition_takes_at_most_750_ms() {
             [0.5, 0.99, 1.0].map(|p| quantile(times, p).unwrap().as_millis());
         let count = times.len();
         println!("{kind:<18}{count:>6}{median:>6} ms{p99:>6} ms{maximum:>6} ms");
-        assert!(median <= 750, "{kind}");
+        assert!(median <= 750);
     }
 }

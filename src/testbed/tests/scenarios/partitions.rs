@@ -95,12 +95,18 @@ fn check_challenges(seeds: RangeInclusive<u64>) {
             };
             let broken = run_send_once(&options("--bin star"));
             let is_caught = !broken.passes() && !broken.verdict.lost.is_empty();
-            assert!(is_caught, "{id}, seed {seed}: values should be lost");
+            assert!(
+                is_caught,
+                "a node that sends only once should lose values in challenge {id} with seed {seed}"
+            );
             for bin in ["--bin star", ""] {
                 let correct = run_built_in(&options(bin));
                 let verdict = correct.verdict_line();
-                assert!(correct.passes(), "{id}, seed {seed} {bin}: {verdict}");
-                assert_eq!(correct.counts.separations, 2, "{id}, seed {seed}");
+                assert!(
+                    correct.passes(),
+                    "challenge {id} should pass with `--seed {seed} {bin}`, got: {verdict}"
+                );
+                assert_eq!(correct.counts.separations, 2, "challenge {id}, seed {seed}");
             }
         }
     }
@@ -129,7 +135,12 @@ fn test_command_picks_distinct_seeds_that_separate_nodes() {
         assert!(runs.is_sorted_by(|a, b| a.seed < b.seed));
         for run in runs {
             let validity = run_send_once(&run).validity;
-            assert_eq!(validity, Validity::NotValid, "{}", run.command_line());
+            assert_eq!(
+                validity,
+                Validity::NotValid,
+                "a node that sends only once should fail `{}`",
+                run.command_line()
+            );
         }
     }
 }

@@ -28,7 +28,7 @@ fn rows(heading: &str) -> Vec<Vec<&'static str>> {
     let section = REFERENCE
         .split("\n## ")
         .find(|part| part.starts_with(heading))
-        .unwrap_or_else(|| panic!("no section '{heading}'"));
+        .unwrap_or_else(|| panic!("the reference should have a section '{heading}'"));
     let rows = section.lines().filter(|line| line.starts_with("| "));
     let cells = |row: &'static str| row.trim_matches('|').split('|').map(str::trim).collect();
     rows.skip(1).map(cells).collect()
@@ -98,7 +98,11 @@ fn types_in_run(workload: Name) -> Types {
 #[ignore = "slow: ./run.sh test-long"]
 fn the_reference_lists_each_request_and_reply_with_its_fields() {
     for (name, workload) in Name::ALL {
-        assert_eq!(documented_types(name), types_in_run(workload), "{name}");
+        assert_eq!(
+            documented_types(name),
+            types_in_run(workload),
+            "the reference (left) should match a run of {name} (right)"
+        );
     }
 }
 

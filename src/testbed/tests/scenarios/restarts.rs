@@ -9,7 +9,7 @@ fn check_new_values_spread(test: &mut Scenario) {
     }
     let time = test.converge();
     println!("all nodes have three new values after {time:?} (bound 0.6 s)");
-    assert!(time <= ms(600), "{time:?}");
+    assert!(time <= ms(600));
 }
 
 #[test]
@@ -24,7 +24,7 @@ fn a_restarted_node_catches_up_within_2500_ms_when_idle() {
                 "idle cluster, {name} down for {age} s: it has all values after {time:?} (bound \
                  2.5 s)"
             );
-            assert!(time <= ms(2500), "{time:?}");
+            assert!(time <= ms(2500));
             test.run_until_quiet();
             check_new_values_spread(&mut test);
         }
@@ -53,7 +53,7 @@ fn a_restarted_node_catches_up_within_1_s_under_load() {
             test.settle();
         }
         println!("busy cluster, {name}: maximum {worst:?} (bound 1 s)");
-        assert!(worst <= secs(1), "{name} {worst:?}");
+        assert!(worst <= secs(1));
     }
 }
 
@@ -76,7 +76,7 @@ fn values_held_only_by_a_restarted_node_reach_all_others() {
                 "n{node}, busy {is_busy}, a value {wait} ms after its start: on all nodes after \
                  {time:?}"
             );
-            assert!(time <= ms(2500), "{time:?}");
+            assert!(time <= ms(2500));
             test.settle();
         }
     }
@@ -104,7 +104,7 @@ fn the_cluster_converges_after_a_leaf_and_the_hub_restart() {
                     "busy {is_busy}, n{first} first, gap {gap} ms: all nodes have all \
                      values after {time:?}"
                 );
-                assert!(time <= ms(3500), "{time:?}");
+                assert!(time <= ms(3500));
                 test.settle();
             }
         }
@@ -180,11 +180,11 @@ fn the_cluster_converges_within_2500_ms_after_a_clock_is_set_back() {
                     "{case}: all nodes have all values after {time:?} (bound 2.5 s), \
                      {raised_epochs} epochs raised"
                 );
-                assert!(time <= ms(2500), "{case}: {time:?}");
+                assert!(time <= ms(2500));
                 // If the hub restarts too, it forgets the leaf's last incarnation, so only one
                 // epoch is raised.
                 let expected = usize::from(journals != Journals::Kept);
-                assert_eq!(raised_epochs, expected, "{case}");
+                assert_eq!(raised_epochs, expected, "with restarted nodes {case}");
             }
         }
     }
@@ -216,7 +216,7 @@ fn no_leaf_value_is_lost_no_matter_when_the_hub_is_killed() {
         "312 runs in which the hub is killed while it gets 30 values: all nodes have them at most \
          {worst:?} after the restart (bound 4.5 s)"
     );
-    assert!(worst <= ms(4500), "{worst:?}");
+    assert!(worst <= ms(4500));
 }
 
 /// An idle cluster in which every node holds the same 100,000 values.
@@ -267,10 +267,11 @@ fn after_a_restart_nodes_exchange_only_missing_values() {
                  values after {time:?}; {} syncs",
                 test.count_all_sent().syncs,
             );
-            assert!(to_node * 10 <= total * 11, "{to_node} of {total} values");
+            assert!(to_node * 10 <= total * 11);
             assert!(
                 to_others <= needed + 300,
-                "{to_others} values went to nodes that needed at most {needed}"
+                "the other nodes should get little more than the {needed} values they lacked, \
+                 but got {to_others}"
             );
         }
     }

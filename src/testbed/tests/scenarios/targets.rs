@@ -18,7 +18,8 @@ fn first_values_meet_the_target_during_the_initial_digests() {
                 let within = Config::default().within;
                 assert!(
                     time <= within,
-                    "n{node}'s value missed the target: {time:?} (first sent at {first} ms)"
+                    "n{node}'s value should spread within {within:?}, but took {time:?} \
+                     (the first value was sent at {first} ms)"
                 );
                 test.run_for(ms(wait));
             }
@@ -43,7 +44,8 @@ fn a_long_target_is_met_from_the_start_on_slow_networks() {
             let slowest = quantile(&result.verdict.stable_latencies(), 1.0).unwrap();
             assert!(
                 slowest <= within,
-                "missed the target with {slowest} ms: latency {latency} ms, {args}, seed {seed}"
+                "the slowest value should meet the target, but took {slowest} ms with a latency \
+                 of {latency} ms, {args}, seed {seed}"
             );
         }
     }
@@ -59,7 +61,7 @@ fn p99_latency_is_under_a_second_with_5_percent_loss() {
         let times = &result.verdict.stable_latencies();
         let [p99, maximum] = [0.99, 1.0].map(|p| quantile(times, p).unwrap());
         println!("seed {seed}: {p99} ms (bound 1000), at most {maximum} ms (bound 2000)");
-        assert!(p99 <= 1000 && maximum <= 2000, "seed {seed}");
+        assert!(p99 <= 1000 && maximum <= 2000);
     }
 }
 
@@ -107,7 +109,10 @@ fn stalls_make_at_most_1_in_1000_values_late_and_by_at_most_50_ms() {
     for &(within, bound) in full_or_reduced(&targets[..], &targets[..1]) {
         violations.extend(find_violation_with_stalls(within, bound));
     }
-    assert!(violations.is_empty(), "{violations:#?}");
+    assert!(
+        violations.is_empty(),
+        "these targets had too many messages or late values: {violations:#?}"
+    );
 }
 
 /// Varies the load between 5 and 500 values per second, and returns the longest any value took to

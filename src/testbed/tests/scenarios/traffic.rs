@@ -77,7 +77,7 @@ fn constant_latency_never_causes_retransmissions() {
             failed.push(latency);
         }
     }
-    assert_eq!(failed, [], "these latencies caused late retransmissions");
+    assert_eq!(failed, [], "late retransmissions at these latencies in ms");
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn a_cluster_sends_digests_only_at_startup_and_only_when_idle() {
         // the reply takes longer, the leaves look for a backup hub until it arrives, and a second
         // round trip confirms that the network is slow.
         let (bound, trips) = if latency * 2 > 1250 { (45, 3) } else { (4, 2) };
-        assert!(sent.messages() <= bound * 24, "{sent:?}");
+        assert!(sent.messages() <= bound * 24);
         assert!(test.last_message <= Instant::ZERO + secs(1) + ms(latency) * 2 * trips);
     }
     let mut test = Scenario::standard();

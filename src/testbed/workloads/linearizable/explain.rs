@@ -114,7 +114,7 @@ impl Part {
         self.spans
             .iter()
             .position(|(index, _)| *index == operation)
-            .expect("the operation is in the part")
+            .expect("callers only look up operations that belong to this part")
     }
 
     /// The values that a read could have returned in place of `last`.
@@ -258,7 +258,7 @@ impl Violation {
         let last = self
             .operations
             .last()
-            .expect("a part has at least one operation");
+            .expect("a violation involves at least one operation");
         let (client, description, node) = (last.id.client, last.text(), &last.node);
         let (key, times, why) = (self.key, last.times(), self.why());
         format!(

@@ -76,13 +76,14 @@ fn the_search_agrees_with_brute_force() {
         assert_eq!(
             found == SearchResult::Order,
             expected,
-            "{history:?}: {found:?}"
+            "the search (left) and brute force (right) should agree on whether an order exists, \
+             but the search returned {found:?} for {history:?}"
         );
         linearizable_count += usize::from(expected);
     }
     assert!(
         (HISTORIES / 10..HISTORIES / 2).contains(&linearizable_count),
-        "both verdicts should be common, but {linearizable_count} are linearizable"
+        "both verdicts should be common, but {linearizable_count} of {HISTORIES} are linearizable"
     );
 }
 

@@ -159,7 +159,8 @@ pub mod tests {
                 .collect();
             expected.order();
             expected.dedup();
-            assert_eq!(components(&graph(nodes, &pairs)), expected, "{pairs:?}");
+            let found = components(&graph(nodes, &pairs));
+            assert_eq!(found, expected, "for the edges {pairs:?}");
         }
     }
 }

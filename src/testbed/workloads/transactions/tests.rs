@@ -74,6 +74,9 @@ pub fn assert_forbidden<C: Checker>(models: &[&str], table: &[(&str, &str)]) {
             .iter()
             .map(|model| if is_valid(model) { '.' } else { 'x' });
         let found: String = marks.collect();
-        assert_eq!(found, *expected, "{history} under {models:?}");
+        assert_eq!(
+            found, *expected,
+            "for the history {history:?}, where x marks each of {models:?} that forbids it"
+        );
     }
 }

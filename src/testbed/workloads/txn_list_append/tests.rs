@@ -85,7 +85,7 @@ fn reply(txn: &str) -> (Result<(), String>, Vec<String>) {
 #[test]
 fn null_is_an_empty_list_and_values_must_be_integers() {
     for txn in [r#"[["r",1,null]]"#, r#"[["r",1,[]]]"#, "null", "[]"] {
-        assert_eq!(reply(txn), (Ok(()), vec![]), "{txn}");
+        assert_eq!(reply(txn), (Ok(()), vec![]), "for a reply with txn {txn}");
     }
     let (result, problems) = reply(r#"[["r",1,["x"]]]"#);
     assert_eq!(result, Ok(()));
@@ -107,6 +107,6 @@ fn a_reply_without_valid_steps_is_rejected() {
         r#"[["w",1,2]]"#,
         r#"[["r",1,2]]"#,
     ] {
-        assert!(reply(txn).0.is_err(), "{txn}");
+        assert!(reply(txn).0.is_err(), "txn {txn} should be rejected");
     }
 }

@@ -110,7 +110,7 @@ fn reply(txn: &str) -> (Result<(), String>, Vec<String>) {
 #[test]
 fn values_may_be_any_json_but_keys_must_be_integers() {
     for txn in [r#"[["r",1,"x"]]"#, r#"[["r",1,[1.5]]]"#, "null", "[]"] {
-        assert_eq!(reply(txn), (Ok(()), vec![]), "{txn}");
+        assert_eq!(reply(txn), (Ok(()), vec![]), "for a reply with txn {txn}");
     }
     let (result, problems) = reply(r#"[["r","1",null]]"#);
     assert_eq!(result, Ok(()));
@@ -123,6 +123,6 @@ fn values_may_be_any_json_but_keys_must_be_integers() {
 #[test]
 fn a_reply_without_valid_steps_is_rejected() {
     for txn in ["{}", "1", "[1]", r#"[["r",1]]"#, r#"[["append",1,2]]"#] {
-        assert!(reply(txn).0.is_err(), "{txn}");
+        assert!(reply(txn).0.is_err(), "txn {txn} should be rejected");
     }
 }

@@ -163,7 +163,7 @@ mod tests {
             "[[],[1]]",
             "[[null],[1]]",
         ] {
-            assert!(is_valid(ids), "{ids}");
+            assert!(is_valid(ids), "the ids {ids} should be valid");
         }
     }
 
@@ -177,7 +177,7 @@ mod tests {
             r#"["a","b","\u0061"]"#,
             "[[1,2],[1,2]]",
         ] {
-            assert!(!is_valid(ids), "{ids}");
+            assert!(!is_valid(ids), "the ids {ids} should count as duplicates");
         }
     }
 
@@ -191,7 +191,7 @@ mod tests {
             "[true,1]",
             r#"[[{"a":1}],[{"a":2}]]"#,
         ] {
-            assert!(!is_valid(ids), "{ids}");
+            assert!(!is_valid(ids), "the ids {ids} should be invalid");
         }
         assert_eq!(
             problems(&[("n0", "1"), ("n1", r#""1""#)]),

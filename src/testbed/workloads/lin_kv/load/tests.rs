@@ -37,11 +37,11 @@ fn a_key_is_retired_after_more_than_20_clients() {
         let mut load = LinKv::new(nodes);
         for _ in 0..outcomes {
             let next = next_operations(&mut load, &[0]);
-            assert_eq!(next, [(Kind::Read, 0)], "retired early with {nodes} nodes");
+            assert_eq!(next, [(Kind::Read, 0)], "for a cluster of {nodes} nodes");
             load.handle_replacement(0);
         }
         let next = next_operations(&mut load, &[0]);
-        assert_eq!(next, [(Kind::Read, 1)], "not retired with {nodes} nodes");
+        assert_eq!(next, [(Kind::Read, 1)], "for a cluster of {nodes} nodes");
     }
 }
 

@@ -90,13 +90,21 @@ fn forbidden_cycles_agree_with_brute_force() {
             "strict-serializable",
         ];
         let forbidden = models.map(|model| has_cycle(&dependencies, model));
-        assert_eq!(forbidden[..], expected, "{dependencies:?}");
+        assert_eq!(
+            forbidden[..],
+            expected,
+            "the search (left) and brute force (right) should agree on which of {models:?} forbid \
+             {dependencies:?}"
+        );
         for (count, is_forbidden) in found.iter_mut().zip(forbidden) {
             *count += usize::from(is_forbidden);
         }
     }
     let is_mixed = found.iter().all(|found| (30..970).contains(found));
-    assert!(is_mixed, "each model should pass and fail often: {found:?}");
+    assert!(
+        is_mixed,
+        "each model should pass and fail often; failures per model: {found:?}"
+    );
 }
 
 #[test]

@@ -287,7 +287,7 @@ fn stable_latency_ends_when_the_last_stale_read_starts() {
         .stable
         .iter()
         .map(|txn| (txn.value, txn.latency_ms()));
-    assert!(latencies.eq([(0, 29), (2, 19)]), "{:?}", verdict.stable);
+    assert_eq!(Vec::from_iter(latencies), [(0, 29), (2, 19)]);
     assert_eq!((verdict.stale(), verdict.never_read), (2, 0));
 }
 

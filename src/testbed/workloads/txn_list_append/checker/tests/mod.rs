@@ -146,7 +146,10 @@ fn each_anomaly_names_its_transactions() {
     for (history, expected) in cases {
         let problems = problems("strict-serializable", history);
         let is_reported = problems.iter().any(|problem| problem == expected);
-        assert!(is_reported, "{history}: no {expected:?} in {problems:#?}");
+        assert!(
+            is_reported,
+            "for the history {history:?}, expected {expected:?} among {problems:#?}"
+        );
     }
     let session = problems("strong-session-serializable", ":ax1; :rx");
     let expected = "stale read (G-single-item-process): one client sent T0 before T1, but ";
@@ -161,7 +164,8 @@ fn a_timed_out_transaction_may_or_may_not_have_happened() {
         "ax1 ay1?; rx; ry1; rx1",
         "rx ax1?; ax2; rx2",
     ] {
-        assert_eq!(problems("strict-serializable", history), NONE, "{history}");
+        let problems = problems("strict-serializable", history);
+        assert_eq!(problems, NONE, "for the history {history:?}");
     }
     let half = problems("serializable", "ax1 ay1?; rx1 ry; ry1");
     half[0].assert_starts_with("read skew (G-single-item): ");

@@ -147,12 +147,16 @@ fn serializability_verdicts_agree_with_brute_force() {
             assert_eq!(
                 problems.is_empty(),
                 expected,
-                "seed {seed}: {problems:#?} {all:#?}"
+                "with seed {seed}, the checker (left) and brute force (right) should agree on \
+                 whether the history is {models}\nproblems: {problems:#?}\nhistory: {all:#?}"
             );
             counts[usize::from(expected)] += 1;
         }
         let is_mixed = counts.iter().all(|&count| count > 100);
-        assert!(is_mixed, "both verdicts should be common: {counts:?}");
+        assert!(
+            is_mixed,
+            "both verdicts should be common, got [invalid, valid] = {counts:?}"
+        );
     }
 }
 
