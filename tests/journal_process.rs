@@ -12,7 +12,9 @@ use hubcast::message::Message;
 mod processes;
 #[path = "support/text.rs"]
 mod text;
-use processes::{Exited, RunningNode, empty_dir, hubcast, init, read, request, run_with_input};
+use processes::{
+    Exited, RunningNode, empty_dir, hubcast, init, read_request, request, run_with_input,
+};
 use text::Text;
 
 fn broadcast(value: i64) -> String {
@@ -56,7 +58,7 @@ impl DataDir {
     }
 
     fn restart_node(&self) -> Restarted {
-        let exited = self.run_node(&read(9)).with_status(0);
+        let exited = self.run_node(&read_request(9)).with_status(0);
         let reply = Json::parse(exited.stdout.lines().last().unwrap().as_bytes()).unwrap();
         let body = Message::read(&reply).unwrap().body;
         Restarted {
@@ -141,7 +143,7 @@ fn an_unacknowledged_value_is_stored_before_a_read_or_an_exit() {
     let dir = DataDir::new("no-reply");
     let mut node = RunningNode::start(dir.node());
     node.send(broadcast_without_reply(3));
-    node.send(read(2));
+    node.send(read_request(2));
     node.next_reply().assert_contains("[3]");
     node.child.kill().unwrap();
     node.child.wait().unwrap();

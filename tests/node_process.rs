@@ -49,7 +49,7 @@ fn many_messages_may_arrive_in_one_write() {
 
 #[test]
 fn the_node_exits_at_end_of_input_even_without_a_final_newline() {
-    let output = run_node(init("n1") + read(2).trim_end()).with_status(0);
+    let output = run_node(init("n1") + read_request(2).trim_end()).with_status(0);
     let read_ok =
         r#"{"src":"n1","dest":"c0","body":{"type":"read_ok","in_reply_to":2,"messages":[]}}"#;
     assert_eq!(output.stdout, format!("{INIT_OK}\n{read_ok}\n"));
@@ -61,7 +61,7 @@ fn a_closed_stdout_is_an_error_not_a_panic() {
     let mut node = RunningNode::start(hubcast(&["--log", "error"]));
     drop(node.replies);
     for id in 2..100 {
-        if node.stdin.write_all(read(id).as_bytes()).is_err() {
+        if node.stdin.write_all(read_request(id).as_bytes()).is_err() {
             // The node has exited.
             break;
         }
@@ -263,7 +263,7 @@ fn keys_use_at_most_about_twice_the_memory_of_a_plain_map() {
 fn a_slow_reader_gets_all_replies_as_complete_lines() {
     let mut input = init("n1");
     for id in 2..1002 {
-        input += &(broadcast(id, id) + &read(id + 10_000));
+        input += &(broadcast(id, id) + &read_request(id + 10_000));
     }
     let mut child = spawn_with_pipes(hubcast(&[]));
     let mut stdin = child.stdin.take().unwrap();

@@ -85,7 +85,10 @@ impl Session {
     fn wait(&self, test: impl Fn(&str) -> bool) -> String {
         let mut state = String::new();
         wait_until(|| {
-            state = self.request_json("GET /lines/0/0", "").to_string();
+            let next = self.request_json("GET /lines/0/0", "").to_string();
+            if std::mem::replace(&mut state, next) != state {
+                println!("the session's state is now {state}");
+            }
             test(&state)
         });
         state

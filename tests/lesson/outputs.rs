@@ -62,7 +62,8 @@ pub fn find_examples(text: &str) -> Vec<Example> {
 
 /// Runs a command without colours, and returns its stdout followed by its stderr.
 pub fn capture(command: &mut Command) -> String {
-    let output = command.env("NO_COLOR", "1").output().unwrap();
+    let output = command.env("NO_COLOR", "1").output();
+    let output = output.unwrap_or_else(|error| panic!("cannot run {command:?}: {error}"));
     String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
 }
 

@@ -224,7 +224,7 @@ pub fn broadcast(id: i64, value: i64) -> String {
     request(id, &format!(r#""type":"broadcast","message":{value}"#))
 }
 
-pub fn read(id: i64) -> String {
+pub fn read_request(id: i64) -> String {
     request(id, r#""type":"read""#)
 }
 

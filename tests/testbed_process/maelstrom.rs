@@ -110,7 +110,7 @@ mkdir -p "$data"; : > "$data/n0.journal""#;
     for _ in 0..2 {
         let mut command = testbed(&directory, "crash --maelstrom");
         run_command(0, command.env("MAELSTROM", &script));
-        read("maelstrom-journals/target/runs/maelstrom/data/n0.journal");
+        assert!(!read("maelstrom-journals/target/runs/maelstrom/data/n0.journal").is_empty());
     }
 }
 

@@ -18,7 +18,7 @@ fn python_star_loses_no_values_in_a_partition() {
 fn python_star_survives_odd_requests() {
     if require("python3", "the test of star.py") {
         let without_msg_id = r#"{"src":"c1","dest":"n1","body":{"type":"broadcast","message":7}}"#;
-        let (unknown, read) = (request(2, r#""type":"fly""#), processes::read(3));
+        let (unknown, read) = (request(2, r#""type":"fly""#), read_request(3));
         let input = format!("{}{without_msg_id}\n{unknown}{read}", init("n1"));
         let mut python = Command::new("python3");
         python.args(["-c", include_str!("../../src/star.py")]);

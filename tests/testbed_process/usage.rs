@@ -31,7 +31,7 @@ fn a_mistyped_program_is_rejected_and_the_last_report_is_kept() {
     stderr.assert_contains(&format!("no node program at ./nodee {place}"));
     let stdout = run_command(2, testbed(&dir, "challenges --bin ./nodee")).stdout;
     assert_eq!(stdout, "", "no table should be printed");
-    read("mistyped/target/runs/efficient/report.html");
+    assert!(!read("mistyped/target/runs/efficient/report.html").is_empty());
     let stderr = run_command(2, testbed(&dir, "trace no.story")).stderr;
     stderr.assert_contains(&format!("the story no.story {place}"));
 }

@@ -39,6 +39,7 @@ fn increments_before_and_after_a_volatile_restart_are_counted() {
 #[test]
 fn increments_count_once_across_an_epoch_change() {
     for node in [0, 1] {
+        println!("restarting n{node}");
         let mut cluster = LocalCluster::<PnCounter>::with_clock(3, CLOCK);
         cluster.send(node, r#""type":"add","delta":10"#);
         cluster.run_ms(2000);

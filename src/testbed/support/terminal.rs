@@ -96,10 +96,10 @@ const RESET: &str = "\x1b[0m";
 
 /// Applies `style` to `text` if stdout is coloured.
 pub fn paint(style: Style, text: &str) -> String {
-    match STYLES.get(style as usize) {
-        Some(code) if is_colored() => format!("{code}{text}{RESET}"),
-        _ => text.to_owned(),
+    if style == Style::Plain || !is_colored() {
+        return text.to_owned();
     }
+    format!("{}{text}{RESET}", STYLES[style as usize])
 }
 
 /// Strips escape sequences and control characters from `text`, except newlines and tabs.

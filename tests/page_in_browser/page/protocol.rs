@@ -135,11 +135,16 @@ impl Page {
         let started = Instant::now();
         loop {
             let remaining = TIMEOUT.saturating_sub(started.elapsed());
-            let Ok(message) = self.replies.recv_timeout(remaining) else {
-                let log = fs::read_to_string(format!("{DIR}/chromium.log"));
-                let console = self.problems.join("; ");
-                panic!("the browser did not reply to {method}\nconsole: {console}\nlog: {log:?}")
-            };
+            let message = self
+                .replies
+                .recv_timeout(remaining)
+                .unwrap_or_else(|error| {
+                    let log = fs::read_to_string(format!("{DIR}/chromium.log"));
+                    let console = self.problems.join("; ");
+                    panic!(
+                        "the browser did not reply to {method}: {error}\n{console}\nlog: {log:?}"
+                    )
+                });
             let json = Json::parse(&message).unwrap();
             if json.get("id").and_then(Json::as_int) == Some(id) {
                 let result = json.get("result").map(Json::to_static);

@@ -102,6 +102,9 @@ fn end_turn(node: &mut Node<Broadcast>, now: Instant) -> Vec<Sent> {
     sent
 }
 
+/// Makes [`run_until`] stop at any message.
+const ANY: &str = "";
+
 /// Runs the node from `now` until it sends `peer` a message whose body contains `part`. Returns
 /// when it was sent, and all messages so far.
 fn run_until(
@@ -243,7 +246,8 @@ fn duplicate_init_must_match_and_changes_nothing() {
     broadcast(&mut node, ms(5), 7);
     let before = format!("{node:?}");
     let init = r#""type":"init","msg_id":2,"node_ids": ["n0","n\u0031","n2"],"node_id":"n2""#;
-    assert_eq!(call(&mut node, ms(6), init), INIT_OK.replace('1', "2"));
+    let reply = call(&mut node, ms(6), init);
+    assert_eq!(reply, r#""type":"init_ok","in_reply_to":2"#);
     let mut rejection = |id: &str, ids: &str| {
         let init = format!(r#""type":"init","msg_id":3,"node_id":"{id}","node_ids":{ids}"#);
         let reply = call(&mut node, ms(6), &init);
@@ -525,7 +529,7 @@ fn a_retransmission_is_marked_as_late() {
     broadcast(&mut node, ms(5), 7);
     end_turn(&mut node, ms(5));
     end_turn(&mut node, ms(1000));
-    let (_, sent) = run_until(&mut node, ms(1001), "n0", "");
+    let (_, sent) = run_until(&mut node, ms(1001), "n0", ANY);
     let retransmission = &sent.iter().find(|sent| sent.to == "n0").unwrap().body;
     retransmission.assert_contains(r#""waited":4294967296"#);
 }
@@ -664,7 +668,7 @@ fn leaf_cut_off_at_startup_probes_another_leaf_after_1250_ms() {
     end_turn(&mut node, ms(5));
     let sent = end_turn(&mut node, ms(1000));
     assert!(sent.len() == 1 && is_probe_to_hub(&sent[0]), "{sent:?}");
-    let (now, _) = run_until(&mut node, ms(1001), "n1", "");
+    let (now, _) = run_until(&mut node, ms(1001), "n1", ANY);
     assert_eq!(now, ms(1250));
 }
 
@@ -673,7 +677,7 @@ fn idle_leaf_cut_off_at_startup_notices_after_2250_ms() {
     let mut node = node(25, "n3");
     let sent = end_turn(&mut node, ms(1000));
     assert!(sent.len() == 1 && sent[0].matches("n0", "sync"), "{sent:?}");
-    let (now, _) = run_until(&mut node, ms(1001), "n1", "");
+    let (now, _) = run_until(&mut node, ms(1001), "n1", ANY);
     assert_eq!(now, ms(2250));
 }
 
@@ -682,7 +686,7 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     let mut node = node(5, "n2");
     broadcast(&mut node, ms(0), 7);
     // The hub is unresponsive, so n2 searches for a backup hub.
-    let (now, sent) = run_until(&mut node, ms(0), "n1", "");
+    let (now, sent) = run_until(&mut node, ms(0), "n1", ANY);
     let probes: Vec<_> = sent.iter().filter(|sent| sent.to == "n1").collect();
     assert_eq!(probes.len(), 1);
     // A probe has no digest.
@@ -722,7 +726,7 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
 fn first_leaf_without_hub() -> (Node<Broadcast>, Instant) {
     let mut node = node(4, "n1");
     broadcast(&mut node, ms(0), 7);
-    let (now, _) = run_until(&mut node, ms(0), "n2", "");
+    let (now, _) = run_until(&mut node, ms(0), "n2", ANY);
     receive(&mut node, now, "n2", &reply(now, 2));
     let (now, _) = run_until(&mut node, now, "n3", r#""group":1"#);
     (node, now)

@@ -78,20 +78,25 @@ enum Verdict {
 }
 use Verdict::{Fail, Pass};
 
+/// A [`Run`] that has no expected result yet.
+struct Setup {
+    is_strict: bool,
+    node: &'static str,
+    command: &'static str,
+}
+
 /// A run under Maelstrom's rules, in which `node` misbehaves.
-const fn maelstrom(node: &'static str, command: &'static str) -> Run {
-    Run {
+const fn maelstrom(node: &'static str, command: &'static str) -> Setup {
+    Setup {
         is_strict: false,
-        verdict: Pass,
         node,
         command,
-        patterns: &[],
     }
 }
 
 /// The same under the testbed's stricter rules.
-const fn strict(node: &'static str, command: &'static str) -> Run {
-    Run {
+const fn strict(node: &'static str, command: &'static str) -> Setup {
+    Setup {
         is_strict: true,
         ..maelstrom(node, command)
     }
@@ -150,21 +155,30 @@ fn check(cases: &'static [Case]) {
     assert!(failures.is_empty(), "unexpected verdicts: {failures:#?}");
 }
 
-impl Run {
+impl Setup {
     const fn passes(self) -> Run {
         self.passes_with(&["PASS: "])
     }
 
-    const fn passes_with(mut self, patterns: &'static [&'static str]) -> Run {
-        (self.verdict, self.patterns) = (Pass, patterns);
-        self
+    const fn passes_with(self, patterns: &'static [&'static str]) -> Run {
+        Run {
+            is_strict: self.is_strict,
+            verdict: Pass,
+            node: self.node,
+            command: self.command,
+            patterns,
+        }
     }
 
-    const fn fails_with(mut self, patterns: &'static [&'static str]) -> Run {
-        (self.verdict, self.patterns) = (Fail, patterns);
-        self
+    const fn fails_with(self, patterns: &'static [&'static str]) -> Run {
+        Run {
+            verdict: Fail,
+            ..self.passes_with(patterns)
+        }
     }
+}
 
+impl Run {
     /// Describes the expected result as a sentence.
     fn describe(&self, case: &Case, seed: u64) -> String {
         let verdict = match self.verdict {

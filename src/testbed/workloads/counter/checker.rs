@@ -248,15 +248,14 @@ mod tests {
     #[test]
     fn wrong_final_reads_are_sorted_by_node_not_reply_order() {
         let mut counter = acknowledged(&[5, 2]);
-        for client in [10, 2, 0] {
-            counter.handle_final_read(OperationId::by(client), &format!("n{client}"), 5);
+        for (client, node) in ["n10", "n2", "n0"].into_iter().enumerate() {
+            counter.handle_final_read(OperationId::by(client), node, 5);
         }
-        let problems = counter.verdict().problems;
-        let reads = problems
-            .contradictions()
-            .iter()
-            .map(|it| it.operations[0].client);
-        assert_eq!(reads.collect::<Vec<_>>(), [0, 2, 10]);
+        let problem = |node| {
+            format!("{node}'s final read returned 5, but the acknowledged increments add up to 7")
+        };
+        let problems = counter.verdict().problems.all();
+        assert_eq!(problems, ["n0", "n2", "n10"].map(problem));
     }
 
     #[test]

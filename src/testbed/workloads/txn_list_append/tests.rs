@@ -4,7 +4,6 @@ use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use super::checker::{ListOp, Lists};
-use crate::test_text::Text;
 use crate::workloads::tests::{encode_body, json, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
@@ -51,9 +50,8 @@ fn serial_execution_is_valid() {
 #[test]
 fn a_node_that_misses_the_last_transaction_is_caught() {
     let problems = run(|_, before| before.clone());
-    problems
-        .join("\n")
-        .assert_contains("stale read (G-single-item-realtime): ");
+    let start = "stale read (G-single-item-realtime): ";
+    assert!(problems.iter().any(|problem| problem.starts_with(start)));
 }
 
 #[test]
@@ -63,9 +61,8 @@ fn a_node_that_loses_a_key_is_caught() {
         lists.remove(&9);
         lists
     });
-    problems
-        .join("\n")
-        .assert_contains("n1's final read of key ");
+    let start = "n1's final read of key ";
+    assert!(problems.iter().any(|problem| problem.starts_with(start)));
 }
 
 /// Replies with `txn` to a read of key 1. Returns the result and the problems under Maelstrom's

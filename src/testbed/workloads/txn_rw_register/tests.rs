@@ -5,7 +5,6 @@ use hubcast::json::Json;
 
 use super::checker::{RegisterOp, Registers};
 use crate::support::rng::Rng;
-use crate::test_text::Text;
 use crate::workloads::tests::{encode_body, json, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
@@ -78,8 +77,9 @@ fn serial_execution_is_valid() {
 #[test]
 fn a_node_that_exposes_part_of_a_transaction_is_caught() {
     let problems = run(|count, state, partial| if count < 900 { partial } else { state }.clone());
-    let problems = problems.join("\n");
-    problems.assert_contains_all(&[" is torn: it saw T", "before it finished (G1b)"]);
+    let (torn, intermediate) = (" is torn: it saw T", "before it finished (G1b)");
+    assert!(problems.iter().any(|text| text.contains(torn)));
+    assert!(problems.iter().any(|text| text.ends_with(intermediate)));
 }
 
 #[test]
@@ -89,9 +89,8 @@ fn a_node_that_loses_a_key_is_caught() {
         state.retain(|key, _| *key != 9);
         state
     });
-    problems
-        .join("\n")
-        .assert_contains("final reads of key 9 differ: n0 returned ");
+    let start = "final reads of key 9 differ: n0 returned ";
+    assert!(problems.iter().any(|problem| problem.starts_with(start)));
 }
 
 /// Replies with `txn` to a read of key 1. Returns the result and the problems that the reply causes

@@ -1,5 +1,6 @@
 use crate::explain::causes::Explanation;
 use crate::explain::causes::tests::sample::Sample;
+use crate::test_text::Text;
 
 const READ: &str = r#""op":"read""#;
 const WRITE_OK: &str = r#""type":"write_ok""#;
@@ -129,7 +130,8 @@ fn reports_the_transactions_in_a_cycle_and_the_weakest_model_violated() {
         sample.add_op([at, at + 5], (client, node), &request, &reply);
     }
     let explanation = sample.explain(None);
-    assert_shows(&explanation, &["This violates strict-serializable."]);
+    let violation = "This violates strict-serializable.";
+    explanation.conclusion.assert_contains(violation);
     assert_shows(&explanation, &["(T0)", "(T0)", "(T1)", "(T1)"]);
 }
 

@@ -156,7 +156,8 @@ impl KafkaStats {
             Edn::Map(topics.clone().map(pair).collect())
         };
         let first = |unseen: &OrdSet<i64>| Edn::list(unseen.iter().take(MAX_UNSEEN).map(Edn::word));
-        topics.clone().next().map(|_| {
+        let has_unseen = topics.clone().next().is_some();
+        has_unseen.then(|| {
             Edn::map([
                 (":time", Edn::word(self.last_reply)),
                 (":unseen", map(|unseen| Edn::word(unseen.len()))),

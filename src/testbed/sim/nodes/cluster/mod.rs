@@ -253,7 +253,8 @@ impl<E> Cluster<E> {
 
     /// Compacts a node's journal now, however short it is. Returns whether that succeeded.
     pub fn compact_journal(&mut self, node: usize) -> bool {
-        let (Some(journal), false) = (&mut self.journals[node], self.down.contains(&node)) else {
+        let is_up = !self.down.contains(&node);
+        let Some(journal) = self.journals[node].as_mut().filter(|_| is_up) else {
             return false;
         };
         let compacted = journal.compact(self.nodes[node].short_form());

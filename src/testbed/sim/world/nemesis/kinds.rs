@@ -50,7 +50,13 @@ impl Kind {
     pub const JEPSEN_KINDS: usize = 4;
 
     /// The kinds used by the torture test, which makes its own one-way partitions.
-    pub const STRUCTURED: &[Kind] = Kind::ALL.split_at(5).0;
+    pub const STRUCTURED: &[Kind] = &[
+        Kind::One,
+        Kind::MinorityThird,
+        Kind::Majority,
+        Kind::MajoritiesRing,
+        Kind::Hub,
+    ];
 
     /// The name used in results and reports.
     pub fn name(self) -> &'static str {

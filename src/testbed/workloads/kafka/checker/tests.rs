@@ -181,7 +181,7 @@ fn acknowledging_the_same_offset_twice_is_inconsistent() {
     let mut log = acknowledged(1);
     send(&mut log, 49, "n3", 1, (0, 11));
     let conflict = "offset 0 of key 1 was assigned twice: to messages 10 and 11";
-    problems(&log).join("\n").assert_contains(conflict);
+    assert!(problems(&log).contains(&conflict.into()));
 }
 
 #[test]
@@ -189,7 +189,7 @@ fn offsets_within_a_reply_must_increase() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (2, 12), (1, 11)]);
     let out_of_order = "a poll at n1 returned offset 2 of key 1 before offset 1";
-    problems(&log).join("\n").assert_contains(out_of_order);
+    assert!(problems(&log).contains(&out_of_order.into()));
 }
 
 #[test]
