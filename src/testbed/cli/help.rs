@@ -54,6 +54,7 @@ mod tests {
     use hubcast::collections::Sort;
 
     use super::*;
+    use crate::cli::tests::{parse_error, parse_valid};
     use crate::cli::{accepted_options, parse_line, run_options};
     use crate::run::options::OPTIONS;
     use crate::support::args::{NODE_OPTIONS, Spec};
@@ -103,7 +104,8 @@ mod tests {
             let accepted = accepted_options(command);
             // A run's help shows only the options that are relevant to it.
             if !accepted.starts_with(OPTIONS) {
-                assert_eq!(documented_options(&page(command)), accepted, "{command}");
+                let documented = documented_options(&page(command));
+                assert_eq!(documented, accepted, "the options of {command}");
             }
         }
         let mut node = documented_options(hubcast::config::HELP);
@@ -120,7 +122,10 @@ mod tests {
                 // The parser panics on an option that it does not handle.
                 for line in [format!("{words} {name}=?"), format!("{words} {name}")] {
                     if let Err(UsageError(error)) = parse_line(&line) {
-                        assert!(!error.contains("unknown option"), "{line}: {error}");
+                        assert!(
+                            !error.contains("unknown option"),
+                            "the option in {line:?} should be known, got: {error}"
+                        );
                     }
                 }
             }
@@ -135,7 +140,7 @@ mod tests {
         let count = names.len();
         names.order();
         names.dedup();
-        assert_eq!(names.len(), count, "an option is described twice");
+        assert_eq!(names.len(), count, "each option should be described once");
     }
 
     #[test]
@@ -159,11 +164,18 @@ mod tests {
                 for rest in option.split("(default ").skip(1) {
                     let (default, _) = rest.split_once(')').unwrap();
                     let line = format!("{words} {name} {default}");
-                    assert_eq!(settings(&line), settings(&words), "{line}");
+                    assert_eq!(
+                        settings(&line),
+                        settings(&words),
+                        "{line:?} should only restate a default"
+                    );
                     checked += 1;
                 }
             }
-            assert!(checked >= 15, "{command} documents {checked} defaults");
+            assert!(
+                checked >= 15,
+                "expected {command} to document at least 15 defaults, got {checked}"
+            );
         }
     }
 
@@ -171,7 +183,7 @@ mod tests {
     fn help_and_error_messages_list_the_same_values() {
         let text = flatten(&page("options"));
         for name in "-w --latency-dist --topology --nemesis --nemesis-kind".split(' ') {
-            let UsageError(error) = parse_line(&format!("efficient {name} ?")).expect_err(name);
+            let UsageError(error) = parse_error(&format!("efficient {name} ?"));
             let (_, values) = error.split_once(" takes ").unwrap();
             let values = values.strip_suffix(", not '?'").unwrap();
             text.assert_contains(&format!(": {values}"));
@@ -182,8 +194,11 @@ mod tests {
     fn every_page_fits_80_columns_and_has_usage_and_a_valid_example() {
         let overview = flatten(&page("help")).replace(',', "");
         for topic in command_names().chain(["node"]) {
-            let text = help(topic).expect(topic);
-            assert!(text.lines().all(|line| line.len() <= 80), "{text}");
+            let text = help(topic).unwrap_or_else(|| panic!("{topic} should have a help page"));
+            assert!(
+                text.lines().all(|line| line.len() <= 80),
+                "expected at most 80 columns:\n{text}"
+            );
             text.assert_contains("\nUsage: ");
             overview.assert_contains(&format!(" {topic}"));
             let example = text.lines().find_map(|line| line.strip_prefix("Example: "));
@@ -192,8 +207,11 @@ mod tests {
                     let args = args.replace("--workload kafka", "");
                     run_options(&format!("efficient -- {args}"));
                 }
-                Some((_, args)) => drop(parse_line(args).expect(args)),
-                None => assert!(option_names(&text).is_empty(), "{topic} needs an example"),
+                Some((_, args)) => drop(parse_valid(args)),
+                None => assert!(
+                    option_names(&text).is_empty(),
+                    "the help for {topic} has options, so it should have an example"
+                ),
             }
         }
     }

@@ -48,13 +48,14 @@ pub fn adapt(args: &[String], options: &mut Options) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::tests::parse_error;
     use crate::cli::{parse_line, run_options};
     use crate::test_text::Text;
 
     #[test]
     fn the_workload_value_can_be_attached_or_omitted() {
         for line in ["test -wecho", "test -w=echo", "test --workload=echo"] {
-            assert_eq!(run_options(line).workload, Name::Echo, "{line}");
+            assert_eq!(run_options(line).workload, Name::Echo, "for {line:?}");
         }
         let command = run_options("test --rate 7").command_line();
         assert_eq!(command, "./run.sh test -w lin-kv --rate 7 --seed 1");
@@ -63,7 +64,7 @@ mod tests {
     #[test]
     fn a_long_option_with_one_dash_is_not_read_as_a_short_one() {
         for name in ["nemesis", "node-count", "workload"] {
-            let error = parse_line(&format!("test --bin x -{name} 3")).expect_err(name);
+            let error = parse_error(&format!("test --bin x -{name} 3"));
             error.0.assert_ends_with(&format!("did you mean --{name}?"));
         }
     }

@@ -274,6 +274,17 @@ mod tests {
         parse(&args)
     }
 
+    /// The command for a valid command line.
+    pub fn parse_valid(line: &str) -> Command {
+        parse_line(line)
+            .unwrap_or_else(|UsageError(error)| panic!("{line:?} should parse: {error}"))
+    }
+
+    /// The error for an invalid command line.
+    pub fn parse_error(line: &str) -> UsageError {
+        parse_line(line).expect_err(&format!("{line:?} should be rejected"))
+    }
+
     /// The options of a command line that starts a run.
     pub fn run_options(line: &str) -> Options {
         match parse_line(line) {
@@ -309,8 +320,8 @@ mod tests {
             ("--help", "help"),
             ("-h trace", "trace --help"),
         ] {
-            let parsed = |line| format!("{:?}", parse_line(line).expect(line));
-            assert_eq!(parsed(shorthand), parsed(full), "{shorthand}");
+            let parsed = |line| format!("{:?}", parse_valid(line));
+            assert_eq!(parsed(shorthand), parsed(full), "for {shorthand:?}");
         }
     }
 
@@ -443,8 +454,11 @@ mod tests {
                 "node option: --hubs takes a whole number from 1",
             ),
         ] {
-            let UsageError(text) = parse_line(line).expect_err(line);
-            assert!(text.contains(part), "{line}: no {part:?} in {text:?}");
+            let UsageError(text) = parse_error(line);
+            assert!(
+                text.contains(part),
+                "expected {part:?} in the error for {line:?}, got {text:?}"
+            );
         }
     }
 }

@@ -103,11 +103,14 @@ mod tests {
     #[ignore = "slow: ./run.sh test-long"]
     fn the_full_node_beats_the_star_in_every_row() {
         let table = table_for("").unwrap();
-        assert_eq!(table.lines().count(), 5, "{table}");
+        assert_eq!(table.lines().count(), 5, "the number of lines in:\n{table}");
         for row in table.lines().skip(1) {
             let cells = row[47..].split_whitespace();
             let numbers: Vec<f64> = cells.filter_map(|cell| cell.parse().ok()).collect();
-            assert!(numbers[1] < numbers[0], "hubcast should be lower: {row}");
+            assert!(
+                numbers[1] < numbers[0],
+                "hubcast's figure (the second) should be lower than the star's: {row}"
+            );
         }
     }
 

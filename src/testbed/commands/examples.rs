@@ -84,9 +84,13 @@ mod tests {
             main(dir).unwrap();
             let lesson = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/lesson");
             for part in ["programs", "stories"] {
-                for entry in fs::read_dir(lesson.join(part)).expect(part).flatten() {
+                for entry in fs::read_dir(lesson.join(part)).unwrap().flatten() {
                     let copy = fs::read(dir.join(entry.file_name()));
-                    assert_eq!(copy.ok(), fs::read(entry.path()).ok(), "{entry:?}");
+                    assert_eq!(
+                        copy.ok(),
+                        fs::read(entry.path()).ok(),
+                        "expected an exact copy of {entry:?}"
+                    );
                 }
             }
             let script = dir.join("01-alone.py");

@@ -277,8 +277,14 @@ mod tests {
         // T is 200 ms. Each second, a leaf gets 46 values from other leaves and has 2 of its own.
         let expected = 24.0 * (1.0 / (0.2 + 1.0 / 46.0) + 1.0 / (0.2 + 0.5)) / 100.0;
         let actual = bound_for(100.0, "400").unwrap();
-        assert!((actual - expected).abs() < 1e-9, "{actual} {expected}");
-        assert!((1.42..1.43).contains(&actual), "{actual}");
+        assert!(
+            (actual - expected).abs() < 1e-9,
+            "expected a bound of {expected}, got {actual}"
+        );
+        assert!(
+            (1.42..1.43).contains(&actual),
+            "expected a bound between 1.42 and 1.43, got {actual}"
+        );
     }
 
     #[test]
@@ -286,7 +292,11 @@ mod tests {
         // One value every thousand seconds. Out of every 25, a leaf gets 23 from other leaves and
         // originates one.
         let actual = bound_for(0.002, "400").unwrap();
-        assert!((actual - 24.0 * 0.5 * 24.0 / 25.0).abs() < 0.01, "{actual}");
+        let expected = 24.0 * 0.5 * 24.0 / 25.0;
+        assert!(
+            (actual - expected).abs() < 0.01,
+            "expected a bound of about {expected}, got {actual}"
+        );
     }
 
     #[test]
@@ -312,7 +322,13 @@ mod tests {
             .skip(2)
             .map(|part| part.split_once('"').unwrap().0.parse().unwrap())
             .collect();
-        assert!(xs.len() == 4 && xs.is_sorted(), "{xs:?}");
-        assert!(xs[1] < 450.0 && xs[2] > 520.0, "{xs:?}");
+        assert!(
+            xs.len() == 4 && xs.is_sorted(),
+            "expected four points from left to right, got x = {xs:?}"
+        );
+        assert!(
+            xs[1] < 450.0 && xs[2] > 520.0,
+            "expected two points in each plot, got x = {xs:?}"
+        );
     }
 }

@@ -326,12 +326,15 @@ mod tests {
                 prepare();
                 std::os::unix::fs::symlink(outside.join(target), run.join(link)).unwrap();
                 delete(&run, &[]);
-                assert!(run.join(link).is_symlink(), "{link} was deleted");
+                assert!(
+                    run.join(link).is_symlink(),
+                    "the symlink {link} should remain"
+                );
                 prepare();
                 clear(&run).unwrap();
                 let moved = PathBuf::from(format!("{link}.1"));
                 assert_eq!(Vec::from_iter(list_paths(&run)), [moved]);
-                assert_eq!(files(&outside), mine, "{link} was followed");
+                assert_eq!(files(&outside), mine, "{link} should not be followed");
             });
         }
     }

@@ -62,7 +62,7 @@ mod tests {
             ("a text", None),
         ] {
             let decoded = decode(&Json::String(text.into())).map(|json| json.to_string());
-            assert_eq!(decoded.as_deref(), value, "{text}");
+            assert_eq!(decoded.as_deref(), value, "for the string {text:?}");
         }
     }
 }

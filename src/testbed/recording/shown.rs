@@ -171,7 +171,7 @@ mod tests {
     }
 
     fn decode(decoder: &mut ReadDecoder, client: usize, line: &str) -> Shown {
-        let line = Json::parse(line.as_bytes()).expect(line);
+        let line = Json::parse(line.as_bytes()).unwrap();
         decoder.decode(client, &line).unwrap()
     }
 
@@ -219,7 +219,10 @@ mod tests {
             added += usize::from(line.contains("added"));
             reads.push((values.clone(), decode(&mut decoder, client, &line)));
         }
-        assert!((100..250).contains(&added), "{added} incremental reads");
+        assert!(
+            (100..250).contains(&added),
+            "expected 100 to 249 of 300 reads to be incremental, got {added}"
+        );
         for (mut values, shown) in reads {
             values.sort_unstable();
             assert_eq!(shown.values(), values);

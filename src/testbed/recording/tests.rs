@@ -119,7 +119,7 @@ fn every_event_round_trips() {
         Ok(())
     });
     read.unwrap();
-    assert_eq!(expected.next(), None, "an event was not read back");
+    assert_eq!(expected.next(), None, "every event should be read back");
 }
 
 #[test]

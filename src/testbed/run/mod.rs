@@ -122,7 +122,7 @@ mod tests {
         let lost = result.verdict.lost.len();
         assert!(
             (1..broadcasts).contains(&lost),
-            "lost {lost} of {broadcasts}"
+            "expected some but not all of {broadcasts} values to be lost, got {lost}"
         );
         assert_eq!(result.options.latency_target(), None);
     }

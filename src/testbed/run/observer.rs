@@ -116,17 +116,21 @@ mod tests {
     #[test]
     fn recovery_ends_when_the_last_node_has_all_values() {
         let mut observer = Observer::new(2);
-        assert!(!observer.is_active(), "there has been no fault yet");
+        assert!(!observer.is_active());
         observer.begin(2);
         assert_eq!(observer.next_reads(|_| true), [(0, 1), (1, 2)]);
         assert_eq!(
             observer.next_reads(|_| true),
             [],
-            "both reads are in flight"
+            "no read should be due while both are in flight"
         );
         assert!(!observer.handle_reply(0, 1, Some(false)));
         assert!(!observer.handle_reply(1, 2, Some(true)));
-        assert_eq!(observer.next_reads(|_| true), [(0, 3)], "only n0 is behind");
+        assert_eq!(
+            observer.next_reads(|_| true),
+            [(0, 3)],
+            "only n0 should be read again"
+        );
         assert!(observer.handle_reply(0, 3, Some(true)));
         assert!(!observer.is_active());
     }
@@ -141,7 +145,7 @@ mod tests {
         assert_eq!(observer.next_reads(|_| true), [(0, 2)]);
         assert!(
             !observer.handle_reply(0, 2, None),
-            "an error is no recovery"
+            "an error should not complete the recovery"
         );
         assert_eq!(observer.next_reads(|_| true), [(0, 3)]);
         assert!(observer.handle_reply(0, 3, Some(true)));

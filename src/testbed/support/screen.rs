@@ -115,6 +115,7 @@ fn shorten(text: &str, max: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test_text::Text;
 
     #[test]
     fn the_least_important_lines_make_room() {
@@ -130,7 +131,8 @@ mod tests {
         ];
         let text = fit(&parts, LINES - 9, false);
         let expected = format!("0\n{CONTINUATION}more\n  ...\n8\n{CONTINUATION}more\ncause\nxx");
-        assert!(text.starts_with(&expected) && height(&text) == 8, "{text}");
+        text.assert_starts_with(&expected);
+        assert_eq!(height(&text), 8, "the height of:\n{text}");
         let details = vec![Rank::Detail.of("one\ntwo\n"); 20];
         assert_eq!(height(&fit(&details, 0, false)), 22);
         assert_eq!(height(&fit(&parts, LINES, true)), 24);

@@ -166,7 +166,7 @@ pub fn fill(text: &str) -> String {
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
-        let line = lines.last_mut().expect("there is always a line");
+        let line = lines.last_mut().expect("`lines` starts with one line");
         if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > width {
             lines.push(word.into());
         } else {
@@ -258,7 +258,7 @@ mod tests {
             ),
             ("10%\r20%\r\n\té 日本", "10% 20%\n\té 日本"),
         ] {
-            assert_eq!(strip_controls(text), plain, "{text:?}");
+            assert_eq!(strip_controls(text), plain, "for the input {text:?}");
         }
     }
 

@@ -175,7 +175,8 @@ mod tests {
         for seed in 200..300 {
             let plan = Plan::draw_with_journal_faults(None, seed);
             let statistics = run(&plan).unwrap_or_else(|text| {
-                panic!("{text}\n{plan}again: ./run.sh torture --runs 1 --seed {seed} --journals")
+                let command = format!("./run.sh torture --runs 1 --seed {seed} --journals");
+                panic!("the run failed: {text}\n{plan}again: {command}")
             });
             total.add(&statistics);
         }
@@ -186,7 +187,7 @@ mod tests {
             Counter::ReplacedDisks,
             Counter::Resizes,
         ] {
-            assert!(total[event] > 0, "{event:?}");
+            assert!(total[event] > 0, "expected {event:?} in at least one run");
         }
     }
 
@@ -197,8 +198,8 @@ mod tests {
         let check = |plan: Plan, total: &mut Statistics| match run(&plan) {
             Ok(statistics) => total.add(&statistics),
             Err(text) => {
-                let seed = plan.seed;
-                panic!("{text}\n{plan}again: ./run.sh torture --runs 1 --seed {seed}")
+                let command = format!("./run.sh torture --runs 1 --seed {}", plan.seed);
+                panic!("the run failed: {text}\n{plan}again: {command}")
             }
         };
         let runs = full_or_reduced(450, 225);
@@ -227,7 +228,7 @@ mod tests {
         ] {
             assert!(
                 total[fault] > full_or_reduced(100, 30),
-                "{fault:?}:\n{total}"
+                "expected a higher count of {fault:?} in:\n{total}"
             );
         }
         for (counter, one_in) in [
@@ -236,12 +237,15 @@ mod tests {
             (Counter::RunsWithBandwidth, 23),
             (Counter::LatenciesCompared, 23),
         ] {
-            assert!(total[counter] > runs / one_in, "{counter:?}:\n{total}");
+            assert!(
+                total[counter] > runs / one_in,
+                "expected {counter:?} for more than 1 in {one_in} of {runs} runs:\n{total}"
+            );
         }
         for limit in Limit::ALL {
             assert!(
                 total.limits[limit] > 0,
-                "{limit:?} is never reached:\n{total}"
+                "some run should reach the limit {limit:?}:\n{total}"
             );
         }
     }
@@ -255,7 +259,7 @@ mod tests {
                 streams: Vec::new(),
                 ..Plan::draw_for(Some(workload), 1)
             };
-            assert_eq!(run(&plan).map(|_| ()), Ok(()), "{name}");
+            assert_eq!(run(&plan).map(|_| ()), Ok(()), "workload {name}");
         }
     }
 
@@ -276,8 +280,12 @@ mod tests {
                     plan.has_large_state && plan.restarts.len() > 2 && has_no_early_fault(plan)
                 })
                 .expect("some seed should draw such a plan");
-            let statistics = run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
-            assert!(statistics[Counter::Parts] > 2, "{statistics}{plan}");
+            let statistics =
+                run(&plan).unwrap_or_else(|text| panic!("the run failed: {text}\n{plan}"));
+            assert!(
+                statistics[Counter::Parts] > 2,
+                "expected more than 2 fragments of long messages:\n{statistics}{plan}"
+            );
         }
     }
 
@@ -292,7 +300,7 @@ mod tests {
         });
         let plans = plans.filter(|plan| plan.has_fast_network() && !plan.is_steady());
         for plan in plans.take(full_or_reduced(60, 20)) {
-            run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
+            run(&plan).unwrap_or_else(|text| panic!("the run failed: {text}\n{plan}"));
         }
     }
 

@@ -54,7 +54,11 @@ fn print_scoreboard(
     let finish = |_: &Challenge, _: &Summary| Ok(report.map(PathBuf::from));
     let print = |part: &str| text += part;
     let has_passed = scoreboard::run(challenges, &mut runner, finish, "all".as_ref(), print);
-    assert_eq!(has_passed.unwrap(), text.contains("\nPASS: "), "{text}");
+    assert_eq!(
+        has_passed.unwrap(),
+        text.contains("\nPASS: "),
+        "the result should be a pass exactly if the scoreboard says PASS:\n{text}"
+    );
     (text, runner.starts)
 }
 
@@ -80,7 +84,10 @@ pub fn show_as_challenge(number: &str, result: &Result<ExplainedRun, Failure>) -
     let report = Some("store/latest/3d/report.html");
     let mut summarize = |run: &Challenge| Summary::new(result, scoreboard::notes_width(run.id));
     let (text, _) = print_scoreboard(&challenges, report, &mut summarize);
-    assert!(screen::height(&text) < 24, "too tall for a screen:\n{text}");
+    assert!(
+        screen::height(&text) < 24,
+        "expected under 24 lines:\n{text}"
+    );
     text
 }
 
@@ -135,7 +142,8 @@ fn parse(args: &str) -> Challenges {
 #[test]
 fn challenges_use_the_official_options_and_limits() {
     let options = |id: &str| {
-        let run = CHALLENGES.iter().find(|run| run.id == id).expect(id);
+        let run = CHALLENGES.iter().find(|run| run.id == id);
+        let run = run.unwrap_or_else(|| panic!("challenge {id} should exist"));
         run.options(&Challenges::default()).unwrap()
     };
     let broadcast = options("3e");
@@ -164,7 +172,10 @@ fn the_scoreboard_lists_every_challenge_and_every_failure() {
         "\nFAIL: 13 of 14 passed\n",
         "\nrerun:  ./run.sh challenges 1\n",
     ]);
-    assert!(text.lines().all(|line| line.len() <= 80), "{text}");
+    assert!(
+        text.lines().all(|line| line.len() <= 80),
+        "expected at most 80 columns:\n{text}"
+    );
     let text = scoreboard("", |_| Err(Failure::of(0, "n0 died")));
     text.assert_contains("\n3a: n0 died\n");
 }
@@ -248,7 +259,11 @@ fn the_reported_command_reproduces_the_run() {
             let again = parse(command.strip_prefix("./run.sh challenges ").unwrap());
             assert!(again.chosen().all(|run| run.number() == challenge.number()));
             let same = again.chosen().next().unwrap().options(&again).unwrap();
-            assert_eq!(format!("{same:?}"), format!("{options:?}"), "{command}");
+            assert_eq!(
+                format!("{same:?}"),
+                format!("{options:?}"),
+                "{command:?} should reproduce the run's options"
+            );
         }
     }
 }
@@ -291,7 +306,10 @@ fn an_inconclusive_run_is_retried_once_on_its_own() {
         "\nFAIL: 1 of 2 passed, 1 inconclusive\n",
         "challenges 3d --jobs 3\n",
     ]);
-    assert!(text.lines().all(|line| line.len() <= 80), "{text}");
+    assert!(
+        text.lines().all(|line| line.len() <= 80),
+        "expected at most 80 columns:\n{text}"
+    );
     let mut calls = 0;
     let (text, _) = run_scoreboard(args, |options| {
         calls += 1;

@@ -290,7 +290,10 @@ mod tests {
     #[test]
     fn truncated_results_are_rejected() {
         for end in [0, 1, 100, RESULTS.len() / 2, RESULTS.len() - 3] {
-            assert!(read(&RESULTS[..end]).is_none(), "accepted {end} bytes");
+            assert!(
+                read(&RESULTS[..end]).is_none(),
+                "results truncated to {end} bytes should be rejected"
+            );
         }
     }
 

@@ -152,7 +152,11 @@ mod tests {
             "reading n2 after a line on stdout that is not a message",
             "reading n0 after an error (java.lang.NullPointerException)",
         ];
-        assert_eq!(warnings.len(), expected.len(), "{warnings:?}");
+        assert_eq!(
+            warnings.len(),
+            expected.len(),
+            "expected one warning per reason, got {warnings:?}"
+        );
         for (warning, part) in warnings.iter().zip(expected) {
             warning.assert_contains(part);
         }

@@ -78,7 +78,10 @@ fn serves_only_regular_files_inside_the_store() {
         "/files/nothing",
     ] {
         let response = send(&format!("GET {path} HTTP/1.1"), "localhost");
-        assert!(response.starts_with("HTTP/1.1 404 "), "{path}: {response}");
+        assert!(
+            response.starts_with("HTTP/1.1 404 "),
+            "expected a 404 for {path}, got:\n{response}"
+        );
     }
 }
 

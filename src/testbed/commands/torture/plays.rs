@@ -137,7 +137,8 @@ impl Player<'_> {
                 let busy: usize = running.iter().map(|play| nodes(play.index)).sum();
                 for play in running.extract_if(.., |play| play.thread.is_finished()) {
                     let ended = play.thread.join();
-                    findings[play.index] = ended.expect("a play returns its failures")?;
+                    findings[play.index] =
+                        ended.expect("a play returns an error instead of panicking")?;
                 }
                 check_for_signal()?;
                 if let Some(&index) = waiting.front()

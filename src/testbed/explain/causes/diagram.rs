@@ -172,8 +172,11 @@ mod tests {
             let text = head(vec!["n0"; lanes], &words) + &row;
             assert_eq!(text.matches('%').count(), 400);
             for line in text.lines() {
-                assert!(line.len() <= 80, "{line}");
-                assert!(!line[..CLOCK + LANE * lanes].contains('%'), "{line}");
+                assert!(line.len() <= 80, "expected at most 80 columns: {line}");
+                assert!(
+                    !line[..CLOCK + LANE * lanes].contains('%'),
+                    "the text should stay out of the {lanes} lanes: {line}"
+                );
             }
         }
     }

@@ -86,7 +86,11 @@ mod tests {
                 let expected: Vec<usize> = (0..ranges.len())
                     .filter(|&message| ranges[message].contains(&item))
                     .collect();
-                assert_eq!(index.get(item), expected, "item {item} of {items}");
+                assert_eq!(
+                    index.get(item),
+                    expected,
+                    "the messages that contain item {item} of {items}"
+                );
             }
         }
     }

@@ -303,7 +303,7 @@ mod tests {
             "12.5",
             "n12",
         ] {
-            assert!(!has_word(line, "12"), "{line}");
+            assert!(!has_word(line, "12"), "12 should not match in {line:?}");
         }
         for line in [
             "2026/12/25 got 12",
@@ -312,7 +312,7 @@ mod tests {
             "value:12",
             "12: stored",
         ] {
-            assert!(has_word(line, "12"), "{line}");
+            assert!(has_word(line, "12"), "12 should match in {line:?}");
         }
     }
 }

@@ -307,14 +307,16 @@ mod tests {
             (Name::Txn, txns),
             (Name::TxnListAppend, txns),
         ] {
-            assert_eq!(keys(&workload_entry(name, &[])), expected_keys, "{name:?}");
+            let valid = keys(&workload_entry(name, &[]));
+            assert_eq!(valid, expected_keys, "the keys of a valid {name:?} run");
             let invalid = keys(&workload_entry(name, &["wrong"]));
-            assert_eq!(invalid, format!("{expected_keys} :errors"), "{name:?}");
+            let with_errors = format!("{expected_keys} :errors");
+            assert_eq!(invalid, with_errors, "the keys of an invalid {name:?} run");
         }
         for name in [Name::Echo, Name::GCounter, Name::PnCounter] {
             for problems in [&[][..], &["wrong"]] {
                 let keys = keys(&workload_entry(name, problems));
-                assert_eq!(keys, ":valid? :errors", "{name:?}");
+                assert_eq!(keys, ":valid? :errors", "the keys of a {name:?} run");
             }
         }
     }

@@ -176,7 +176,11 @@ mod tests {
     fn nodes_never_overlap() {
         for (_, topology) in Topology::ALL {
             let points = layout(25, &links(topology, 25)).points;
-            assert!(min_distance(&points) >= 0.04, "{topology:?}: nodes overlap");
+            let gap = min_distance(&points);
+            assert!(
+                gap >= 0.04,
+                "nodes should not overlap in {topology:?}, but two are {gap} apart"
+            );
         }
     }
 }

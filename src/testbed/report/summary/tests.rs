@@ -84,7 +84,10 @@ fn the_table_shows_the_target_even_if_it_is_impossible() {
     let impossible = result(390, &efficient("--within-ms 150"));
     let text = impossible.metrics_table(Layout::FILE);
     text.assert_ends_with("150 ms  impossible: the network takes 200 ms\n");
-    assert!(impossible.passes(), "an impossible target is not checked");
+    assert!(
+        impossible.passes(),
+        "an impossible target should be ignored"
+    );
 }
 
 /// A stall that lasted `length` until `end`, in milliseconds.
@@ -160,7 +163,11 @@ fn warns_about_a_long_stall_if_values_were_lost() {
         (result.result.validity, result.result.verdict.lost) = (Validity::NotValid, vec![10]);
         let text = result.report(BRIEF);
         text.assert_contains(", 1 value lost\n");
-        assert_eq!(text.contains("why the run failed"), is_warning, "{text}");
+        if is_warning {
+            text.assert_contains("why the run failed");
+        } else {
+            text.assert_lacks("why the run failed");
+        }
     }
 }
 
@@ -169,7 +176,8 @@ fn a_missed_target_is_excused_if_stalls_explain_it() {
     let excused = measured(&FREQUENT_STALLS, 2.0, 300, 450);
     let text = excused.report(BRIEF);
     let row = "\nlatency target             400 ms  missed; stalls explain it (410 ms allowed)\n";
-    assert!(excused.passes() && text.contains(row), "{text}");
+    assert!(excused.passes(), "the run should pass:\n{text}");
+    text.assert_contains(row);
     text.assert_lacks("warning");
     let json = excused.to_json().to_string();
     json.assert_contains(r#""kept":null"#);
@@ -220,7 +228,8 @@ fn a_stall_explains_only_the_late_values_near_it() {
         late.verdict.stable[0].latency = Duration::from_millis(440);
         late.counts.stalls.push(stall(None, end, 100));
         let result = explain(&late.options, late.counts, late.verdict);
-        assert_eq!(result.outcome(), outcome, "{}", result.text());
+        let text = result.text();
+        assert_eq!(result.outcome(), outcome, "for the report:\n{text}");
     }
 }
 
@@ -274,7 +283,7 @@ fn a_node_that_batches_for_650_ms_never_passes_3d() {
             let stalls: Vec<_> = (0..count).map(|k| (9300 - k * 1000, length)).collect();
             let mut run = stalled(&options, &stalls);
             run.result.stable_latency = Some([0, 420, 700, 740, 752]);
-            assert!(!run.passes(), "passed with the stalls {stalls:?}");
+            assert!(!run.passes(), "should fail despite the stalls {stalls:?}");
         }
     }
 }

@@ -225,7 +225,11 @@ mod tests {
             b"{\"a\":1}{\"b\":2}",
             b"{\"a\":1} done \xff",
         ] {
-            assert_eq!(read(line).as_deref(), Ok("{\"a\":1}"), "{line:?}");
+            assert_eq!(
+                read(line).as_deref(),
+                Ok("{\"a\":1}"),
+                "for the bytes {line:?}"
+            );
         }
     }
 
@@ -237,7 +241,11 @@ mod tests {
             (br#"["\udc00\ud83d\ude00"]"#, "\u{fffd}\u{1f600}"),
             (br#"["\\ud800\ud800"]"#, "\\\\ud800\u{fffd}"),
         ] {
-            assert_eq!(read(line), Ok(format!("[\"{text}\"]")), "{line:?}");
+            assert_eq!(
+                read(line),
+                Ok(format!("[\"{text}\"]")),
+                "for the bytes {line:?}"
+            );
         }
     }
 

@@ -143,7 +143,10 @@ fn operations_are_skipped_while_no_client_is_free() {
     let busy = "--node-count 1 --concurrency 1 --latency 100 --rate 100 --time-limit 5";
     // One client at 200 ms per operation.
     let begun = run_echo(busy).kinds[0].begun;
-    assert!((20..=25).contains(&begun), "{begun}");
+    assert!(
+        (20..=25).contains(&begun),
+        "expected 20 to 25 operations to begin, got {begun}"
+    );
 }
 
 #[test]
@@ -154,7 +157,10 @@ fn rate_0_runs_to_the_time_limit_without_operations() {
         assert_eq!((counts.ops, counts.kinds[0].begun), (0, 0));
         let last_fault = counts.faults.last().unwrap();
         let end = last_fault.end.unwrap().as_secs_f64();
-        assert!((40.0..=61.0).contains(&end), "{end}");
+        assert!(
+            (40.0..=61.0).contains(&end),
+            "expected the last fault to end between 40 and 61 s, got {end}"
+        );
     }
 }
 
@@ -167,14 +173,20 @@ fn quirks_make_requests_wait_behind_delayed_messages() {
     };
     assert_eq!(slowest("--accidents no"), 200);
     let slowest = slowest("--accidents yes");
-    assert!((220..=400).contains(&slowest), "{slowest}");
+    assert!(
+        (220..=400).contains(&slowest),
+        "expected the slowest request to take 220 to 400 ms, got {slowest}"
+    );
 }
 
 #[test]
 fn the_first_fault_begins_with_the_load() {
     let cut = "--node-count 5 --nemesis partition --nemesis-interval 20 --time-limit 5";
     let start = run_echo(cut).faults[0].start;
-    assert!(start < Instant::from_millis(100), "{start:?}");
+    assert!(
+        start < Instant::from_millis(100),
+        "expected the first fault within 100 ms, got {start:?}"
+    );
 }
 
 #[test]
@@ -187,7 +199,7 @@ fn services_are_affected_by_loss_but_not_by_partitions() {
     let (sent, lost) = (server.total, server.dropped);
     assert!(
         (sent / 10..sent / 3).contains(&lost),
-        "dropped {lost} of {sent}"
+        "expected about a fifth of {sent} messages to be dropped, got {lost}"
     );
 }
 

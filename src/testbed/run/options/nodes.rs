@@ -189,7 +189,7 @@ mod tests {
             ("-n z --nodes a,b", "a b z"),
             ("-n z --node-count 2", "n0 n1 z"),
         ] {
-            assert_eq!(names(line).as_deref(), Ok(expected), "{line}");
+            assert_eq!(names(line).as_deref(), Ok(expected), "for {line:?}");
         }
     }
 
@@ -209,7 +209,8 @@ mod tests {
             ("-n", "-n needs a value"),
             ("--nodes-file /no/such", "--nodes-file /no/such: No such"),
         ] {
-            names(line).expect_err(line).assert_contains(part);
+            let error = names(line).expect_err(&format!("{line:?} should be rejected"));
+            error.assert_contains(part);
         }
     }
 
@@ -228,7 +229,11 @@ mod tests {
                 b"# the cluster\n\n  a \t\n\nb\n",
                 b"\xff\xfea\0\r\0\n\0b\0",
             ] {
-                assert_eq!(read(bytes).as_deref(), Ok("a b z"), "{bytes:?}");
+                assert_eq!(
+                    read(bytes).as_deref(),
+                    Ok("a b z"),
+                    "for the file contents {bytes:?}"
+                );
             }
             read(b"\n").unwrap_err().assert_ends_with("names no nodes");
             let error = read(&vec![b'\n'; MAX_FILE_SIZE + 1]).unwrap_err();

@@ -32,14 +32,20 @@ fn other_programs_default_to_jepsens_partitions() {
         "workload kafka --bin ./my-node --nemesis partition",
         "test -w broadcast --bin ./my-node --nemesis partition",
     ] {
-        assert!(options(line).has_jepsens_partitions(), "{line}");
+        assert!(
+            options(line).has_jepsens_partitions(),
+            "{line:?} should use Jepsen's partitions"
+        );
     }
     for line in [
         "partition",
         "partition --virtual --bin target/release/star",
         "partition --bin ./my-node --nemesis-kind one-way",
     ] {
-        assert!(!options(line).has_jepsens_partitions(), "{line}");
+        assert!(
+            !options(line).has_jepsens_partitions(),
+            "{line:?} should not use Jepsen's partitions"
+        );
     }
 }
 
@@ -57,7 +63,10 @@ fn a_run_that_kills_hubcast_needs_a_data_dir_by_default() {
         "workload echo --nemesis pause",
         "workload echo --nemesis kill --volatile",
     ] {
-        assert!(!options(line).needs_data_dir(), "{line}");
+        assert!(
+            !options(line).needs_data_dir(),
+            "{line:?} should need no data directory"
+        );
     }
     let mut options = options("crash -- --log debug");
     options.nodes.data_dir = Some("data".into());
@@ -131,7 +140,11 @@ fn test_count_gives_each_run_its_own_seed_and_command_line() {
     assert_eq!(line(0), "./run.sh partition --seed 7");
     assert_eq!(line(4), "./run.sh partition --seed 11");
     let real = options("partition --maelstrom --test-count 5");
-    assert_eq!(real.nth_run(4).seed, real.seed, "Maelstrom has no seed");
+    assert_eq!(
+        real.nth_run(4).seed,
+        real.seed,
+        "the seed should not vary between Maelstrom runs"
+    );
 }
 
 #[test]
@@ -183,7 +196,12 @@ fn the_target_is_enforced_only_on_a_fast_steady_network() {
         "efficient --latency 201 --node-count 2",
         "efficient -- --hubs 5 --within-ms 399",
     ] {
-        assert_eq!(target(line).map(|target| target.1), Some(None), "{line}");
+        let limit = target(line).map(|target| target.1);
+        assert_eq!(
+            limit,
+            Some(None),
+            "{line:?} should have a target but not enforce it"
+        );
     }
     assert_eq!(target("efficient --bin other"), None);
 }

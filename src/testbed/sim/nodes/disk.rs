@@ -351,7 +351,10 @@ mod tests {
         });
         assert!(large.iter().all(|left| left.starts_with(&pages("a"))));
         for kept in ["a", "abcd", "a0cd", "ab0d", "abc0", "a00d", "a000"] {
-            assert!(large.contains(&pages(kept)), "no crash left pages {kept}");
+            assert!(
+                large.contains(&pages(kept)),
+                "some crash should leave the pages {kept:?}, where 0 is a zeroed page"
+            );
         }
     }
 

@@ -678,8 +678,10 @@ mod tests {
             ("0 txn n1 r 1 w 1 6", Name::Txn),
             ("workload pn-counter\n0 add n1 1", Name::PnCounter),
         ] {
-            let story: Story = text.parse().expect(text);
-            assert_eq!(story.workload, workload, "{text}");
+            let story: Story = text
+                .parse()
+                .unwrap_or_else(|error| panic!("{text:?} should parse: {error}"));
+            assert_eq!(story.workload, workload, "for the story {text:?}");
         }
     }
 
@@ -775,7 +777,8 @@ mod tests {
                 "line 2: 'expect all' works with broadcast, send and add",
             ),
         ] {
-            let error = text.parse::<Story>().expect_err(text).to_string();
+            let expectation = format!("{text:?} should be rejected");
+            let error = text.parse::<Story>().expect_err(&expectation).to_string();
             error.assert_contains(message);
         }
     }

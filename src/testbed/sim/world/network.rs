@@ -218,10 +218,19 @@ mod tests {
         };
         assert_eq!(mean_and_max(Distribution::Constant), (100.0, 100.0));
         let (mean, max) = mean_and_max(Distribution::Uniform);
-        assert!((98.0..102.0).contains(&mean), "{mean}");
-        assert!((195.0..200.0).contains(&max), "{max}");
+        assert!(
+            (98.0..102.0).contains(&mean),
+            "expected a mean uniform delay of about 100 ms, got {mean}"
+        );
+        assert!(
+            (195.0..200.0).contains(&max),
+            "expected the longest uniform delay to be just under 200 ms, got {max}"
+        );
         let (mean, max) = mean_and_max(Distribution::Exponential);
-        assert!((97.0..103.0).contains(&mean) && max > 600.0, "{mean} {max}");
+        assert!(
+            (97.0..103.0).contains(&mean) && max > 600.0,
+            "expected a mean delay of about 100 ms and a maximum over 600 ms, got {mean} and {max}"
+        );
     }
 
     #[test]
@@ -230,13 +239,22 @@ mod tests {
         let lowest_max = delays.chunks(1000).map(max).fold(f64::MAX, f64::min);
         assert!(
             lowest_max >= 115.0,
-            "a short run peaked at only {lowest_max}"
+            "every short run should peak at 115 ms or more, but one peaked at {lowest_max}"
         );
         delays.order_by(&f64::total_cmp);
         let [min, p95, p99, max] = [0, 95_000, 99_000, 99_999].map(|rank| delays[rank]);
-        assert!(min >= 100.0 && p95 <= 102.0, "{min} {p95}");
-        assert!((105.0..125.0).contains(&p99), "{p99}");
-        assert!((170.0..=190.0).contains(&max), "{max}");
+        assert!(
+            min >= 100.0 && p95 <= 102.0,
+            "expected the minimum and p95 to be within 100 to 102 ms, got {min} and {p95}"
+        );
+        assert!(
+            (105.0..125.0).contains(&p99),
+            "expected a p99 of about 115 ms, got {p99}"
+        );
+        assert!(
+            (170.0..=190.0).contains(&max),
+            "expected a maximum delay of about 180 ms, got {max}"
+        );
     }
 
     #[test]
@@ -246,8 +264,15 @@ mod tests {
             .map(|_| network.send().iter().flatten().count())
             .collect();
         let share = |n| copies.iter().filter(|&&c| c == n).count() as f64 / 20_000.0;
-        assert!((0.09..0.11).contains(&share(0)), "{}", share(0));
-        assert!((0.17..0.19).contains(&share(2)), "{}", share(2));
+        let (dropped, duplicated) = (share(0), share(2));
+        assert!(
+            (0.09..0.11).contains(&dropped),
+            "expected a share of about 0.1 to be dropped, got {dropped}"
+        );
+        assert!(
+            (0.17..0.19).contains(&duplicated),
+            "expected a share of about 0.18 to arrive twice, got {duplicated}"
+        );
     }
 
     #[test]

@@ -67,11 +67,20 @@ mod tests {
         };
         let node_3 = stalls(3);
         let count = node_3.len();
-        assert!((900..1100).contains(&count), "{count} stalls in 2000 s");
+        assert!(
+            (900..1100).contains(&count),
+            "expected about 1000 stalls in 2000 s, got {count}"
+        );
         let mean = node_3.iter().map(|(_, time)| *time).sum::<Duration>() / count as u32;
-        assert!((11..14).contains(&mean.as_millis()), "{mean:?}");
+        assert!(
+            (11..14).contains(&mean.as_millis()),
+            "expected a mean stall of about 12.5 ms, got {mean:?}"
+        );
         let longest = node_3.iter().map(|(_, time)| time.as_millis()).max();
-        assert!(matches!(longest, Some(23..25)), "{longest:?}");
+        assert!(
+            matches!(longest, Some(23..25)),
+            "expected the longest stall to be just under 25 ms, got {longest:?}"
+        );
         assert_ne!(node_3[0], stalls(4)[0]);
     }
 }

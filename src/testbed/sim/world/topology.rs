@@ -69,7 +69,10 @@ mod tests {
                 for index in 0..nodes {
                     let neighbours = topology.neighbours(nodes, index);
                     let is_mutual = |&other| topology.neighbours(nodes, other).contains(&index);
-                    assert!(neighbours.iter().all(is_mutual), "{topology:?} of {nodes}");
+                    assert!(
+                        neighbours.iter().all(is_mutual),
+                        "the links of n{index} should be mutual in {topology:?} with {nodes} nodes"
+                    );
                     assert!(topology != Topology::Grid || neighbours.len() <= 4);
                 }
             }

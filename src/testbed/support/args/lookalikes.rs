@@ -194,7 +194,7 @@ mod tests {
             ("\u{200b}--rate 10", "--rate 10"),
             ("--rate\u{feff} 10", "--rate 10"),
         ] {
-            assert_eq!(fix(typed), (split(plain), true), "{typed}");
+            assert_eq!(fix(typed), (split(plain), true), "for the input {typed:?}");
         }
         let (words, change) = fix_lookalikes(OPTIONS, &["--rate 10".into()]);
         assert_eq!((words, change.is_empty()), (split("--rate 10"), false));

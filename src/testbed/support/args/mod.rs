@@ -143,7 +143,7 @@ impl<'a> Arg<'a> {
     /// Panics on an option that a command declares but does not handle. A test tries every
     /// option, so users never see this.
     pub fn unhandled(self) -> ! {
-        unreachable!("{} is declared but not handled", self.name)
+        unreachable!("the parser should handle the declared option {}", self.name)
     }
 
     /// The value, which must not be empty.

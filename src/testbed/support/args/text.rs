@@ -59,9 +59,9 @@ mod tests {
             ("UTF-16 of Windows", utf16("\u{feff}", u16::to_le_bytes)),
             ("big-endian UTF-16", utf16("\u{feff}", u16::to_be_bytes)),
             ("UTF-16 without a mark", utf16("", u16::to_le_bytes)),
-            ("the same, big-endian", utf16("", u16::to_be_bytes)),
+            ("unmarked big-endian UTF-16", utf16("", u16::to_be_bytes)),
         ] {
-            assert_eq!(decode(&bytes).as_deref(), Ok(TEXT), "{form}");
+            assert_eq!(decode(&bytes).as_deref(), Ok(TEXT), "encoding: {form}");
         }
         assert_eq!(decode(b"").as_deref(), Ok(""));
     }

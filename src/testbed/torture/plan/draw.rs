@@ -488,7 +488,10 @@ mod tests {
                 let plan = Plan::draw_for(workload, seed);
                 let has_effect =
                     |fault: &Fault| fault.effect.has_effect() && fault.start < fault.end;
-                assert!(plan.faults.iter().all(has_effect), "{seed}: {plan}");
+                assert!(
+                    plan.faults.iter().all(has_effect),
+                    "every fault should have an effect and a duration, with seed {seed}: {plan}"
+                );
             }
         }
     }
@@ -504,11 +507,17 @@ mod tests {
                     .filter(|&node| plan.stays_dead(node))
                     .count();
                 let has_majority = plan.has_majority(|&node| !plan.stays_dead(node));
-                assert!(has_majority, "{seed}: {plan}");
-                assert!(dead == 0 || dead + 2 <= plan.nodes, "{seed}: {plan}");
+                assert!(
+                    has_majority,
+                    "a majority of voters should survive with seed {seed}: {plan}"
+                );
+                assert!(
+                    dead == 0 || dead + 2 <= plan.nodes,
+                    "at least two nodes should survive with seed {seed}: {plan}"
+                );
                 deaths += dead;
             }
         }
-        assert!(deaths > 500, "{deaths}");
+        assert!(deaths > 500, "expected over 500 dead nodes, got {deaths}");
     }
 }

@@ -137,9 +137,9 @@ mod tests {
                 let extended = story.with_silence(6 * SILENCE);
                 for (story, silence) in [(story, SILENCE), (&extended, 6 * SILENCE)] {
                     let [.., (last, _), (end, Action::End)] = &story.parsed.actions[..] else {
-                        panic!("{story:?}");
+                        panic!("expected an event and then 'end' in {story:?}");
                     };
-                    assert_eq!(*end - *last, silence, "{story:?}");
+                    assert_eq!(*end - *last, silence, "the final wait of {story:?}");
                 }
             }
         }

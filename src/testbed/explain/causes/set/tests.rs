@@ -11,7 +11,7 @@ use crate::tests::in_scratch_dir;
 
 /// Checks the conclusion for value 6.
 fn check(recording: &str, expected: &str) {
-    assert_eq!(conclusion(recording), expected, "{recording}");
+    assert_eq!(conclusion(recording), expected, "for the run:\n{recording}");
 }
 
 /// The start of a run in which 5 reaches n2 via n1, and then n0 gets 6.

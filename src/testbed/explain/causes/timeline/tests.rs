@@ -27,7 +27,10 @@ fn shows_at_most_twelve_messages_and_counts_the_rest() {
     }
     let timeline = timeline(sample);
     let text = timeline.text(200);
-    assert!(timeline.rows.len() <= MAX_MESSAGES, "{text}");
+    assert!(
+        timeline.rows.len() <= MAX_MESSAGES,
+        "expected at most {MAX_MESSAGES} rows:\n{text}"
+    );
     let hidden = 30 - text.matches("n0 -> seq-kv  cas").count();
     text.assert_contains(&format!("(not shown: {hidden} cas messages)"));
     text.assert_contains(&format!("Not shown: {} other messages", 2 * hidden));
@@ -43,7 +46,8 @@ fn marks_a_dropped_message_only_if_it_is_part_of_the_witness() {
     sample.add_op([300, 301], (2, "n1"), READ, "");
     let text = timeline(sample).text(80);
     text.assert_contains("0.200 s  n0 -> n1  copy value=42  (DROPPED: partition)");
-    assert_eq!(text.matches("DROPPED").count(), 1, "{text}");
+    let drops = text.matches("DROPPED").count();
+    assert_eq!(drops, 1, "expected one dropped message in:\n{text}");
     text.assert_contains("n1 sent no message to a node or service between");
 }
 

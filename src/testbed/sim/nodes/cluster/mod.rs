@@ -115,7 +115,7 @@ pub fn write_names(body: &mut Object<'_>, node: usize, names: &[String]) {
 pub fn downcast<W: Workload>(node: &dyn AnyNode) -> &Node<W> {
     node.as_any()
         .downcast_ref()
-        .expect("the caller knows the node's workload")
+        .expect("callers name the workload that the node runs")
 }
 
 impl<E> Cluster<E> {
@@ -478,7 +478,10 @@ impl<E> Cluster<E> {
         while self.nodes[node].poll_transmit(&mut output) {
             let largest = &mut self.largest_outputs[node];
             (*largest, taken) = ((output.len() - taken).max(*largest), output.len());
-            assert!(output.len() < MAX_OUTPUT, "n{node} never stops sending");
+            assert!(
+                output.len() < MAX_OUTPUT,
+                "n{node} should stop sending before its output reaches {MAX_OUTPUT} bytes"
+            );
         }
         if !self.store_records(node) {
             self.down.insert(node);
@@ -497,7 +500,7 @@ impl<E> Cluster<E> {
     fn set_journal_aside(&mut self, node: usize) {
         let journal = self.journals[node]
             .as_mut()
-            .expect("only a running node has a stale journal");
+            .expect("a node with a stale journal has an open journal");
         let result = self.nodes[node].set_journal_aside(self.now, journal);
         if self.survives(node, result.map(|()| None)) {
             self.end_turn(node);

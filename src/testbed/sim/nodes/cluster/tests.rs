@@ -224,7 +224,11 @@ fn a_crash_during_startup_loses_nothing() {
             cluster.init_one(0);
             // Startup creates a file, writes three times, syncs it, renames it, and syncs the
             // directory.
-            assert_eq!(cluster.is_down(0), steps < 7, "crash after {steps} steps");
+            assert_eq!(
+                cluster.is_down(0),
+                steps < 7,
+                "whether n0 is down if its disk crashes after {steps} operations"
+            );
             restart(cluster, seed);
             assert!(!cluster.is_down(0));
             assert_eq!(values(cluster, 0), [3]);

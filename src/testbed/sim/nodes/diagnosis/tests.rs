@@ -105,7 +105,10 @@ fn the_most_frequent_error_is_found_among_other_lines() {
     let diagnosis = diagnose(&stderr);
     let (count, line) = diagnosis.repeated_error().unwrap();
     assert_eq!(line, "no key 0");
-    assert!((290..=300).contains(&count), "{count}");
+    assert!(
+        (290..=300).contains(&count),
+        "expected the error to be counted nearly 300 times, got {count}"
+    );
     assert_eq!(diagnose(&"send failed\n".repeat(4)).repeated_error(), None);
 }
 
@@ -124,7 +127,7 @@ fn recognises_crash_messages_in_many_languages() {
         "** (RuntimeError) no such key",
         "AssertionError",
     ] {
-        assert!(is_fatal(line), "{line}");
+        assert!(is_fatal(line), "{line:?} should count as a crash");
     }
     for line in [
         "got 5 from n1",
@@ -132,6 +135,6 @@ fn recognises_crash_messages_in_many_languages() {
         "no error: all is well",
         "retrying after an Error of n1",
     ] {
-        assert!(!is_fatal(line), "{line}");
+        assert!(!is_fatal(line), "{line:?} should not count as a crash");
     }
 }

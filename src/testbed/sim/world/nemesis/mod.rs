@@ -311,7 +311,10 @@ mod tests {
                     _ => nodes >= 2,
                 };
                 let separates = separates_nodes(nodes, &directions(kind, nodes));
-                assert_eq!(separates, expected, "{kind:?} with {nodes} nodes");
+                assert_eq!(
+                    separates, expected,
+                    "whether {kind:?} separates any of {nodes} nodes"
+                );
             }
         }
     }
@@ -331,10 +334,22 @@ mod tests {
                     panic!("expected two partitions with {context}")
                 };
                 let (pause, length) = (last.start - first.end, load - last.start);
-                assert!(first.start.is_zero() && first.end >= secs(6), "{context}");
-                assert!((first.end..=secs(20)).contains(&pause), "{context}");
-                assert!((secs(3)..=secs(4)).contains(&length), "{context}");
-                assert_eq!(last.end, load, "{context}");
+                assert!(
+                    first.start.is_zero() && first.end >= secs(6),
+                    "the first partition should start at once and last 6 s or more, with {context}"
+                );
+                assert!(
+                    (first.end..=secs(20)).contains(&pause),
+                    "the pause should be between the first partition's length and 20 s: {context}"
+                );
+                assert!(
+                    (secs(3)..=secs(4)).contains(&length),
+                    "the last partition should start 3 to 4 s before the load ends, with {context}"
+                );
+                assert_eq!(
+                    last.end, load,
+                    "the last partition should end when the load does, with {context}"
+                );
             }
         }
     }
@@ -398,7 +413,11 @@ mod tests {
             assert_eq!(kinds.len(), 60, "every other step should start a fault");
             for round in kinds.chunks(Kind::RANDOM_KINDS) {
                 let names: OrdSet<_> = round.iter().collect();
-                assert_eq!(names.len(), Kind::RANDOM_KINDS, "seed {seed}: {round:?}");
+                assert_eq!(
+                    names.len(),
+                    Kind::RANDOM_KINDS,
+                    "expected each kind once per round with seed {seed}, got {round:?}"
+                );
             }
             assert!(kinds.windows(2).all(|pair| pair[0] != pair[1]));
         }
@@ -411,7 +430,10 @@ mod tests {
             .map(|_| nemesis.draw_pause().as_secs_f64())
             .collect();
         let mean = pauses.iter().sum::<f64>() / pauses.len() as f64;
-        assert!((1.95..2.05).contains(&mean), "{mean}");
+        assert!(
+            (1.95..2.05).contains(&mean),
+            "expected a mean pause of about 2 s, got {mean}"
+        );
         assert!(pauses.iter().all(|pause| (1.0..3.0).contains(pause)));
     }
 
@@ -443,9 +465,13 @@ mod tests {
         for fault_type in FaultType::ALL {
             let count = begun.iter().filter(|other| **other == fault_type).count();
             let is_a_third = count.abs_diff(begun.len() / 3) <= 1;
-            assert!(is_a_third, "{count} of {} are {fault_type:?}", begun.len());
+            assert!(
+                is_a_third,
+                "expected a third of {} faults to be {fault_type:?}, got {count}",
+                begun.len()
+            );
         }
-        assert!(overlaps > 30, "{overlaps}");
+        assert!(overlaps > 30, "expected over 30 overlaps, got {overlaps}");
     }
 
     #[test]

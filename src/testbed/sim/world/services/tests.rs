@@ -4,7 +4,7 @@ use crate::test_text::Text;
 /// Sends `body` to a service and returns the reply as JSON.
 fn ask(services: &mut Services, service: &str, client: &str, body: &str) -> String {
     let index = NAMES.iter().position(|name| *name == service).unwrap();
-    let body = Json::parse(body.as_bytes()).expect(body);
+    let body = Json::parse(body.as_bytes()).unwrap();
     let reply = services.reply(index, client, &body);
     let members = reply.into_iter().map(|(name, value)| (name.into(), value));
     Json::Object(members.collect()).to_string()
@@ -111,7 +111,11 @@ fn lin_kv_always_returns_the_last_write() {
             1 => {
                 let from = if rng.chance(0.5) { last } else { last + 1 };
                 let is_done = ask(&mut services, "lin-kv", &client, &cas(from, step)) == CAS_OK;
-                assert_eq!(is_done, from == last && last > 0, "cas {from} on {last}");
+                assert_eq!(
+                    is_done,
+                    from == last && last > 0,
+                    "whether a cas from {from} succeeds when the value is {last} (0 means unset)"
+                );
                 last = if is_done { step } else { last };
             }
             _ => assert_eq!(value(&ask(&mut services, "lin-kv", &client, READ)), last),
@@ -140,7 +144,7 @@ fn follow_writes(mut services: Services, last: i64, intervals: &[i64]) -> Vec<Re
                 let now = value(&ask(&mut services, "seq-kv", &format!("n{client}"), READ));
                 assert!(
                     now > step - STATES as i64,
-                    "{now} is too old at step {step}"
+                    "expected one of the last {STATES} writes, but read {now} after write {step}"
                 );
                 reads.stale += u32::from(now < step);
                 reads.fresh += u32::from(now == step);
@@ -178,7 +182,7 @@ fn infrequent_readers_can_go_backwards_as_in_maelstrom() {
     }
     assert!(
         (50..100).contains(&regressions),
-        "{regressions} of 200 went back"
+        "expected the second read to be older for 50 to 99 of 200 seeds, got {regressions}"
     );
 }
 
@@ -204,7 +208,10 @@ fn a_stale_read_is_remembered_until_the_client_catches_up() {
         };
         assert_eq!(replies, [("n0", r#""x""#, &reply)]);
     }
-    assert!(stale > 20 && fresh > 20, "{stale} stale, {fresh} fresh");
+    assert!(
+        stale > 20 && fresh > 20,
+        "expected over 20 reads of each kind, got {stale} stale and {fresh} fresh"
+    );
 }
 
 #[test]
@@ -231,7 +238,10 @@ fn seq_kv_may_apply_a_no_op_write_to_an_old_state() {
         value(&ask(&mut services, "seq-kv", "n2", READ))
     });
     let two = outcomes.filter(|shown| *shown == 2).count();
-    assert!((20..100).contains(&two), "{two} of 100 reads returned 2");
+    assert!(
+        (20..100).contains(&two),
+        "expected many but not all of 100 reads to return 2, got {two}"
+    );
 }
 
 #[test]
@@ -245,16 +255,23 @@ fn lww_kv_may_lose_writes_but_converges() {
         // Each request merges two replicas.
         let read = |_| value(&ask(&mut services, "lww-kv", "n0", READ));
         let reads: Vec<i64> = (0..40).map(read).collect();
-        assert_eq!(reads[30..], [reads[29]; 10], "seed {seed} should converge");
+        assert_eq!(
+            reads[30..],
+            [reads[29]; 10],
+            "reads should converge with seed {seed}"
+        );
         lost += u32::from(reads[29] != 3);
     }
-    assert!((5..60).contains(&lost), "{lost} of 100 lost the last write");
+    assert!(
+        (5..60).contains(&lost),
+        "expected 5 to 59 of 100 runs to lose the last write, got {lost}"
+    );
 }
 
 #[test]
 fn a_write_after_a_merge_gets_a_later_timestamp() {
     let change = |replica: &mut Replica, body: &str| {
-        replica.change(&Json::parse(body.as_bytes()).expect(body));
+        replica.change(&Json::parse(body.as_bytes()).unwrap());
     };
     let [mut one, mut other] = [Replica::default(), Replica::default()];
     for step in 1..=3 {
