@@ -246,7 +246,7 @@ mod tests {
     }
 
     fn usage_error(line: &str) -> String {
-        parse_line(line).expect_err(line).to_string()
+        parse_line(line).unwrap_err().to_string()
     }
 
     #[test]

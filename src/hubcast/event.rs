@@ -232,7 +232,11 @@ impl Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (level, names, values) = self.parts();
         let (event, fields) = names.split_once(' ').unwrap_or((names, ""));
-        debug_assert_eq!(fields.split(' ').count(), values.len(), "{names}");
+        debug_assert_eq!(
+            fields.split(' ').count(),
+            values.len(),
+            "expected one value for each field of the event '{event}'"
+        );
         write!(f, "level={} event={event}", Level::ALL[level as usize].0)?;
         for (name, value) in fields.split(' ').zip(values) {
             write!(f, " {name}={}", format_value(&value.to_string()))?;

@@ -10,12 +10,12 @@ fn parse(text: &str) -> Result<Json<'_>, JsonError> {
 }
 
 fn value(text: &str) -> Json<'_> {
-    parse(text).unwrap_or_else(|error| panic!("{text}: {error}"))
+    parse(text).unwrap_or_else(|error| panic!("{text:?} should parse: {error}"))
 }
 
 /// The error's position, and what the parser expected.
 fn rejection(text: &str) -> (usize, &'static str) {
-    let error = parse(text).expect_err(text);
+    let error = parse(text).unwrap_err();
     (error.at, error.expected)
 }
 
@@ -53,7 +53,7 @@ fn i64_is_exact_and_other_numbers_keep_their_text() {
         "0e-400",
     ] {
         assert_eq!(value(text), Json::Number(text.into()));
-        assert_eq!(value(text).as_int(), None, "{text}");
+        assert_eq!(value(text).as_int(), None, "for the input {text}");
         assert_eq!(value(text).to_string(), text);
     }
 }
@@ -75,7 +75,10 @@ fn escapes_are_decoded() {
 fn half_a_surrogate_pair_is_rejected() {
     for half in [r"\ud800", r"\udc00", r"\ud800\n", r"\ud800\u0041"] {
         let (_, expected) = rejection(&format!("\"{half}\""));
-        assert_eq!(expected, "a surrogate pair, not half of one", "{half}");
+        assert_eq!(
+            expected, "a surrogate pair, not half of one",
+            "for the escape {half}"
+        );
     }
 }
 
@@ -176,6 +179,9 @@ fn ranges_are_written_as_a_flat_array() {
             .map(|int| int.to_string())
             .collect();
         let expected = format!("[{}]", digits.join(","));
-        assert!(String::from_utf8(out) == Ok(expected), "{list:?}");
+        assert!(
+            String::from_utf8(out) == Ok(expected),
+            "the ranges {list:?} should be written as an array of all their integers"
+        );
     }
 }

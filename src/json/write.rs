@@ -14,7 +14,7 @@ pub const MAX_COUNT: u64 = i64::MAX.unsigned_abs();
 /// `MAX_COUNT`, because one unreadable number would invalidate its whole message or journal.
 pub fn encode_count(count: impl TryInto<u64>, out: &mut Vec<u8>) {
     let count = count.try_into().ok().filter(|count| *count <= MAX_COUNT);
-    debug_assert!(count.is_some(), "a count is out of range");
+    debug_assert!(count.is_some(), "a count should be from 0 to 2^63 - 1");
     encode_int(count.map_or(i64::MAX, u64::cast_signed), out);
 }
 

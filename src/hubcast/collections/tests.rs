@@ -35,7 +35,10 @@ fn the_map_behaves_like_a_btree_map() {
                 _ => {
                     let end = key + 1 + random.below(keys);
                     let range = (draw_bound(&mut random, key), draw_bound(&mut random, end));
-                    assert!(map.range(range).eq(expected.range(range)), "{range:?}");
+                    assert!(
+                        map.range(range).eq(expected.range(range)),
+                        "the maps should agree on the range {range:?}"
+                    );
                     assert!(map.range(range).rev().eq(expected.range(range).rev()));
                 }
             }

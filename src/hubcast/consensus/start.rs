@@ -147,7 +147,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     fn with_peers(voters: usize, own: usize, peer: fn() -> Peer<C, S>) -> Replica<C, S> {
         assert!(
             own < voters && voters <= MAX_VOTERS,
-            "there is no voter {own} among {voters}"
+            "expected at most {MAX_VOTERS} voters, including voter {own}, got {voters}"
         );
         Replica {
             own,

@@ -109,8 +109,11 @@ mod tests {
                     for &child in &here.children {
                         // Both ends agree on the edge. All edges lead to larger indices, so there
                         // is no cycle.
-                        assert_eq!(places[child].parent, Some(index), "{case}");
-                        assert!(child > index, "{case}");
+                        assert_eq!(places[child].parent, Some(index), "with {case}");
+                        assert!(
+                            child > index,
+                            "{case}: child {child} should come after its parent {index}"
+                        );
                     }
                     if let Some(parent) = here.parent {
                         let grandparent = places[parent].parent;
@@ -121,7 +124,7 @@ mod tests {
                     }
                 }
                 // A graph with n - 1 edges and no cycle is connected.
-                assert_eq!(edges, nodes - 1, "{case}");
+                assert_eq!(edges, nodes - 1, "edges in a tree of {case}");
             }
         }
     }
@@ -138,7 +141,7 @@ mod tests {
                 let (min, max) = (leaves.iter().min(), leaves.iter().max());
                 assert!(
                     max.unwrap() - min.unwrap() <= 1,
-                    "{hubs} hubs should share {nodes} nodes evenly"
+                    "{nodes} nodes: the hubs should share the leaves evenly, got {leaves:?}"
                 );
             }
         }

@@ -317,12 +317,23 @@ mod tests {
             let mut expected = BTreeSet::new();
             for _ in 0..[400, 400, 2000, 5000][(seed % 4) as usize] {
                 let value = random.below(bound) as i64;
-                assert_eq!(set.insert(value), expected.insert(value), "seed {seed}");
+                assert_eq!(
+                    set.insert(value),
+                    expected.insert(value),
+                    "seed {seed}: whether {value} is new"
+                );
                 assert_eq!(set.len(), expected.len() as u64, "seed {seed}");
                 let next = value.wrapping_add(1);
-                assert_eq!(set.contains(next), expected.contains(&next), "seed {seed}");
+                assert_eq!(
+                    set.contains(next),
+                    expected.contains(&next),
+                    "seed {seed}: whether the set contains {next}"
+                );
             }
-            assert!(set.iter().eq(expected.iter().copied()), "seed {seed}");
+            assert!(
+                set.iter().eq(expected.iter().copied()),
+                "seed {seed}: the set should list the same values as a BTreeSet"
+            );
             let ranges: Vec<_> = set.ranges().collect();
             assert!(
                 ranges.windows(2).all(|pair| pair[0].1 + 1 < pair[1].0),

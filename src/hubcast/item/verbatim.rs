@@ -87,7 +87,7 @@ mod tests {
     use crate::test_text::Text;
 
     fn from_client(text: &str) -> Result<Verbatim, Refusal> {
-        let json = Json::parse(text.as_bytes()).expect(text);
+        let json = Json::parse(text.as_bytes()).unwrap();
         Verbatim::from_client("msg", &json)
     }
 
@@ -100,9 +100,9 @@ mod tests {
             "\"\\u0000 [ { \\\" \"",
             "[1, {\"a\": []}]",
         ] {
-            let copy = from_client(text).expect(text);
+            let copy = from_client(text).unwrap();
             let copy = Json::parse(copy.text().as_bytes()).unwrap();
-            assert_eq!(copy, Json::parse(text.as_bytes()).expect(text));
+            assert_eq!(copy, Json::parse(text.as_bytes()).unwrap());
         }
     }
 

@@ -188,9 +188,15 @@ fn bit_flips_are_rejected_except_in_the_last_marker() {
         bytes[bit / 8] ^= 1 << (bit % 8);
         if let Ok(state) = read(&bytes) {
             // Only damage to the last marker passes for a torn write.
-            assert!(bit / 8 >= last_line(&whole), "bit {bit}");
-            assert!(state.torn.is_some(), "bit {bit}");
-            assert_eq!(values(&state), [3, 4, 5], "bit {bit}");
+            assert!(
+                bit / 8 >= last_line(&whole),
+                "a flip of bit {bit}, before the last marker, should be rejected"
+            );
+            assert!(
+                state.torn.is_some(),
+                "a flip of bit {bit} should count as a torn write"
+            );
+            assert_eq!(values(&state), [3, 4, 5], "with bit {bit} flipped");
         }
     }
 }
@@ -224,7 +230,10 @@ fn finds_a_marker_after_damage_despite_partial_reads() {
     let header = bytes.iter().position(|&byte| byte == b'\n');
     for max_read in header.unwrap() + 1..3 * MAX_MARKER_LENGTH {
         let rejected = read_in_parts(&bytes, Some(max_read)).unwrap_err();
-        assert_eq!(rejected.line, 4, "{rejected}");
+        assert_eq!(
+            rejected.line, 4,
+            "the corrupt line, with reads of up to {max_read} bytes: {rejected}"
+        );
     }
 }
 
@@ -309,7 +318,7 @@ fn corruption_is_rejected_with_a_reason() {
 fn foreign(bytes: &[u8]) -> String {
     let disk = MemoryDisk::with(bytes);
     let error = open(disk, "n3", 0).unwrap_err();
-    assert_eq!(error.kind(), io::ErrorKind::InvalidInput, "{error}");
+    assert_eq!(error.kind(), io::ErrorKind::InvalidInput, "got: {error}");
     error.to_string()
 }
 
@@ -417,7 +426,7 @@ fn a_snapshot_restores_the_same_state() {
     let longest = snapshot.split(|&byte| byte == b'\n').map(<[u8]>::len).max();
     assert!(
         longest < Some(100_000),
-        "records should be short: {longest:?}"
+        "records should be short, but the longest has {longest:?} bytes"
     );
 }
 
@@ -488,7 +497,10 @@ fn failed_compaction_is_retried_once_the_journal_doubles() {
     let turn_length = 60;
     for pair in lengths[..3].windows(2) {
         let difference = pair[1].abs_diff(pair[0] * 2);
-        assert!(difference < 2 * turn_length, "{lengths:?}");
+        assert!(
+            difference < 2 * turn_length,
+            "the journal should double between attempts to compact, but had {lengths:?} bytes"
+        );
     }
 }
 
@@ -546,7 +558,11 @@ fn long_turn_is_restored_atomically() {
     assert!(ends.len() > 2, "the turn should span several records");
     for length in ends.into_iter().chain([1, 70_000]) {
         let state = read(&whole[..synced.len() + length]).unwrap();
-        assert_eq!(values(&state), [3], "cut at {length} bytes");
+        assert_eq!(
+            values(&state),
+            [3],
+            "with only {length} bytes of the turn on disk"
+        );
         assert_eq!(state.length, synced.len() as u64);
         assert!(state.torn.is_some());
     }

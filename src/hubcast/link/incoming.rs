@@ -170,7 +170,7 @@ mod tests {
         let mut incoming = Incoming::default();
         assert_eq!(incoming.insert(0, 3, ms(0)), 3);
         assert_eq!(incoming.insert(3, 4, ms(0)), 1);
-        assert_eq!(incoming.insert(1, 4, ms(0)), 0, "duplicates are not new");
+        assert_eq!(incoming.insert(1, 4, ms(0)), 0);
         assert_eq!((incoming.received(), incoming.next_report()), (4, None));
     }
 
@@ -253,6 +253,10 @@ mod tests {
         let first = incoming.report(ms(0), ROUND_TRIP);
         assert_eq!(first.len(), Limit::ReportedGaps.default_value());
         let second = incoming.report(ms(0), ROUND_TRIP);
-        assert_eq!(second[0], (128, 128), "it should continue the list");
+        assert_eq!(
+            second[0],
+            (128, 128),
+            "the second report should continue where the first ended"
+        );
     }
 }

@@ -147,7 +147,11 @@ mod tests {
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(900), true));
         let mut slow = RoundTrip::default();
         slow.sample(ms(7000), false);
-        assert_eq!(slow.smoothed(), ms(7000), "a healthy link takes it in full");
+        assert_eq!(
+            slow.smoothed(),
+            ms(7000),
+            "a healthy link should count a long first sample in full"
+        );
     }
 
     #[test]
@@ -167,7 +171,11 @@ mod tests {
             trip.sample(ms(2600), false);
             trip.longest() > ms(2600)
         });
-        assert_eq!(count, Some(10), "{trip:?}");
+        assert_eq!(
+            count,
+            Some(10),
+            "outliers needed for the estimate to exceed them: {trip:?}"
+        );
     }
 
     #[test]

@@ -96,9 +96,9 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> LogCluster<W> {
     /// Sends a client request to a node. Returns the immediate reply, if any.
     pub fn request(&mut self, node: usize, body: &str) -> Result<String, Refusal> {
         let line = format!(r#"{{"src":"c1","dest":"n{node}","body":{{{body}}}}}"#);
-        let json = Json::parse(line.as_bytes()).expect(&line);
-        let message = Message::read(&json).expect(&line);
-        let kind = message.kind().expect(&line);
+        let json = Json::parse(line.as_bytes()).unwrap();
+        let message = Message::read(&json).unwrap();
+        let kind = message.kind().unwrap();
         self.replies.clear();
         self.act(node, |node, effects| node.request(kind, &message, effects))?;
         Ok(self.take_replies())

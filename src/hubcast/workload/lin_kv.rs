@@ -250,8 +250,8 @@ mod tests {
     /// Executes a request. Returns the reply body or the error code.
     fn run(registers: &mut Registers, body: &str) -> Result<String, ErrorCode> {
         let body = format!("{{{body}}}");
-        let json = Json::parse(body.as_bytes()).expect(&body);
-        let command = Command::read(&json).expect(&body);
+        let json = Json::parse(body.as_bytes()).unwrap();
+        let command = Command::read(&json).unwrap_or_else(|| panic!("{body} should be a command"));
         let mut result = Ok(());
         let reply = Verbatim::from_object(|reply| result = registers.execute(&command, reply));
         result.map_err(|refusal| refusal.code)?;

@@ -293,7 +293,7 @@ mod tests {
     /// Executes a transaction. Returns the reply body.
     fn run(lists: &mut Lists, operations: &str) -> Result<String, Refusal> {
         let body = format!(r#"{{"txn":[{operations}]}}"#);
-        let json = Json::parse(body.as_bytes()).expect(&body);
+        let json = Json::parse(body.as_bytes()).unwrap();
         let transaction = Lists::read_request("txn", Fields(&json))?;
         let mut result = Ok(());
         let reply = Verbatim::from_object(|reply| result = lists.execute(&transaction, reply));
@@ -314,8 +314,8 @@ mod tests {
     #[test]
     fn malformed_transaction_error_lists_the_valid_operations() {
         for operations in [r#"["w",1,2]"#, r#"["r",1]"#, r#"["append",1,2,3]"#, "7"] {
-            let refusal = run(&mut Lists::default(), operations).expect_err(operations);
-            assert!(refusal.text.contains(Operation::FORMAT), "{refusal:?}");
+            let refusal = run(&mut Lists::default(), operations).unwrap_err();
+            refusal.text.assert_contains(Operation::FORMAT);
         }
     }
 

@@ -38,11 +38,11 @@ fn generate_items<W: Workload>(requests: &[&str], random: &mut Random) -> Vec<W:
         for (index, node) in nodes.iter_mut().enumerate() {
             let request = requests[random.below(requests.len())].replace('#', &round.to_string());
             let line = format!(r#"{{"src":"c1","dest":"n{index}","body":{{{request}}}}}"#);
-            let json = Json::parse(line.as_bytes()).expect(&line);
-            let message = Message::read(&json).expect(&line);
+            let json = Json::parse(line.as_bytes()).unwrap();
+            let message = Message::read(&json).unwrap();
             let mut effects = Effects::new(Instant::from_millis(round * 300), "n", &mut replies);
-            let kind = message.kind().expect(&line);
-            node.request(kind, &message, &mut effects).expect(&line);
+            let kind = message.kind().unwrap();
+            node.request(kind, &message, &mut effects).unwrap();
             for item in items.iter().filter(|_| random.below(2) == 0) {
                 if node.merge(item) {
                     node.heard(item, &mut effects);
@@ -87,13 +87,24 @@ fn check_merging<W: Workload>(requests: &[&str]) {
         // Commutative: the order does not matter.
         let shuffled = random.shuffle(&items);
         let state = merge_all::<W>(&shuffled);
-        assert_eq!(describe(&state), expected, "seed {seed}: {shuffled:?}");
+        assert_eq!(
+            describe(&state),
+            expected,
+            "seed {seed}: the order of items should not matter: {shuffled:?}"
+        );
 
         // Idempotent: repeated items do not change the state, and `merge` returns false.
         let mut state = merge_all::<W>(shuffled.iter().chain(&items));
-        assert_eq!(describe(&state), expected, "seed {seed}: {shuffled:?}");
+        assert_eq!(
+            describe(&state),
+            expected,
+            "seed {seed}: repeated items should change nothing: {shuffled:?}"
+        );
         for item in &items {
-            assert!(!state.merge(item), "seed {seed}: {item:?} is not new");
+            assert!(
+                !state.merge(item),
+                "seed {seed}: {item:?} should not count as new twice"
+            );
         }
 
         // Associative: two partial states converge by exchanging their missing items.
@@ -104,7 +115,11 @@ fn check_merging<W: Workload>(requests: &[&str]) {
             left.merge(&item);
         }
         if items[0].route() != Route::Journal {
-            assert_eq!(describe(&left), expected, "seed {seed}: anti-entropy");
+            assert_eq!(
+                describe(&left),
+                expected,
+                "seed {seed}: anti-entropy should complete the state"
+            );
         }
 
         // A snapshot restores the same state.
@@ -112,7 +127,11 @@ fn check_merging<W: Workload>(requests: &[&str]) {
         for piece in merge_all::<W>(&items).pieces() {
             restored.restore(&piece);
         }
-        assert_eq!(describe(&restored), expected, "seed {seed}: snapshot");
+        assert_eq!(
+            describe(&restored),
+            expected,
+            "seed {seed}: a snapshot should restore the state"
+        );
     }
 }
 
@@ -174,7 +193,8 @@ fn a_neighbour_that_lacks_a_few_sparse_values_is_sent_few() {
     let behind = merge_all::<Broadcast>(values.iter().filter(|value| !lacking.contains(value)));
     let missing = missing_from(&behind, &merge_all(&values));
     assert!(lacking.iter().all(|value| missing.contains(value)));
-    assert!(missing.len() < 50, "{}", missing.len());
+    let sent = missing.len();
+    assert!(sent < 50, "expected under 50 values, got {sent}");
     assert_eq!(missing_from(&behind, &behind), []);
 }
 
@@ -192,5 +212,6 @@ fn a_neighbour_that_lacks_a_few_of_many_registers_is_sent_few() {
     let behind = merge_all::<Txn>(items[..5990].iter().rev());
     let missing = missing_from(&behind, &merge_all(&items));
     assert!(items[5990..].iter().all(|item| missing.contains(item)));
-    assert!(missing.len() < 200, "{}", missing.len());
+    let sent = missing.len();
+    assert!(sent < 200, "expected under 200 writes, got {sent}");
 }

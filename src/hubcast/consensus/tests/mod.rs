@@ -167,7 +167,7 @@ fn lagging_voter_gets_its_entries_once() {
     }
     assert!(
         count < 100,
-        "voter 2 should need under 100 messages, but got {count}"
+        "the leader should send voter 2 under 100 messages, but sent {count}"
     );
     finish(&mut replicas);
     assert_eq!(committed(&mut replicas[2]), commands(0, 200));
@@ -476,7 +476,7 @@ fn voter_ignores_terms_and_appends_from_another_node_list() {
         assert_eq!(
             *replica.durable(),
             before,
-            "term {term} should change nothing"
+            "a message from term {term} should change nothing"
         );
     }
 }
@@ -587,7 +587,7 @@ fn follower_retransmits_small_commands_but_not_large_ones() {
                         ..
                     },
                 )) => commands,
-                other => panic!("{other:?}"),
+                other => panic!("expected an ack to the leader, got {other:?}"),
             }
         };
         assert_eq!(propose(first), [first]);

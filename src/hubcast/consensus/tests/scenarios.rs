@@ -351,7 +351,11 @@ fn new_leader_does_not_splice_another_history_onto_its_own() {
     let mut voter = voter_with_a_commit();
     voter.handle_message(1, vote);
     voter.end_turn();
-    assert!(!voter.is_leading(), "{:?}", voter.durable().log);
+    assert!(
+        !voter.is_leading(),
+        "the voter should not lead, but does with the log {:?}",
+        voter.durable().log
+    );
     assert!(voter.incarnation() > 0 && voter.durable().log.end() == 0);
 }
 
@@ -457,7 +461,14 @@ fn vote_for_a_forgotten_term_elects_nobody() {
         };
         replica.handle_message(2, message(4, 0, vote));
         replica.end_turn();
-        assert!(replica.durable().term > 4, "{clock}");
-        assert!(!replica.is_leading(), "{clock}");
+        let term = replica.durable().term;
+        assert!(
+            term > 4,
+            "with the clock at {clock}, expected a term after 4, got {term}"
+        );
+        assert!(
+            !replica.is_leading(),
+            "with the clock at {clock}, the voter should not lead"
+        );
     }
 }

@@ -171,7 +171,10 @@ impl GossipCluster {
     pub fn broadcast(&mut self, node: usize, item: u32) {
         let now = self.now;
         let member = self.member(node);
-        assert!(member.held.insert(item), "{item} should be new to the node");
+        assert!(
+            member.held.insert(item),
+            "item {item} should be new to n{node}"
+        );
         member.gossip.spread(now, &item, None);
         self.end_turn(node);
     }
@@ -281,7 +284,7 @@ impl GossipCluster {
                 segment,
                 reach,
             });
-            assert!(packets.len() < 1000, "n{src} never stops sending");
+            assert!(packets.len() < 1000, "n{src} should stop sending");
         }
         self.sent += packets.len();
         packets.retain(|packet| !self.is_cut(packet.src, packet.dest));

@@ -30,7 +30,10 @@ fn one_broken_link_costs_at_most_half_as_much_again() {
             load(&mut cluster, ms(pause), ms(pause * 100));
             let messages = cluster.sent - start.sent;
             cluster.run(ms(2000));
-            assert!(cluster.is_settled(), "{cuts:?}");
+            assert!(
+                cluster.is_settled(),
+                "the cluster should settle with the links {cuts:?} cut"
+            );
             messages
         };
         let healthy = cost(&[]);
@@ -59,7 +62,11 @@ fn under_load_failover_takes_1200_ms_plus_the_target() {
             load(&mut cluster, ms(20), ms(1200) + target);
             let late = cluster.held().filter(|(_, held)| !held.contains(&1));
             let late = Vec::from_iter(late.map(|(node, _)| node));
-            assert_eq!(late, [0], "only the hub should lack it: {target:?}");
+            assert_eq!(
+                late,
+                [0],
+                "with a target of {target:?}, only the hub should lack the item"
+            );
         }
     }
 }
@@ -76,7 +83,10 @@ fn a_member_probes_a_limited_number_of_nodes_per_round() {
     assert!(cluster.is_settled());
     let first_to = |dest| packets.iter().find(|p| (p.src, p.dest) == (2, dest));
     let delay = first_to(49).unwrap().sent_at - first_to(1).unwrap().sent_at;
-    assert!(delay >= ms(2000), "n49 was probed in the first round");
+    assert!(
+        delay >= ms(2000),
+        "n49 should be probed at least 2 s after n1, not {delay:?}"
+    );
 }
 
 #[test]
@@ -96,6 +106,9 @@ fn a_slow_network_is_not_mistaken_for_a_dead_hub() {
         let mut cluster = GossipCluster::with_latency(6, latency);
         let packets = load(&mut cluster, ms(20), ms(8000));
         let failover = packets.iter().find(|packet| packet.segment.need != 0);
-        assert!(failover.is_none(), "at {latency} ms: {failover:?}");
+        assert!(
+            failover.is_none(),
+            "with a latency of {latency} ms, expected no failover, got {failover:?}"
+        );
     }
 }

@@ -88,7 +88,7 @@ fn check_graphs(nodes: usize, hubs: usize) {
                 );
                 cluster.cut(&[]);
                 cluster.run(Duration::from_secs(30));
-                assert!(cluster.is_settled(), "all should catch up: {case}");
+                assert!(cluster.is_settled(), "every node should catch up: {case}");
                 assert_eq!(cluster.next_event(), None, "expected silence: {case}");
             }
         }
@@ -125,7 +125,8 @@ fn an_item_reaches_its_component_whichever_message_is_dropped() {
                         let dropped = other.take_packet();
                         assert!(
                             spreads(&mut other, source, LONG_LIMIT, |_, _| ()),
-                            "the item from n{source} should spread: {hubs} hubs, cut {cuts:?}, dropped {dropped:?}"
+                            "the item from n{source} should spread: {hubs} hubs, cut {cuts:?}, \
+                                 dropped {dropped:?}"
                         );
                     }
                 });
@@ -151,7 +152,8 @@ fn an_item_reaches_its_component_after_the_graph_changes() {
                 let mut cluster = broadcast_with_cuts(&adapted, &after, source);
                 assert!(
                     spreads(&mut cluster, source, LONG_LIMIT, |_, _| ()),
-                    "the item from n{source} should spread: {hubs} hubs, cut {before:?}, then {after:?}"
+                    "the item from n{source} should spread: {hubs} hubs, cut {before:?}, \
+                     then {after:?}"
                 );
             }
         }

@@ -52,7 +52,13 @@ fn item_recovered_from_below_also_goes_to_the_parent() {
         });
         hub.spread(Instant::ZERO, &Entry, delivery);
         let queued: Vec<usize> = hub.links().map(|(_, link)| link.unacked()).collect();
-        assert_eq!(queued[0], to_parent, "to the parent, from {from:?}");
-        assert_eq!(queued[2], 1, "the child should get an item from {from:?}");
+        assert_eq!(
+            queued[0], to_parent,
+            "items queued for the parent, with the sender {from:?}"
+        );
+        assert_eq!(
+            queued[2], 1,
+            "items queued for a child, with the sender {from:?}"
+        );
     }
 }

@@ -186,7 +186,7 @@ fn check_all(bounds: Bounds) {
     };
     search.explore(cluster, bounds.requests, start);
     if let Some((_, story)) = search.violation {
-        panic!("the live nodes never converged:\n{story}");
+        panic!("the live nodes should converge, but did not in this history:\n{story}");
     }
     let Search {
         histories, longest, ..

@@ -71,9 +71,13 @@ fn a_node_that_is_down_for_good_causes_ever_fewer_pings() {
     for node in 1..6 {
         let times = ping_times(node, 0, &packets);
         let late = times.iter().filter(|time| **time >= 300).count();
-        assert!(late <= 5, "n{node}: {times:?}");
+        assert!(
+            late <= 5,
+            "n{node} should rarely ping after 300 s, but pinged at {times:?} s"
+        );
     }
-    assert!(ping_times(1, 0, &packets)[0] < 10, "a guard pings early");
+    let first = ping_times(1, 0, &packets)[0];
+    assert!(first < 10, "expected an early first ping, got {first} s");
 }
 
 /// Each of the 24 other nodes gets the item and acknowledges it. Three or four acks end the watch.
@@ -82,7 +86,11 @@ fn cluster_of_25_goes_quiet_after_at_most_52_messages() {
     for (source, messages) in [(0, 51), (1, 51), (9, 52)] {
         let mut cluster = GossipCluster::warm(25, 1, 0);
         cluster.broadcast(source, 1);
-        assert_eq!(cluster.run(secs(4)).len(), messages, "from n{source}");
+        assert_eq!(
+            cluster.run(secs(4)).len(),
+            messages,
+            "messages sent for a broadcast from n{source}"
+        );
         assert_eq!(cluster.next_event(), None);
     }
 }
@@ -98,7 +106,10 @@ fn idle_node_notices_that_its_backup_hub_died() {
     // The later nodes exchange digests with their next backup hub.
     for node in [3, 4] {
         let mut packets = packets.iter().filter(|p| (p.src, p.dest) == (node, 2));
-        assert!(packets.any(|p| p.segment.digest), "n{node}");
+        assert!(
+            packets.any(|p| p.segment.digest),
+            "n{node} should send a digest to n2, its next backup hub"
+        );
     }
 }
 
@@ -120,7 +131,10 @@ fn root_stops_watching_leaves_when_their_hub_recovers() {
     (0..10_000).for_each(|_| cluster.drop_next(0, 1));
     cluster.broadcast(0, 1);
     let pings = ping_times(0, 3, &cluster.run(secs(170)));
-    assert!(pings.len() > 4, "the root should keep pinging: {pings:?}");
+    assert!(
+        pings.len() > 4,
+        "the root should keep pinging, but pinged only at {pings:?} s"
+    );
     cluster.heal();
     cluster.run(secs(15));
     assert!(cluster.is_settled());

@@ -393,8 +393,14 @@ mod tests {
         };
         let among_many = period([&odd].into_iter().chain([&even; 23]).collect());
         let alone = period(vec![&odd]);
-        assert!(among_many > ms(385), "{among_many:?}");
-        assert!(alone < ms(370), "{alone:?}");
+        assert!(
+            among_many > ms(385),
+            "one jittery link among many should barely shorten the period, got {among_many:?}"
+        );
+        assert!(
+            alone < ms(370),
+            "a lone jittery link should shorten the period, got {alone:?}"
+        );
     }
 
     #[test]
@@ -411,14 +417,18 @@ mod tests {
     #[test]
     fn jittery_network_keeps_a_minimum_period() {
         let schedule = schedule(24, &jittery());
-        assert!(schedule.lazy_period() > ms(150), "{schedule:?}");
+        let period = schedule.lazy_period();
+        assert!(
+            period > ms(150),
+            "expected a period over 150 ms, got {period:?}"
+        );
     }
 
     #[test]
     fn a_target_out_of_reach_leaves_half_of_it_to_all_of_it_for_batching() {
         for (trip, period) in [(600, 0), (610, 300), (1200, 400), (5000, 600)] {
             let schedule = schedule(24, &trips(&[trip]));
-            assert_eq!(schedule.lazy_period(), ms(period), "{trip}");
+            assert_eq!(schedule.lazy_period(), ms(period), "round trip: {trip} ms");
         }
         let mut at_once = ChildrenSchedule::new(ms(0), BatchMode::Cheaper, 24, 24);
         at_once.depart(at(0), Network::of([&trips(&[200])].into_iter()));
@@ -463,7 +473,7 @@ mod tests {
         while schedule.announcement(at(now)).is_some() {
             now = flush(&mut schedule, now + 1000, 1);
         }
-        assert!(now < 20_000, "{now}");
+        assert!(now < 20_000, "slots should stop in 20 s, not {now} ms");
         assert_eq!(flush_time_with(&schedule, now + 1, 0), now + 395);
     }
 
@@ -472,7 +482,7 @@ mod tests {
         let (schedule, _, slot) = with_slots();
         for (before, waited) in [(14, 386), (2, 386), (100, 0)] {
             let flush_at = flush_time_with(&schedule, slot - before, waited);
-            assert_eq!(flush_at, slot, "{before}");
+            assert_eq!(flush_at, slot, "for an item {before} ms before the slot");
         }
     }
 

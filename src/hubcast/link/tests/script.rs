@@ -44,6 +44,7 @@ use std::collections::VecDeque;
 use super::*;
 use crate::json::{self, Json};
 use crate::message::Fields;
+use crate::test_text::Text;
 
 /// Test items. An item's weight is its value if that is at least a million, and 0 otherwise.
 impl Item for u32 {
@@ -145,7 +146,11 @@ impl Player {
             self.transmit();
             self.end_turn();
             let next = self.link.poll_timeout();
-            assert_ne!(next, Some(due), "a timer fires twice at the same time");
+            assert_ne!(
+                next,
+                Some(due),
+                "a timer should not fire twice at the same time"
+            );
         }
         (self.now, self.is_stopped) = (until, false);
     }
@@ -187,7 +192,8 @@ impl Player {
             (_, "<") => self.receive(object),
             (_, "digest") => link.record_digest(number(object.trim_start_matches("bytes ")) as _),
             (_, "queue") => link.queue_missing_items(self.now, items(object)),
-            (_, "push") => items(object).for_each(|item| assert!(link.push(item), "{item}")),
+            (_, "push") => items(object)
+                .for_each(|item| assert!(link.push(item), "the link should accept item {item}")),
             (_, "refuse") => items(object)
                 .for_each(|item| assert!(!link.push(item), "the link should refuse {item}")),
             (_, "send") => {
@@ -285,9 +291,12 @@ impl Player {
             "duplicates" => link.stats.duplicates.to_string(),
             "holes" => link.stats.holes.to_string(),
             "retransmitted" => link.stats.retransmitted.to_string(),
-            _ => panic!("'{fact}' is not an effect"),
+            _ => panic!("expected the effect '{fact}', got {:?}", self.effects),
         };
-        assert!(value == expected, "expected: {fact}\nbut it is {value}");
+        assert!(
+            value == expected,
+            "expected: {fact}\ngot:      {name} = {value}"
+        );
     }
 }
 
@@ -352,7 +361,7 @@ fn items(text: &str) -> impl Iterator<Item = u32> {
 fn range(text: &str) -> Range {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let range = (number(first), number(last));
-    assert!(range.0 <= range.1, "the range {text} is empty");
+    assert!(range.0 <= range.1, "the range {text} should not be empty");
     range
 }
 
@@ -377,8 +386,8 @@ fn script_fails_on_a_mismatch_or_an_invalid_line() {
         ),
         ("0 = suspect", "expected: suspect"),
         ("0 = timer 7", "expected: timer 7"),
-        ("0 = happy", "'happy' is not an effect"),
-        ("0 =", "'' is not an effect"),
+        ("0 = happy", "expected the effect 'happy'"),
+        ("0 =", "expected the effect ''"),
         ("0 refuse 0", "the link should refuse 0"),
         ("5\n4", "goes back in time"),
         ("0 sned 0", "there is no call 'sned 0'"),
@@ -387,8 +396,10 @@ fn script_fails_on_a_mismatch_or_an_invalid_line() {
         ("0 < ack", "'' is not a number"),
     ] {
         let result = std::panic::catch_unwind(|| drop(Player::new().play(script)));
-        let panic = result.expect_err(script).downcast::<String>();
-        let text = panic.unwrap();
-        assert!(text.contains(why), "{script}: {text}");
+        let Err(panic) = result else {
+            panic!("the script {script:?} should fail");
+        };
+        let text = panic.downcast::<String>().unwrap();
+        text.assert_contains(why);
     }
 }

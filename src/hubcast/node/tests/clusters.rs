@@ -39,7 +39,10 @@ fn await_reply(network: &mut Network, number: usize) -> String {
 pub fn assert_writes(network: &mut Network, node: usize, bytes: usize) {
     let number = network.write(node, 0, bytes);
     let reply = await_reply(network, number);
-    assert!(reply.contains("_ok\""), "n{node}: {reply}");
+    assert!(
+        reply.contains("_ok\""),
+        "a write on n{node} should succeed, got {reply}"
+    );
 }
 
 pub fn read(network: &mut Network, node: usize) -> String {
@@ -58,7 +61,11 @@ fn assert_reads(network: &mut Network, generation: usize) {
         let reply = read(network, node);
         let values = reply.split('"').filter(|text| text.starts_with('x'));
         let generations = BTreeSet::from_iter(values.map(str::len));
-        assert_eq!(generations, [generation].into(), "n{node}: {reply}");
+        assert_eq!(
+            generations,
+            [generation].into(),
+            "the runs whose writes n{node} returns in {reply}"
+        );
     }
 }
 
@@ -142,7 +149,7 @@ fn stale_majority_after_a_resize_stops_every_node() {
             network.run(ms(30_000));
             for (node, journal) in journals.iter_mut().enumerate() {
                 let reply = read(&mut network, node);
-                assert!(ids.iter().all(|id| reply.contains(id)), "{reply}");
+                reply.assert_contains_all(&ids);
                 let error = network.nodes[node].poll_cluster_error();
                 assert!(matches!(error, Some(ClusterError::Conflict { .. })));
                 assert!(network.disks[node].copies.borrow().is_empty());

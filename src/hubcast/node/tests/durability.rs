@@ -16,7 +16,11 @@ fn start_node(epoch: u64, disk: &MemoryDisk) -> Node<Broadcast> {
         data_dir: Some("data".into()),
         ..Config::default()
     });
-    assert_eq!(node.wants_journal(), None, "it has no name before init");
+    assert_eq!(
+        node.wants_journal(),
+        None,
+        "the node should not ask for a journal before init"
+    );
     request(&mut node, INIT);
     assert_eq!(node.wants_journal(), Some("n0"));
     let (_, state) = Journal::open(Box::new(disk.clone()), "n0", MIN_COMPACTION_LENGTH).unwrap();
@@ -48,7 +52,11 @@ fn startup_persists_the_epoch_and_each_turn_writes_one_record() {
     request(&mut node, r#""type":"broadcast","msg_id":3,"message":8"#);
     request(&mut node, r#""type":"read","msg_id":4"#);
     assert_eq!(take_records(&mut node), r#"{"items":[7,8]}"#);
-    assert_eq!(take_records(&mut node), "", "records are written once");
+    assert_eq!(
+        take_records(&mut node),
+        "",
+        "no record should be written twice"
+    );
     request(&mut node, r#""type":"read","msg_id":5"#);
     assert_eq!(take_records(&mut node), "", "a read should cause no write");
 }

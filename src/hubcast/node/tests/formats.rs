@@ -129,20 +129,24 @@ fn every_format_round_trips() {
 fn check_lines(examples: &str, mut rewrite: impl FnMut(&Json<'_>, &mut Vec<u8>)) {
     for text in examples.trim().lines().map(str::trim) {
         let mut written = Vec::new();
-        rewrite(&Json::parse(text.as_bytes()).expect(text), &mut written);
+        rewrite(&Json::parse(text.as_bytes()).unwrap(), &mut written);
         assert_eq!(String::from_utf8(written).as_deref(), Ok(text));
     }
 }
 
 fn item<I: Item>(examples: &str) {
     check_lines(examples, |json, out| {
-        I::read(json).expect(I::WHAT).write(out)
+        I::read(json)
+            .unwrap_or_else(|| panic!("{json} should be a valid item"))
+            .write(out)
     });
 }
 
 fn digest<D: Digest>(examples: &str) {
     check_lines(examples, |json, out| {
-        D::read(json).expect(D::WHAT).write(out)
+        D::read(json)
+            .unwrap_or_else(|| panic!("{json} should be a valid digest"))
+            .write(out)
     });
 }
 
@@ -161,7 +165,8 @@ fn segment(examples: &str) {
 fn state_after<M: StateMachine>(commands: &str) {
     let mut state = M::default();
     check_lines(commands, |json, out| {
-        let command = M::Command::read(json).expect(commands);
+        let command =
+            M::Command::read(json).unwrap_or_else(|| panic!("{json} should be a command"));
         assert!(state.apply(&command).is_some());
         command.write(out);
     });

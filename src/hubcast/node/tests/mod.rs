@@ -121,17 +121,17 @@ fn run_until(
         }
         now = node.poll_timeout().unwrap();
     }
-    panic!("no message to {peer} contains {part}: {sent:?}");
+    panic!("expected a message to {peer} that contains {part:?}, got {sent:?}");
 }
 
 /// Takes the node's messages, and checks their sender.
 fn take_output(node: &mut Node<Broadcast>) -> Vec<Sent> {
     let mut out = Vec::new();
     let has_stopped = (0..100_000).any(|_| !node.poll_transmit(&mut out));
-    assert!(has_stopped, "the node never stops sending");
+    assert!(has_stopped, "the node should stop sending");
     let parse = |line: &str| {
-        let json = Json::parse(line.as_bytes()).expect(line);
-        let sent = Message::read(&json).expect(line);
+        let json = Json::parse(line.as_bytes()).expect("the node should send valid JSON");
+        let sent = Message::read(&json).expect("the node should send valid messages");
         if let Some(node) = node.running() {
             assert_eq!(sent.src, node.id);
         }
@@ -149,7 +149,7 @@ fn take_events(node: &mut Node<Broadcast>) -> Vec<Event> {
 fn ignored_reason(node: &mut Node<Broadcast>) -> String {
     match take_events(node).as_slice() {
         [Event::Ignored(_, _, reason) | Event::Refused(reason, _)] => reason.clone(),
-        events => panic!("expected one ignored message: {events:?}"),
+        events => panic!("expected one event about an ignored message, got {events:?}"),
     }
 }
 
@@ -406,7 +406,10 @@ fn invalid_lines_are_logged_and_get_no_reply() {
         node.handle_line(ms(1), bad.as_bytes());
         let events = take_events(&mut node);
         let is_rejected = matches!(events[..], [Event::Refused(..)]);
-        assert!(is_rejected, "{bad}: {events:?}");
+        assert!(
+            is_rejected,
+            "expected one rejection of the line {bad:?}, got {events:?}"
+        );
     }
     assert_eq!(take_output(&mut node), []);
 }
@@ -441,7 +444,11 @@ fn leaf_times_its_batch_for_the_hubs_next_flush() {
     end_turn(&mut node, ms(200));
     broadcast(&mut node, ms(210), 9);
     let (at, sent) = run_until(&mut node, ms(210), "n0", "delta");
-    assert_eq!(at, ms(200 + 594 - 200), "{sent:?}");
+    assert_eq!(
+        at,
+        ms(200 + 594 - 200),
+        "the batch should leave just in time for the hub's flush: {sent:?}"
+    );
 }
 
 #[test]
@@ -488,7 +495,10 @@ fn values_from_the_parent_go_to_the_children_at_once() {
     let to_leaves = sent.iter().filter(|sent| sent.to != "n0");
     assert_eq!(Vec::from_iter(to_leaves.map(|sent| &sent.body)), [&down; 3]);
     let up = with_timestamp(ms(10), &delta(0, &[1], 1)) + r#","waited":10"#;
-    assert!(sent.contains(&message("n0", &up)), "{sent:?}");
+    assert!(
+        sent.contains(&message("n0", &up)),
+        "expected a message to n0 with {up}, got {sent:?}"
+    );
 }
 
 #[test]
@@ -496,7 +506,11 @@ fn value_from_the_only_leaf_is_not_forwarded() {
     let mut node = node(2, "n0");
     receive(&mut node, ms(0), "n1", &delta(0, &[5], 0));
     assert_eq!(end_turn(&mut node, ms(0)), []);
-    assert_eq!(node.poll_timeout(), Some(ms(1000)), "only an ack is due");
+    assert_eq!(
+        node.poll_timeout(),
+        Some(ms(1000)),
+        "only an ack should be due"
+    );
 }
 
 #[test]
@@ -546,7 +560,11 @@ fn values_after_a_gap_are_merged_and_the_gap_is_reported() {
     let due = node.poll_timeout().expect("the link should report a gap");
     let ack = ack(0, 0).replace(r#""held":0"#, r#""held":250"#);
     let report = format!(r#"{ack},"missing":[[0,1]]"#);
-    assert_eq!(end_turn(&mut node, due), [message("n1", &report)], "{due}");
+    assert_eq!(
+        end_turn(&mut node, due),
+        [message("n1", &report)],
+        "expected a gap report at {due}"
+    );
 }
 
 #[test]
@@ -566,7 +584,7 @@ fn segments_with_unknown_senders_or_bad_offsets_are_ignored() {
     assert_eq!(
         node.poll_timeout(),
         Some(ms(1000)),
-        "only a greeting is due"
+        "only a greeting should be due"
     );
 }
 
@@ -654,11 +672,17 @@ fn probe_from_another_leaf_prompts_a_ping_but_opens_no_link() {
     let mut node = node(5, "n3");
     receive(&mut node, ms(1), "n4", &first_probe());
     let sent = end_turn(&mut node, ms(1));
-    assert!(is_probe_to_hub(&sent[0]), "{sent:?}");
+    assert!(
+        is_probe_to_hub(&sent[0]),
+        "expected a probe to the hub first, got {sent:?}"
+    );
     assert_eq!(sent[1..], [message("n4", &ack(0, 0))]);
     broadcast(&mut node, ms(2), 7);
     let (_, sent) = run_until(&mut node, ms(2), "n0", "[7]");
-    assert!(sent.iter().all(|sent| sent.to == "n0"), "{sent:?}");
+    assert!(
+        sent.iter().all(|sent| sent.to == "n0"),
+        "expected messages to the hub only, got {sent:?}"
+    );
 }
 
 #[test]
@@ -667,7 +691,10 @@ fn leaf_cut_off_at_startup_probes_another_leaf_after_1250_ms() {
     broadcast(&mut node, ms(5), 7);
     end_turn(&mut node, ms(5));
     let sent = end_turn(&mut node, ms(1000));
-    assert!(sent.len() == 1 && is_probe_to_hub(&sent[0]), "{sent:?}");
+    assert!(
+        sent.len() == 1 && is_probe_to_hub(&sent[0]),
+        "expected only a probe to the hub, got {sent:?}"
+    );
     let (now, _) = run_until(&mut node, ms(1001), "n1", ANY);
     assert_eq!(now, ms(1250));
 }
@@ -676,7 +703,10 @@ fn leaf_cut_off_at_startup_probes_another_leaf_after_1250_ms() {
 fn idle_leaf_cut_off_at_startup_notices_after_2250_ms() {
     let mut node = node(25, "n3");
     let sent = end_turn(&mut node, ms(1000));
-    assert!(sent.len() == 1 && sent[0].matches("n0", "sync"), "{sent:?}");
+    assert!(
+        sent.len() == 1 && sent[0].matches("n0", "sync"),
+        "expected only a sync to the hub, got {sent:?}"
+    );
     let (now, _) = run_until(&mut node, ms(1001), "n1", ANY);
     assert_eq!(now, ms(2250));
 }
@@ -691,14 +721,20 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     assert_eq!(probes.len(), 1);
     // A probe has no digest.
     probes[0].body.assert_contains(r#""type":"ack""#);
-    assert!(!receivers(&sent).contains(&"n3"), "{sent:?}");
+    assert!(
+        !receivers(&sent).contains(&"n3"),
+        "expected no message to n3, got {sent:?}"
+    );
 
     // When n1 responds, both nodes exchange digests, and n1 gets all values.
     receive(&mut node, now, "n1", &reply(now, 1));
     let (_, sent) = run_until(&mut node, now, "n1", "sync");
     assert!(take_events(&mut node).contains(&Event::StandIn("n1".into())));
     let needs_n1 = |sent: &Sent| sent.matches("n1", r#""need":1,"#);
-    assert!(sent.iter().any(needs_n1), "{sent:?}");
+    assert!(
+        sent.iter().any(needs_n1),
+        "expected a request for a backup link to n1, got {sent:?}"
+    );
     receive(&mut node, now, "n1", EMPTY_DIGEST);
     run_until(&mut node, now, "n1", r#""values":[7]"#);
     receive(&mut node, now, "n1", &ack(0, 1));
@@ -718,7 +754,7 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     let (_, sent) = run_until(&mut node, now, "n0", "9]");
     assert!(
         !sent.iter().any(|sent| sent.matches("n1", "9]")),
-        "{sent:?}"
+        "n1 should get no more values once the hub is back, but the node sent {sent:?}"
     );
 }
 
@@ -749,7 +785,7 @@ fn first_leaf_opens_only_one_bridge_to_the_roots_group() {
     }
     let mut sent = end_turn(&mut node, now);
     sent.retain(|sent| sent.body.contains("sync"));
-    assert_eq!(sent.len(), 1, "{sent:?}");
+    assert_eq!(sent.len(), 1, "expected one sync, got {sent:?}");
     sent[0].body.assert_contains(r#""joined":[0]"#);
 }
 
@@ -764,7 +800,10 @@ fn backup_hub_keeps_probing_its_parent() {
         })
         .filter(|sent| sent.iter().any(is_probe_to_hub))
         .count();
-    assert!(probes >= 4, "only {probes} probes in 2 s");
+    assert!(
+        probes >= 4,
+        "expected at least 4 probes in 2 s, got {probes}"
+    );
 }
 
 #[test]
@@ -781,7 +820,11 @@ fn a_leaf_that_nobody_answers_needs_two_timeouts_to_form_a_group() {
     broadcast(&mut node, ms(0), 7);
     end_turn(&mut node, ms(0));
     let (at, sent) = run_until(&mut node, ms(0), "n0", "group");
-    assert_eq!(at, ms(6650), "expected the second timeout: {sent:?}");
+    assert_eq!(
+        at,
+        ms(6650),
+        "the group should form at the second timeout: {sent:?}"
+    );
 }
 
 #[test]
@@ -791,7 +834,10 @@ fn a_leaf_whose_first_item_is_overdue_pings_its_hub() {
     end_turn(&mut node, ms(0));
     receive(&mut node, ms(251), "n0", &first_delta(&[8]));
     let sent = end_turn(&mut node, ms(251));
-    assert!(sent.iter().any(is_probe_to_hub), "{sent:?}");
+    assert!(
+        sent.iter().any(is_probe_to_hub),
+        "expected a probe to the hub, got {sent:?}"
+    );
 }
 
 // Incarnations.
@@ -811,7 +857,11 @@ fn a_restarted_hub_syncs_with_one_leaf_before_the_others() {
         for (now, expected) in [(ms(100), &["n1"][..]), (ms(300), &["n2", "n3"])] {
             let mut digests = end_turn(&mut node, now);
             digests.retain(|sent| sent.body.contains(r#""probe":true,"have""#));
-            assert_eq!(receivers(&digests), expected, "{senders:?}");
+            assert_eq!(
+                receivers(&digests),
+                expected,
+                "who gets a digest at {now}, after acks from {senders:?}"
+            );
             let reply = EMPTY_DIGEST.replace(r#""peer":1"#, r#""peer":9"#);
             receive(&mut node, now, "n1", &reply);
         }
@@ -828,17 +878,28 @@ fn node_raises_its_epoch_above_what_a_neighbour_has_seen() {
         receive(&mut node, ms(1), src, &ack_to(peer));
         let is_raised = |event: &Event| matches!(event, Event::Raised(..));
         let events = take_events(&mut node);
-        assert!(!events.iter().any(is_raised), "{src} {peer}: {events:?}");
+        assert!(
+            !events.iter().any(is_raised),
+            "epoch {peer} from {src} should not raise the node's epoch, got {events:?}"
+        );
     }
     receive(&mut node, ms(200), "n0", &ack_to(41));
     let raised = Event::Raised("n0".into(), 41, 43);
     assert_eq!(take_events(&mut node), [raised]);
     let sent = end_turn(&mut node, ms(200));
     let sync = r#""type":"sync","epoch":43,"peer":1,"offset":0,"ack":0,"ts":200000,"held":0,"probe":true,"have":[[7,7]]"#;
-    assert_eq!(sent[0], message("n0", sync), "it syncs as after a restart");
+    assert_eq!(
+        sent[0],
+        message("n0", sync),
+        "expected a sync, as after a restart"
+    );
     let late = EMPTY_DIGEST.replace(r#""peer":1"#, r#""peer":41"#);
     receive(&mut node, ms(201), "n0", &late);
-    assert_eq!(take_events(&mut node), [], "the epoch is raised only once");
+    assert_eq!(
+        take_events(&mut node),
+        [],
+        "the epoch should be raised only once"
+    );
 }
 
 #[test]

@@ -253,7 +253,7 @@ impl Network {
             let bytes = self.bytes[node];
             assert!(
                 bytes < limit,
-                "n{node} got {bytes} bytes; the limit is {limit}"
+                "n{node} should receive under {limit} bytes, but got {bytes}"
             );
         }
     }

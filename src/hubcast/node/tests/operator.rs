@@ -129,7 +129,11 @@ fn rolling_shrink_loses_no_acknowledged_write() {
         }
     }
     let reply = read(&mut network, 0);
-    assert!(acknowledged.len() > 6, "{acknowledged:?}");
+    assert!(
+        acknowledged.len() > 6,
+        "expected over 6 acknowledged writes, got {}",
+        acknowledged.len()
+    );
     for bytes in acknowledged {
         reply.assert_contains(&format!("\"{}\"", "x".repeat(bytes)));
     }
@@ -148,7 +152,11 @@ fn idle_log_does_not_grow_after_resizes() {
         network.run(ms(10_000));
         (0..nodes).for_each(|node| journals[node] = network.journal(node));
         network.run(ms(10_000));
-        assert_eq!(network.journal(0).len(), journals[0].len(), "day {day}");
+        assert_eq!(
+            network.journal(0).len(),
+            journals[0].len(),
+            "an idle journal should not grow on day {day}"
+        );
     }
 }
 
@@ -210,8 +218,8 @@ fn kafka_consumers_get_past_messages_that_every_voter_has_lost() {
     network.run(ms(10_000));
     for node in 0..3 {
         let reply = poll(&mut network, node, 30);
-        assert!(reply.contains(r#"[61,"xxx"]"#), "n{node}: {reply}");
-        assert!(!reply.contains("[30,"), "n{node}: {reply}");
+        reply.assert_contains(r#"[61,"xxx"]"#);
+        reply.assert_lacks("[30,");
         assert!(notices(&mut network, node).contains(&"admitted".to_owned()));
     }
     assert!(network.is_quiet());

@@ -40,7 +40,10 @@ fn slowest(times: &[Duration]) -> Duration {
 fn assert_adapts(network: &mut Network, nodes: &[usize]) {
     let times = network.time_writes(nodes, 120, ms(100));
     let cuts = &network.cuts;
-    assert!(slowest(&times[60..]) < ms(200), "{cuts:?}: {times:?}");
+    assert!(
+        slowest(&times[60..]) < ms(200),
+        "with the links {cuts:?} cut, the later writes should be fast, but took {times:?}"
+    );
 }
 
 fn terms(network: &Network) -> Vec<u64> {
@@ -86,7 +89,10 @@ fn latency_returns_to_normal_after_a_detour() {
     network.cut(&[0], &[2]);
     let during = network.time_writes(&[2], 20, ms(500));
     let with_detour = before * 3 / 2..ms(200);
-    assert!(with_detour.contains(&during[19]), "{during:?}");
+    assert!(
+        with_detour.contains(&during[19]),
+        "the last write over the detour should take {with_detour:?}, got {during:?}"
+    );
     network.cuts.clear();
     let after = network.time_writes(&[2], 20, ms(500));
     assert_eq!(slowest(&after[10..]), before);
@@ -117,7 +123,10 @@ fn elections_settle_on_a_network_with_seconds_of_latency() {
         let max_term = if is_leader_isolated { 2 } else { 0 };
         let terms = terms(&network);
         let is_settled = terms[1..].iter().all(|term| *term == terms[1]);
-        assert!(is_settled && terms[1] <= max_term, "{terms:?}");
+        assert!(
+            is_settled && terms[1] <= max_term,
+            "voters 1 to 4 should agree on a term of at most {max_term}, got {terms:?}"
+        );
     }
 }
 
@@ -132,7 +141,10 @@ fn leaf_makes_progress_while_its_hub_cannot_reach_the_root() {
         let mut network = warm_up(Network::with_config(config, Limits::default(), 12, ms(5)));
         network.cut(&[0], &[5]);
         let times = network.time_writes(&[11], 20, ms(500));
-        assert!(slowest(&times[10..]) < ms(500), "{times:?}");
+        assert!(
+            slowest(&times[10..]) < ms(500),
+            "the later writes should take under 500 ms, got {times:?}"
+        );
     }
 }
 
@@ -142,7 +154,10 @@ fn non_voter_routes_through_its_only_reachable_voter() {
         let mut network = warm_up(Network::new(workload, 6, ms(5)));
         network.cut(&[5], &[0, 1, 2, 4]);
         let times = network.time_writes(&[5], 60, ms(250));
-        assert!(slowest(&times[40..]) < ms(1000), "{workload:?}: {times:?}");
+        assert!(
+            slowest(&times[40..]) < ms(1000),
+            "{workload:?}: the later writes should take under 1 s, got {times:?}"
+        );
     }
 }
 
@@ -151,7 +166,10 @@ fn reordering_does_not_stall_a_non_voters_writes() {
     let mut network = warm_up(Network::new(Name::LinKv, 7, ms(0)));
     network.jitter = [19, 2, 11, 0, 17, 5, 8].map(ms).into();
     let times = network.time_writes(&[6], 200, ms(5));
-    assert!(slowest(&times) < ms(200), "{times:?}");
+    assert!(
+        slowest(&times) < ms(200),
+        "every write should take under 200 ms, got {times:?}"
+    );
 }
 
 #[test]
@@ -164,7 +182,11 @@ fn non_voter_returns_to_the_leader_after_an_outage() {
         network.run(ms(700));
         network.cuts.clear();
         let after = network.time_writes(&[6], 10, ms(1000));
-        assert_eq!(slowest(&after[5..]), before, "{workload:?}");
+        assert_eq!(
+            slowest(&after[5..]),
+            before,
+            "{workload:?}: writes should be as fast as before the outage"
+        );
     }
 }
 
@@ -230,7 +252,10 @@ fn follower_hub_gets_new_messages_ahead_of_the_log() {
     for _ in 0..3 {
         network.write(1, 0, 1);
         network.run(ms(200));
-        assert!(network.nodes[0].items() > 30, "the hub waited for the log");
+        assert!(
+            network.nodes[0].items() > 30,
+            "the hub should get new messages without waiting for the log"
+        );
     }
     // The last message may wait for the hub's next slot.
     network.run(ms(200));
@@ -263,7 +288,10 @@ fn returning_voter_gets_the_state_once_while_others_serve() {
         let times = network.time_writes(&[1, 3, 4], 100, ms(100));
         // Packets go through a returning hub until a retry finds the direct route.
         let bound = ms(if voter == 0 { 750 } else { 500 });
-        assert!(slowest(&times) < bound, "n{voter}: {times:?}");
+        assert!(
+            slowest(&times) < bound,
+            "while n{voter} catches up, writes should take under {bound:?}, got {times:?}"
+        );
         network.run(ms(10_000));
         assert_eq!(network.nodes[voter].items(), 51);
         network.assert_received_less(&[voter], 1_200_000);
@@ -277,7 +305,10 @@ fn transfer_resends_only_the_parts_dropped_in_an_outage() {
     network.write(2, 0, 1);
     network.run(ms(4000));
     let bytes = network.bytes[2];
-    assert!((200_000..900_000).contains(&bytes), "{bytes}");
+    assert!(
+        (200_000..900_000).contains(&bytes),
+        "the 1 MB transfer should be partly done, but n2 got {bytes} bytes"
+    );
     network.cuts.insert((0, 2));
     network.cut(&[2], &[1, 3, 4]);
     network.run(ms(5000));
@@ -343,7 +374,9 @@ fn dropped_large_command_is_retried_while_the_log_is_busy() {
     network.cuts.clear();
     network.time_writes(&[0], 100, ms(50));
     let reply = network.reply(number).unwrap();
-    assert!(reply.is_ok() && reply.took < ms(1000), "{:?}", reply.took);
+    let took = reply.took;
+    assert!(reply.is_ok());
+    assert!(took < ms(1000), "expected a reply within 1 s, not {took:?}");
 }
 
 #[test]
@@ -370,7 +403,10 @@ fn elections_skip_a_voter_that_is_far_behind() {
     network.bandwidth = Some(100_000);
     network.isolate(0);
     let times = network.time_writes(&[2, 3, 4], 50, ms(100));
-    assert!(slowest(&times[25..]) < ms(500), "{times:?}");
+    assert!(
+        slowest(&times[25..]) < ms(500),
+        "the later writes should take under 500 ms, got {times:?}"
+    );
 }
 
 #[test]
@@ -438,5 +474,8 @@ fn changing_one_register_does_not_resend_the_rest() {
     assert_eq!(registers(&network).missing(&before), []);
     network.write(0, 7, 2);
     let missing = registers(&network).missing(&before).len();
-    assert!((1..40).contains(&missing), "{missing}");
+    assert!(
+        (1..40).contains(&missing),
+        "expected a few of the 640 registers to be resent, got {missing}"
+    );
 }

@@ -81,7 +81,10 @@ impl Case {
 #[test]
 fn state_is_sent_roughly_once_over_a_slow_link() {
     let copies = Case { items: 100, ..SLOW }.copies_sent();
-    assert!(copies.iter().all(|copies| *copies <= 1.5), "{copies:?}");
+    assert!(
+        copies.iter().all(|copies| *copies <= 1.5),
+        "expected at most 1.5 copies of the state in each scenario, got {copies:?}"
+    );
 }
 
 #[test]
@@ -114,7 +117,7 @@ fn items_are_sent_about_once_at_any_size_and_speed() {
             worst = copies.into_iter().fold(worst, f64::max);
         }
     }
-    assert!(worst <= 1.5, "{worst}");
+    assert!(worst <= 1.5, "expected at most 1.5 copies, got {worst}");
 }
 
 #[test]
@@ -126,7 +129,8 @@ fn small_segments_are_merged_once_the_window_is_full() {
         network.write(1, key, 10);
     }
     settle(&mut network, 5000);
-    assert!(network.messages < 1500, "{}", network.messages);
+    let sent = network.messages;
+    assert!(sent < 1500, "expected under 1500 messages, got {sent}");
 }
 
 #[test]
@@ -139,7 +143,10 @@ fn a_new_write_overtakes_a_backlog() {
     let expected = Json::parse(br#"[["r",777,"x"]]"#).ok();
     let reply = network.reply(read).unwrap();
     assert_eq!(reply.body.get("txn"), expected.as_ref());
-    assert!(network.nodes[1].items() < 200, "the backlog came first");
+    assert!(
+        network.nodes[1].items() < 200,
+        "the new write should arrive before half of the backlog"
+    );
     settle(&mut network, 401);
 }
 

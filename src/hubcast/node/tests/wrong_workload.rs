@@ -43,11 +43,11 @@ fn wrong_workload_error_suggests_the_right_option() {
             while node.poll_transmit(&mut out) {}
             let reply = String::from_utf8(out).unwrap();
             if intended.split([',', ' ']).any(|name| name == own) {
-                assert!(!reply.contains("--workload"), "{own}, {request}: {reply}");
+                reply.assert_lacks("--workload");
             } else {
                 let hint = format!("needs --workload {intended}, but the node runs {own}: ");
-                assert!(reply.contains(r#""type":"error""#), "{own}, {request}");
-                assert!(reply.contains(&hint), "{own}, {request}: {reply}");
+                reply.assert_contains(r#""type":"error""#);
+                reply.assert_contains(&hint);
             }
         }
     }

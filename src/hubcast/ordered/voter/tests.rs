@@ -204,7 +204,11 @@ fn wiped_voter_gets_the_log_and_is_readmitted() {
         Record::Entries(entries) => entries.contains(&admission),
         _ => false,
     };
-    assert!(stored[0].iter().any(is_admission), "{:?}", stored[0]);
+    assert!(
+        stored[0].iter().any(is_admission),
+        "voter 0 should store the admission of voter 1, got {:?}",
+        stored[0]
+    );
 }
 
 /// The other voters have their journals, but have forgotten voter 0's processes.
@@ -217,7 +221,7 @@ fn voter_restarted_in_an_idle_cluster_gets_the_log() {
         voters[restarted] = voter(restarted, 20, Vec::new());
         tell_id(&mut voters[restarted]);
         run(&mut voters, 1000..3000);
-        assert_eq!(committed(&mut voters[restarted]), [7], "{restarted}");
+        assert_eq!(committed(&mut voters[restarted]), [7], "voter {restarted}");
         assert!(voters.iter().all(|voter| voter.poll_timeout().is_none()));
     }
 }
@@ -293,7 +297,10 @@ fn entries_are_recorded_in_the_turn_that_acknowledges_them() {
         Letter::Log(message) => message.body.entries().is_empty() && packet.to == 0,
         _ => false,
     };
-    assert!(packets.len() == 1 && is_ack(&packets[0]), "{packets:?}");
+    assert!(
+        packets.len() == 1 && is_ack(&packets[0]),
+        "expected only an ack to the leader, got {packets:?}"
+    );
 }
 
 #[test]
@@ -348,7 +355,7 @@ fn idle_voters_have_no_timer() {
 }
 
 fn read_packet(text: &str) -> Option<TestPacket> {
-    Packet::read(&Json::parse(text.as_bytes()).expect(text))
+    Packet::read(&Json::parse(text.as_bytes()).unwrap())
 }
 
 #[test]
@@ -370,7 +377,7 @@ fn malformed_packets_are_rejected() {
         format!(r#"{{{head},{log},"append":{{"start":9,"state":5,"entries":[]}}}}"#),
         format!(r#"{{{head},{log},"vote":{{"entries":[]}}}}"#),
     ] {
-        assert_eq!(read_packet(&text), None, "{text}");
+        assert_eq!(read_packet(&text), None, "for the packet {text}");
     }
 }
 
@@ -526,7 +533,11 @@ fn leader_and_followers_detect_a_stale_journal() {
         let (mut voters, [mut copies, _]) = voters_with_copies();
         voters[restarted] = voter(restarted, 20, copies.swap_remove(restarted));
         run(&mut voters, 4000..12_000);
-        assert_eq!(replica(&voters[restarted]).incarnation(), 20, "{restarted}");
+        assert_eq!(
+            replica(&voters[restarted]).incarnation(),
+            20,
+            "voter {restarted} should start a new incarnation"
+        );
         assert!(voters[restarted].take_reset());
         assert_eq!(committed(&mut voters[restarted]), [7, 8]);
     }
@@ -572,7 +583,10 @@ fn commits_by_a_stale_majority_survive_the_last_voter_returning() {
     for voter in &voters {
         let log = &replica(voter).durable().log;
         let has_nine = |entry: &Entry<i64>| *entry == Entry::Command(9);
-        assert!(log.range(0, log.end()).any(has_nine), "{log:?}");
+        assert!(
+            log.range(0, log.end()).any(has_nine),
+            "every log should keep command 9, got {log:?}"
+        );
     }
 }
 
@@ -738,7 +752,10 @@ fn restarted_voter_waits_for_a_majority() {
     for now in (0..20_000).step_by(100) {
         let (_, packets) = voter.end_turn(ms(now));
         let is_hello = |packet: &TestPacket| matches!(packet.letter, Letter::Hello { .. });
-        assert!(packets.iter().all(is_hello), "{packets:?}");
+        assert!(
+            packets.iter().all(is_hello),
+            "without a majority, the voter should send only hellos, got {packets:?}"
+        );
     }
 }
 

@@ -203,7 +203,10 @@ mod tests {
             }
             assert_eq!(map.get("x"), None);
             let fill = expected.len() / map.blocks.len();
-            assert!(fill >= MAX_KEYS / 2, "a block has only {fill} keys");
+            assert!(
+                fill >= MAX_KEYS / 2,
+                "blocks should be at least half full, but average {fill} keys"
+            );
         }
     }
 }

@@ -17,14 +17,17 @@ impl LogCluster<Log> {
     fn poll(&mut self, node: usize) -> String {
         let body = r#""type":"poll","msg_id":1,"offsets":{"k":0}"#;
         let reply = self.request(node, body).unwrap();
-        let (_, msgs) = reply.split_once(r#""msgs":{"#).expect(&reply);
+        let (_, msgs) = reply
+            .split_once(r#""msgs":{"#)
+            .unwrap_or_else(|| panic!("expected messages in {reply}"));
         let msgs = msgs.trim_start_matches(r#""k":"#);
         msgs.trim_end().trim_end_matches('}').to_owned()
     }
 }
 
 fn read_item(text: &str) -> LogItem {
-    LogItem::read(&Json::parse(text.as_bytes()).expect(text)).expect(text)
+    let json = Json::parse(text.as_bytes()).unwrap();
+    LogItem::read(&json).unwrap_or_else(|| panic!("{text} should be a log item"))
 }
 
 /// The entry at this offset of key `k`, from the send with this origin.
@@ -141,7 +144,7 @@ fn send_without_a_majority_times_out_and_stays_invisible() {
     cluster.send(0, 7);
     let replies = cluster.run_until(4500);
     replies.assert_contains_all(&[r#""type":"error""#, "1 of 3 votes; 2 are needed"]);
-    assert_eq!(cluster.poll(0), "", "a key with no messages is left out");
+    assert_eq!(cluster.poll(0), "", "a poll should omit an empty key");
     cluster.away.clear();
     cluster.run_until(12_000);
     assert_eq!(cluster.poll(0), "[[0,7]]");
@@ -224,7 +227,8 @@ fn large_sends_from_many_nodes_are_split_into_small_items() {
         }
     }
     cluster.run_until(1500);
-    assert!(cluster.longest < 2 << 20, "{} bytes", cluster.longest);
+    let bytes = cluster.longest;
+    assert!(bytes < 2 << 20, "expected items < 2 MiB, got {bytes} B");
 }
 
 /// A client's offset commit can trigger compaction after a message arrives but before the leader's
@@ -273,7 +277,8 @@ fn wiped_voter_recovers_a_state_longer_than_a_line() {
     assert_eq!(cluster.poll(0), "[[0,9],[1,10]]");
     let offsets = |node: &Log| node.sends.machine().clone();
     assert!(offsets(&cluster.nodes[2]) == offsets(&cluster.nodes[0]));
-    assert!(cluster.longest < 1 << 20, "{} bytes", cluster.longest);
+    let bytes = cluster.longest;
+    assert!(bytes < 1 << 20, "expected items < 1 MiB, got {bytes} B");
 }
 
 #[test]
@@ -287,8 +292,12 @@ fn digest_of_100_000_keys_is_complete_and_fits_in_a_line() {
     }
     let mut text = Vec::new();
     crate::item::Digest::write(&log.digest(), &mut text);
-    assert!(text.len() < 8 << 20, "the digest has {} bytes", text.len());
-    let digest = Json::parse(&text).expect("the node should send JSON within the limits");
+    assert!(
+        text.len() < 8 << 20,
+        "the digest should be under 8 MiB, but has {} bytes",
+        text.len()
+    );
+    let digest = Json::parse(&text).expect("the digest should be within the JSON limits");
     let digest = crate::item::Digest::read(&digest).unwrap();
     assert_eq!(log.missing(&digest), []);
     log.merge(&read_item(
@@ -408,6 +417,6 @@ fn snapshots_cost_at_most_twice_the_commands() {
     }
     assert!(
         (commands..=2 * commands).contains(&snapshots),
-        "expected one or two snapshot bytes per command byte: {snapshots} for {commands}"
+        "expected 1 to 2 times the commands' {commands} bytes in snapshots, got {snapshots}"
     );
 }

@@ -40,8 +40,8 @@ impl LogCluster<LinKv> {
         self.run_until(now + millis)
             .lines()
             .map(|line| {
-                let (_, body) = line.split_once(r#""body":"#).expect(line);
-                body.strip_suffix('}').expect(line)
+                let (_, body) = line.split_once(r#""body":"#).unwrap();
+                body.strip_suffix('}').unwrap()
             })
             .collect()
     }
@@ -141,11 +141,11 @@ fn voter_recovers_its_reply_from_a_snapshot() {
 
 fn command(number: u64, first_waiting: u64, body: &str) -> Command<lin_kv::Command> {
     let body = format!("{{{body}}}");
-    let json = Json::parse(body.as_bytes()).expect(&body);
+    let json = Json::parse(body.as_bytes()).unwrap();
     Command {
         origin: [3, 17, number],
         first_waiting,
-        command: Item::read(&json).expect(&body),
+        command: Item::read(&json).unwrap_or_else(|| panic!("{body} should be a command")),
     }
 }
 
@@ -225,8 +225,12 @@ fn replies_on_a_slow_network_are_timely_or_not_sent() {
         assert_eq!(cluster.wait(away), "");
         cluster.away.clear();
         let case = format!("a {away} ms outage with a {round_trip} ms round trip");
-        assert_eq!(cluster.wait(10_000), reply, "{case}");
-        assert_eq!(cluster.ask(2, READ), value(2), "it should take effect");
+        assert_eq!(cluster.wait(10_000), reply, "after {case}");
+        assert_eq!(
+            cluster.ask(2, READ),
+            value(2),
+            "the cas should take effect after {case}"
+        );
     }
 }
 
@@ -312,7 +316,11 @@ fn log_is_compacted_when_it_exceeds_the_state_by_half() {
         for key in keys.clone() {
             assert_eq!(cluster.ask(0, &sized_write(key, 10_000)), WRITTEN);
         }
-        assert_eq!(count_snapshots(&cluster), snapshots, "{keys:?}");
+        assert_eq!(
+            count_snapshots(&cluster),
+            snapshots,
+            "snapshots after writing the keys {keys:?}"
+        );
     }
 }
 
@@ -321,9 +329,17 @@ fn small_state_is_compacted_after_enough_bytes_or_commands() {
     for (length, writes) in [(120_000, 10), (1, 1024)] {
         let mut cluster = LogCluster::<LinKv>::start(1, Vec::new());
         (1..writes).for_each(|_| drop(cluster.ask(0, &sized_write(1, length))));
-        assert_eq!(count_snapshots(&cluster), 0, "{length}");
+        assert_eq!(
+            count_snapshots(&cluster),
+            0,
+            "expected no snapshot yet, with writes of {length} bytes"
+        );
         cluster.ask(0, &sized_write(1, length));
-        assert_eq!(count_snapshots(&cluster), 1, "{length}");
+        assert_eq!(
+            count_snapshots(&cluster),
+            1,
+            "expected a snapshot after {writes} writes of {length} bytes"
+        );
     }
 }
 
@@ -378,5 +394,6 @@ fn large_state_and_commands_are_split_into_small_items() {
     cluster.wait(5000);
     assert_eq!(cluster.nodes[4].state(), cluster.nodes[1].state());
     assert_eq!(cluster.nodes[4].len(), keys as u64);
-    assert!(cluster.longest < 1 << 20, "{} bytes", cluster.longest);
+    let bytes = cluster.longest;
+    assert!(bytes < 1 << 20, "expected items < 1 MiB, got {bytes} B");
 }
