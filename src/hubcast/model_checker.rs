@@ -210,7 +210,7 @@ impl Visited {
                 .into_iter()
                 .filter_map(|step| Some((step, model.after(&state, step).ok()??)))
                 .find(|(_, next)| model.fingerprint(next) == *id)
-                .expect("each state was reached from the one before");
+                .expect("the model should be deterministic, so that a path can be replayed");
             text += &format!("{step:?}\n{next}\n");
             state = next;
         }

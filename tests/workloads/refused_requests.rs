@@ -15,7 +15,11 @@ const ANY: &str = "any JSON value";
 fn rejection<W: Workload>(request: &str) -> String {
     let reply = LocalCluster::<W>::new(1).request(0, request);
     let reply = Json::parse(reply.as_bytes()).unwrap();
-    assert_eq!(reply.get("code"), Some(&Json::Int(12)), "in {reply}");
+    assert_eq!(
+        reply.get("code"),
+        Some(&Json::Int(12)),
+        "wrong code in {reply}"
+    );
     reply.get("text").and_then(Json::as_str).unwrap().to_owned()
 }
 

@@ -109,7 +109,8 @@ mod tests {
                     for &child in &here.children {
                         // Both ends agree on the edge. All edges lead to larger indices, so there
                         // is no cycle.
-                        assert_eq!(places[child].parent, Some(index), "with {case}");
+                        let parent = places[child].parent;
+                        assert_eq!(parent, Some(index), "{case}: wrong parent of {child}");
                         assert!(
                             child > index,
                             "{case}: child {child} should come after its parent {index}"

@@ -116,6 +116,8 @@ mod tests {
 
     #[test]
     fn the_parser_accepts_every_documented_option() {
+        let UsageError(error) = parse_line("efficient --no-such-option").err().unwrap();
+        assert!(error.contains("unknown option"));
         for command in command_names() {
             let words = command.replace("workload", "workload echo");
             for name in option_names(&page(command)) {

@@ -184,7 +184,7 @@ impl Clients {
             .idle
             .iter()
             .nth(drawn)
-            .expect("the index was drawn from the idle clients");
+            .expect("the position drawn should be that of an idle client");
         let operation = self
             .load
             .add_value(value)

@@ -2,7 +2,7 @@
 //!
 //! It follows Jepsen's `set-full`, which Maelstrom uses. It stores only the events that determine
 //! each value's outcome, so memory grows with the number of values, and a read costs one pass over
-//! them.
+//! them. `Element::fate` in `element.rs` applies these rules:
 //!
 //! - A value is *known* once its `broadcast_ok` arrives or a read returns it.
 //! - A value is *stable* if the last read to start returns it. Its *stable latency* runs from when
