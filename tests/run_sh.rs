@@ -330,7 +330,11 @@ fn test_long_skips_only_tests_that_have_their_own_command() {
         include_str!("lesson/programs.rs"),
     ];
     let skipped: Vec<&str> = parts.collect();
-    assert_eq!(skipped.len(), sources.len(), "skipped tests: {skipped:?}");
+    assert_eq!(
+        skipped.len(),
+        sources.len(),
+        "expected one source file for each skipped test in {skipped:?}"
+    );
     for (name, source) in skipped.iter().zip(sources) {
         assert!(
             source.contains(&format!("fn {name}()")),

@@ -151,12 +151,12 @@ impl<W: Workload> LocalCluster<W> {
             .extend(events.filter(|event| matches!(event, Event::Refused(..) | Event::Torn(..))));
         for line in String::from_utf8(out).unwrap().lines() {
             self.longest_line = self.longest_line.max(line.len());
-            let json = Json::parse(line.as_bytes()).expect(line);
-            let message = Message::read(&json).expect(line);
+            let json = Json::parse(line.as_bytes()).unwrap();
+            let message = Message::read(&json).unwrap();
             match message.dest.strip_prefix('n') {
                 Some(dest) => self.in_flight.push_back(Packet {
                     src: node,
-                    dest: dest.parse().expect(line),
+                    dest: dest.parse().unwrap(),
                     line: line.to_owned(),
                 }),
                 None => self.replies.push(message.body.0.to_string()),

@@ -24,7 +24,7 @@ fn documented_limits() -> Vec<(&'static str, usize)> {
         .map(|row| {
             let cells: Vec<&str> = row.split('|').map(str::trim).collect();
             let (number, unit) = cells[3].split_once(' ').unwrap_or((cells[3], ""));
-            let number: usize = number.replace(',', "").parse().expect(row);
+            let number: usize = number.replace(',', "").parse().unwrap();
             let factor = match unit {
                 "MiB" => 1 << 20,
                 "KiB" => 1 << 10,
@@ -48,7 +48,7 @@ fn number_in_error<W: Workload>(body: &str, words: &str) -> usize {
     reply.assert_contains(words);
     let (_, rest) = reply.split_once(words).unwrap();
     let digits = rest.split(|c: char| !c.is_ascii_digit()).next();
-    digits.unwrap().parse().expect(&reply)
+    digits.unwrap().parse().unwrap()
 }
 
 #[test]

@@ -10,7 +10,7 @@ use crate::{CLOCK, EARLIER_CLOCK, LocalCluster};
 /// Requests an ID. IDs are fixed-length strings, because some clients round large numbers.
 fn generate(cluster: &mut LocalCluster<UniqueIds>, node: usize) -> String {
     let reply = cluster.request(node, r#""type":"generate""#);
-    let json = Json::parse(reply.as_bytes()).expect(&reply);
+    let json = Json::parse(reply.as_bytes()).unwrap();
     let id = json.get("id").and_then(Json::as_str);
     let id = id.unwrap_or_else(|| panic!("expected a string id in: {reply}"));
     assert_eq!(id.len(), 16, "wrong length of the id {id:?}");

@@ -74,7 +74,7 @@ pub(super) fn voters_in_term(term: u64) -> Option<usize> {
 pub(super) fn first_term(term: u64, voters: usize) -> u64 {
     (term / TERMS + 1..)
         .find(|number| number % 10 == voters as u64)
-        .expect("the number of voters is a single digit")
+        .expect("the number of voters should be a single digit")
         * TERMS
 }
 
@@ -88,7 +88,7 @@ pub(super) fn term_at(epoch: u64, term: u64, voter: usize, voters: usize) -> u64
     let first = term / TERMS * TERMS;
     (first + (epoch / MICROS_PER_TERM).min(TERMS / 2)..)
         .find(|term| term % voters as u64 == voter as u64)
-        .expect("each voter leads one of the next terms")
+        .expect("each voter should lead one of the next terms")
 }
 
 /// Tallies the replies per configuration (the current one is last). Returns the first tally without

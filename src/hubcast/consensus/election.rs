@@ -108,7 +108,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let mut newest = votes
             .chain([own])
             .max_by_key(|vote| (vote.log_term, vote.log.end()))
-            .expect("this replica votes for itself");
+            .expect("the votes should include this replica's own");
         if self.is_contradicted_by(&newest.log) {
             // A majority lost entries that are committed here and moved on. Splicing the two logs
             // would create a third that no later check could tell apart from the majority's.
@@ -148,7 +148,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let is_admitted = self.durable.is_admitted(self.own);
         if is_admitted {
             let term = (self.durable.term + 1..).find(|term| self.leader_of(*term) == self.own);
-            self.begin_term(term.expect("each voter leads one of the next terms"));
+            self.begin_term(term.expect("each voter should lead one of the next terms"));
         }
         is_admitted
     }

@@ -318,7 +318,8 @@ fn corruption_is_rejected_with_a_reason() {
 fn foreign(bytes: &[u8]) -> String {
     let disk = MemoryDisk::with(bytes);
     let error = open(disk, "n3", 0).unwrap_err();
-    assert_eq!(error.kind(), io::ErrorKind::InvalidInput, "got: {error}");
+    let kind = error.kind();
+    assert_eq!(kind, io::ErrorKind::InvalidInput, "wrong kind: {error}");
     error.to_string()
 }
 

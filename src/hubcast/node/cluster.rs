@@ -120,11 +120,11 @@ impl<W: Workload> Running<W> {
         };
         let claim = self
             .claim()
-            .expect("only a node with a cluster ID sends inquiries");
+            .expect("only a node with a cluster ID should send inquiries");
         let peer = self
             .gossip
             .name_of(to)
-            .expect("the census asks only known nodes");
+            .expect("the census should ask only known nodes");
         write_inquiry(out, [&self.id, peer], inquiry, claim);
         true
     }
@@ -158,7 +158,7 @@ impl<W: Workload> Running<W> {
         if !self.census.has_conflict() {
             return;
         }
-        let claim = self.claim().expect("only a node with an ID has conflicts");
+        let claim = self.claim().expect("a conflict should imply a cluster ID");
         self.census.end_turn(now, &claim);
         match self.census.verdict() {
             Verdict::Join(id) if self.core.config.data_dir.is_none() => {
@@ -229,7 +229,7 @@ impl<W: Workload> Running<W> {
         };
         let old = previous
             .cluster()
-            .expect("only a node with an ID has conflicts");
+            .expect("a conflict should imply a cluster ID");
         let error = ClusterError::SetAside { old, new, file };
         let mut effects = Effects::<()>::new(now, &self.id, &mut self.core.replies);
         for (client, msg_id) in previous.take_clients() {

@@ -56,7 +56,7 @@ impl<W: Workload> Running<W> {
         let peer = self
             .gossip
             .name_of(position)
-            .expect("only known peers are queued");
+            .expect("only known peers should have a queue");
         message::write(out, &self.id, peer, |body| {
             body.word("type", "direct");
             body.list("values", &items, Item::write);

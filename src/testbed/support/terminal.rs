@@ -166,7 +166,9 @@ pub fn fill(text: &str) -> String {
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
-        let line = lines.last_mut().expect("`lines` starts with one line");
+        let line = lines
+            .last_mut()
+            .expect("the wrapped text should always have a line");
         if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > width {
             lines.push(word.into());
         } else {

@@ -25,7 +25,7 @@ struct Metrics {
 
 fn run(options: Options) -> Metrics {
     let result = in_scratch_dir(|dir| measure(&options, dir).unwrap());
-    assert_eq!(result.validity, Validity::Valid, "with {options:?}");
+    assert_eq!(result.validity, Validity::Valid, "in the run {options:?}");
     let (messages, [median, _, max]) = metrics(&result);
     Metrics {
         messages,

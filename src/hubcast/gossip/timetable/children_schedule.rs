@@ -428,7 +428,11 @@ mod tests {
     fn a_target_out_of_reach_leaves_half_of_it_to_all_of_it_for_batching() {
         for (trip, period) in [(600, 0), (610, 300), (1200, 400), (5000, 600)] {
             let schedule = schedule(24, &trips(&[trip]));
-            assert_eq!(schedule.lazy_period(), ms(period), "round trip: {trip} ms");
+            assert_eq!(
+                schedule.lazy_period(),
+                ms(period),
+                "with a round trip of {trip} ms"
+            );
         }
         let mut at_once = ChildrenSchedule::new(ms(0), BatchMode::Cheaper, 24, 24);
         at_once.depart(at(0), Network::of([&trips(&[200])].into_iter()));

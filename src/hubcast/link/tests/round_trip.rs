@@ -92,6 +92,9 @@ fn replies_during_a_pause_give_at_most_one_sample() {
         }
         script += &format!("stop\n{resumed_at} {} {effect}", replies.join("; "));
         let link = measured().play(&script).link;
-        assert_eq!(link.round_trip, expected, "resumed at {resumed_at} ms");
+        assert_eq!(
+            link.round_trip, expected,
+            "wrong round trip after resuming at {resumed_at} ms"
+        );
     }
 }

@@ -149,7 +149,7 @@ fn timer_retransmits_only_the_end_marker() {
 /// An append with six entries, which takes three parts.
 fn long_append() -> Letter<M> {
     let Letter::<M>::Log(mut message) = long_letter(0) else {
-        unreachable!("long_letter returns a log message");
+        unreachable!("long_letter should return a log message");
     };
     message.body = Body::Append(LogPart {
         snapshot: None,

@@ -221,7 +221,8 @@ fn voter_restarted_in_an_idle_cluster_gets_the_log() {
         voters[restarted] = voter(restarted, 20, Vec::new());
         tell_id(&mut voters[restarted]);
         run(&mut voters, 1000..3000);
-        assert_eq!(committed(&mut voters[restarted]), [7], "voter {restarted}");
+        let log = committed(&mut voters[restarted]);
+        assert_eq!(log, [7], "voter {restarted} should get the log back");
         assert!(voters.iter().all(|voter| voter.poll_timeout().is_none()));
     }
 }

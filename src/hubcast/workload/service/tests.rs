@@ -65,7 +65,8 @@ fn every_node_reads_the_latest_write() {
             let write = format!(r#""type":"write","key":1,"value":{writer}"#);
             assert_eq!(cluster.ask(writer as usize, &write), WRITTEN);
             for reader in 0..nodes {
-                assert_eq!(cluster.ask(reader, READ), value(writer), "{nodes} nodes");
+                let reply = cluster.ask(reader, READ);
+                assert_eq!(reply, value(writer), "wrong read on n{reader} of {nodes}");
             }
         }
     }
@@ -225,7 +226,7 @@ fn replies_on_a_slow_network_are_timely_or_not_sent() {
         assert_eq!(cluster.wait(away), "");
         cluster.away.clear();
         let case = format!("a {away} ms outage with a {round_trip} ms round trip");
-        assert_eq!(cluster.wait(10_000), reply, "after {case}");
+        assert_eq!(cluster.wait(10_000), reply, "wrong reply after {case}");
         assert_eq!(
             cluster.ask(2, READ),
             value(2),

@@ -180,7 +180,7 @@ impl Runner for Children {
         terminal::clear_progress();
         let (id, output) = output?;
         let index = self.running.iter().position(|run| run.id == id);
-        let index = index.expect("`start` lists every run that can send output");
+        let index = index.expect("output should come only from runs that were started");
         let run = self.running.remove(index);
         self.ended += 1;
         let status = run.process.and_then(|mut child| child.wait());

@@ -138,7 +138,7 @@ impl Player<'_> {
                 for play in running.extract_if(.., |play| play.thread.is_finished()) {
                     let ended = play.thread.join();
                     findings[play.index] =
-                        ended.expect("a play returns an error instead of panicking")?;
+                        ended.expect("a play should fail with an error, not a panic")?;
                 }
                 check_for_signal()?;
                 if let Some(&index) = waiting.front()

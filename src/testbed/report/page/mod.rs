@@ -148,7 +148,7 @@ fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
     for (marker, content) in slots {
         let (before, after) = rest
             .split_once(marker)
-            .expect("page.html has every marker, in this order");
+            .expect("page.html should have each slot's marker, in order");
         page.extend([before, content]);
         rest = after;
     }

@@ -177,7 +177,7 @@ impl Counts {
         self.kinds
             .iter_mut()
             .find(|counts| counts.name == kind.name())
-            .expect("a load uses only the kinds in its profile")
+            .expect("a load's profile should list every kind of operation it uses")
     }
 
     pub fn kinds_with(&self, role: Role) -> impl Iterator<Item = &KindCounts> {

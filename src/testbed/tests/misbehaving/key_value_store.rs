@@ -87,8 +87,8 @@ fn a_linearizable_store_is_valid_under_partitions() {
     let (mut runs, mut timeouts) = (0, 0);
     for seed in seeds(3) {
         let (verdict, run_timeouts) = run_with_partitions(Variant::Correct, seed);
-        assert_eq!(verdict.problems.all(), [""; 0], "seed {seed}");
-        assert_eq!(verdict.undecided, [""; 0], "seed {seed}");
+        assert_eq!(verdict.problems.all(), [""; 0], "seed {seed} failed");
+        assert_eq!(verdict.undecided, [""; 0], "seed {seed} is undecided");
         (runs, timeouts) = (runs + 1, timeouts + run_timeouts);
     }
     assert!(

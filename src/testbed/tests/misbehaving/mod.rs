@@ -152,7 +152,7 @@ fn check(cases: &'static [Case]) {
             failures.extend(wrong.map(|seed| run.describe(case, seed)));
         }
     }
-    assert!(failures.is_empty(), "unexpected verdicts: {failures:#?}");
+    assert!(failures.is_empty(), "expected, but not seen: {failures:#?}");
 }
 
 impl Setup {

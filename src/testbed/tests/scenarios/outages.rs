@@ -176,7 +176,11 @@ fn backup_links_close_within_10_s_of_the_hubs_return() {
         test.reset_counts();
         test.run_until_quiet();
         let afterwards = test.count_sent(is_between_leaves);
-        assert_eq!(afterwards.messages(), 0, "the leaves sent {afterwards:?}");
+        assert_eq!(
+            afterwards.messages(),
+            0,
+            "the leaves should have stopped talking to each other: {afterwards:?}"
+        );
         assert_eq!(test.count_incomplete(), 0);
         let mut links = test.cluster.nodes().iter().flat_map(|node| node.links());
         assert!(links.all(|(_, link)| link.is_quiet && link.due.is_none()));

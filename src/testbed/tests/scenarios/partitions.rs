@@ -106,7 +106,8 @@ fn check_challenges(seeds: RangeInclusive<u64>) {
                     correct.passes(),
                     "challenge {id} should pass with `--seed {seed} {bin}`, got: {verdict}"
                 );
-                assert_eq!(correct.counts.separations, 2, "challenge {id}, seed {seed}");
+                let count = correct.counts.separations;
+                assert_eq!(count, 2, "{id} should have two partitions with seed {seed}");
             }
         }
     }

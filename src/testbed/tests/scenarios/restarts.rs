@@ -184,7 +184,10 @@ fn the_cluster_converges_within_2500_ms_after_a_clock_is_set_back() {
                 // If the hub restarts too, it forgets the leaf's last incarnation, so only one
                 // epoch is raised.
                 let expected = usize::from(journals != Journals::Kept);
-                assert_eq!(raised_epochs, expected, "with restarted nodes {case}");
+                assert_eq!(
+                    raised_epochs, expected,
+                    "wrong number of raised epochs with restarted nodes {case}"
+                );
             }
         }
     }

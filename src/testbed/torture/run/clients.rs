@@ -184,7 +184,7 @@ impl Clients {
             .idle
             .iter()
             .nth(drawn)
-            .expect("the position drawn should be that of an idle client");
+            .expect("a random index into the idle clients should be in range");
         let operation = self
             .load
             .add_value(value)

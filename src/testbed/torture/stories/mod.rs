@@ -63,7 +63,7 @@ pub fn for_workload(workload: Name) -> Vec<BuiltIn> {
 
 impl BuiltIn {
     fn parse(name: &'static str, text: &str) -> BuiltIn {
-        let parsed = text.parse().expect("built-in stories are valid");
+        let parsed = text.parse().expect("built-in stories should be valid");
         BuiltIn { name, parsed }
     }
 

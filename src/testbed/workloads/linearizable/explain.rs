@@ -114,7 +114,7 @@ impl Part {
         self.spans
             .iter()
             .position(|(index, _)| *index == operation)
-            .expect("callers only look up operations that belong to this part")
+            .expect("the operation should belong to this part of the history")
     }
 
     /// The values that a read could have returned in place of `last`.
@@ -258,7 +258,7 @@ impl Violation {
         let last = self
             .operations
             .last()
-            .expect("a violation involves at least one operation");
+            .expect("a violation should involve an operation");
         let (client, description, node) = (last.id.client, last.text(), &last.node);
         let (key, times, why) = (self.key, last.times(), self.why());
         format!(

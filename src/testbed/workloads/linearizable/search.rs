@@ -295,7 +295,7 @@ impl Search<'_> {
             .open
             .iter()
             .position(is_same)
-            .expect("an operation begins before it ends");
+            .expect("an operation should begin before it ends");
         let ended = self.open[position];
         let is_write = matches!(ended.action, Action::Write(_));
         let pending_others = self

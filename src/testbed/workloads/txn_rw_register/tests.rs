@@ -19,7 +19,7 @@ fn encode_steps(steps: &[RegisterOp]) -> Json<'static> {
     steps::encode(steps.iter().map(|step| match *step {
         RegisterOp::Read(key, number) => ("r", key, value(number)),
         RegisterOp::Write(key, number) => ("w", key, value(number)),
-        RegisterOp::Other(_) => unreachable!("all values in requests are integers"),
+        RegisterOp::Other(_) => unreachable!("requests should have only integers"),
     }))
 }
 

@@ -71,7 +71,7 @@ impl<'a> Transactions<'a> {
             .find_map(|(model, found)| {
                 let found = found.get_or_init(|| {
                     let consistency =
-                        Consistency::parse(model).expect("MODELS lists only valid names");
+                        Consistency::parse(model).expect("MODELS should list only valid names");
                     replay(self.run, consistency).problems
                 });
                 let own = found.contradictions().iter().filter(|found| {

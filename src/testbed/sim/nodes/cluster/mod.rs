@@ -115,7 +115,7 @@ pub fn write_names(body: &mut Object<'_>, node: usize, names: &[String]) {
 pub fn downcast<W: Workload>(node: &dyn AnyNode) -> &Node<W> {
     node.as_any()
         .downcast_ref()
-        .expect("callers name the workload that the node runs")
+        .expect("the node should run the workload that the caller names")
 }
 
 impl<E> Cluster<E> {
@@ -500,7 +500,7 @@ impl<E> Cluster<E> {
     fn set_journal_aside(&mut self, node: usize) {
         let journal = self.journals[node]
             .as_mut()
-            .expect("a node with a stale journal has an open journal");
+            .expect("a stale journal should still be open");
         let result = self.nodes[node].set_journal_aside(self.now, journal);
         if self.survives(node, result.map(|()| None)) {
             self.end_turn(node);

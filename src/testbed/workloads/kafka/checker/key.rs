@@ -163,7 +163,8 @@ impl KeyLog {
         if let [other, _, ..] = occupants[..] {
             let earlier = &self.messages[&other];
             let reported = earlier.offsets.iter().find(|(at, _)| *at == offset);
-            let (_, reporter) = *reported.expect("every occupant has recorded this offset");
+            let (_, reporter) =
+                *reported.expect("a message at an offset should have recorded that offset");
             let source = |is_send| if is_send { "a send_ok" } else { "a poll" };
             let text = match (reporter == earlier.sent, operation == send) {
                 (true, true) => format!(
