@@ -104,7 +104,7 @@ fn a_run_on_maelstrom_does_not_inherit_journals() {
     let node = r#"for data; do :; done
 case $data in /*) ;; *) exit 255 ;; esac
 [ -e "$data/n0.journal" ] && exit 255
-mkdir -p "$data"; : > "$data/n0.journal""#;
+mkdir -p "$data"; echo value > "$data/n0.journal""#;
     let script = write_node(name, &format!("{node}{MAELSTROM}"));
     let directory = empty_dir(name);
     for _ in 0..2 {
