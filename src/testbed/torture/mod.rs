@@ -100,6 +100,13 @@ mod tests {
         }
     }
 
+    /// In this run, three of every four writes arrive while the previous batch is in flight.
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn waiting_for_a_batch_is_not_mistaken_for_a_detour() {
+        assert_eq!(run(&Plan::draw(1581)).map(|_| ()), Ok(()));
+    }
+
     /// A returning voter's commands congest the leader, and then the candidate.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]

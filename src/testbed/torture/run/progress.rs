@@ -147,9 +147,9 @@ impl Progress<'_> {
         Ok(all as u64)
     }
 
-    /// Checks that median latency after a fault is at most 1.5 times what it was before; a detour
-    /// through another voter would double it. Returns the number of comparisons, 0 if latency
-    /// varies.
+    /// Checks that the fastest tenth of the writes after a fault take at most 1.5 times the median
+    /// latency before it; a detour through another voter would double them all. The rest may have
+    /// waited for the previous batch. Returns the number of comparisons, 0 if latency varies.
     fn check_latency(
         &self,
         node: usize,
@@ -160,16 +160,16 @@ impl Progress<'_> {
         if plan.network.latency_dist != Distribution::Constant || plan.bandwidth.is_some() {
             return Ok(0);
         }
-        let median = |period| {
+        let quantile = |period, divisor: usize| {
             let mut latencies: Vec<Duration> = self
                 .writes(node, period)
                 .into_iter()
                 .filter_map(Exchange::latency)
                 .collect();
             latencies.order();
-            latencies.get(latencies.len() / 2).copied()
+            latencies.get(latencies.len() / divisor).copied()
         };
-        let (Some(before), Some(after)) = (median(before), median(after)) else {
+        let (Some(before), Some(after)) = (quantile(before, 2), quantile(after, TOLERANCE)) else {
             return Ok(0);
         };
         if after > before * 3 / 2 + LATENCY_SLACK + plan.batching_time() {
