@@ -32,7 +32,7 @@ pub const PROGRESS: &[Patch] = &[
         name: "an overtaken packet is discarded",
         file: TRANSPORT,
         right: "|| !set.insert(id)",
-        wrong: "|| set.range(id..(id.0 + 1, 0, 0)).next().is_some() || !set.insert(id)",
+        wrong: "|| set.range(id..).any(|seen| seen.from == id.from) || !set.insert(id)",
     },
     Patch {
         name: "a part is resent as soon as a receipt lacks it",
@@ -202,6 +202,12 @@ pub const PROGRESS: &[Patch] = &[
         right: "if transfer.handle_receipt(have) {",
         wrong: "if transfer.handle_receipt(have) || true {",
     },
+    Patch {
+        name: "commands for a leader without a log delay its replacement",
+        file: TRANSPORT,
+        right: "|| transfers::has_commands::<M>(&packet.letter) {",
+        wrong: "|| transfers::has_commands::<M>(&packet.letter) && false {",
+    },
 ];
 
 /// Bugs that only rare torture runs expose. The recorded seeds must catch them.
@@ -213,22 +219,10 @@ pub const LIVELOCKS: &[Patch] = &[
         wrong: "(replica.is_admitted() || true).then_some(self.own)",
     },
     Patch {
-        name: "commands for a leader without a log delay its replacement",
-        file: TRANSPORT,
-        right: "|| transfers::has_commands::<M>(&packet.letter) {",
-        wrong: "|| transfers::has_commands::<M>(&packet.letter) && false {",
-    },
-    Patch {
         name: "a transfer of commands carries a stale ack",
         file: TRANSFERS,
         right: "*end = stored;",
         wrong: "*end = stored.min(*end);",
-    },
-    Patch {
-        name: "a voter keeps standing for a term that it has led",
-        file: "src/hubcast/consensus/turn.rs",
-        right: "Body::Ack { .. } if self.own == self.leader() =>",
-        wrong: "Body::Ack { .. } if self.own == self.leader() && false =>",
     },
     Patch {
         name: "a new disk takes the founding entry of its predecessor",
@@ -253,11 +247,5 @@ pub const LIVELOCKS: &[Patch] = &[
         file: "src/hubcast/node/cluster.rs",
         right: "                self.run_workload(now);\n",
         wrong: "",
-    },
-    Patch {
-        name: "digests on backup links make the parent look dead",
-        file: "src/hubcast/link/retransmission.rs",
-        right: "self.congested_until.max(now + self.grace_period())",
-        wrong: "now + self.grace_period()",
     },
 ];

@@ -96,7 +96,7 @@ fn run_all(seeds: std::ops::Range<u64>) {
             match run(&mut world, &mut random, seed % 2 == 1) {
                 Ok(rounds) => max_rounds = max_rounds.max(rounds),
                 Err(violation) => panic!(
-                    "seed {seed}, {voters} voters: {violation}\n{}",
+                    "seed {seed}, {voters} voters: {violation}\nafter the steps: {}",
                     world.steps.join(", ")
                 ),
             }
@@ -170,7 +170,10 @@ fn invariants_hold_across_node_list_changes() {
     for seed in 0..2000 {
         let mut world = World::new(1 + seed as usize % 5);
         if let Err(violation) = reconfigure_repeatedly(&mut world, &mut Random::new(seed)) {
-            panic!("seed {seed}: {violation}\n{}", world.steps.join(", "));
+            panic!(
+                "seed {seed}: {violation}\nafter the steps: {}",
+                world.steps.join(", ")
+            );
         }
     }
 }

@@ -15,7 +15,7 @@ fn play(voters: usize, steps: &str) {
         .try_for_each(|step| world.step(step.trim()))
         .and_then(|()| world.settle(&mut Random::new(1), None));
     if let Err(violation) = result {
-        panic!("{violation}\n{}", world.steps.join(", "));
+        panic!("{violation}\nafter the steps: {}", world.steps.join(", "));
     }
 }
 
@@ -301,6 +301,17 @@ fn message(term: u64, commit: u64, body: Body<u8, ()>) -> Message<u8, ()> {
         is_everywhere: false,
         body,
     }
+}
+
+/// Voter 2 acknowledges entries from term 1, so voter 1 led that term before it lost its memory.
+#[test]
+fn candidate_leaves_a_term_that_it_has_already_led() {
+    let mut voter = Replica::<u8, ()>::new(3, 1, 0);
+    voter.handle_message(0, message(1, 0, Body::NewTerm));
+    assert_eq!(voter.durable().term, 1);
+    let commands = Vec::new();
+    voter.handle_message(2, message(1, 0, Body::Ack { end: 1, commands }));
+    assert_eq!(voter.durable().term, 2);
 }
 
 /// The first of three voters, after committing command 7 in term 0.

@@ -198,7 +198,7 @@ impl World {
                 }
             };
             if !is_done && waiting.is_empty() {
-                return Err("a present voter lacks a command, and none waits".to_owned());
+                return Err("a voter lacks a command, but no timer is set".to_owned());
             }
             if is_done {
                 if away.is_none() {
@@ -211,6 +211,6 @@ impl World {
                 self.step(&format!("timeout {voter}"))?;
             }
         }
-        Err(format!("a voter waits forever, with voter {away:?} away"))
+        Err(format!("the voters never become idle (absent: {away:?})"))
     }
 }

@@ -111,6 +111,13 @@ scripts! {
         2250                                     > delta 0 probe = suspect; unreachable
     "
 
+    fn urgent_ping_needs_one_timeout_even_during_a_routine_one(measured) "
+        0      ping routinely                    > ack 0 probe
+        100    ping
+        210                                      > ack 0 probe = not suspect
+        1000                                     > ack 0 probe = suspect; unreachable
+    "
+
     fn items_sent_before_a_ping_do_not_count_as_its_reply(measured) "
         50     ping                              > ack 0 probe
         150    < delta 0 echo 0                  = trip 150

@@ -88,6 +88,12 @@ scripts! {
         1710                                     > ack 0 probe = suspect
     "
 
+    fn large_digest_on_another_link_gives_a_grace_period(measured) "
+        0      congestion 40960; ping            > ack 0 probe
+        210                                      > ack 0 probe = not suspect
+        500                                      > ack 0 probe = suspect
+    "
+
     fn grace_period_is_short_before_first_contact(new_link) "
         0      request digest                    > sync probe
                digest bytes 5000000

@@ -19,6 +19,7 @@
 //! | `queue [3,8]` | the neighbour's digest lacks these items |
 //! | `hold digests` | from now on the link may not send digests |
 //! | `digest bytes 900` | the digest that was just sent had this length |
+//! | `congestion 900` | another link is sending a digest of this length |
 //! | `stop` | pauses the process until the next listed time |
 //!
 //! Other calls are named after their methods. Calls separated by `;` form one turn.
@@ -182,6 +183,7 @@ impl Player {
             ("release", _) => link.release(),
             ("elicit ack", _) => link.elicit_ack(),
             ("ping", _) => link.ping(),
+            ("ping routinely", _) => link.ping_routinely(self.now),
             ("probe if suspect", _) => link.probe_if_suspect(self.now, ResendCause::Recovery),
             ("probe before sync", _) => link.probe_before_sync(),
             ("request digest", _) => link.request_digest(),
@@ -191,6 +193,7 @@ impl Player {
             ("stop", _) => self.is_stopped = true,
             (_, "<") => self.receive(object),
             (_, "digest") => link.record_digest(number(object.trim_start_matches("bytes ")) as _),
+            (_, "congestion") => link.expect_congestion(self.now, number(object) as _),
             (_, "queue") => link.queue_missing_items(self.now, items(object)),
             (_, "push") => items(object)
                 .for_each(|item| assert!(link.push(item), "the link should accept item {item}")),

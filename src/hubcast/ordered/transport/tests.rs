@@ -176,6 +176,15 @@ fn only_a_new_part_counts_as_progress() {
     assert!(!is_progress(first) && !is_progress(end));
 }
 
+/// Even a voter that cannot lead receives commands, so they must not delay an election.
+#[test]
+fn a_part_with_commands_is_not_progress() {
+    let (mut sender, mut receiver) = (transport(1), transport(0));
+    sender.send(NOW, 0, long_letter(6), false);
+    let arrival = receiver.receive(NOW, &sender.take_outbox()[0]);
+    assert!(arrival.is_none(), "expected no progress, got {arrival:?}");
+}
+
 /// Reads do not trigger compaction on a busy sender, since that would invalidate the transfer.
 #[test]
 fn sender_stays_busy_until_the_log_transfer_stalls() {
