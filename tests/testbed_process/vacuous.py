@@ -39,7 +39,8 @@ for line in sys.stdin:
         reply["value"] = None
     elif kind == "read":
         refuses = flaw == "n1-never-reads" and me == "n1"
-        refuses |= flaw == "rejects-reads" and body["msg_id"] % 3 == 0
+        # Only early reads, since a refused final read can make a value count as lost.
+        refuses |= flaw == "rejects-reads" and body["msg_id"] <= 15
         reply = refusal if refuses else {**reply, "messages": sorted(values)}
     elif kind == "write":
         registers[body["key"]] = body["value"]
