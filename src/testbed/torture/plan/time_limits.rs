@@ -56,7 +56,7 @@ fn search_time(since: Instant) -> Duration {
 
 impl Plan {
     /// The maximum latency in a steady run.
-    pub(super) fn max_latency(&self) -> Duration {
+    pub fn max_latency(&self) -> Duration {
         match self.network.latency_dist {
             Distribution::Constant => self.network.latency,
             _ => self.network.latency * 2,

@@ -147,9 +147,10 @@ impl Progress<'_> {
         Ok(all as u64)
     }
 
-    /// Checks that the fastest tenth of the writes after a fault take at most 1.5 times the median
-    /// latency before it; a detour through another voter would double them all. The rest may have
-    /// waited for the previous batch. Returns the number of comparisons, 0 if latency varies.
+    /// Checks that median latency after a fault is at most 1.5 times what it was before; a detour
+    /// through another voter would double it. Writes may also wait up to a round trip for the
+    /// previous batch, if the fastest tenth show that there is no detour. Returns the number of
+    /// comparisons, 0 if latency varies.
     fn check_latency(
         &self,
         node: usize,
@@ -169,10 +170,12 @@ impl Progress<'_> {
             latencies.order();
             latencies.get(latencies.len() / divisor).copied()
         };
-        let (Some(before), Some(after)) = (quantile(before, 2), quantile(after, TOLERANCE)) else {
+        let fastest = quantile(after, TOLERANCE);
+        let (Some(before), Some(after)) = (quantile(before, 2), quantile(after, 2)) else {
             return Ok(0);
         };
-        if after > before * 3 / 2 + LATENCY_SLACK + plan.batching_time() {
+        let limit = before * 3 / 2 + LATENCY_SLACK + plan.batching_time();
+        if fastest > Some(limit) || after > limit + plan.max_latency() * 2 {
             return Err(format!(
                 "writes to n{node} took {before:?} before the fault, and still {after:?} long \
                  after it"
