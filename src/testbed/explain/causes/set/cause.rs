@@ -183,7 +183,10 @@ impl<'a> Spread<'a> {
         let since = returned.map_or(at, |read| read.ended.max(at));
         let stale = reads.clone().find(|read| read.begun > since);
         let (failure, mut end) = match (returned, stale) {
-            (_, None) => ("arrived too late", "after its final read.".into()),
+            (_, None) => {
+                let last = self.values.name_last_reads(&[node]);
+                ("arrived too late", format!("after its {last} read."))
+            }
             (None, Some(_)) => {
                 let last = reads.clone().next_back().map(|read| read.shown.values());
                 let shown = last

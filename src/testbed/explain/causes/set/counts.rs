@@ -65,7 +65,8 @@ impl Values<'_> {
         match counts[node][usize::from(are_mentions)] {
             (returned, all) if returned == all || all == 1 => String::new(),
             (returned, all) => {
-                format!(" Its final read has {returned} of the {all} values it received{how}.")
+                let last = self.name_last_reads(&[node]);
+                format!(" Its {last} read has {returned} of the {all} values it received{how}.")
             }
         }
     }

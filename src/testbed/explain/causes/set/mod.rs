@@ -124,6 +124,21 @@ impl<'a> Values<'a> {
         values
     }
 
+    /// What to call the last reads of `nodes`: they are not final if a later one failed.
+    fn name_last_reads(&self, nodes: &[usize]) -> &'static str {
+        let has_later_read = |node: &usize| {
+            let last = self.final_reads.get(node).map(|read| read.begun);
+            let is_later = |op: &Operation<'_>| op.node == Some(*node) && Some(op.begun) > last;
+            let mut operations = self.run.operations.iter();
+            operations.any(|op| op.kind == "read" && is_later(op))
+        };
+        if nodes.iter().any(has_later_read) {
+            "last successful"
+        } else {
+            "final"
+        }
+    }
+
     fn spread(&'a self, index: usize) -> Spread<'a> {
         let (run, item, operation) = (self.run, &self.items[index], self.operations[index]);
         let carriers = self.carriers.by_item.get(index);
@@ -440,7 +455,8 @@ impl<'a> Spread<'a> {
         let at = self.last_reads[missing.first()?].ended.time;
         let reads = if missing.len() == 1 { "read" } else { "reads" };
         let names = self.run.names(missing);
-        let words = format!("missing from the final {reads} of {names}");
+        let last = self.values.name_last_reads(missing);
+        let words = format!("missing from the {last} {reads} of {names}");
         Some(Sentence::at_nodes(at, missing, '@', words))
     }
 

@@ -106,6 +106,21 @@ was never retransmitted, even after the partition healed at 0.500 s.
 }
 
 #[test]
+fn a_read_is_not_called_final_if_a_later_one_failed() {
+    let files = files(
+        r#"100 c0 n0 broadcast 6
+        100 n0 n1 {"type":"gossip","value":6}
+        110 c1 n1 read []
+        900 c0 n0 read [[6,6]]
+        900 c1 n1 read ?"#,
+    );
+    let run = files.parse();
+    let text = explain(&run, Some("6")).unwrap().text(&run).unwrapped();
+    text.assert_contains("missing from the last successful read of n1");
+    text.assert_contains("after its last successful read.");
+}
+
+#[test]
 fn shows_the_path_a_value_took_to_the_last_node() {
     let explanation = explanation(SENT_ONCE, "5");
     assert_eq!(explanation.failure, None);
