@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `bin` | the executable, which uses the library like any other program |
 //! | `deprecated` | the former names of public items |
+//! | `collections` | deprecated aliases of std's collections |
 //! | `node` | `init`, dispatch and turns |
 //! | `journal` | durable state |
 //! | `workload` | the services that clients use |
@@ -18,12 +19,10 @@
 //! | `link` | a reliable stream between two neighbours |
 //! | `item` | what those streams carry |
 //! | `limits` | size thresholds |
-//! | `collections` | a map, a set and a sort that are quick to compile |
 //! | `os` | large writes, signals and `exec` |
 //! | `model_checker` | the search behind the model tests |
 
 pub mod cluster;
-#[allow(missing_docs, reason = "the methods are those of std")]
 pub mod collections;
 pub mod config;
 pub mod consensus;

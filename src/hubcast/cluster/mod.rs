@@ -18,11 +18,10 @@
 //! two, wipe those, and later grow it again: the three stale journals are a majority of five, but
 //! not of the two that hold the current data. Neither side can tell that it is right, so both stop.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use crate::collections::OrdMap;
 use crate::consensus::is_majority;
 use crate::json::Json;
 use crate::time::Instant;
@@ -152,19 +151,19 @@ pub struct Census {
     conflict: Option<Conflict>,
     /// The foreign ID that has won, if any.
     winner: Option<ClusterId>,
-    outbox: OrdMap<usize, Inquiry>,
+    outbox: BTreeMap<usize, Inquiry>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Conflict {
     /// The nodes whose last message carried another ID.
-    foreign_nodes: OrdMap<usize, ClusterId>,
+    foreign_nodes: BTreeMap<usize, ClusterId>,
     /// The node lists that other nodes have reported.
     lists: BTreeSet<usize>,
     /// When this round began, and how long it lasts; `None` before the first.
     round: Option<(Instant, Duration)>,
     /// This round's replies. Older ones do not count, because their senders may have moved on.
-    replies: OrdMap<usize, Claim>,
+    replies: BTreeMap<usize, Claim>,
     /// Whether any round has ended without a majority.
     is_stuck: bool,
 }

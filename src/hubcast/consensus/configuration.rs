@@ -4,7 +4,6 @@ use std::fmt::Debug;
 
 use super::quorum::{Tally, votes_of};
 use super::{Body, MAX_VOTERS, Message, Replica};
-use crate::collections::Sort;
 
 /// The voters that must agree on a term's log.
 ///
@@ -155,7 +154,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             .flat_map(|configuration| configuration.needed(commit.unwrap_or(0)))
             .filter(|voters| *voters != current.voters)
             .collect();
-        needed.order();
+        needed.sort();
         needed.dedup();
         needed.push(current.voters);
         needed

@@ -9,7 +9,6 @@ use super::log::{Entry, LogPart};
 use super::message::{Body, Message};
 use super::peer::{Contact, Peer, Vote};
 use super::{Election, Replica, Role};
-use crate::collections::Sort;
 use crate::limits::Limit;
 
 /// Returns a command's size in bytes. It is not part of a replica's state, so comparisons ignore
@@ -265,7 +264,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             // A voter that misses the founding entry needs an admission.
             return voters;
         }
-        voters.order_by_key(|&voter| {
+        voters.sort_by_key(|&voter| {
             let peer = &self.peers[voter];
             let is_catching_up = peer.is_receiving && peer.start() < Some(self.durable.commit);
             (

@@ -1,8 +1,9 @@
 //! Tracks applied commands, so that none is applied twice.
 
+use std::collections::BTreeMap;
+
 use super::Origin;
 use super::parts::group;
-use crate::collections::OrdMap;
 use crate::item::interval_set::IntervalSet;
 use crate::item::{Digest, Ranges, read_numbers, write_numbers};
 use crate::json::{self, Json, Object};
@@ -13,7 +14,7 @@ use crate::message::Fields;
 /// A retried command may be committed twice. Consecutive numbers share a range, so a process takes
 /// about 100 bytes however many commands it sends.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct AppliedCommands(OrdMap<[u64; 2], IntervalSet>);
+pub struct AppliedCommands(BTreeMap<[u64; 2], IntervalSet>);
 
 /// The maximum JSON size of a range and its process, in bytes: five numbers of up to 19 digits.
 const MAX_RANGE: usize = 128;

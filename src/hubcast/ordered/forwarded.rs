@@ -1,8 +1,9 @@
 //! Tracks commands forwarded by non-voters until their results are known.
 
+use std::collections::BTreeMap;
+
 use super::requests::DEFAULT_TIMEOUT;
 use super::{Origin, Packet, StateMachine};
-use crate::collections::OrdMap;
 use crate::time::Instant;
 
 /// A forwarded command whose sender is waiting for a reply.
@@ -17,7 +18,7 @@ pub struct ForwardedCommand {
 
 #[derive(Clone, Debug, Default)]
 pub struct ForwardedCommands {
-    commands: OrdMap<Origin, ForwardedCommand>,
+    commands: BTreeMap<Origin, ForwardedCommand>,
     /// When to drop commands whose clients have given up.
     prune_at: Instant,
 }

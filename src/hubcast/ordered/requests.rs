@@ -14,10 +14,10 @@
 //! A non-voter also keeps the commands, and retries each with the next voter until it has the
 //! result. The result identifies the leader, which gets all further commands.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::VOTERS;
-use crate::collections::OrdMap;
 use crate::item::Effects;
 use crate::json::Json;
 use crate::message::{ErrorCode, Message};
@@ -58,7 +58,7 @@ const TIME_PER_BYTE: Duration = Duration::from_micros(10);
 /// Requests by command number, oldest first.
 #[derive(Clone, Debug)]
 pub struct Requests<C> {
-    requests: OrdMap<u64, Request<C>>,
+    requests: BTreeMap<u64, Request<C>>,
     /// The total weight of their commands.
     bytes: usize,
     /// The voter that commands are sent to.
@@ -109,7 +109,7 @@ pub struct Client {
 impl<C> Default for Requests<C> {
     fn default() -> Requests<C> {
         Requests {
-            requests: OrdMap::new(),
+            requests: BTreeMap::new(),
             bytes: 0,
             target: 0,
             timeout: INITIAL_TIMEOUT,

@@ -1,7 +1,8 @@
 //! Transaction operations, for [`txn`](super::txn) and [`list_append`](super::list_append), which
 //! differ only in what a write does.
 
-use crate::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use crate::item::verbatim::Verbatim;
 use crate::json::Json;
 use crate::message::{Fields, Refusal};
@@ -64,7 +65,7 @@ pub fn check_reads<O: Operation>(
 ) -> Result<(), Refusal> {
     let is_read = |operation: &O| operation.parts().1.is_none();
     let end = operations.iter().rposition(is_read).map_or(0, |at| at + 1);
-    let mut written = OrdMap::new();
+    let mut written = BTreeMap::new();
     let mut bytes = 0_usize;
     for (key, value) in operations[..end].iter().map(O::parts) {
         let size = written

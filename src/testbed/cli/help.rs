@@ -51,7 +51,6 @@ fn page(command: &str) -> String {
 #[cfg(test)]
 mod tests {
     use crate::test_text::Text;
-    use hubcast::collections::Sort;
 
     use super::*;
     use crate::cli::tests::{parse_error, parse_valid};
@@ -140,7 +139,7 @@ mod tests {
         assert_eq!(names, option_names(&page("options")));
         assert!(page("help").lines().count() < 24 && page("test").lines().count() < 48);
         let count = names.len();
-        names.order();
+        names.sort();
         names.dedup();
         assert_eq!(names.len(), count, "each option should be described once");
     }

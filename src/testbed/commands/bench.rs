@@ -15,7 +15,6 @@ use crate::sim::nodes::signals::Group;
 use crate::support::args::caller;
 use crate::support::failure::Failure;
 use crate::support::rng::Rng;
-use hubcast::collections::Sort;
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::{Json, Object, encode_str};
 use hubcast::link::Segment;
@@ -210,7 +209,7 @@ fn deltas() -> Vec<u8> {
 }
 
 fn median(mut results: Vec<f64>) -> f64 {
-    results.order_by(&f64::total_cmp);
+    results.sort_by(f64::total_cmp);
     results[results.len() / 2]
 }
 

@@ -1,9 +1,9 @@
 //! Shared by `trace`, `play` and `torture`: reading a story and turning it into a run.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use hubcast::collections::OrdSet;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
@@ -130,7 +130,7 @@ pub fn items(story: &Story, run: &Recorded<'_>) -> (Vec<String>, usize) {
         let causes = causes::causes(run, &[], "");
         items.splice(..0, causes.into_iter().map(|cause| cause.item));
     }
-    let mut seen = OrdSet::new();
+    let mut seen = BTreeSet::new();
     items.retain(|item| seen.insert(item.clone()));
     let omitted = items.len().saturating_sub(MAX_EXPLAINED);
     items.truncate(MAX_EXPLAINED);

@@ -5,10 +5,10 @@ mod node;
 mod plays;
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use hubcast::collections::OrdMap;
 use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
@@ -119,7 +119,7 @@ fn run_random_plans(test: &Torture) -> bool {
     let started = std::time::Instant::now();
     let next = AtomicU64::new(0);
     let passed = Mutex::new((Statistics::default(), 0u64));
-    let failures = Mutex::new(OrdMap::new());
+    let failures = Mutex::new(BTreeMap::new());
     if cfg!(panic = "abort") {
         report_panics(test.clone());
     }

@@ -2,11 +2,11 @@
 //!
 //! A story's transcript is printed and also saved as a report.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use hubcast::collections::OrdSet;
 use hubcast::config::UsageError;
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -182,7 +182,7 @@ fn run_with_program(
         .then(|| find_failed_item(&result, &run))
         .flatten()
         .map_or_else(|| items(story, &run), |item| (vec![item], 0));
-    let (explain, mut facts) = (causes::explain_each(&run), OrdSet::new());
+    let (explain, mut facts) = (causes::explain_each(&run), BTreeSet::new());
     let totals = Exchanges::new(&run).totals().to_vec();
     for item in &items {
         match explain(Some(item)) {

@@ -8,14 +8,13 @@
 //! The directory is also the nodes' working directory. When it is reused, new nodes must not find
 //! old state, so any files created while nodes are running are listed in [`NODE_FILES`].
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
-
-use hubcast::collections::{OrdMap, OrdSet};
 
 use crate::sim::nodes::locked;
 
@@ -48,7 +47,7 @@ pub const COMPARISON: &str = ".comparison";
 const JOURNAL_FILES: [&str; 3] = ["journal", "journal.new", "lock"];
 
 /// Maps each directory with running nodes to what it contained before they started.
-static WATCHED: Mutex<OrdMap<PathBuf, OrdSet<PathBuf>>> = Mutex::new(OrdMap::new());
+static WATCHED: Mutex<BTreeMap<PathBuf, BTreeSet<PathBuf>>> = Mutex::new(BTreeMap::new());
 
 /// Records what a finished run has left in its directory. [`delete`] leaves everything else alone.
 pub fn seal(directory: &Path) {
@@ -174,7 +173,7 @@ fn delete_path(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn read_list(file: &Path) -> Option<OrdSet<PathBuf>> {
+fn read_list(file: &Path) -> Option<BTreeSet<PathBuf>> {
     let bytes = fs::read(file).ok()?;
     let names = bytes.split(|byte| *byte == 0);
     Some(names.map(|name| OsStr::from_bytes(name).into()).collect())
@@ -201,8 +200,8 @@ pub fn subdirectories(parent: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 }
 
 /// Everything below `directory`, as relative paths. Symlinks are not followed.
-fn list_paths(directory: &Path) -> OrdSet<PathBuf> {
-    let (mut paths, mut pending) = (OrdSet::new(), vec![PathBuf::new()]);
+fn list_paths(directory: &Path) -> BTreeSet<PathBuf> {
+    let (mut paths, mut pending) = (BTreeSet::new(), vec![PathBuf::new()]);
     while let Some(parent) = pending.pop() {
         for entry in entries(&directory.join(&parent)) {
             let path = parent.join(entry.file_name());
@@ -243,7 +242,7 @@ impl Drop for NodeFiles {
     }
 }
 
-fn write_node_files(directory: &Path, before: &OrdSet<PathBuf>) {
+fn write_node_files(directory: &Path, before: &BTreeSet<PathBuf>) {
     let after = list_paths(directory);
     let created = after
         .iter()

@@ -1,5 +1,6 @@
 //! Temporary directories, for recordings that are read once and not kept.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -7,10 +8,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard};
 
 use crate::sim::nodes::locked;
-use hubcast::collections::OrdSet;
 
 /// All live scratch directories.
-static LIVE: Mutex<OrdSet<PathBuf>> = Mutex::new(OrdSet::new());
+static LIVE: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 /// A temporary directory, removed on drop.
 #[derive(Debug)]
@@ -59,6 +59,6 @@ impl Drop for Scratch {
 }
 
 /// Hold this while creating a directory, which could otherwise undo [`Scratch::remove_all`].
-pub(super) fn delay_removal() -> MutexGuard<'static, OrdSet<PathBuf>> {
+pub(super) fn delay_removal() -> MutexGuard<'static, BTreeSet<PathBuf>> {
     locked(&LIVE)
 }

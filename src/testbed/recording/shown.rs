@@ -13,9 +13,9 @@
 //! previous read, provided none have disappeared.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use hubcast::collections::{OrdMap, Sort};
 use hubcast::json::{self, Json, Object};
 
 use super::event::read_pair;
@@ -30,7 +30,7 @@ type Occurrence = (usize, i64);
 #[derive(Debug, Default)]
 pub struct ReadEncoder {
     /// Each client's previous read, sorted, if it had many ranges.
-    previous: OrdMap<usize, Vec<Occurrence>>,
+    previous: BTreeMap<usize, Vec<Occurrence>>,
 }
 
 impl ReadEncoder {
@@ -87,7 +87,7 @@ pub struct Shown {
 struct Series {
     ranges: Vec<(i64, i64)>,
     /// Maps each range's first value to its position. Ranges of duplicates are excluded.
-    positions: OrdMap<i64, usize>,
+    positions: BTreeMap<i64, usize>,
 }
 
 impl Series {
@@ -112,7 +112,7 @@ impl Shown {
             .iter()
             .flat_map(|&(first, last)| first..=last)
             .collect();
-        values.order();
+        values.sort();
         values
     }
 }
@@ -120,7 +120,7 @@ impl Shown {
 /// Decodes a history's reads, in order.
 #[derive(Debug, Default)]
 pub struct ReadDecoder {
-    previous: OrdMap<usize, Shown>,
+    previous: BTreeMap<usize, Shown>,
 }
 
 impl ReadDecoder {

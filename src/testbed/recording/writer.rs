@@ -1,5 +1,6 @@
 //! Writes a run's [events](super::event) to its directory.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
@@ -10,7 +11,6 @@ use super::event::{NodeChange, RunEvent, Stage};
 use super::shown::ReadEncoder;
 use super::{HISTORY, MESSAGES};
 use crate::support::failure::{Failure, with_path};
-use hubcast::collections::OrdMap;
 use hubcast::json::{self, Object};
 use hubcast::time::Instant;
 
@@ -66,7 +66,7 @@ pub struct Recording {
     /// Set when the story begins, so that another thread can tell that the nodes are set up.
     pub has_begun: Arc<AtomicBool>,
     /// Each node's last recorded values.
-    values: OrdMap<usize, Vec<i64>>,
+    values: BTreeMap<usize, Vec<i64>>,
 }
 
 impl Recording {
@@ -87,7 +87,7 @@ impl Recording {
             reads: ReadEncoder::default(),
             has_values: false,
             has_begun: Arc::default(),
-            values: OrdMap::new(),
+            values: BTreeMap::new(),
         })
     }
 

@@ -4,7 +4,6 @@
 //! `workload` keep that verdict, as Maelstrom does, but warn. Challenges, `efficient`, `partition`,
 //! `crash` and any run with `--strict` fail instead.
 
-use hubcast::collections::Sort;
 use hubcast::workload::Name;
 
 use super::options::{Job, Options};
@@ -53,7 +52,7 @@ fn missing_final_reads(result: &RunResult) -> Option<String> {
     // The evidence is about the node that was the first to time out.
     let ids = result.options.node_ids();
     let timeouts = &result.counts.timeouts;
-    silent.order_by_key(|name| {
+    silent.sort_by_key(|name| {
         timeouts
             .iter()
             .take_while(|it| ids[it.node] != *name)

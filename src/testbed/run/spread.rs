@@ -18,9 +18,9 @@
 //!
 //! The [observer](crate::run::observer) reads the values from the nodes.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::time::Instant;
 
 /// Values only count once a fault has lasted this long, by which time the nodes should have noticed
@@ -43,8 +43,8 @@ pub struct Spread {
     /// The fault's index in the run.
     pub fault: usize,
     /// The components with two or more nodes; empty until [`DETECTION_TIME`] has passed.
-    pub components: Vec<OrdSet<usize>>,
-    values: OrdMap<i64, Value>,
+    pub components: Vec<BTreeSet<usize>>,
+    values: BTreeMap<i64, Value>,
 }
 
 /// A value that was accepted during the fault.
@@ -52,7 +52,7 @@ pub struct Spread {
 struct Value {
     accepted: Instant,
     /// The nodes in its component that have not returned it yet.
-    missing_at: OrdSet<usize>,
+    missing_at: BTreeSet<usize>,
     /// How long it took to reach them all, if it has.
     spread_time: Option<Duration>,
 }
@@ -110,7 +110,7 @@ impl Spread {
             .iter()
             .filter_map(|value| value.spread_time)
             .collect();
-        times.order();
+        times.sort();
         (values.len(), times)
     }
 }
@@ -118,12 +118,12 @@ impl Spread {
 /// Groups these running nodes into components of two or more. `is_open` returns whether messages
 /// can pass in a given direction.
 pub fn components(
-    mut remaining: OrdSet<usize>,
+    mut remaining: BTreeSet<usize>,
     is_open: impl Fn(usize, usize) -> bool,
-) -> Vec<OrdSet<usize>> {
+) -> Vec<BTreeSet<usize>> {
     let mut components = Vec::new();
     while let Some(first) = remaining.pop_first() {
-        let (mut component, mut next) = (OrdSet::from([first]), vec![first]);
+        let (mut component, mut next) = (BTreeSet::from([first]), vec![first]);
         while let Some(node) = next.pop() {
             remaining.retain(|&other| {
                 let is_connected = is_open(node, other) && is_open(other, node);
@@ -153,7 +153,7 @@ mod tests {
         let cut = kind.map_or(Vec::new(), |kind| kind.directions(25, rng));
         let up = (0..25).filter(|node| !down.contains(node)).collect();
         let components = components(up, |src, dest| !cut.contains(&(src, dest)));
-        let mut sizes: Vec<usize> = components.iter().map(OrdSet::len).collect();
+        let mut sizes: Vec<usize> = components.iter().map(BTreeSet::len).collect();
         sizes.sort_unstable();
         sizes
     }
@@ -183,7 +183,7 @@ mod tests {
     /// A measurement in which only nodes 0 and 1 are connected.
     fn spread() -> Spread {
         let mut spread = Spread::new(0);
-        spread.components = vec![OrdSet::from([0, 1])];
+        spread.components = vec![BTreeSet::from([0, 1])];
         spread
     }
 

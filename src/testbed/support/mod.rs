@@ -6,5 +6,4 @@ pub mod html;
 pub mod rng;
 pub mod screen;
 pub mod terminal;
-pub mod threads;
 pub mod words;

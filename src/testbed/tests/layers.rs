@@ -1,19 +1,18 @@
 //! Checks import direction in the node and the testbed: top-level modules must follow the table in
 //! the root module, and siblings at any depth must not form a cycle. Tests may import anything.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
-
-use hubcast::collections::{OrdMap, OrdSet};
 
 /// A path from the crate root, such as `["run", "engine"]`.
 type Module = Vec<String>;
 
 /// For each module, the siblings that it or its submodules import.
-type Imports = OrdMap<Module, OrdSet<Module>>;
+type Imports = BTreeMap<Module, BTreeSet<Module>>;
 
 /// Collects the source of each module under `path`, minus comments and tests.
-fn read_sources(path: &Path, mut module: Module, sources: &mut OrdMap<Module, String>) {
+fn read_sources(path: &Path, mut module: Module, sources: &mut BTreeMap<Module, String>) {
     if module.last().is_some_and(|name| name.starts_with("test")) {
         return;
     }
@@ -71,7 +70,7 @@ fn find_paths(module: &[String], code: &str) -> Vec<Module> {
     paths
 }
 
-fn find_imports(sources: &OrdMap<Module, String>) -> Imports {
+fn find_imports(sources: &BTreeMap<Module, String>) -> Imports {
     let mut imports = Imports::new();
     for (module, code) in sources {
         for path in find_paths(module, code) {
@@ -91,7 +90,7 @@ fn find_imports(sources: &OrdMap<Module, String>) -> Imports {
 /// Finds modules that import themselves indirectly, through their siblings.
 fn find_cycles(imports: &Imports) -> Vec<String> {
     let is_in_cycle = |start: &&Module| {
-        let (mut reached, mut pending) = (OrdSet::new(), vec![*start]);
+        let (mut reached, mut pending) = (BTreeSet::new(), vec![*start]);
         while let Some(module) = pending.pop() {
             let used = imports.get(module).into_iter().flatten();
             pending.extend(used.filter(|used| reached.insert(*used)));
@@ -107,7 +106,7 @@ fn find_cycles(imports: &Imports) -> Vec<String> {
 
 /// Checks a directory of `src` against the table in its root module.
 fn check_layers(directory: &str, root: &str) {
-    let mut sources = OrdMap::new();
+    let mut sources = BTreeMap::new();
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     read_sources(&path.join(directory), Module::new(), &mut sources);
     let layers: Vec<&str> = root

@@ -1,5 +1,6 @@
 //! Runs whole stories, and checks that their transcripts are consistent.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
@@ -7,7 +8,6 @@ use crate::explain::causes::diagram::Sentence;
 use crate::explain::transcript::{DEFAULT_STORY, run_story};
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
-use hubcast::collections::OrdMap;
 use hubcast::time::Instant;
 
 /// The sentences of the default story's transcript, one per line.
@@ -131,7 +131,7 @@ fn each_probe_is_on_time_or_says_why_it_is_early() {
     let mut probes = 0;
     for story in stories() {
         // When the next probe is due, by sender and receiver.
-        let mut announced: OrdMap<String, f64> = OrdMap::new();
+        let mut announced: BTreeMap<String, f64> = BTreeMap::new();
         for each in narrate(&story).iter().filter(|each| each.mark() == '!') {
             let Some((link, _)) = each.words.split_once(" from offset") else {
                 continue;

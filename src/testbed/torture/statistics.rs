@@ -1,9 +1,9 @@
 //! Run statistics for the report.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Index, IndexMut};
 
-use hubcast::collections::OrdMap;
 use hubcast::limits::Limit;
 
 /// Defines the counters. Each line gives a variant name and its label in the report.
@@ -72,7 +72,7 @@ counters! {
 pub struct Statistics {
     counts: [u64; LABELS.len()],
     /// How many times each node limit was hit.
-    pub limits: OrdMap<Limit, u64>,
+    pub limits: BTreeMap<Limit, u64>,
     /// The slowest recovery after the network healed, as a fraction of its time limit.
     pub recovery: f64,
 }
@@ -81,7 +81,7 @@ impl Default for Statistics {
     fn default() -> Statistics {
         Statistics {
             counts: [0; LABELS.len()],
-            limits: OrdMap::new(),
+            limits: BTreeMap::new(),
             recovery: 0.0,
         }
     }

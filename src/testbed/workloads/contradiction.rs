@@ -2,7 +2,6 @@
 //! recording can be searched for its cause.
 
 use super::{AnomalyKind, Mark, Operation};
-use hubcast::collections::Sort;
 
 /// Identifies an operation within a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +51,7 @@ impl Contradiction {
         text: String,
     ) -> Contradiction {
         let mut operations: Vec<OperationId> = earlier.into_iter().collect();
-        operations.order();
+        operations.sort();
         operations.dedup();
         operations.retain(|operation| *operation != last);
         operations.push(last);

@@ -123,7 +123,7 @@ impl Pool {
 
 #[cfg(test)]
 mod tests {
-    use hubcast::collections::{OrdMap, OrdSet};
+    use std::collections::{BTreeMap, BTreeSet};
 
     use super::*;
 
@@ -145,7 +145,7 @@ mod tests {
             "the second-last key should get about a quarter; draws per key: {counts:?}"
         );
         assert!(counts[0] > 0, "the first key should be drawn at least once");
-        let mut writes = OrdSet::new();
+        let mut writes = BTreeSet::new();
         for _ in 0..1000 {
             let (key, value) = pool.draw_write(&mut rng);
             assert!((1..=16).contains(&value));
@@ -161,7 +161,7 @@ mod tests {
     #[test]
     fn half_of_the_draws_are_writes_numbered_per_key() {
         let (mut pool, mut rng) = (Pool::default(), Rng::new(1, "pool"));
-        let mut writes = OrdMap::new();
+        let mut writes = BTreeMap::new();
         let mut reads = 0;
         for _ in 0..10_000 {
             let (key, write) = pool.draw(&mut rng);

@@ -4,10 +4,10 @@
 //! decides which of them can fail a run: all of them for hubcast, but only Maelstrom's for other
 //! nodes.
 
+use std::collections::BTreeSet;
 use std::panic::Location;
 
 use super::{AnomalyKind, Contradiction, OperationId, Verdict};
-use hubcast::collections::OrdSet;
 
 /// The maximum number of problems stored per check. The rest are only counted.
 const MAX_PROBLEMS: usize = 20;
@@ -233,7 +233,7 @@ impl Problems {
 
     /// The distinct items involved in problems.
     pub fn items(&self) -> Vec<String> {
-        let mut seen = OrdSet::new();
+        let mut seen = BTreeSet::new();
         self.contradictions
             .iter()
             .filter_map(|each| each.item.as_ref())

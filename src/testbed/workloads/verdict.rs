@@ -1,8 +1,8 @@
 //! A checker's verdict.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hubcast::collections::OrdMap;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
@@ -51,12 +51,12 @@ pub struct Verdict {
     /// The stable items, sorted.
     pub stable: Vec<StableItem>,
     /// The history of each value in a set, for Maelstrom-style statistics.
-    pub elements: OrdMap<i64, Element>,
+    pub elements: BTreeMap<i64, Element>,
     /// Whether some node's final read contains all the lost items. Maelstrom accepts the run if
     /// that read happens to come last.
     pub may_pass_maelstrom: bool,
     /// How many times each duplicate id was returned, keyed by its JSON.
-    pub duplicated: OrdMap<String, u64>,
+    pub duplicated: BTreeMap<String, u64>,
     /// Stale `seq-kv` reads that may have caused problems, as (requesting node, `msg_id`).
     pub stale_reads: Vec<(String, i64)>,
     /// The nodes that replied to a final read, or `None` if the workload has no final reads.

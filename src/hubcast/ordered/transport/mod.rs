@@ -13,12 +13,11 @@ mod routes;
 mod tests;
 mod transfers;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use super::wire::Detour;
 use super::{Letter, Packet, StateMachine, VOTERS, parts};
-use crate::collections::{OrdMap, OrdSet};
 use crate::item::{NodeInfo, Ranges};
 use crate::limits::Limits;
 use crate::time::Instant;
@@ -71,12 +70,12 @@ pub struct Transport<M: StateMachine> {
     /// The number of this process's last packet or transfer.
     sent: u64,
     /// The most recent packets, both as a set and in arrival order.
-    seen: (OrdSet<PacketId>, VecDeque<PacketId>),
+    seen: (BTreeSet<PacketId>, VecDeque<PacketId>),
     routes: Routes,
     /// The outgoing transfers, by receiver.
-    outgoing: OrdMap<usize, Outgoing<M>>,
+    outgoing: BTreeMap<usize, Outgoing<M>>,
     /// The latest transfer from each sender.
-    incoming: OrdMap<usize, Incoming<M>>,
+    incoming: BTreeMap<usize, Incoming<M>>,
     /// When this node stops reporting itself busy.
     busy_until: Instant,
     outbox: Vec<Packet<M>>,

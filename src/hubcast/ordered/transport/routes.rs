@@ -15,9 +15,9 @@
 //!
 //! Nothing here runs on a timer: outgoing packets drive the searches.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::collections::OrdMap;
 use crate::time::Instant;
 
 /// How long a reply may take before a search starts or widens, on top of the measured round trip.
@@ -76,7 +76,7 @@ impl Route {
 
 /// The routes to other nodes, by index.
 #[derive(Clone, Debug, Default)]
-pub struct Routes(OrdMap<usize, Route>);
+pub struct Routes(BTreeMap<usize, Route>);
 
 impl Routes {
     /// The relays on the detour to a node; `None` if packets follow the tree.

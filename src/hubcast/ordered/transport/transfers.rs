@@ -21,9 +21,9 @@
 //! little data queues up on a narrow link. It halves when an entire round is dropped, which
 //! suggests a full queue along the way. A node has at most one transfer in flight per receiver.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::collections::OrdMap;
 use crate::consensus::{Body, Message};
 use crate::item::Ranges;
 use crate::item::interval_set::IntervalSet;
@@ -195,7 +195,7 @@ pub struct Incoming<M: StateMachine> {
     /// The indices of the parts that have arrived.
     have: IntervalSet,
     /// The parts themselves, kept until reassembly.
-    parts: OrdMap<u64, PartOf<M>>,
+    parts: BTreeMap<u64, PartOf<M>>,
     /// The part count and the stripped message from the end marker, kept until reassembly.
     end: Option<(u64, MessageOf<M>)>,
     is_complete: bool,
@@ -206,7 +206,7 @@ impl<M: StateMachine> Incoming<M> {
         Incoming {
             id,
             have: IntervalSet::new(),
-            parts: OrdMap::new(),
+            parts: BTreeMap::new(),
             end: None,
             is_complete: false,
         }

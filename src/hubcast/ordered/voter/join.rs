@@ -10,10 +10,10 @@
 //! starting too, one may hold entries from the terms that this voter would lead. So it derives its
 //! terms from the clock.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{Letter, Stage, Voter};
-use crate::collections::OrdMap;
 use crate::consensus::{Replica, is_majority};
 use crate::item::Item;
 use crate::time::Instant;
@@ -39,7 +39,7 @@ pub(super) struct Joining {
     /// When to ask the silent voters again.
     pub retry_at: Instant,
     /// The voters heard from, and whether each was joining too.
-    replied: OrdMap<usize, bool>,
+    replied: BTreeMap<usize, bool>,
 }
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
@@ -58,7 +58,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             started: now,
             until: now + wait,
             retry_at: now,
-            replied: OrdMap::new(),
+            replied: BTreeMap::new(),
         });
         self.continue_joining(now);
         self.finish_joining(now);

@@ -11,9 +11,9 @@
 //! - The leader is not in the middle of a long transfer, which a new term would have to start over.
 //! - The leader has stopped replying, or has made no progress for [`LEADER_GRACE_PERIOD`].
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::collections::OrdMap;
 use crate::consensus::{Body, Message, Replica, is_majority};
 use crate::item::Item;
 use crate::limits::{Limit, Limits};
@@ -65,7 +65,7 @@ pub struct PreVote {
     /// The leader gets the benefit of the doubt until this time.
     held_until: Instant,
     /// Each voter's last pong time and round trip, counting only pings sent after `since`.
-    round_trips: OrdMap<usize, (Instant, Duration)>,
+    round_trips: BTreeMap<usize, (Instant, Duration)>,
 }
 
 impl PreVote {

@@ -9,12 +9,12 @@
 //! and it fills the gaps with *tombstones*: entries that spread like any other, but that polls
 //! skip. Should a message turn up after all, it replaces its tombstone.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Log, LogItem, Origin, Topic};
-use crate::collections::{OrdMap, OrdSet};
 use crate::item::verbatim::Verbatim;
 use crate::item::{Effects, fnv};
 use crate::json::{self, Json};
@@ -31,13 +31,13 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 /// A voter's gaps, and what the other voters have said about theirs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Gaps {
-    keys: OrdSet<Arc<str>>,
+    keys: BTreeSet<Arc<str>>,
     /// When to look at the gaps again; `None` if there are none.
     pub due: Option<Instant>,
     /// Their fingerprint at the last look.
     fingerprint: u64,
     /// The last fingerprint from each other voter.
-    pub reports: OrdMap<usize, u64>,
+    pub reports: BTreeMap<usize, u64>,
 }
 
 impl LogItem {

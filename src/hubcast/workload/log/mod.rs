@@ -39,12 +39,11 @@ mod offsets;
 mod tests;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::cluster::Member;
-use crate::collections::{OrdMap, OrdSet};
 use crate::consensus::{MAX_VOTERS, Record};
 use crate::item::verbatim::{self, Verbatim};
 use crate::item::{Effects, NodeInfo};
@@ -320,7 +319,7 @@ fn read_key(key: &str) -> Result<Arc<str>, Refusal> {
 }
 
 /// Reads the `offsets` field, removing duplicate keys.
-fn read_offsets(request: &Message<'_>) -> Result<OrdMap<Arc<str>, u64>, Refusal> {
+fn read_offsets(request: &Message<'_>) -> Result<BTreeMap<Arc<str>, u64>, Refusal> {
     let what = "an object that maps keys to non-negative integer offsets";
     let offsets = request.body.read("offsets", what, |offsets| {
         offsets
@@ -382,7 +381,7 @@ impl Workload for Log {
             }
             "list_committed_offsets" => {
                 let keys = request.body.list("keys", "a string", Json::as_str)?;
-                let mut listed = OrdSet::new();
+                let mut listed = BTreeSet::new();
                 effects.reply(request, "list_committed_offsets_ok", |body| {
                     body.object("offsets", |offsets| {
                         for key in keys.into_iter().filter(|key| listed.insert(*key)) {

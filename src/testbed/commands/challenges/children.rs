@@ -12,6 +12,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 use std::sync::mpsc::{self, Receiver, Sender};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use super::Challenges;
@@ -24,7 +25,7 @@ use crate::sim::nodes::processes::error_hint;
 use crate::sim::nodes::signals;
 use crate::support::args::caller;
 use crate::support::failure::Failure;
-use crate::support::{terminal, threads};
+use crate::support::terminal;
 
 /// The environment variable that marks a process as a child. Its value is `WIDTH:DIRECTORY`: the
 /// wrap width for notes, and the run's directory, which is named after the run.
@@ -41,7 +42,7 @@ pub fn run_if_child(challenges: &Challenges) -> bool {
     let Some((run, width, directory)) = assignment() else {
         return false;
     };
-    let watcher = threads::spawn(|| {
+    let watcher = thread::Builder::new().spawn(|| {
         let _ = io::copy(&mut io::stdin(), &mut io::sink());
         signals::terminate_self();
     });
@@ -114,7 +115,7 @@ impl Children {
             .stderr(writer)
             .spawn()?;
         let sender = self.sender.clone();
-        threads::spawn(move || {
+        thread::Builder::new().spawn(move || {
             let mut output = Vec::new();
             let _ = reader.read_to_end(&mut output);
             let _ = sender.send((id, String::from_utf8_lossy(&output).into_owned()));

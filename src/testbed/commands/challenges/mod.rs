@@ -1,5 +1,6 @@
 //! Runs the Gossip Glomers challenges in parallel and prints a scoreboard.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::{job, maelstrom, open_run_dir, print};
@@ -10,7 +11,6 @@ use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::{Failure, describe_path};
 use crate::support::words::list;
 use children::Children;
-use hubcast::collections::{OrdSet, Sort};
 use hubcast::config::UsageError;
 use list::{CHALLENGES, Challenge, numbers};
 use schedule::Capacity;
@@ -42,7 +42,7 @@ pub struct Challenges {
     /// Whether to print all the evidence for every run.
     verbose: bool,
     /// The selected run IDs. If empty, all challenges run.
-    only: OrdSet<&'static str>,
+    only: BTreeSet<&'static str>,
 }
 
 impl Default for Challenges {
@@ -54,7 +54,7 @@ impl Default for Challenges {
             bin: None,
             jobs: None,
             verbose: false,
-            only: OrdSet::new(),
+            only: BTreeSet::new(),
         }
     }
 }
@@ -107,7 +107,7 @@ impl Challenges {
             .filter_map(|entry| Some(entry.ok()?.path()))
             .filter(|path| path.file_stem().is_some_and(|stem| stem == id))
             .collect();
-        paths.order();
+        paths.sort();
         let is_program = |path: &PathBuf| job::find_program(Some(path)).is_ok();
         if paths.iter().any(is_program) {
             paths.retain(is_program);

@@ -1,10 +1,11 @@
 //! Decides which runs share the machine and which are retried alone.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::list::Challenge;
 use super::summary::Summary;
 use crate::run::result::Outcome;
 use crate::support::failure::Failure;
-use hubcast::collections::{OrdMap, OrdSet};
 
 /// Executes runs in the background.
 pub trait Runner {
@@ -57,8 +58,8 @@ pub fn run_all(
 ) -> Result<(), Failure> {
     let mut waiting = runs.to_vec();
     let mut running: Vec<&Challenge> = Vec::new();
-    let mut shared = OrdSet::new();
-    let mut finished = OrdMap::new();
+    let mut shared = BTreeSet::new();
+    let mut finished = BTreeMap::new();
     for &next in runs {
         let summary = loop {
             waiting.retain(|&run| {

@@ -8,7 +8,8 @@
 //! java.lang.AssertionError: Assert failed: Invalid dest for message {:src "n1", :dest "c7", …}
 //! ```
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::message::clip;
 
 use crate::recording::event::client_number;
@@ -69,8 +70,8 @@ fn failed_reader(line: &str) -> Option<&str> {
 }
 
 /// The nodes that Maelstrom stopped reading during the run, by reason.
-fn find_unread_nodes(log: &str) -> OrdMap<Reason<'_>, Vec<&str>> {
-    let mut unread: OrdMap<Reason<'_>, Vec<&str>> = OrdMap::new();
+fn find_unread_nodes(log: &str) -> BTreeMap<Reason<'_>, Vec<&str>> {
+    let mut unread: BTreeMap<Reason<'_>, Vec<&str>> = BTreeMap::new();
     let mut is_shutting_down = false;
     let mut previous = "";
     for line in log.lines() {

@@ -28,6 +28,7 @@ mod story;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
+use std::thread;
 use std::time::Duration;
 
 use hubcast::config::UsageError;
@@ -46,7 +47,6 @@ use crate::sim::nodes::{locked, signals};
 use crate::sim::story::{BadLine, Story};
 use crate::support::args::{Arg, Spec};
 use crate::support::failure::Failure;
-use crate::support::threads;
 use live::Live;
 pub use page::saved_page;
 
@@ -129,7 +129,9 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     });
     let shared = Arc::clone(&site);
     signals::store_signals();
-    threads::spawn(move || serve(&listener, &shared)).map_err(Failure::no_thread)?;
+    thread::Builder::new()
+        .spawn(move || serve(&listener, &shared))
+        .map_err(Failure::no_thread)?;
     let url = format!("http://{address}/");
     print(&format!("Open {url} in a browser. Press Ctrl-C to stop.\n"));
     browser::open(&url);
@@ -147,7 +149,7 @@ fn serve(listener: &TcpListener, site: &Arc<Site>) {
         let site = Arc::clone(site);
         // Errors are ignored: a disconnected client affects no one else.
         let respond = move || drop(http::respond(&mut stream, |request| site.respond(request)));
-        if let Err(error) = threads::spawn(respond) {
+        if let Err(error) = thread::Builder::new().spawn(respond) {
             print_error(&Failure::no_thread(error).text);
         }
     }

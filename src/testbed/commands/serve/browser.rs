@@ -2,10 +2,10 @@
 
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
+use std::thread;
 use std::{env, io};
 
 use crate::support::terminal::is_interactive;
-use crate::support::threads;
 
 /// Opens `url` with the first command that starts. If none does, the user can open the printed URL.
 pub fn open(url: &str) {
@@ -17,7 +17,7 @@ pub fn open(url: &str) {
         // In its own process group, the browser survives Ctrl-C.
         command.stderr(Stdio::null()).process_group(0);
         if let Ok(mut opener) = command.spawn() {
-            let _ = threads::spawn(move || drop(opener.wait()));
+            let _ = thread::Builder::new().spawn(move || drop(opener.wait()));
             return;
         }
     }

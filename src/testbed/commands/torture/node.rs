@@ -4,7 +4,6 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use hubcast::collections::Sort;
 use hubcast::workload::Name;
 
 use super::plays::{Finding, MAX_NODES, Player, Symptom};
@@ -138,7 +137,7 @@ fn torture<'a>(
             result += " (aborted by a node)";
         }
         parts.push(Rank::Verbose.of(format!("  {name:<9}{class:<18}{result}\n")));
-        found.order_by_key(|(_, finding)| finding.symptom as u8);
+        found.sort_by_key(|(_, finding)| finding.symptom as u8);
         failed.extend(found.into_iter().next());
     }
     // A race shows up in story after story.

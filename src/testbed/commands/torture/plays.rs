@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
-use hubcast::collections::Sort;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
@@ -120,7 +119,7 @@ impl Player<'_> {
         stories: &[BuiltIn],
     ) -> Result<Vec<Option<Finding>>, Failure> {
         let mut waiting: Vec<usize> = (0..stories.len()).collect();
-        waiting.order_by_key(|&index| std::cmp::Reverse(stories[index].duration()));
+        waiting.sort_by_key(|&index| std::cmp::Reverse(stories[index].duration()));
         let longest = waiting
             .first()
             .map_or(Duration::ZERO, |&index| stories[index].duration());

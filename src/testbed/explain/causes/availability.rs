@@ -1,6 +1,7 @@
 //! Operations that did not succeed: which errors, on which nodes, and during which partitions.
 
-use hubcast::collections::{OrdMap, OrdSet, Sort};
+use std::collections::{BTreeMap, BTreeSet};
+
 use hubcast::json::Json;
 
 use super::Explanation;
@@ -33,7 +34,7 @@ pub(super) enum Reason {
 /// Counts the unsuccessful operations by reason, and shows an example of the most common. Returns
 /// `None` if all succeeded.
 pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
-    let mut groups: OrdMap<Reason, Vec<&Operation<'_>>> = OrdMap::new();
+    let mut groups: BTreeMap<Reason, Vec<&Operation<'_>>> = BTreeMap::new();
     for (index, operation) in run.operations.iter().enumerate() {
         if operation.outcome == Completion::Ok || operation.ended.is_none() {
             continue;
@@ -49,7 +50,7 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
         groups.entry(reason).or_default().push(operation);
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
-    groups.order_by_key(|(_, operations)| std::cmp::Reverse(operations.len()));
+    groups.sort_by_key(|(_, operations)| std::cmp::Reverse(operations.len()));
     // Replacements are routine, so they only matter if they are the main reason.
     let main = groups.first()?.0;
     groups.retain(|(reason, _)| *reason != Reason::Replaced || main == Reason::Replaced);
@@ -101,8 +102,8 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
             &format!("got error {code}{text}")
         }
     };
-    let kinds: OrdSet<&str> = operations.iter().map(|each| each.kind.as_str()).collect();
-    let nodes: OrdSet<usize> = operations.iter().filter_map(|each| each.node).collect();
+    let kinds: BTreeSet<&str> = operations.iter().map(|each| each.kind.as_str()).collect();
+    let nodes: BTreeSet<usize> = operations.iter().filter_map(|each| each.node).collect();
     let is_similar = |each: &&Operation<'_>| {
         kinds.contains(each.kind.as_str()) && each.node.is_some_and(|node| nodes.contains(&node))
     };
@@ -138,7 +139,7 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
     } else {
         during.len().to_string()
     };
-    let which = match during.iter().collect::<OrdSet<_>>().len() {
+    let which = match during.iter().collect::<BTreeSet<_>>().len() {
         1 => "the partition".into(),
         count => format!("{count} partitions, the first"),
     };

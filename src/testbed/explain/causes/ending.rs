@@ -1,6 +1,7 @@
 //! Checks the end state of a [story](crate::sim::story) that says `expect all`.
 
-use hubcast::collections::OrdSet;
+use std::collections::BTreeSet;
+
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
@@ -31,7 +32,7 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
         mut problems,
         mut warnings,
     } = checked;
-    let values: OrdSet<i64> = story.values().collect();
+    let values: BTreeSet<i64> = story.values().collect();
     if story.is_log() && values.len() < story.values().count() {
         problems.clear();
         warnings.push("offsets were not checked, because the story sends a message twice".into());

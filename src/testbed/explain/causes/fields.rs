@@ -19,9 +19,9 @@
 //! Finally, every item in a node's final read must have been delivered to that node. If too many
 //! were not, the items must use another encoding, such as a bitmap, and all fields are discarded.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::json::Json;
 
 use super::item_index::ItemIndex;
@@ -79,7 +79,7 @@ pub struct Carriers {
     /// Like `by_item`, but also includes messages that only mention an item.
     pub mentions: ItemIndex,
     /// The message types with fields that carry items; empty if none were found.
-    pub kinds: OrdSet<String>,
+    pub kinds: BTreeSet<String>,
     /// How many items in final reads never arrived in a known field.
     pub unexplained: usize,
 }
@@ -106,7 +106,7 @@ struct Field {
     /// Whether any message with this field arrived.
     has_arrived: bool,
     /// Nested fields, by their last path segment.
-    children: OrdMap<String, usize>,
+    children: BTreeMap<String, usize>,
     /// How many numbers it held across all messages.
     numbers: usize,
     /// How many of those had not yet been sent by a client.
@@ -115,10 +115,10 @@ struct Field {
     length: usize,
     longest: usize,
     /// The last number seen on each link, and how many changes were +1 versus anything else.
-    last: OrdMap<(Party, Party), i64>,
+    last: BTreeMap<(Party, Party), i64>,
     steps: [usize; 2],
     /// Its first [`MAX_DISTINCT`] distinct items.
-    distinct: OrdSet<usize>,
+    distinct: BTreeSet<usize>,
     is_candidate: bool,
     /// Whether it is included in [`Carriers::mentions`].
     is_mention: bool,
@@ -140,7 +140,7 @@ struct ItemRange {
 impl ItemRange {
     /// Merges (field, item) pairs.
     fn merge(mut pairs: Vec<(usize, usize)>) -> Box<[ItemRange]> {
-        pairs.order();
+        pairs.sort();
         let mut merged: Vec<ItemRange> = Vec::new();
         for same in pairs.chunk_by(|a, b| a == b) {
             let [field, item, times] = [same[0].0, same[0].1, same.len()].map(|each| each as u32);
@@ -176,7 +176,7 @@ struct Search<'a> {
     items: &'a [Item],
     reads: &'a [Read],
     /// The index of each item.
-    by_number: OrdMap<i64, usize>,
+    by_number: BTreeMap<i64, usize>,
     /// Sentinels just below and just above all items.
     limits: [i64; 2],
     /// The first field is the root, whose children are the message types.
@@ -241,7 +241,7 @@ impl<'a> Search<'a> {
             .zip(0..)
             .map(|(read, index)| (read.begun.index, ItemEvent::Read(index)));
         search.events.extend(reads);
-        search.events.order_by_key(|(at, _)| *at);
+        search.events.sort_by_key(|(at, _)| *at);
         search
     }
 
@@ -550,7 +550,7 @@ impl<'a> Search<'a> {
         let mut effects = vec![[0; 2]; self.fields.len()];
         let mut known = vec![vec![false; self.items.len()]; self.run.nodes.len()];
         // Each node's new items since its last read: when they arrived, and in which fields.
-        let mut new: Vec<OrdMap<usize, (u64, Vec<usize>)>> = vec![OrdMap::new(); known.len()];
+        let mut new: Vec<BTreeMap<usize, (u64, Vec<usize>)>> = vec![BTreeMap::new(); known.len()];
         for (at, event) in &self.events {
             match event {
                 ItemEvent::Given(item, node) => known[*node][*item] = true,
@@ -589,10 +589,10 @@ impl<'a> Search<'a> {
     }
 
     /// The (node, item) pairs in final reads that did not come straight from a client.
-    fn received_items(&self) -> OrdSet<(usize, usize)> {
-        let final_reads: OrdMap<usize, &Read> =
+    fn received_items(&self) -> BTreeSet<(usize, usize)> {
+        let final_reads: BTreeMap<usize, &Read> =
             self.reads.iter().map(|read| (read.node, read)).collect();
-        let mut received = OrdSet::new();
+        let mut received = BTreeSet::new();
         for (node, read) in final_reads {
             for (index, item) in self.items.iter().enumerate() {
                 let is_given = item.given.iter().any(|(_, to)| *to == node);
@@ -611,13 +611,13 @@ impl<'a> Search<'a> {
         if remaining.is_empty() || candidates.len() < 2 {
             return;
         }
-        let mut delivered: OrdMap<usize, OrdSet<(usize, usize)>> = OrdMap::new();
+        let mut delivered: BTreeMap<usize, BTreeSet<(usize, usize)>> = BTreeMap::new();
         for (field, node, item) in self.deliveries() {
             if remaining.contains(&(node, item)) {
                 delivered.entry(field).or_default().insert((node, item));
             }
         }
-        let mut chosen = OrdSet::new();
+        let mut chosen = BTreeSet::new();
         while !remaining.is_empty() {
             let explains = |field: &usize| {
                 let items = delivered.get(field).into_iter().flatten();
@@ -634,7 +634,7 @@ impl<'a> Search<'a> {
             remaining.retain(|item| !delivered[best].contains(item));
         }
         let kind = |field: usize| self.fields[field].kind;
-        let kinds: OrdSet<_> = chosen.iter().map(|field| kind(*field)).collect();
+        let kinds: BTreeSet<_> = chosen.iter().map(|field| kind(*field)).collect();
         let has_many = self.items.len() > 12;
         let mut removed = candidates;
         removed.retain(|field| {

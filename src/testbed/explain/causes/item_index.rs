@@ -6,8 +6,6 @@
 
 use std::ops::Range;
 
-use hubcast::collections::Sort;
-
 /// The messages that carry each item. Both are identified by their indices.
 #[derive(Clone, Debug, Default)]
 pub struct ItemIndex {
@@ -54,7 +52,7 @@ impl ItemIndex {
             .map(|&message| message as usize)
             .collect();
         // The stable sort merges lists that are already sorted.
-        messages.order();
+        messages.sort();
         messages.dedup();
         messages
     }

@@ -37,13 +37,13 @@ mod unanswered;
 mod witness;
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use crate::recording::reader::Recorded;
 use crate::support::args::caller::quote;
 use crate::support::words::list;
 use crate::workloads::{CheckId, ProblemId};
 use diagram::Sentence;
-use hubcast::collections::{OrdMap, Sort};
 use timeline::Timeline;
 use witness::Witnesses;
 
@@ -277,7 +277,7 @@ fn group_by_failure(
     command: &str,
     describe_others: impl Fn(&[String]) -> String,
 ) -> Vec<Cause> {
-    let mut failures: OrdMap<Option<&str>, (Explanation, Vec<String>)> = OrdMap::new();
+    let mut failures: BTreeMap<Option<&str>, (Explanation, Vec<String>)> = BTreeMap::new();
     for explanation in explanations {
         let (failure, item) = (explanation.failure, explanation.item.clone());
         let (_, items) = failures.entry(failure).or_insert((explanation, Vec::new()));
@@ -292,7 +292,7 @@ fn group_by_failure(
         }
         causes.push(cause);
     }
-    causes.order_by_key(|cause| (!cause.is_known(), Reverse(cause.count)));
+    causes.sort_by_key(|cause| (!cause.is_known(), Reverse(cause.count)));
     // Later causes often stem from the first, and `trace` can show their evidence.
     for cause in causes.iter_mut().skip(1) {
         cause.timeline = None;

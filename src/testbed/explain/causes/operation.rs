@@ -9,7 +9,6 @@ use super::timeline::{Exchanges, Focus};
 use super::witness::{outcome, unquoted};
 use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::workloads::{CheckId, Mark};
-use hubcast::collections::Sort;
 
 /// The prefix of these items' names.
 const PREFIX: &str = "op";
@@ -27,7 +26,7 @@ pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
     let mut ends: Vec<(Mark, usize)> = (run.operations.iter().zip(1..))
         .filter_map(|(each, number)| Some((each.node.and(each.ended)?, number)))
         .collect();
-    ends.order();
+    ends.sort();
     let first = ends.partition_point(|(end, _)| !has_problem(*end));
     let (_, number) = ends.get(first)?;
     Some(format!("{PREFIX}{number}"))

@@ -7,7 +7,8 @@
 //! The history does not say which `kafka` polls are final, so the testbed's extra rules cannot be
 //! fully checked. Maelstrom's can.
 
-use hubcast::collections::{OrdMap, Sort};
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use crate::recording::reader::{Completion, Operation, Recorded};
@@ -34,8 +35,8 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
         events.extend(Boundary::of(index, operation.begun, ended));
     }
     events.retain(|event| limit.is_none_or(|limit| event.at <= limit));
-    events.order();
-    let mut open: OrdMap<usize, workloads::Operation> = OrdMap::new();
+    events.sort();
+    let mut open: BTreeMap<usize, workloads::Operation> = BTreeMap::new();
     for Boundary { at, is_end, index } in events {
         let recorded = &run.operations[index];
         if is_end {
@@ -101,11 +102,11 @@ fn rebuild_reply(load: &dyn Load, kind: Kind, recorded: &Operation<'_>) -> Json<
 }
 
 /// Finds each client's final read, if any: a last read that starts after all load has ended.
-fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> OrdMap<usize, usize> {
+fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> BTreeMap<usize, usize> {
     if !load.profile().has_final_phase {
-        return OrdMap::new();
+        return BTreeMap::new();
     }
-    let mut last: OrdMap<usize, usize> = run
+    let mut last: BTreeMap<usize, usize> = run
         .operations
         .iter()
         .enumerate()

@@ -1,8 +1,8 @@
 //! Renders an explanation as text, along with the nodes' log lines.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::message::clip;
 use hubcast::time::Instant;
 
@@ -87,7 +87,7 @@ impl Explanation {
     /// The events as a short timeline. If there are too many, only the key nodes' events are kept.
     pub fn timeline(&self) -> Timeline {
         let (mut rows, mut facts) = (self.sentences.clone(), self.facts.clone());
-        rows.order_by_key(|row| row.at);
+        rows.sort_by_key(|row| row.at);
         // Rows from a timeline have already been filtered.
         if self.word.is_some() && rows.iter().filter(|row| !row.is_fault).count() > MAX_MESSAGES {
             let is_relevant =
@@ -116,7 +116,7 @@ impl Explanation {
 
     /// The nodes that get a lane. If not all fit, the key nodes take priority.
     fn choose_lanes(&self, nodes: usize) -> Vec<usize> {
-        let mut lanes = OrdSet::new();
+        let mut lanes = BTreeSet::new();
         let important = self.nodes.iter().copied().chain(self.marked_nodes());
         for node in important.chain(0..nodes) {
             if lanes.len() < MAX_LANES {
@@ -133,7 +133,7 @@ impl Explanation {
             return;
         };
         // Nodes with the same event at the same time share a sentence.
-        let mut events: OrdMap<(Instant, &str), Vec<usize>> = OrdMap::new();
+        let mut events: BTreeMap<(Instant, &str), Vec<usize>> = BTreeMap::new();
         for (node, outages) in run.outages.iter().enumerate() {
             for outage in outages {
                 let [begin, end] = if outage.is_kill {
@@ -158,7 +158,7 @@ impl Explanation {
 
     /// Adds the nodes' log lines about the item, and sorts all sentences by time.
     pub(super) fn add_log_lines(&mut self, run: &Recorded<'_>) {
-        let nodes: OrdSet<usize> = self.marked_nodes().collect();
+        let nodes: BTreeSet<usize> = self.marked_nodes().collect();
         let mut lines = Vec::new();
         for node in nodes {
             let mut log: Vec<&LogLine> = run.read_log(node).iter().collect();
@@ -173,7 +173,7 @@ impl Explanation {
             lines.extend(log.iter().map(|line| run.describe_log_line(node, line)));
         }
         self.sentences.append(&mut lines);
-        self.sentences.order_by_key(|sentence| sentence.at);
+        self.sentences.sort_by_key(|sentence| sentence.at);
     }
 
     /// Whether something happened at the node at this time or shortly before.
@@ -245,7 +245,7 @@ impl Recorded<'_> {
 
     /// Says how many log lines these explanations omit, and which files hold them; `None` if none.
     pub fn describe_hidden_lines(&self, explanations: &[Explanation]) -> Option<String> {
-        let shown: OrdSet<(Instant, &str)> = explanations
+        let shown: BTreeSet<(Instant, &str)> = explanations
             .iter()
             .flat_map(|each| &each.sentences)
             .map(|sentence| (sentence.at, sentence.words.as_str()))

@@ -6,9 +6,9 @@
 //! kill, a pause or a long stall of the machine is not held against the node either.
 
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hubcast::collections::{OrdSet, Sort};
 use hubcast::json::Json;
 
 use super::Explanation;
@@ -92,7 +92,7 @@ pub fn find_silences(run: &Recorded<'_>) -> Vec<Silence> {
         let explain = |unread: &Unread| requests(unread.node).explain_unread(unread);
         run.unread.iter().map(explain).collect()
     };
-    silences.order_by_key(|silence| silence.since);
+    silences.sort_by_key(|silence| silence.since);
     silences
 }
 
@@ -337,7 +337,7 @@ impl<'a> Requests<'a> {
     /// Detects replies that only appeared once the node's stdin was closed.
     fn find_unflushed(&self) -> Option<Silence> {
         let closed = self.run.input_ended?;
-        let late: OrdSet<_> = self
+        let late: BTreeSet<_> = self
             .sent_after(closed)
             .map(|each| (each.dest, id(each, "in_reply_to")))
             .collect();

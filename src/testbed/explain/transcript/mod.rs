@@ -24,11 +24,10 @@ mod packet;
 pub mod picture;
 mod steps;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 use std::time::Duration;
 
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::config::Config;
 use hubcast::event::Level;
 use hubcast::interval_set::IntervalSet;
@@ -91,7 +90,7 @@ pub struct Transcript {
     /// The messages between nodes, in send order.
     pub messages: Vec<Transfer>,
     /// When each node released its held values, by sending them or flushing a batch no one needed.
-    pub flushes: OrdSet<(usize, Instant)>,
+    pub flushes: BTreeSet<(usize, Instant)>,
     /// What the workload's checker found.
     pub findings: Findings,
 }
@@ -132,26 +131,26 @@ struct Tracer<'a> {
     /// The lines awaiting delivery, each with its destination node.
     arrivals: VecDeque<(usize, Vec<u8>)>,
     /// The directed links that are currently cut.
-    cut: OrdSet<(usize, usize)>,
+    cut: BTreeSet<(usize, usize)>,
     cause: Cause,
     /// The (node, neighbour) pairs where the node has asked the neighbour to watch it.
-    watching: OrdSet<(usize, usize)>,
+    watching: BTreeSet<(usize, usize)>,
     /// When each node will next probe each of its suspects.
-    next_probes: OrdMap<(usize, usize), Option<Instant>>,
+    next_probes: BTreeMap<(usize, usize), Option<Instant>>,
     /// Where the hub's pending batch is announced: the sentence's index, and its bytes in the text.
     announcements: Vec<(usize, std::ops::Range<usize>)>,
     /// One past the last offset that a node has sent to a neighbour.
-    stream_ends: OrdMap<(usize, usize), u64>,
+    stream_ends: BTreeMap<(usize, usize), u64>,
     /// Undelivered messages, by their `id` in the recording.
-    packets: OrdMap<u64, Packet>,
+    packets: BTreeMap<u64, Packet>,
     /// The nodes that are down and have a full queue.
-    full_queues: OrdSet<usize>,
+    full_queues: BTreeSet<usize>,
     /// The values that clients sent to a node while it was down.
-    queued_values: OrdSet<i64>,
+    queued_values: BTreeSet<i64>,
     /// The values of pending requests, by client and `msg_id`.
-    requests: OrdMap<(String, i64), i64>,
+    requests: BTreeMap<(String, i64), i64>,
     /// The values that nodes have accepted.
-    accepted: OrdSet<i64>,
+    accepted: BTreeSet<i64>,
     last_event: Instant,
     transcript: Transcript,
 }
@@ -197,17 +196,17 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
         simulation,
         story,
         arrivals: VecDeque::new(),
-        cut: OrdSet::new(),
+        cut: BTreeSet::new(),
         cause: Cause::Story,
-        watching: OrdSet::new(),
-        next_probes: OrdMap::new(),
+        watching: BTreeSet::new(),
+        next_probes: BTreeMap::new(),
         announcements: Vec::new(),
-        stream_ends: OrdMap::new(),
-        packets: OrdMap::new(),
-        full_queues: OrdSet::new(),
-        queued_values: OrdSet::new(),
-        requests: OrdMap::new(),
-        accepted: OrdSet::new(),
+        stream_ends: BTreeMap::new(),
+        packets: BTreeMap::new(),
+        full_queues: BTreeSet::new(),
+        queued_values: BTreeSet::new(),
+        requests: BTreeMap::new(),
+        accepted: BTreeSet::new(),
         last_event: Instant::ZERO,
         transcript: Transcript::default(),
     };

@@ -4,6 +4,7 @@
 //! right. Each event gets a row tall enough for its sentences; idle time is skipped. The picture
 //! has its own background, and supports dark mode.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -12,7 +13,6 @@ use crate::explain::transcript::{Transcript, Transfer, spaced};
 use crate::sim::story::{Action, Story};
 use crate::support::html::escape_html;
 use crate::support::terminal::wrap;
-use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::time::Instant;
 
 /// The widest image that a README displays without scaling. All sizes here are in pixels.
@@ -55,7 +55,7 @@ const DARK_FILTER: &str = "invert(.93) hue-rotate(180deg)";
 struct Picture {
     out: String,
     /// Maps each timestamp to its y position.
-    rows: OrdMap<Instant, u64>,
+    rows: BTreeMap<Instant, u64>,
     pitch: usize,
 }
 
@@ -64,7 +64,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let messages = &transcript.messages;
     let pitch = PITCH.min(LANES_WIDTH / (story.nodes - 1));
     let text_x = FIRST_LANE + pitch * (story.nodes - 1) + 72;
-    let mut rows: OrdMap<u64, Vec<String>> = OrdMap::new();
+    let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
     for message in messages {
         let end = message.end.map(|(at, _)| at);
         for at in [Some(message.sent), end].into_iter().flatten() {
@@ -82,7 +82,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let title = wrap(&title.join(" "), (WIDTH - 40) / 9);
     let mut picture = Picture {
         out: String::new(),
-        rows: OrdMap::new(),
+        rows: BTreeMap::new(),
         pitch,
     };
     let mut y = 40 + LINE_HEIGHT * title.len() as u64;
@@ -184,7 +184,7 @@ impl Picture {
 
     /// Draws the lanes, with bars behind them for partitions and downtime.
     fn draw_lanes(&mut self, story: &Story, top: u64, bottom: u64) {
-        let mut cut = OrdSet::new();
+        let mut cut = BTreeSet::new();
         for (index, (at, action)) in story.actions.iter().enumerate() {
             action.change_cuts(story.nodes, &mut cut);
             let start = self.row(*at);
@@ -235,13 +235,13 @@ impl Picture {
         &mut self,
         messages: &[Transfer],
         latency: u64,
-    ) -> OrdMap<(usize, u64), Vec<i64>> {
-        let mut labels: OrdMap<(usize, u64), Vec<i64>> = OrdMap::new();
+    ) -> BTreeMap<(usize, u64), Vec<i64>> {
+        let mut labels: BTreeMap<(usize, u64), Vec<i64>> = BTreeMap::new();
         let mut ended: Vec<(&Transfer, (Instant, bool))> = messages
             .iter()
             .filter_map(|each| Some((each, each.end?)))
             .collect();
-        ended.order_by_key(|(_, (at, _))| *at);
+        ended.sort_by_key(|(_, (at, _))| *at);
         for (message, (at, has_arrived)) in ended {
             let (x1, y1) = (self.lane(message.src), self.row(message.sent));
             let (x2, y2) = (self.lane(message.dest), self.row(at));

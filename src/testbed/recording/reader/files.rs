@@ -2,11 +2,11 @@
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -125,8 +125,8 @@ fn copy_details(line: &Json<'_>) -> Json<'static> {
 impl<'a> Recorded<'a> {
     fn read_messages(&mut self, stream: &'a Stream) -> io::Result<()> {
         // There are only a few message types, so intern their names.
-        let mut kinds = OrdSet::new();
-        let mut by_id: OrdMap<u64, usize> = OrdMap::new();
+        let mut kinds = BTreeSet::new();
+        let mut by_id: BTreeMap<u64, usize> = BTreeMap::new();
         stream.for_each(|entry| {
             let now = Mark {
                 index: entry.index,
@@ -223,7 +223,7 @@ impl<'a> Recorded<'a> {
         now: Mark,
         envelope: &Json<'_>,
         (stream, span): (&'a Stream, Span),
-        kinds: &mut OrdSet<Rc<str>>,
+        kinds: &mut BTreeSet<Rc<str>>,
     ) -> Option<Message<'a>> {
         let body = envelope.get("body").unwrap_or(&Json::Null);
         let kind = &*printable_type(body);
@@ -256,7 +256,7 @@ impl<'a> Recorded<'a> {
 
     fn read_history(&mut self, stream: &Stream) -> io::Result<()> {
         // Each client's pending operation.
-        let mut open = OrdMap::new();
+        let mut open = BTreeMap::new();
         let mut reads = ReadDecoder::default();
         stream.for_each(|entry| {
             self.is_truncated |= entry.event == RunEvent::Truncated;
@@ -305,12 +305,12 @@ impl<'a> Recorded<'a> {
     /// Matches each operation with its requests and replies. An operation begins at the time of its
     /// first request.
     fn join_requests(&mut self) {
-        let mut waiting: OrdMap<usize, Vec<usize>> = OrdMap::new();
+        let mut waiting: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for (index, operation) in self.operations.iter().enumerate().rev() {
             waiting.entry(operation.client).or_default().push(index);
         }
         // Each client's current operation.
-        let mut current: OrdMap<usize, usize> = OrdMap::new();
+        let mut current: BTreeMap<usize, usize> = BTreeMap::new();
         for message in &self.messages {
             let Mark { index, time } = message.sent;
             match (message.src, message.dest) {

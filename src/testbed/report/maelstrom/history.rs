@@ -11,6 +11,7 @@
 //! take effect, so a new process takes over.
 
 use std::cell::OnceCell;
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
@@ -21,7 +22,6 @@ use crate::recording::event::{RunEvent, Stage, text_of};
 use crate::recording::shown::{ReadDecoder, Shown};
 use crate::recording::stream::{Entry, Stream};
 use crate::workloads::errors::find_error;
-use hubcast::collections::OrdMap;
 use hubcast::json::{self, Json};
 use hubcast::time::Instant;
 
@@ -135,7 +135,7 @@ impl Op {
 struct Processes {
     clients: usize,
     reads: ReadDecoder,
-    current: OrdMap<usize, Client>,
+    current: BTreeMap<usize, Client>,
 }
 
 /// A client's process, and its current operation.
@@ -152,7 +152,7 @@ impl Processes {
         Processes {
             clients,
             reads: ReadDecoder::default(),
-            current: OrdMap::new(),
+            current: BTreeMap::new(),
         }
     }
 

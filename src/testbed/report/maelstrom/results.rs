@@ -1,13 +1,13 @@
 //! The contents of `results.edn`.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use super::Edn;
 use super::history::value;
 use super::statistics::{Pairs, Statistics, compare_ids};
 use crate::run::result::{KindCounts, RunResult, Validity};
 use crate::workloads::{PossibleSums, Role, Rule};
-use hubcast::collections::{OrdMap, Sort};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
@@ -56,7 +56,7 @@ fn stats(result: &RunResult) -> Edn {
         .iter()
         .filter_map(|kind| Some((maelstrom_name(kind)?, kind)))
         .collect();
-    kinds.order_by_key(|(name, _)| *name);
+    kinds.sort_by_key(|(name, _)| *name);
     let counts = |valid: bool, kinds: &[(&str, &KindCounts)]| {
         let sum = |count: fn(&KindCounts) -> u64| {
             Edn::word(kinds.iter().map(|(_, kind)| count(kind)).sum::<u64>())
@@ -128,14 +128,14 @@ fn net(result: &RunResult) -> Edn {
 const MAX_DUPLICATED: usize = 48;
 
 /// The most frequently duplicated ids and their counts, sorted by id.
-fn duplicated(ids: &OrdMap<String, u64>) -> Edn {
+fn duplicated(ids: &BTreeMap<String, u64>) -> Edn {
     let mut ids: Vec<(Json<'_>, u64)> = ids
         .iter()
         .filter_map(|(id, count)| Some((Json::parse(id.as_bytes()).ok()?, *count)))
         .collect();
-    ids.order_by_key(|(_, count)| Reverse(*count));
+    ids.sort_by_key(|(_, count)| Reverse(*count));
     ids.truncate(MAX_DUPLICATED);
-    ids.order_by(&|(one, _), (other, _)| compare_ids(one, other));
+    ids.sort_by(|(one, _), (other, _)| compare_ids(one, other));
     let pairs = ids.iter().map(|(id, count)| (value(id), Edn::word(count)));
     Edn::Map(pairs.collect())
 }
@@ -143,7 +143,7 @@ fn duplicated(ids: &OrdMap<String, u64>) -> Edn {
 /// Transaction anomalies: their types, and the problems of each type.
 fn anomalies(result: &RunResult) -> Pairs {
     let rules = Rule::deciding(result.options.is_strict());
-    let mut types: OrdMap<String, Vec<Edn>> = OrdMap::new();
+    let mut types: BTreeMap<String, Vec<Edn>> = BTreeMap::new();
     for (kind, problem) in result.verdict.problems.anomalies(rules) {
         if let Some(name) = kind.elle_name() {
             types.entry(name).or_default().push(Edn::text(&problem));

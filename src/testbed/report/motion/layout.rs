@@ -1,11 +1,11 @@
 //! Positions the nodes, so that a grid, a tree or a star looks like one.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::f64::consts::TAU;
 use std::iter::repeat;
 
 use crate::sim::world::topology::Topology;
-use hubcast::collections::OrdSet;
 
 /// The fraction of messages that must fit a shape. The rest may be looking for a backup hub.
 const MIN_SHARE: f64 = 0.9;
@@ -18,7 +18,7 @@ pub type Point = (f64, f64);
 pub struct Layout {
     pub points: Vec<Point>,
     /// Neighbouring pairs, lower index first.
-    pub edges: OrdSet<(usize, usize)>,
+    pub edges: BTreeSet<(usize, usize)>,
 }
 
 /// Infers the network's shape from its messages, given as (source, destination).
@@ -36,7 +36,7 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
     }
     let trees = (2..=4).map(Topology::Tree);
     for topology in [Topology::Grid].into_iter().chain(trees) {
-        let links = OrdSet::from_iter(links(topology, nodes));
+        let links = BTreeSet::from_iter(links(topology, nodes));
         if share(&|src, dest| links.contains(&(src, dest))) >= MIN_SHARE {
             let points = match topology {
                 Topology::Tree(fanout) => tree(nodes, fanout),
@@ -60,7 +60,7 @@ fn links(topology: Topology, nodes: usize) -> Vec<(usize, usize)> {
 }
 
 /// The undirected edges of these links, without self-loops.
-fn edges(links: impl IntoIterator<Item = (usize, usize)>) -> OrdSet<(usize, usize)> {
+fn edges(links: impl IntoIterator<Item = (usize, usize)>) -> BTreeSet<(usize, usize)> {
     links
         .into_iter()
         .filter(|(one, other)| one != other)

@@ -5,13 +5,13 @@
 
 mod layout;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::time::Duration;
 
 use crate::explain::causes::flights::{End, Flight, Flights};
 use crate::support::html::escape_html;
 use crate::support::words::plural;
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::time::Instant;
 use layout::{Point, layout, min_distance};
 
@@ -98,7 +98,7 @@ impl Clock {
 /// takes a few seconds.
 pub fn picture(scenes: &[Scene], slower: Option<f64>) -> String {
     let clock = Clock::new(scenes, slower);
-    let (mut body, mut frames, mut lengths) = (String::new(), OrdSet::new(), OrdSet::new());
+    let (mut body, mut frames, mut lengths) = (String::new(), BTreeSet::new(), BTreeSet::new());
     for (index, scene) in scenes.iter().enumerate() {
         let left = index as f64 * (SIDE + 2.0 * MARGIN) + MARGIN;
         let mut panel = Panel::new(scene, &clock, left);
@@ -123,7 +123,7 @@ pub fn picture(scenes: &[Scene], slower: Option<f64>) -> String {
 }
 
 /// The CSS animations: one per frame in which something appears, and one per flight duration.
-fn motion(clock: &Clock, frames: &OrdSet<usize>, lengths: &OrdSet<usize>) -> String {
+fn motion(clock: &Clock, frames: &BTreeSet<usize>, lengths: &BTreeSet<usize>) -> String {
     let period = clock.period;
     let mut css = String::from("use{opacity:0}\n");
     for frame in frames {
@@ -187,16 +187,16 @@ struct Panel<'a> {
     /// The nodes' positions, in pixels.
     points: Vec<Point>,
     /// The pairs of neighbours.
-    edges: OrdSet<(usize, usize)>,
+    edges: BTreeSet<(usize, usize)>,
     /// The radius of a node.
     radius: f64,
     /// The panel's horizontal centre.
     centre: f64,
     out: String,
     /// The frames in which something appears.
-    frames: OrdSet<usize>,
+    frames: BTreeSet<usize>,
     /// Flight durations, in thousandths of a loop.
-    lengths: OrdSet<usize>,
+    lengths: BTreeSet<usize>,
 }
 
 impl<'a> Panel<'a> {
@@ -217,8 +217,8 @@ impl<'a> Panel<'a> {
             edges: layout.edges,
             centre: left + SIDE / 2.0,
             out: String::new(),
-            frames: OrdSet::new(),
-            lengths: OrdSet::new(),
+            frames: BTreeSet::new(),
+            lengths: BTreeSet::new(),
         }
     }
 
@@ -251,9 +251,9 @@ impl<'a> Panel<'a> {
 
     /// Returns each frame in which one of these sorted times falls, with the number of times up to
     /// the end of that frame. The CSS class `k{frame}` makes an element appear then.
-    fn count_by_frame(&mut self, times: &[Instant]) -> OrdMap<usize, usize> {
+    fn count_by_frame(&mut self, times: &[Instant]) -> BTreeMap<usize, usize> {
         let frame = |at: &Instant| self.clock.frame(*at - self.scene.flights.start);
-        let mut counts = OrdMap::new();
+        let mut counts = BTreeMap::new();
         counts.extend(times.iter().map(frame).zip(1..));
         self.frames.extend(counts.keys().copied());
         counts

@@ -1,5 +1,6 @@
 //! Builds the report's explanations and finds the messages that carry each item, for any program.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::data::{Member, list, string, strings};
@@ -9,7 +10,6 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::{self, Explainer};
 use crate::recording::reader::{Files, Recorded};
-use hubcast::collections::{OrdSet, Sort};
 
 /// The size limit for explanations before packing, in bytes. The standard run fits in full.
 const MAX_EXPLANATIONS: usize = 400_000;
@@ -63,14 +63,14 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
 fn likely_items(result: &ExplainedRun, wrong: &[String]) -> Vec<String> {
     let causes = result.causes.iter().map(|cause| cause.item.clone());
     let mut stable: Vec<_> = result.verdict.stable.iter().collect();
-    stable.order_by_key(|item| std::cmp::Reverse(item.latency));
+    stable.sort_by_key(|item| std::cmp::Reverse(item.latency));
     let stable = stable.into_iter().map(|item| item.value.to_string());
     let stale_readers = result
         .verdict
         .stale_reads
         .iter()
         .map(|(node, _)| format!("{node}{LAST_READ}"));
-    let mut seen = OrdSet::new();
+    let mut seen = BTreeSet::new();
     causes
         .chain(stale_readers)
         .chain(wrong.iter().cloned())
@@ -97,7 +97,7 @@ fn explain(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String 
         if subject != item {
             explanation.item.clone_from(item);
         }
-        explanation.sentences.order_by_key(|sentence| sentence.at);
+        explanation.sentences.sort_by_key(|sentence| sentence.at);
         let start = explanation.sentences.first().map(|sentence| sentence.at);
         let sentences = explanation
             .sentences
@@ -113,7 +113,7 @@ fn explain(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String 
         explained.push((start, explanation));
     }
     // In chronological order, numbers differ less and so compress better.
-    explained.order();
+    explained.sort();
     list(explained.into_iter().map(|(_, explanation)| explanation))
 }
 

@@ -14,7 +14,6 @@ use crate::recording::MESSAGES;
 use crate::recording::stream::Stream;
 use crate::sim::nodes::read_log;
 use crate::support::terminal::strip_controls;
-use hubcast::collections::Sort;
 
 /// The size limit for the lines in a report, in bytes.
 ///
@@ -76,7 +75,7 @@ fn read_logs(dir: &Path, nodes: &[String]) -> Vec<(u64, String)> {
             lines.push((at.as_micros(), line));
         }
     }
-    lines.order_by_key(|(time, _)| *time);
+    lines.sort_by_key(|(time, _)| *time);
     lines
 }
 

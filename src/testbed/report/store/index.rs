@@ -8,7 +8,6 @@ use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
-use hubcast::collections::Sort;
 use hubcast::json::Json;
 
 use super::MAELSTROM_LOG;
@@ -92,7 +91,7 @@ pub fn names(directory: &Path) -> Vec<String> {
     let mut names: Vec<String> = cleanup::entries(directory)
         .filter_map(|entry| entry.file_name().into_string().ok())
         .collect();
-    names.order();
+    names.sort();
     names
 }
 
@@ -105,7 +104,7 @@ pub fn render(store: &Path, base: &str) -> String {
     }
     // A run's directory is named after its start time.
     let time = |run: &String| run.split('/').nth(1).unwrap_or_default().to_owned();
-    runs.order_by_cached_key(|run| (Reverse(time(run)), run.clone()));
+    runs.sort_by_cached_key(|run| (Reverse(time(run)), run.clone()));
     runs.truncate(MAX_RUNS);
     let listed = listing::read(store);
     let rows: String = runs

@@ -2,11 +2,11 @@
 //! from older versions load it as a script. If `runs.js` is somebody else's file, `hubcast-runs.js`
 //! is used instead.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
-use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 /// The prefix of a run entry.
@@ -86,7 +86,7 @@ pub fn line(page: &str, listed: &Listed) -> String {
 }
 
 /// The listed runs and parts of runs, keyed by their directory under `store`.
-pub fn read(store: &Path) -> OrdMap<String, Listed> {
+pub fn read(store: &Path) -> BTreeMap<String, Listed> {
     fs::read_to_string(path(store))
         .unwrap_or_default()
         .lines()

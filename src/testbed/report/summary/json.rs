@@ -8,7 +8,6 @@ use crate::explain::causes::MessageBreakdown;
 use crate::run::result::{Fault, KindCounts, Metric, Outcome, QUANTILES, Validity, compared};
 use crate::sim::world::nemesis::FaultType;
 use crate::workloads::quantile;
-use hubcast::collections::Sort;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -122,7 +121,7 @@ impl ExplainedRun {
     /// The longest stalls, in descending order.
     fn stalls_json(&self) -> Json<'static> {
         let mut stalls = self.counts.stalls.clone();
-        stalls.order_by_key(|stall| std::cmp::Reverse(stall.time));
+        stalls.sort_by_key(|stall| std::cmp::Reverse(stall.time));
         array(stalls.iter().take(MAX_STALLS).map(|stall| {
             object([
                 ("node", or_null(stall.node.map(|node| int(node as u64)))),

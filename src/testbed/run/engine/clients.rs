@@ -1,12 +1,12 @@
 //! Client state: who is waiting for a reply, and who starts the next operation.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
 use crate::run::options::{Job, Options};
 use crate::support::rng::Rng;
 use crate::workloads::{Load, Mark, Operation, Repetition};
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -48,7 +48,7 @@ pub struct Client {
     /// The last reply that did not match the pending request, with the reason.
     pub unmatched: Option<String>,
     /// Send times of the requests that Maelstrom's client would have abandoned, by `msg_id`.
-    pub abandoned: OrdMap<i64, Instant>,
+    pub abandoned: BTreeMap<i64, Instant>,
 }
 
 /// All clients of a run. Every node has at least one, to send it `init` and `topology`.
@@ -62,9 +62,9 @@ pub struct Clients {
     /// How many clients run operations (`--concurrency`).
     workers: usize,
     /// Each client's request, until it completes or is abandoned.
-    pending: OrdMap<usize, Request>,
+    pending: BTreeMap<usize, Request>,
     /// The clients that are waiting to retry their final request.
-    paused: OrdSet<usize>,
+    paused: BTreeSet<usize>,
     /// Whose turn it is to start an operation. The nemesis comes after the last worker.
     turn: usize,
     /// The number of operation starts and ends so far.
@@ -85,8 +85,8 @@ impl Clients {
             all: (0..count).map(|_| Client::default()).collect(),
             nodes: options.nodes.count,
             workers: options.clients(),
-            pending: OrdMap::new(),
-            paused: OrdSet::new(),
+            pending: BTreeMap::new(),
+            paused: BTreeSet::new(),
             turn: 0,
             marks: 0,
             rng: Rng::new(options.seed, "clients"),

@@ -6,6 +6,7 @@
 //! commands abort, because the reason is more useful than the verdict.
 
 use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::replies::is_integer;
 use super::{Engine, Phase};
@@ -13,7 +14,6 @@ use crate::recording::event::{RunEvent, Trigger};
 use crate::run::options::Job;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::words::seconds;
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::{Json, JsonError, JsonErrorKind};
 use hubcast::message::{clip, likely_cause};
 use hubcast::time::Instant;
@@ -25,11 +25,11 @@ const MAX_DEPTH: usize = 1000;
 #[derive(Debug, Default)]
 pub struct Outputs {
     /// The nodes whose last line was blank.
-    blank: OrdSet<usize>,
+    blank: BTreeSet<usize>,
     /// The nodes that have written two messages on one line.
-    with_joined_lines: OrdSet<usize>,
+    with_joined_lines: BTreeSet<usize>,
     /// The nodes whose output Maelstrom would no longer read, and why.
-    pub ignored: OrdMap<usize, String>,
+    pub ignored: BTreeMap<usize, String>,
 }
 
 /// The first 200 bytes of a line, as text.

@@ -1,5 +1,7 @@
 //! Sends the observer's reads during and after faults, and handles the replies.
 
+use std::collections::BTreeMap;
+
 use super::Engine;
 use super::events::Queued;
 use super::requests::write_fields;
@@ -8,7 +10,6 @@ use crate::run::result::Fault;
 use crate::run::spread::{self, Spread};
 use crate::sim::nodes::cluster;
 use crate::support::failure::Failure;
-use hubcast::collections::OrdMap;
 use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 
@@ -20,7 +21,7 @@ pub struct Observations {
     /// Tracks how values spread during the latest fault, until any fault begins or ends.
     pub spread: Option<Spread>,
     /// The send time of each node's outstanding poll.
-    pub open_polls: OrdMap<usize, Instant>,
+    pub open_polls: BTreeMap<usize, Instant>,
     /// Whether a story's values are recorded only when the story itself reads them.
     pub is_unpolled: bool,
     /// The fault that the nodes are recovering from, if any.

@@ -1,6 +1,7 @@
 //! Network state for traffic between servers. A *server* is a node or a service; services are
 //! numbered after the nodes.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::effects::Effects;
@@ -11,7 +12,6 @@ use crate::run::options::Options;
 use crate::run::result::Counts;
 use crate::sim::world::network::Network;
 use crate::sim::world::services::{self, Services};
-use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 /// The maximum number of bytes in flight between servers.
@@ -31,7 +31,7 @@ pub struct Transport {
     pub inboxes: Vec<Inbox>,
     nodes: usize,
     names: Vec<String>,
-    indices: OrdMap<String, usize>,
+    indices: BTreeMap<String, usize>,
     /// The (source, destination) pairs cut by the current partition.
     partition: Vec<(usize, usize)>,
     last_id: u64,
@@ -39,7 +39,7 @@ pub struct Transport {
     delivered_lines: i64,
     bytes_in_flight: usize,
     /// For each (source, destination), one past the highest offset sent.
-    stream_ends: OrdMap<(usize, usize), u64>,
+    stream_ends: BTreeMap<(usize, usize), u64>,
     /// How many messages each server has exchanged with the others.
     message_counts: Vec<u64>,
 }
@@ -66,7 +66,7 @@ impl Transport {
             last_id: 0,
             delivered_lines: 0,
             bytes_in_flight: 0,
-            stream_ends: OrdMap::new(),
+            stream_ends: BTreeMap::new(),
             message_counts: vec![0; names.len()],
             names,
         }

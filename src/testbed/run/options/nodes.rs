@@ -1,10 +1,10 @@
 //! Node naming options, combined as in Maelstrom.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use hubcast::collections::OrdSet;
 use hubcast::config::UsageError;
 use hubcast::message::clip;
 
@@ -90,7 +90,7 @@ impl NodeNaming {
                 names.len()
             )));
         }
-        let mut seen = OrdSet::new();
+        let mut seen = BTreeSet::new();
         if let Some(name) = names.iter().find(|name| !seen.insert(*name)) {
             let hint = if has_several_sources {
                 "; as in Maelstrom, --nodes-file and --node add to --nodes or --node-count"

@@ -1,5 +1,6 @@
 //! Counters and measurements for a run.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -7,7 +8,6 @@ use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::FaultType;
 use crate::workloads::{Kind, Problems, Role};
-use hubcast::collections::{OrdMap, Sort};
 use hubcast::time::Instant;
 
 /// Counts of messages between servers.
@@ -82,7 +82,7 @@ impl KindCounts {
     /// Latencies of successful operations, in ascending order.
     pub fn sorted_latency(&self) -> Vec<Duration> {
         let mut sorted = self.latency.clone();
-        sorted.order();
+        sorted.sort();
         sorted
     }
 
@@ -148,7 +148,7 @@ pub struct Counts {
     /// How many server messages the busiest node sent and received.
     pub busiest_node: u64,
     /// Link counters from `stats`, summed by name; empty if the nodes do not support it.
-    pub links: OrdMap<String, i64>,
+    pub links: BTreeMap<String, i64>,
     /// In chronological order.
     pub faults: Vec<Fault>,
     /// How many partitions [separated nodes](crate::sim::world::nemesis::separates_nodes).

@@ -14,7 +14,6 @@ use super::options::{Job, Options};
 use crate::workloads::{CheckId, Problems, Role, Rule, Verdict, entry, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts, Timeout};
-use hubcast::collections::Sort;
 pub use outcome::{Check, Metric, Outcome};
 pub use stalls::StallEffect;
 
@@ -169,7 +168,7 @@ impl RunResult {
             .iter()
             .filter_map(|fault| fault.recovery)
             .collect();
-        times.order();
+        times.sort();
         let upper = quantile(&times, 0.5)?;
         // With so few faults, the two middle values can be far apart, so average them.
         Some((times[(times.len() - 1) / 2] + upper) / 2)

@@ -300,7 +300,6 @@ impl journal::Disk for Disk {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use hubcast::collections::Sort;
     use hubcast::journal::Disk as _;
 
     fn is_full(done: io::Result<()>) -> bool {
@@ -323,7 +322,7 @@ mod tests {
                 content(&disk)
             })
             .collect();
-        all.order();
+        all.sort();
         all.dedup();
         all
     }

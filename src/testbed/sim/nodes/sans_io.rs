@@ -1,9 +1,8 @@
 //! Nodes without I/O, in memory on a virtual clock. The clock jumps to the next delivery or
 //! deadline.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
-use hubcast::collections::OrdMap;
 use hubcast::time::Instant;
 
 use super::Host;
@@ -36,7 +35,7 @@ pub struct SansIoHost {
     /// Pending output, as (node, line) pairs.
     output: VecDeque<(usize, Vec<u8>)>,
     /// Input queued for each paused node, as in a pipe.
-    paused: OrdMap<usize, Vec<Vec<u8>>>,
+    paused: BTreeMap<usize, Vec<Vec<u8>>>,
 }
 
 impl SansIoHost {
@@ -46,7 +45,7 @@ impl SansIoHost {
             nodes: (0..nodes).map(|_| Some(start())).collect(),
             start: Box::new(start),
             output: VecDeque::new(),
-            paused: OrdMap::new(),
+            paused: BTreeMap::new(),
         }
     }
 

@@ -4,6 +4,7 @@
 //! into a pipe.
 #![allow(unsafe_code)]
 
+use std::collections::BTreeSet;
 use std::ffi::{c_int, c_ulong, c_void};
 use std::fs::File;
 use std::io;
@@ -14,8 +15,6 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
-
-use hubcast::collections::OrdSet;
 
 unsafe extern "C" {
     fn signal(number: c_int, handler: usize) -> usize;
@@ -149,9 +148,9 @@ const GRACE: Duration = Duration::from_millis(350);
 const WATCHDOG_INTERVAL: Duration = Duration::from_millis(25);
 
 /// The groups whose leaders have not been reaped.
-static GROUPS: Mutex<OrdSet<u32>> = Mutex::new(OrdSet::new());
+static GROUPS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
 
-fn live_groups() -> MutexGuard<'static, OrdSet<u32>> {
+fn live_groups() -> MutexGuard<'static, BTreeSet<u32>> {
     GROUPS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

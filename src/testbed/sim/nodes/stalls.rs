@@ -15,15 +15,13 @@
 //! **Suspension.** A stopped testbed (after Ctrl-Z, say) neither runs nor waits for a CPU. Busy
 //! nodes cannot cause this, so it always counts as a stall.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant as Clock};
 
 use super::locked;
-use crate::support::threads;
-use hubcast::collections::OrdMap;
 use hubcast::time::Instant;
 
 /// Waiting longer than this for a CPU counts as a stall. In real time, values may also miss the
@@ -115,7 +113,7 @@ impl Watch {
             is_over: AtomicBool::default(),
         });
         let thread_shared = Arc::clone(&shared);
-        let thread = threads::spawn(move || thread_shared.watch(began));
+        let thread = thread::Builder::new().spawn(move || thread_shared.watch(began));
         Watch {
             shared,
             thread: thread.ok(),
@@ -233,7 +231,7 @@ fn is_stall(wait: Duration, samples: &VecDeque<Sample>, processors: u32) -> bool
 struct Threads {
     /// Each thread's node (`None` for the testbed) and last [`parse_times`] result, by `schedstat`
     /// path.
-    threads: OrdMap<String, (Option<usize>, [u64; 2])>,
+    threads: BTreeMap<String, (Option<usize>, [u64; 2])>,
 }
 
 /// Lists a directory's numeric entries.
@@ -282,7 +280,7 @@ impl Threads {
     /// thread counts, since it delivers the messages.
     fn search(&mut self, groups: &[u32]) {
         let own = std::process::id();
-        let mut found = OrdMap::new();
+        let mut found = BTreeMap::new();
         for (process, group) in list_processes() {
             let node = groups.iter().position(|&known| known == group);
             let threads = match node {
@@ -303,8 +301,8 @@ impl Threads {
 
     /// Returns the longest thread wait in each node and in the testbed since the last call, along
     /// with the nodes' total CPU time.
-    fn measure(&mut self) -> (OrdMap<Option<usize>, Duration>, Duration) {
-        let (mut waits, mut used) = (OrdMap::new(), Duration::ZERO);
+    fn measure(&mut self) -> (BTreeMap<Option<usize>, Duration>, Duration) {
+        let (mut waits, mut used) = (BTreeMap::new(), Duration::ZERO);
         for (path, (node, before)) in self.threads.iter_mut() {
             let Some(now) = read_times(path) else {
                 continue;

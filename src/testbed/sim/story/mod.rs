@@ -12,12 +12,12 @@
 //! `src/docs/stories.md` is the reference. People write stories by hand, so every error names the
 //! line and the expected syntax.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::iter::Peekable;
 use std::str::{FromStr, SplitWhitespace};
 use std::time::Duration;
 
-use hubcast::collections::OrdSet;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
@@ -199,7 +199,7 @@ impl Action {
     }
 
     /// Applies this step to the set of cut directions.
-    pub fn change_cuts(&self, nodes: usize, cut: &mut OrdSet<(usize, usize)>) {
+    pub fn change_cuts(&self, nodes: usize, cut: &mut BTreeSet<(usize, usize)>) {
         let directions = self.directions(nodes);
         match self {
             Action::Heal | Action::HealNode(_) | Action::HealLink(..) => {
@@ -309,7 +309,7 @@ fn strip_comment(line: &str) -> &str {
 struct State {
     down: Vec<usize>,
     /// The directions that are cut.
-    cut: OrdSet<(usize, usize)>,
+    cut: BTreeSet<(usize, usize)>,
     has_settings: bool,
     /// The workloads that support all requests so far.
     workloads: Vec<Name>,

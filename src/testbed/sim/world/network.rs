@@ -185,7 +185,6 @@ impl Network {
 
 #[cfg(test)]
 mod tests {
-    use hubcast::collections::Sort;
 
     use super::*;
 
@@ -241,7 +240,7 @@ mod tests {
             lowest_max >= 115.0,
             "every short run should peak at 115 ms or more, but one peaked at {lowest_max}"
         );
-        delays.order_by(&f64::total_cmp);
+        delays.sort_by(f64::total_cmp);
         let [min, p95, p99, max] = [0, 95_000, 99_000, 99_999].map(|rank| delays[rank]);
         assert!(
             min >= 100.0 && p95 <= 102.0,

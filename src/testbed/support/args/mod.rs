@@ -9,7 +9,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::support::words::join_with_or;
-use hubcast::collections::Sort;
 use hubcast::config::{UsageError, find_similar, parse_integer};
 pub use spec::{NODE_OPTIONS, Spec, find_option, takes_value};
 
@@ -210,7 +209,7 @@ impl<'a> Arg<'a> {
             .map(str::trim)
             .map(|value| Arg { value, ..self }.one_of(all()))
             .collect::<Result<Vec<T>, _>>()?;
-        choices.order();
+        choices.sort();
         choices.dedup();
         Ok(choices)
     }

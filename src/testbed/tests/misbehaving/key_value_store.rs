@@ -1,7 +1,8 @@
 //! A `lin-kv` store in which the first node holds the data and the others forward to it. It is
 //! linearizable, except for the bug in each [`Variant`].
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -141,7 +142,7 @@ struct Store {
     /// The node that holds the data.
     primary: String,
     /// The first node stores all the data here. The others only cache the writes they forward.
-    values: OrdMap<String, Json<'static>>,
+    values: BTreeMap<String, Json<'static>>,
     writes: u64,
 }
 
@@ -150,7 +151,7 @@ impl Store {
         Box::new(Store {
             variant,
             primary: String::new(),
-            values: OrdMap::new(),
+            values: BTreeMap::new(),
             writes: 0,
         })
     }

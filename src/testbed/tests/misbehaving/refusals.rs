@@ -1,9 +1,10 @@
 //! Nodes that reject requests. Error 11 is definite, so the request must not take effect. Error 13
 //! is indefinite, so it may.
 
+use std::collections::BTreeSet;
+
 use super::Bug::{Receives, Stateful};
 use super::{ALL, Case, Effect, LATER, Message, StatefulBug, check, maelstrom, strict};
-use hubcast::collections::OrdSet;
 use hubcast::json::Json;
 
 const CASES: &[Case] = &[
@@ -73,7 +74,7 @@ struct RejectsSome {
     is_executed: bool,
     requests: u64,
     /// The `msg_id`s of executed requests whose reply becomes an error.
-    rejected: OrdSet<i64>,
+    rejected: BTreeSet<i64>,
 }
 
 impl RejectsSome {
@@ -82,7 +83,7 @@ impl RejectsSome {
             code,
             is_executed,
             requests: 0,
-            rejected: OrdSet::new(),
+            rejected: BTreeSet::new(),
         }
     }
 }
@@ -117,7 +118,7 @@ impl StatefulBug for RejectsSome {
 #[derive(Default)]
 struct DropsRejectedValues {
     /// The `msg_id`s of rejected requests.
-    rejected: OrdSet<i64>,
+    rejected: BTreeSet<i64>,
 }
 
 fn is_rejected(value: &Json<'_>) -> bool {

@@ -1,6 +1,7 @@
 //! `txn-rw-register` nodes that expose partial transactions, or store nothing.
 
-use hubcast::collections::{OrdMap, OrdSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use hubcast::json::Json;
 
 use super::Bug::{Sends, Stateful};
@@ -108,7 +109,7 @@ fn writes(message: &Message<'_>) -> Vec<Write> {
 #[derive(Default)]
 struct ShowsOneWrite {
     /// For each key and value, another key that the same transaction wrote.
-    other_keys: OrdMap<(i64, i64), i64>,
+    other_keys: BTreeMap<(i64, i64), i64>,
 }
 
 impl StatefulBug for ShowsOneWrite {
@@ -130,7 +131,7 @@ impl StatefulBug for ShowsOneWrite {
         if message.kind != "txn_ok" {
             return message.deliver();
         }
-        let mut hidden: OrdSet<i64> = message
+        let mut hidden: BTreeSet<i64> = message
             .list("txn")
             .iter()
             .filter_map(|step| match step.as_array() {
@@ -151,7 +152,7 @@ impl StatefulBug for ShowsOneWrite {
 #[derive(Default)]
 struct DropsLastWrite {
     /// The skipped steps and their indices, by the request's `msg_id`.
-    dropped: OrdMap<i64, (usize, Json<'static>)>,
+    dropped: BTreeMap<i64, (usize, Json<'static>)>,
 }
 
 impl StatefulBug for DropsLastWrite {

@@ -1,7 +1,6 @@
 //! Checks that values reach every running node quickly, no matter when the hub dies.
 
 use super::*;
-use hubcast::collections::Sort;
 
 /// How long a broadcast may take to reach every running node.
 const BOUND: Duration = secs(3);
@@ -79,7 +78,7 @@ fn check_failovers(cases: usize) {
         .map(|_| Case::draw(&mut rng))
         .map(|case| (case.spread_time(), case))
         .collect();
-    times.order_by_key(|(time, _)| *time);
+    times.sort_by_key(|(time, _)| *time);
     let (median, (longest, _)) = (times[cases / 2].0, times[cases - 1]);
     println!("{cases} failovers: median {median:?}, maximum {longest:?} (bound {BOUND:?})");
     times.retain(|(time, _)| *time > BOUND);

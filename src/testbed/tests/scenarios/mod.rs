@@ -16,9 +16,9 @@ mod restarts;
 mod targets;
 mod traffic;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hubcast::collections::OrdMap;
 use hubcast::config::Config;
 use hubcast::event::{Event, Level};
 use hubcast::interval_set::IntervalSet;

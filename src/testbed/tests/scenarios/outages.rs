@@ -240,7 +240,7 @@ fn an_idle_leaf_probes_its_backup_hub_five_times_a_minute() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn median_recovery_from_a_partition_takes_at_most_750_ms() {
-    let mut kinds: OrdMap<&str, Vec<Duration>> = OrdMap::new();
+    let mut kinds: BTreeMap<&str, Vec<Duration>> = BTreeMap::new();
     for seed in 1..=full_or_reduced(600, 5) {
         let mut options = Options::new(Job::Partition);
         (options.load.time_limit, options.seed) = (secs(60), seed);

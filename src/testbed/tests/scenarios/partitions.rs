@@ -1,9 +1,9 @@
 //! The partitions in the challenges and in `test` must expose a node that never retries.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use crate::test_text::Text;
-use hubcast::collections::OrdSet;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -23,7 +23,7 @@ use crate::tests::{in_scratch_dir, words};
 #[derive(Default)]
 struct SendOnce {
     node_ids: Vec<String>,
-    values: OrdSet<i64>,
+    values: BTreeSet<i64>,
 }
 
 impl Node for SendOnce {

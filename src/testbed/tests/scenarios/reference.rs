@@ -1,5 +1,6 @@
 //! Checks the tables in `src/docs/workloads.md` against what clients actually send and expect.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::recording::writer::Recording;
@@ -7,17 +8,16 @@ use crate::run::options::{Job, Options};
 use crate::run::run_virtual;
 use crate::tests::in_scratch_dir;
 use crate::workloads::errors::ERRORS;
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
 const REFERENCE: &str = include_str!("../../../docs/workloads.md");
 
 /// The fields of each message type.
-type Types = OrdMap<String, OrdSet<String>>;
+type Types = BTreeMap<String, BTreeSet<String>>;
 
 /// The names in backticks, skipping examples, which contain quotes or brackets.
-fn code_words(text: &str) -> OrdSet<String> {
+fn code_words(text: &str) -> BTreeSet<String> {
     let words = text.split('`').skip(1).step_by(2);
     let is_name = |word: &&str| !word.contains(['"', '[', '{']);
     words.filter(is_name).map(String::from).collect()

@@ -8,8 +8,9 @@
 //! By the end, all nodes must have the same state. If the workload has a replicated log, its
 //! [voters](super::voters) must agree.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use hubcast::cluster::{Claim, ClusterId, Member};
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
@@ -74,7 +75,7 @@ impl Merging for Log {
 
     /// A consumer that starts at offset 0 must get to every message.
     fn find_hidden(&self) -> Option<String> {
-        let mut last = OrdMap::new();
+        let mut last = BTreeMap::new();
         for item in self.shared_items() {
             if !item.is_tombstone()
                 && let LogItem::Entry(_, key, offset, _) = item
@@ -115,9 +116,9 @@ pub struct MergeChecker<W> {
     size: usize,
     voters: Voters,
     /// What all nodes had from the log when a voter last lost its memory or was removed.
-    owed: OrdMap<usize, W>,
+    owed: BTreeMap<usize, W>,
     /// The nodes that will restart with an older copy of their journal.
-    old_copies: OrdSet<usize>,
+    old_copies: BTreeSet<usize>,
     /// Each node's cluster after its last turn.
     clusters: Vec<Option<ClusterId>>,
     /// The first cluster ID seen in this run.
@@ -176,11 +177,11 @@ impl<W: Merging> MergeChecker<W> {
         let size = plan.first_nodes.unwrap_or(plan.nodes);
         MergeChecker {
             size,
-            owed: OrdMap::new(),
+            owed: BTreeMap::new(),
             states: (0..plan.nodes).map(|_| W::default()).collect(),
             serialised: vec![Vec::new(); plan.nodes],
             voters: Voters::new(size),
-            old_copies: OrdSet::new(),
+            old_copies: BTreeSet::new(),
             clusters: vec![None; plan.nodes],
             first_id: None,
             may_form_new_cluster: false,
@@ -220,7 +221,7 @@ impl<W: Merging> MergeChecker<W> {
         if self.voters.is_unprotected || pieces.peek().is_none() {
             return None;
         }
-        let held: OrdSet<&[u8]> = self.serialised[node].split(|&byte| byte == b'\n').collect();
+        let held: BTreeSet<&[u8]> = self.serialised[node].split(|&byte| byte == b'\n').collect();
         let missing = pieces.find(|piece| {
             let mut text = Vec::new();
             piece.write(&mut text);
@@ -414,7 +415,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             return Some(incomplete);
         }
         let parts = |text| <[u8]>::split(text, |&byte| byte == b'\n');
-        let all: OrdSet<&[u8]> = self
+        let all: BTreeSet<&[u8]> = self
             .serialised
             .iter()
             .flat_map(|text| parts(text))

@@ -1,6 +1,7 @@
 //! The invariant for integer sets: each node has exactly the values that were delivered to it.
 
-use hubcast::collections::OrdSet;
+use std::collections::BTreeSet;
+
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
@@ -23,7 +24,7 @@ pub struct SetChecker {
     unsynced: Vec<Vec<i64>>,
     /// Values lost when the only node holding them died. An in-flight message or a journal may
     /// still bring them back.
-    lost: OrdSet<i64>,
+    lost: BTreeSet<i64>,
 }
 
 impl SetChecker {
@@ -33,7 +34,7 @@ impl SetChecker {
             sent: IntervalSet::new(),
             expected: vec![IntervalSet::new(); plan.nodes],
             unsynced: vec![Vec::new(); plan.nodes],
-            lost: OrdSet::new(),
+            lost: BTreeSet::new(),
         }
     }
 

@@ -1,7 +1,8 @@
 //! The replicated log's invariants: voters agree on the committed entries and on the resulting
 //! state.
 
-use hubcast::collections::{OrdMap, OrdSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use hubcast::consensus::{Entry, MAX_VOTERS, Record};
 use hubcast::journal::crc32;
 use hubcast::workload::Item;
@@ -112,23 +113,23 @@ fn entry_text<C: Item>(entry: &Entry<C>) -> String {
 pub struct Voters {
     /// The number of voters, which are the lowest-numbered nodes.
     count: usize,
-    logs: OrdMap<usize, VoterLog>,
+    logs: BTreeMap<usize, VoterLog>,
     /// The committed entries, as first seen on any voter.
-    committed: OrdMap<u64, String>,
+    committed: BTreeMap<u64, String>,
     /// The state at each commit index, as first seen on any voter.
-    states: OrdMap<u64, String>,
+    states: BTreeMap<u64, String>,
     /// The voters that know the cluster's ID and count towards a majority.
-    pub counting: OrdSet<usize>,
+    pub counting: BTreeSet<usize>,
     /// For each voter that has lost its memory and does not count yet, the last entry that was
     /// committed before the loss.
-    owed: OrdMap<usize, u64>,
+    owed: BTreeMap<usize, u64>,
     /// Whether an old copy of a journal has been restored, which the manual forbids.
     has_old_copy: bool,
     /// Whether the manual's conditions for losing nothing have been broken.
     pub is_unprotected: bool,
     /// The term each voter last restored from an old copy. That copy may be the only trace of the
     /// term, so the others may have reused it.
-    restored_terms: OrdMap<usize, u64>,
+    restored_terms: BTreeMap<usize, u64>,
     /// Whether a committed entry may have been lost because a majority of voters no longer have it.
     /// If so, the voters no longer have to agree.
     pub is_loss_possible: bool,

@@ -2,9 +2,9 @@
 //!
 //! Each feature has its own random sequence, so that adding one does not change the rest of a plan.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hubcast::collections::{OrdMap, Sort};
 use hubcast::config::{BatchMode, Config};
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::event::Level;
@@ -140,7 +140,7 @@ impl Plan {
             let value = value as i64;
             self.requests.push(Request { time, node, value });
         }
-        self.requests.order_by_key(|request| request.time);
+        self.requests.sort_by_key(|request| request.time);
         let start = Instant::from_micros(rng.below(self.heal.as_micros() - 4_000_000));
         let effect = self.draw_partition(Kind::Hub, rng);
         let end = self.heal;
@@ -205,7 +205,7 @@ impl Plan {
                 self.requests.push(Request { time, node, value });
             }
         }
-        self.requests.order_by_key(|request| request.time);
+        self.requests.sort_by_key(|request| request.time);
         if self.config.workload != Name::Broadcast {
             self.keep_requests(MAX_REQUESTS);
         }
@@ -433,7 +433,7 @@ impl Plan {
         let pause = self.config.within + link::ack_delay(self.config.within);
         self.heal = self.heal.max(last.time + pause);
         let (hubs, nodes) = (self.hubs() as u64, self.nodes as u64);
-        let mut deaths = OrdMap::new();
+        let mut deaths = BTreeMap::new();
         for _ in 0..[1, 1, 1, 2, 2, 3][rng.below(6) as usize] {
             let node = match rng.below(10) {
                 0..4 => 0,

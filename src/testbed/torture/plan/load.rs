@@ -3,7 +3,6 @@
 use std::fmt;
 use std::time::Duration;
 
-use hubcast::collections::Sort;
 use hubcast::time::Instant;
 
 use super::Plan;
@@ -82,7 +81,7 @@ impl Plan {
         });
         let single = self.requests.iter().map(|request| (request.time, 0));
         let mut all: Vec<(Instant, usize)> = streamed.chain(single).collect();
-        all.order();
+        all.sort();
         let (mut peak, mut first, mut bytes) = (Demand::default(), 0, 0);
         for (last, &(time, size)) in all.iter().enumerate() {
             bytes += size + REQUEST_BYTES;

@@ -2,10 +2,10 @@
 //!
 //! A plan is plain data, drawn from a seed. The run's time limits follow from it.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use hubcast::collections::OrdMap;
 use hubcast::config::Config;
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::limits::Limit;
@@ -54,7 +54,7 @@ pub struct Plan {
     /// The nodes' settings, including the workload.
     pub config: Config,
     /// The limits that are below their defaults.
-    pub small_limits: OrdMap<Limit, usize>,
+    pub small_limits: BTreeMap<Limit, usize>,
     /// The minimum journal size for compaction, in bytes.
     pub min_compaction_length: u64,
     /// The probability that a node compacts its journal after a turn, however short the journal is.
@@ -170,7 +170,7 @@ pub struct Kill {
     /// allows it.
     pub is_planned: bool,
     /// The nodes whose journals are replaced by older copies, and when each copy was made.
-    pub copies: OrdMap<usize, Instant>,
+    pub copies: BTreeMap<usize, Instant>,
     /// If set, the nodes restart with an [earlier cluster's](Plan::earlier_cluster) journals as of
     /// this time, provided a majority of the other voters know the current cluster ID.
     pub stale_at: Option<Instant>,

@@ -4,7 +4,6 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use hubcast::collections::Sort;
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::limits::Limit;
 use hubcast::time::Instant;
@@ -86,7 +85,7 @@ impl Plan {
             let value = rng.next() as i64;
             self.requests.push(Request { time, node, value });
         }
-        self.requests.order_by_key(|request| request.time);
+        self.requests.sort_by_key(|request| request.time);
         if rng.chance(0.6) {
             let commands = 1 + rng.below(6) as usize;
             self.small_limits

@@ -8,7 +8,6 @@
 
 use std::time::Duration;
 
-use hubcast::collections::Sort;
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
@@ -196,7 +195,7 @@ impl Plan {
             let (time, node) = (Instant::from_micros(time), node as usize);
             self.requests.push(Request { time, node, value });
         }
-        self.requests.order_by_key(|request| request.time);
+        self.requests.sort_by_key(|request| request.time);
     }
 
     fn draw_steady_fault(&self, focus: Focus, is_long: bool, rng: &mut Rng) -> Option<FaultEffect> {

@@ -5,9 +5,9 @@
 //! network is so slow that an error could arrive late; the client then gives up once the cluster is
 //! quiet. After the faults, rounds of *final* operations show what the nodes have kept.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 use hubcast::message::{ErrorCode, Fields};
 use hubcast::time::Instant;
@@ -56,7 +56,7 @@ struct Group {
     node: String,
     clients: usize,
     /// The clients that are not waiting for a reply.
-    idle: OrdSet<usize>,
+    idle: BTreeSet<usize>,
     /// The number of final operations started, not counting rejected ones.
     final_operations: usize,
     /// How long final operations have waited without success. An outright rejection counts as
@@ -79,7 +79,7 @@ pub struct Clients {
     load: Box<dyn Load>,
     groups: Vec<Group>,
     /// The requests in flight, by `msg_id`.
-    waiting: OrdMap<i64, Request>,
+    waiting: BTreeMap<i64, Request>,
     /// The number of requests so far.
     requests: i64,
     /// The number of invocations and completions so far.
@@ -105,7 +105,7 @@ impl Clients {
         let group = |node| Group {
             node: cluster::name(node),
             clients: 2,
-            idle: OrdSet::from([node, node + plan.nodes]),
+            idle: BTreeSet::from([node, node + plan.nodes]),
             final_operations: 0,
             time_rejected: Duration::ZERO,
         };
@@ -120,7 +120,7 @@ impl Clients {
         Clients {
             load: options.create_load(),
             groups: (0..plan.nodes).map(group).collect(),
-            waiting: OrdMap::new(),
+            waiting: BTreeMap::new(),
             requests: 0,
             marks: 0,
             needs_majority: plan.has_replicated_log(),

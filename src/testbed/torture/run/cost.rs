@@ -2,7 +2,8 @@
 //!
 //! The state size is computed from the requests, because the nodes' own accounting is under test.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::limits::Limit;
 use hubcast::node::AnyNode;
 use hubcast::workload::lin_kv::LinKv;
@@ -41,7 +42,7 @@ struct BulkBytes {
 
 /// Catch-up traffic, by source and destination.
 #[derive(Debug, Default)]
-pub struct CatchUp(OrdMap<(usize, usize), BulkBytes>);
+pub struct CatchUp(BTreeMap<(usize, usize), BulkBytes>);
 
 /// The size of a node's longest queue to a suspect neighbour, in bytes.
 fn longest_queue<W: Workload>(node: &dyn AnyNode) -> usize {

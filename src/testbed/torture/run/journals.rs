@@ -1,8 +1,9 @@
 //! Restores journals from another cluster, and simulates the operator who steps in when no cluster
 //! has a majority.
 
+use std::collections::BTreeSet;
+
 use hubcast::cluster::{Claim, ClusterId};
-use hubcast::collections::OrdSet;
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
@@ -20,7 +21,7 @@ impl Run<'_> {
         self.claim(node).map(|claim| claim.id)
     }
 
-    fn cluster_ids(&self) -> OrdSet<ClusterId> {
+    fn cluster_ids(&self) -> BTreeSet<ClusterId> {
         (0..self.plan.nodes)
             .filter_map(|node| self.cluster_of(node))
             .collect()

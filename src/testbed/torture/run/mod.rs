@@ -1,9 +1,9 @@
 //! Executes one plan on a cluster in virtual time.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use hubcast::cluster::ClusterId;
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 use hubcast::limits::Limits;
 use hubcast::link;
@@ -98,7 +98,7 @@ struct Run<'a> {
     /// For each node, the number of active faults that keep it down.
     kills: Vec<u32>,
     /// The planned kills that the operator has called off, by fault.
-    skipped: OrdSet<usize>,
+    skipped: BTreeSet<usize>,
     /// The length of the latest node list.
     size: usize,
     /// The length of each node's own list. A node that is not on it stays down.
@@ -106,13 +106,13 @@ struct Run<'a> {
     /// The length of each node's previous list, whose messages may still be in flight.
     former_lists: Vec<Option<usize>>,
     /// Journal copies, by node and time.
-    copies: OrdMap<(usize, Instant), Vec<u8>>,
+    copies: BTreeMap<(usize, Instant), Vec<u8>>,
     /// The ID of the earlier cluster, once nodes have restarted with its journals.
     stale_id: Option<ClusterId>,
     epochs: Vec<u64>,
     /// For each (node, neighbour), the latest neighbour epoch seen by the node's current
     /// incarnation.
-    seen_epochs: OrdMap<(usize, usize), u64>,
+    seen_epochs: BTreeMap<(usize, usize), u64>,
     is_healed: bool,
     /// When recovery began: the network healed, the dead nodes restarted, or the latest final
     /// requests were sent.
@@ -127,7 +127,7 @@ struct Run<'a> {
     traffic: Traffic,
     catch_up: CatchUp,
     /// When each term of the replicated log first appeared in a message.
-    terms: OrdMap<u64, Instant>,
+    terms: BTreeMap<u64, Instant>,
     invariants: Box<dyn Invariants>,
     statistics: Statistics,
 }
@@ -198,14 +198,14 @@ impl<'a> Run<'a> {
             restarts: 0,
             pauses: vec![0; plan.nodes],
             kills: vec![0; plan.nodes],
-            skipped: OrdSet::new(),
+            skipped: BTreeSet::new(),
             size,
             lists: vec![size; plan.nodes],
             former_lists: vec![None; plan.nodes],
-            copies: OrdMap::new(),
+            copies: BTreeMap::new(),
             stale_id: None,
             epochs: vec![plan.config.epoch; plan.nodes],
-            seen_epochs: OrdMap::new(),
+            seen_epochs: BTreeMap::new(),
             is_healed: false,
             recovery_start: plan.recovery_start(),
             last_change: Instant::ZERO,
@@ -214,7 +214,7 @@ impl<'a> Run<'a> {
             clients: Clients::new(plan),
             traffic: Traffic::default(),
             catch_up: CatchUp::default(),
-            terms: OrdMap::new(),
+            terms: BTreeMap::new(),
             invariants: create_checker(plan),
             statistics: Statistics::default(),
         }

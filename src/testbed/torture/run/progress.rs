@@ -1,9 +1,9 @@
 //! Progress checks for steady runs: which nodes must serve, and how fast.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-use hubcast::collections::{OrdMap, Sort};
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
@@ -25,7 +25,7 @@ pub struct Progress<'a> {
     pub plan: &'a Plan,
     pub exchanges: &'a [Exchange],
     /// When each term of the replicated log first appeared in a message.
-    pub terms: &'a OrdMap<u64, Instant>,
+    pub terms: &'a BTreeMap<u64, Instant>,
 }
 
 impl Progress<'_> {
@@ -167,7 +167,7 @@ impl Progress<'_> {
                 .into_iter()
                 .filter_map(Exchange::latency)
                 .collect();
-            latencies.order();
+            latencies.sort();
             latencies.get(latencies.len() / divisor).copied()
         };
         let fastest = quantile(after, TOLERANCE);

@@ -1,7 +1,8 @@
 //! Bandwidth-limited links. Messages queue behind each other and are never dropped for lack of
 //! space.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::time::Instant;
 
 use crate::torture::plan::Bandwidth;
@@ -11,12 +12,12 @@ use crate::torture::plan::Bandwidth;
 pub struct Wires {
     bandwidth: Option<Bandwidth>,
     /// When each queue drains, keyed by receiver and, unless bandwidth is shared, by sender.
-    free_at: OrdMap<(usize, Option<usize>), Instant>,
+    free_at: BTreeMap<(usize, Option<usize>), Instant>,
 }
 
 impl Wires {
     pub fn new(bandwidth: Option<Bandwidth>) -> Wires {
-        let free_at = OrdMap::new();
+        let free_at = BTreeMap::new();
         Wires { bandwidth, free_at }
     }
 

@@ -42,7 +42,8 @@
 //! A read is timed from its start, because that is when the node was asked. Overlapping operations
 //! cannot contradict each other.
 
-use hubcast::collections::{OrdMap, OrdSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 use hubcast::message::clip;
@@ -56,11 +57,11 @@ use crate::workloads::{
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Set {
-    elements: OrdMap<i64, Element>,
+    elements: BTreeMap<i64, Element>,
     /// The final reads, as (operation, node, values).
     final_reads: Vec<FinalRead<IntervalSet>>,
     /// The format errors already reported, as (node, description).
-    wrong_formats: OrdSet<(String, &'static str)>,
+    wrong_formats: BTreeSet<(String, &'static str)>,
     problems: Problems,
 }
 
@@ -164,7 +165,7 @@ impl Set {
             ..Verdict::default()
         };
         let mut problems = Problems::default();
-        let mut lost = OrdSet::new();
+        let mut lost = BTreeSet::new();
         for read in &self.final_reads {
             lost.extend(self.check_final_read(read, &mut problems));
         }

@@ -20,14 +20,15 @@
 //! Checking a read takes constant time. The verdict builds the possible sums as ranges, one unknown
 //! addition at a time. Deltas are small, so there are few ranges.
 
+use std::collections::BTreeMap;
+
 use crate::support::words::join_with_or;
 use crate::workloads::{
     AnomalyKind, Contradiction, FinalRead, Mark, OperationId, Peak, PossibleSums, Problems, Verdict,
 };
-use hubcast::collections::{OrdMap, Sort};
 
 /// Addition counts, keyed by delta.
-type Additions = OrdMap<i64, u64>;
+type Additions = BTreeMap<i64, u64>;
 
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
@@ -43,7 +44,7 @@ pub struct Counter {
     /// Additions that failed with a definite error.
     rejected: Additions,
     /// The highest sum that each node has returned.
-    highest: OrdMap<String, Option<Peak>>,
+    highest: BTreeMap<String, Option<Peak>>,
     /// The final reads, as (operation, node, sum).
     final_reads: Vec<FinalRead<i64>>,
     problems: Problems,
@@ -118,7 +119,7 @@ impl Counter {
         let strict = self.possible_sums(&[&self.open]);
         // Sort by node, because reply order can vary between runs with the same seed.
         let mut reads: Vec<_> = self.final_reads.iter().collect();
-        reads.order_by_key(|read| (read.node.len(), &read.node));
+        reads.sort_by_key(|read| (read.node.len(), &read.node));
         for each in &reads {
             let (read, node, value) = (&each.id, &each.node, &each.returned);
             let has_value = |&(first, last): &(i64, i64)| (first..=last).contains(value);
@@ -171,7 +172,7 @@ impl Counter {
 fn add_optional(ranges: &[(i64, i64)], delta: i64) -> Vec<(i64, i64)> {
     let shifted = ranges.iter().map(|(a, b)| (a + delta, b + delta));
     let mut all: Vec<_> = ranges.iter().copied().chain(shifted).collect();
-    all.order();
+    all.sort();
     let mut merged: Vec<(i64, i64)> = Vec::new();
     for (first, last) in all {
         match merged.last_mut() {

@@ -11,10 +11,11 @@
 //! If a search reaches a limit, the verdict is *undecided*. A run's searches always finish within a
 //! minute.
 
+use std::collections::BTreeMap;
+
 use crate::support::words::{MAX_NAMED, name_some};
 use crate::workloads::linearizable::{Action, Record, SearchResult, Span, explain, search};
 use crate::workloads::{AnomalyKind, Contradiction, Mark, Problems, Verdict};
-use hubcast::collections::{OrdMap, Sort};
 
 /// The total step budget for a run's searches, chosen to keep them under a minute.
 const MAX_STEPS: u64 = 3_000_000_000;
@@ -30,9 +31,9 @@ const REPLAY_STEPS: u64 = 10_000_000;
 pub struct Registers {
     records: Vec<Record>,
     /// When each key's first successful write ended.
-    written: OrdMap<i64, Mark>,
+    written: BTreeMap<i64, Mark>,
     /// When each key's last successful change ended, and the value it set.
-    newest: OrdMap<i64, (Mark, i64)>,
+    newest: BTreeMap<i64, (Mark, i64)>,
     /// Whether any read returned an integer.
     has_checked_read: bool,
     /// How many reads returned null.
@@ -113,13 +114,13 @@ impl Registers {
     }
 
     pub fn verdict(&self) -> Verdict {
-        let mut keys: OrdMap<i64, Vec<&Record>> = OrdMap::new();
+        let mut keys: BTreeMap<i64, Vec<&Record>> = BTreeMap::new();
         for record in self.records.iter().filter(|record| record.span().is_some()) {
             keys.entry(record.key).or_default().push(record);
         }
         // Check short histories first, because a long one may use up the budget.
         let mut keys: Vec<(i64, Vec<&Record>)> = keys.into_iter().collect();
-        keys.order_by_key(|(_, records)| records.len());
+        keys.sort_by_key(|(_, records)| records.len());
         let mut verdict = self.problems.verdict();
         if !self.has_checked_read && self.nulls > 0 {
             let nulls = self.nulls;
@@ -133,7 +134,7 @@ impl Registers {
         } else {
             (MAX_STEPS, MAX_EXPLANATION_STEPS)
         };
-        let mut undecided: OrdMap<&str, Vec<i64>> = OrdMap::new();
+        let mut undecided: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
         for (key, records) in &keys {
             if verdict.linearizability_violations.len() == MAX_NAMED && !self.is_limited {
                 let note =
@@ -156,7 +157,7 @@ impl Registers {
         }
         verdict
             .linearizability_violations
-            .order_by_key(|violation| violation.key);
+            .sort_by_key(|violation| violation.key);
         for violation in &verdict.linearizability_violations {
             verdict.problems.add_about(Contradiction {
                 item: Some(violation.key.to_string()),

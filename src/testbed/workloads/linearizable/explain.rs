@@ -11,9 +11,9 @@
 //!
 //! Each step is a series of [searches](search), which share a budget.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use hubcast::collections::{OrdSet, Sort};
 use hubcast::time::Instant;
 
 use super::Record;
@@ -63,7 +63,7 @@ pub fn explain(
     let mut others = part.possible_values(last, steps);
     others.retain(|value| !possible.contains(value));
     let mut shown: Vec<usize> = needed.spans.iter().map(|(index, _)| *index).collect();
-    shown.order_by_key(|&index| (index == last, spans[index].begun));
+    shown.sort_by_key(|&index| (index == last, spans[index].begun));
     let newest = shown.len().saturating_sub(MAX_SHOWN);
     Violation {
         key,
@@ -101,7 +101,7 @@ impl Part {
         !matches!(self.search(steps), SearchResult::NoOrder { .. })
     }
 
-    fn values(&self) -> OrdSet<i64> {
+    fn values(&self) -> BTreeSet<i64> {
         self.spans
             .iter()
             .flat_map(|(_, span)| [span.action.required_value(), Some(span.action.new_value())])

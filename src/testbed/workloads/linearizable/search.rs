@@ -24,7 +24,6 @@
 //! An operation with an unknown outcome may happen at any later time, or never. It stays open until
 //! the end, and is never pending.
 
-use hubcast::collections::Sort;
 use std::collections::VecDeque;
 
 /// An operation's effect on the register, according to its reply.
@@ -224,7 +223,7 @@ pub fn search(operations: &[Span], start: &[Value], steps: &mut u64) -> SearchRe
         events.push((operation.begun, index));
         events.extend(operation.ended.map(|ended| (ended, index)));
     }
-    events.order();
+    events.sort();
     let mut search = Search {
         configurations: Frontier::default(),
         open: Vec::new(),

@@ -1,7 +1,6 @@
 //! A history's anomalies, grouped by kind.
 
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems};
-use hubcast::collections::Sort;
 
 /// How many anomalies are stored per kind. The rest are only counted.
 const MAX_STORED: usize = 20;
@@ -40,7 +39,7 @@ pub fn contradict(
     text: String,
 ) -> Contradiction {
     let mut operations: Vec<OperationId> = txns.iter().map(|txn| operation_of(*txn)).collect();
-    operations.order();
+    operations.sort();
     operations.dedup();
     Contradiction {
         item: txns.first().map(|first| format!("T{first}")),

@@ -5,8 +5,6 @@
 
 use std::collections::VecDeque;
 
-use hubcast::collections::Sort;
-
 /// The strongly connected components with at least two nodes. Each is sorted, and they are ordered
 /// by their first node.
 ///
@@ -53,7 +51,7 @@ pub fn components(edges: &[Vec<usize>]) -> Vec<Vec<usize>> {
             }
         }
     }
-    found.order();
+    found.sort();
     found
 }
 
@@ -157,7 +155,7 @@ pub mod tests {
                 .map(|node| (0..nodes).filter(|&other| both(node, other)).collect())
                 .filter(|component: &Vec<usize>| component.len() > 1)
                 .collect();
-            expected.order();
+            expected.sort();
             expected.dedup();
             let found = components(&graph(nodes, &pairs));
             assert_eq!(found, expected, "for the edges {pairs:?}");

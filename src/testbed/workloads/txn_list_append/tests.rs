@@ -1,6 +1,7 @@
 //! Tests the load and checker together, against simulated nodes.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use super::checker::{ListOp, Lists};
@@ -9,7 +10,7 @@ use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
 use crate::workloads::{KeyDistribution, Load, Rule};
 
-type State = OrdMap<i64, Vec<i64>>;
+type State = BTreeMap<i64, Vec<i64>>;
 
 /// Runs against nodes that share one state. `view` chooses what node 1 reads, given the states
 /// after and before the last transaction.

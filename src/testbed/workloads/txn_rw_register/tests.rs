@@ -1,6 +1,7 @@
 //! Tests the load and checker together, against simulated nodes.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use super::checker::{RegisterOp, Registers};
@@ -26,9 +27,9 @@ fn encode_steps(steps: &[RegisterOp]) -> Json<'static> {
 /// Runs against nodes that share one state. `view` chooses what node 1 reads, given the
 /// transaction's number, the current state, and the state before the last write.
 fn run(
-    view: impl Fn(usize, &OrdMap<i64, i64>, &OrdMap<i64, i64>) -> OrdMap<i64, i64>,
+    view: impl Fn(usize, &BTreeMap<i64, i64>, &BTreeMap<i64, i64>) -> BTreeMap<i64, i64>,
 ) -> Vec<String> {
-    let (mut state, mut partial) = (OrdMap::new(), OrdMap::new());
+    let (mut state, mut partial) = (BTreeMap::new(), BTreeMap::new());
     let mut count = 0;
     problems(&mut create_load(), |node, request| {
         let decoded = steps::decode(request, Registers::decode_step);

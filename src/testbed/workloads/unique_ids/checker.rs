@@ -5,8 +5,8 @@
 //! comparable within their own type. Null is comparable with all of them, and objects with nothing.
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 
-use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, Verdict};
@@ -15,10 +15,10 @@ use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, Verdic
 #[derive(Debug, Default)]
 pub struct Ids {
     /// The last operation and node to return each id, keyed by its [canonical] form.
-    issuers: OrdMap<String, (OperationId, String)>,
+    issuers: BTreeMap<String, (OperationId, String)>,
     range: Option<[Json<'static>; 2]>,
     /// How many times each duplicate id was returned.
-    duplicated: OrdMap<String, u64>,
+    duplicated: BTreeMap<String, u64>,
     problems: Problems,
 }
 

@@ -1,8 +1,8 @@
 //! Breaks down a run's messages by purpose.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::json::Json;
 
 use super::Values;
@@ -26,7 +26,7 @@ pub struct MessageBreakdown {
     /// Replies without values.
     replies: usize,
     /// All others, by type.
-    others: OrdMap<String, usize>,
+    others: BTreeMap<String, usize>,
     /// The redundant messages per value that flooding would send due to cycles in the topology.
     flooding_waste: usize,
 }
@@ -36,11 +36,11 @@ impl MessageBreakdown {
     /// messages.
     pub fn new(run: &Recorded<'_>) -> Option<MessageBreakdown> {
         let values = Values::new(run);
-        let carriers: OrdSet<usize> = values.carriers.by_item.messages().collect();
+        let carriers: BTreeSet<usize> = values.carriers.by_item.messages().collect();
         if carriers.is_empty() || values.carriers.unexplained > 0 {
             return None;
         }
-        let first_deliveries: OrdSet<usize> = values
+        let first_deliveries: BTreeSet<usize> = values
             .spreads()
             .flat_map(|spread| spread.arrivals.into_values())
             .filter_map(|(_, message)| message)
@@ -86,7 +86,7 @@ impl MessageBreakdown {
 /// outside a spanning tree, which has `nodes - 1` edges.
 fn count_flooding_waste(values: &Values<'_>) -> usize {
     let run = values.run;
-    let links: OrdSet<(usize, usize)> = values
+    let links: BTreeSet<(usize, usize)> = values
         .links
         .iter()
         .map(|&(a, b)| (a.min(b), a.max(b)))
@@ -118,7 +118,7 @@ impl fmt::Display for MessageBreakdown {
             ""
         };
         let mut others: Vec<(&String, &usize)> = self.others.iter().collect();
-        others.order_by_key(|(_, count)| std::cmp::Reverse(**count));
+        others.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         let kinds = join(others.iter().take(MAX_KINDS).map(|(kind, _)| kind), " and ");
         let rest: usize = self.others.values().sum();
         let parts = [

@@ -4,7 +4,8 @@
 //! search all messages for it, including those that only
 //! [mention](crate::explain::causes::fields::Carriers::mentions) it.
 
-use hubcast::collections::OrdSet;
+use std::collections::BTreeSet;
+
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -301,7 +302,7 @@ impl<'a> Spread<'a> {
     /// Describes the attempts to send the value to a node, all of which failed.
     fn describe_attempts(&self, name: &str, attempts: &[&Message<'_>]) -> String {
         let last = attempts[attempts.len() - 1];
-        let sources: OrdSet<Party> = attempts.iter().map(|each| each.src).collect();
+        let sources: BTreeSet<Party> = attempts.iter().map(|each| each.src).collect();
         let names = list(sources.iter().map(|source| self.run.name(*source)));
         let at = seconds(last.sent.time);
         let Some(drop) = self.find_drop(last) else {

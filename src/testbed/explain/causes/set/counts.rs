@@ -1,9 +1,10 @@
 //! Totals across a run's values, which show whether one loss is the exception or the rule.
 
+use std::collections::BTreeSet;
+
 use super::Values;
 use crate::recording::reader::Message;
 use crate::workloads::Mark;
-use hubcast::collections::OrdSet;
 
 impl Values<'_> {
     /// Whether messages of this type carry values.
@@ -19,7 +20,7 @@ impl Values<'_> {
     /// How many value-carrying messages were dropped, or `None` if any was retransmitted.
     pub(super) fn count_never_retried(&self) -> Option<usize> {
         *self.never_retried.get_or_init(|| {
-            let mut all = OrdSet::new();
+            let mut all = BTreeSet::new();
             for item in 0..self.items.len() {
                 let mut dropped_links = Vec::new();
                 for index in &self.carriers.mentions.get(item) {

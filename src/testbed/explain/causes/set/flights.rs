@@ -1,6 +1,7 @@
 //! The messages that carry a run's first values, for the animation.
 
-use hubcast::collections::{OrdSet, Sort};
+use std::collections::BTreeSet;
+
 use hubcast::time::Instant;
 
 use super::Values;
@@ -48,13 +49,13 @@ pub enum End {
 pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String> {
     let values = Values::new(run);
     let mut items: Vec<usize> = (0..values.items.len()).collect();
-    items.order_by_key(|item| values.operations[*item].begun);
+    items.sort_by_key(|item| values.operations[*item].begun);
     items.truncate(count);
     let Some(first) = items.first() else {
         return Err("no client sent a value: a picture needs broadcast or g-set".into());
     };
     let by_item = &values.carriers.by_item;
-    let carriers: OrdSet<usize> = items.iter().flat_map(|item| by_item.get(*item)).collect();
+    let carriers: BTreeSet<usize> = items.iter().flat_map(|item| by_item.get(*item)).collect();
     if carriers.is_empty() && run.nodes.len() > 1 {
         return Err("no message with these values was recognised".into());
     }
@@ -64,7 +65,7 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
         arrivals: vec![Vec::new(); run.nodes.len()],
         ..Flights::default()
     };
-    let mut first_deliveries = OrdSet::new();
+    let mut first_deliveries = BTreeSet::new();
     for item in &items {
         for (node, (at, message)) in &values.spread(*item).arrivals {
             flights.arrivals[*node].push(at.time);
@@ -72,7 +73,7 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
         }
     }
     for times in &mut flights.arrivals {
-        times.order();
+        times.sort();
     }
     for index in carriers {
         let message = &run.messages[index];

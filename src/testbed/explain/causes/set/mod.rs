@@ -9,9 +9,9 @@ pub mod flights;
 mod tests;
 
 use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -41,10 +41,10 @@ pub struct Values<'a> {
     /// All reads, by start time.
     reads: Vec<Read>,
     /// Each node's last read.
-    final_reads: OrdMap<usize, Read>,
+    final_reads: BTreeMap<usize, Read>,
     carriers: Carriers,
     /// The (sender, receiver) pairs that exchanged values. A probe or an ack makes nobody a peer.
-    links: OrdSet<(usize, usize)>,
+    links: BTreeSet<(usize, usize)>,
     /// The result of [`Values::count_never_retried`].
     never_retried: OnceCell<Option<usize>>,
     /// Per node, how many values its final read returned and how many it received. The first pair
@@ -66,9 +66,9 @@ struct Spread<'a> {
     mentions: Vec<usize>,
     /// When each node first had the value, and the index of the message that delivered it (`None`
     /// if a client did).
-    arrivals: OrdMap<usize, (Mark, Option<usize>)>,
+    arrivals: BTreeMap<usize, (Mark, Option<usize>)>,
     /// Each node's last read, if it started after the client's request.
-    last_reads: OrdMap<usize, &'a Read>,
+    last_reads: BTreeMap<usize, &'a Read>,
     /// The nodes whose last read lacks the value.
     missing: Vec<usize>,
 }
@@ -86,7 +86,7 @@ struct DropCause {
 impl<'a> Values<'a> {
     /// Finds a run's values and the messages that carry them.
     pub fn new(run: &'a Recorded<'a>) -> Values<'a> {
-        let mut items: OrdMap<i64, (Item, &Operation<'_>)> = OrdMap::new();
+        let mut items: BTreeMap<i64, (Item, &Operation<'_>)> = BTreeMap::new();
         let mut reads = Vec::new();
         for operation in &run.operations {
             let Some(node) = operation.node else { continue };
@@ -115,7 +115,7 @@ impl<'a> Values<'a> {
             carriers: find_carriers(run, &items, &reads),
             items,
             reads,
-            links: OrdSet::new(),
+            links: BTreeSet::new(),
             never_retried: OnceCell::new(),
             returned: OnceCell::new(),
         };
@@ -142,7 +142,7 @@ impl<'a> Values<'a> {
     fn spread(&'a self, index: usize) -> Spread<'a> {
         let (run, item, operation) = (self.run, &self.items[index], self.operations[index]);
         let carriers = self.carriers.by_item.get(index);
-        let mut arrivals = OrdMap::new();
+        let mut arrivals = BTreeMap::new();
         for (at, node) in &item.given {
             arrivals.entry(*node).or_insert((*at, None));
         }
@@ -323,7 +323,7 @@ impl<'a> Spread<'a> {
                 Some((src, message.arrived?, dest, index))
             })
             .collect();
-        arrivals.order();
+        arrivals.sort();
         arrivals
             .chunk_by(|a, b| a.0 == b.0 && b.1.time - a.1.time <= MERGE_WINDOW)
             .map(|group| {
@@ -354,7 +354,7 @@ impl<'a> Spread<'a> {
 
     /// Describes the dropped messages to nodes that lacked the value, with one sentence per reason.
     fn describe_drops(&self) -> Vec<Sentence> {
-        let mut drops: OrdMap<String, Vec<(usize, usize, Instant, usize)>> = OrdMap::new();
+        let mut drops: BTreeMap<String, Vec<(usize, usize, Instant, usize)>> = BTreeMap::new();
         for index in &self.mentions {
             let message = &self.run.messages[*index];
             if let Some((src, dest)) = message.link()
@@ -377,8 +377,8 @@ impl<'a> Spread<'a> {
                 let until = last.filter(|last| *last - at > MERGE_WINDOW);
                 let until =
                     until.map_or(String::new(), |last| format!("until {}, ", seconds(last)));
-                let sources: OrdSet<usize> = messages.iter().map(|(src, ..)| *src).collect();
-                let nodes: OrdSet<usize> = messages.iter().map(|(_, dest, ..)| *dest).collect();
+                let sources: BTreeSet<usize> = messages.iter().map(|(src, ..)| *src).collect();
+                let nodes: BTreeSet<usize> = messages.iter().map(|(_, dest, ..)| *dest).collect();
                 let nodes: Vec<usize> = nodes.into_iter().collect();
                 let (from, to) = (self.run.names(&sources), self.run.names(&nodes));
                 let words = match messages.len() {

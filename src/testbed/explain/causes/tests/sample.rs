@@ -3,7 +3,6 @@
 use crate::explain::causes::{Explanation, explain};
 use crate::recording::reader::Files;
 use crate::support::words::join;
-use hubcast::collections::Sort;
 
 /// A recording under construction. All times are in milliseconds, and bodies and fields are JSON
 /// objects without their braces.
@@ -83,7 +82,7 @@ impl Sample {
 
     pub fn into_files(self) -> Files {
         let text = |mut lines: Vec<(u64, String)>| {
-            lines.order_by_key(|(at, _)| *at);
+            lines.sort_by_key(|(at, _)| *at);
             join(lines.into_iter().map(|(_, line)| line), "\n")
         };
         Files::from_text(text(self.messages), text(self.history))

@@ -1,6 +1,7 @@
 //! Searches and shortens the bodies of messages in an unknown protocol.
 
-use hubcast::collections::OrdSet;
+use std::collections::BTreeSet;
+
 use hubcast::gossip::WAITED_IF_LATE;
 use hubcast::json::Json;
 
@@ -93,7 +94,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
         Json::Object(_) if depth == 0 => "{...}".into(),
         Json::Array(elements) => {
             let count = elements.len();
-            let kept: OrdSet<usize> = (0..count)
+            let kept: BTreeSet<usize> = (0..count)
                 .filter(|&at| mentions(&elements[at], &focus.values))
                 .take(3)
                 .chain([0, 1, count.saturating_sub(2), count - 1])
@@ -109,7 +110,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
         }
         Json::Object(members) => {
             let count = members.len();
-            let mut kept: OrdSet<usize> = (0..count)
+            let mut kept: BTreeSet<usize> = (0..count)
                 .filter(|&at| focus.keys.iter().any(|key| *key == members[at].0))
                 .collect();
             if kept.is_empty() {
@@ -126,7 +127,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
 }
 
 /// Joins the `kept` parts with commas, and replaces the rest with dots.
-fn join(count: usize, kept: OrdSet<usize>, describe: impl Fn(usize) -> String) -> String {
+fn join(count: usize, kept: BTreeSet<usize>, describe: impl Fn(usize) -> String) -> String {
     let (mut parts, mut next) = (Vec::new(), 0);
     for &at in kept.range(..count) {
         parts.extend((at > next).then(|| "...".to_owned()));

@@ -2,10 +2,10 @@
 
 use std::cell::OnceCell;
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -32,7 +32,7 @@ impl<'a> Exchanges<'a> {
     /// Pairs the messages in one pass, without loading their bodies.
     pub fn new(run: &'a Recorded<'a>) -> Exchanges<'a> {
         let mut partners = vec![None; run.messages.len()];
-        let mut open = OrdMap::new();
+        let mut open = BTreeMap::new();
         for (index, message) in run.messages.iter().enumerate() {
             if let Some(id) = message.body.get("in_reply_to") {
                 if let Some(request) = open.remove(&(message.dest, message.src, id.to_string())) {
@@ -153,8 +153,8 @@ impl<'a> Exchanges<'a> {
 
     fn count(&self) -> Vec<String> {
         // The receiver is a service, or `None` for any node.
-        let mut sent: OrdMap<Option<usize>, OrdMap<&str, usize>> = OrdMap::new();
-        let mut rejected: OrdMap<(usize, &str), (usize, OrdSet<i64>)> = OrdMap::new();
+        let mut sent: BTreeMap<Option<usize>, BTreeMap<&str, usize>> = BTreeMap::new();
+        let mut rejected: BTreeMap<(usize, &str), (usize, BTreeSet<i64>)> = BTreeMap::new();
         for (index, message) in self.run.messages.iter().enumerate() {
             let service = match (message.src, message.dest) {
                 (Party::Node(_), Party::Service(service)) => Some(service),
@@ -191,8 +191,10 @@ impl<'a> Exchanges<'a> {
 }
 
 /// The number of messages of each type.
-pub fn count_kinds<'a>(messages: impl Iterator<Item = &'a Message<'a>>) -> OrdMap<&'a str, usize> {
-    let mut counts = OrdMap::new();
+pub fn count_kinds<'a>(
+    messages: impl Iterator<Item = &'a Message<'a>>,
+) -> BTreeMap<&'a str, usize> {
+    let mut counts = BTreeMap::new();
     for message in messages {
         *counts.entry(message.kind()).or_default() += 1;
     }
@@ -200,9 +202,9 @@ pub fn count_kinds<'a>(messages: impl Iterator<Item = &'a Message<'a>>) -> OrdMa
 }
 
 /// Lists the most frequent message types: "7 read and 2 cas messages".
-pub fn list_kinds(counts: &OrdMap<&str, usize>) -> String {
+pub fn list_kinds(counts: &BTreeMap<&str, usize>) -> String {
     let mut counts: Vec<(&str, usize)> = counts.clone().into_iter().collect();
-    counts.order_by_key(|(_, count)| Reverse(*count));
+    counts.sort_by_key(|(_, count)| Reverse(*count));
     if counts.len() > MAX_KINDS {
         let others = counts.drain(MAX_KINDS..).map(|(_, count)| count).sum();
         counts.push(("other", others));

@@ -3,7 +3,8 @@
 //! The testbed runs the services, so it records which replies were stale. Current values are
 //! derived from the successful writes.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use super::Exchanges;
@@ -30,11 +31,11 @@ pub struct Note {
 #[derive(Debug, Default)]
 pub struct Ledger {
     /// Replies served from an old state.
-    pub stale: OrdMap<usize, Note>,
+    pub stale: BTreeMap<usize, Note>,
     /// Writes that overwrote a value their sender had not seen.
-    pub overwrites: OrdMap<usize, Note>,
+    pub overwrites: BTreeMap<usize, Note>,
     /// The requests for each key, in the order they were served.
-    pub calls: OrdMap<Key, Vec<usize>>,
+    pub calls: BTreeMap<Key, Vec<usize>>,
 }
 
 /// The parts of a key's history needed for annotations. Values are JSON.
@@ -42,9 +43,9 @@ pub struct Ledger {
 struct Register {
     latest: Option<Stored>,
     /// The values that each node has read, and when they reached it.
-    read: OrdMap<Party, Vec<(String, Option<Mark>)>>,
+    read: BTreeMap<Party, Vec<(String, Option<Mark>)>>,
     /// The value that each node wrote last.
-    written: OrdMap<Party, String>,
+    written: BTreeMap<Party, String>,
 }
 
 /// A key's current value.
@@ -68,7 +69,7 @@ pub fn key_of(run: &Recorded<'_>, index: usize) -> Option<Key> {
 impl Ledger {
     pub fn new(exchanges: &Exchanges<'_>) -> Ledger {
         let (run, mut ledger) = (exchanges.run, Ledger::default());
-        let mut registers: OrdMap<Key, Register> = OrdMap::new();
+        let mut registers: BTreeMap<Key, Register> = BTreeMap::new();
         for (index, reply) in run.messages.iter().enumerate() {
             let (Party::Service(service), Some(call)) = (reply.src, exchanges.request(index))
             else {

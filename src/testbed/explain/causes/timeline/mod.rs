@@ -11,9 +11,9 @@ mod select;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hubcast::collections::{OrdSet, Sort};
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -108,7 +108,7 @@ impl Timeline {
     fn from_messages(
         exchanges: &Exchanges<'_>,
         focus: &Focus<'_>,
-        shown: &OrdSet<usize>,
+        shown: &BTreeSet<usize>,
         excess: usize,
     ) -> Timeline {
         let run = exchanges.run;
@@ -122,7 +122,7 @@ impl Timeline {
         let hidden_faults = faults.len().saturating_sub(MAX_FAULTS);
         faults.truncate(MAX_FAULTS);
         rows.extend(faults);
-        rows.order_by_key(|row| row.at);
+        rows.sort_by_key(|row| row.at);
 
         let folded = shown
             .iter()
@@ -211,7 +211,7 @@ fn wrap_hanging(margin: &str, indent: usize, words: &str, width: usize) -> Strin
 fn describe_message(
     exchanges: &Exchanges<'_>,
     focus: &Focus<'_>,
-    shown: &OrdSet<usize>,
+    shown: &BTreeSet<usize>,
     index: usize,
 ) -> Sentence {
     let run = exchanges.run;
@@ -304,7 +304,7 @@ fn describe_message(
 fn describe_omissions(
     exchanges: &Exchanges<'_>,
     operation: &Operation<'_>,
-    shown: &OrdSet<usize>,
+    shown: &BTreeSet<usize>,
 ) -> Option<String> {
     let run = exchanges.run;
     let hidden = exchanges
@@ -333,7 +333,7 @@ fn describe_local_reply(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Option<
 /// Describes outages of the timeline's nodes, and partitions that dropped one of its messages.
 fn describe_faults(
     run: &Recorded<'_>,
-    shown: &OrdSet<usize>,
+    shown: &BTreeSet<usize>,
     [start, end]: [Instant; 2],
 ) -> Vec<Sentence> {
     let messages = || shown.iter().map(|&index| &run.messages[index]);
@@ -373,6 +373,6 @@ fn describe_faults(
         }
     }
     // If they don't all fit, prefer the faults within the period.
-    rows.order_by_key(|row| (row.at < start, row.at));
+    rows.sort_by_key(|row| (row.at < start, row.at));
     rows
 }

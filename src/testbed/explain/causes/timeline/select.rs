@@ -5,9 +5,9 @@
 //! during an operation, contain its key or value, or reach the node in question. Each additional
 //! message of the same kind scores lower.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::json::Json;
 
 use super::body::{has_number, mentions};
@@ -72,13 +72,13 @@ fn find_sources(
     }
     // A node may also read with a `cas`.
     let has_reads = calls.iter().any(|(call, ..)| is_read(*call));
-    let mut keys = OrdSet::new();
+    let mut keys = BTreeSet::new();
     let mut sources: Vec<_> = calls
         .iter()
         .filter(|(call, ..)| is_read(*call) || !has_reads)
         .filter(|(.., key)| keys.insert(key))
         .collect();
-    sources.order_by_cached_key(|each| (!run.messages[each.1].is_stale, !is_informative(each)));
+    sources.sort_by_cached_key(|each| (!run.messages[each.1].is_stale, !is_informative(each)));
     let count = if focus.keys.is_empty() {
         MAX_SOURCES
     } else {
@@ -107,7 +107,7 @@ fn rows_for(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<u
 
 /// Returns the required messages and the optional groups, most informative first. Together they
 /// hold at most [`MAX_MESSAGES`].
-pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (OrdSet<usize>, Vec<Vec<usize>>) {
+pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (BTreeSet<usize>, Vec<Vec<usize>>) {
     let operations = focus.operations.iter();
     let own = operations.flat_map(|each| exchanges.of_operation(each));
     let (sources, follow_ups) = match focus.operations.last() {
@@ -121,7 +121,7 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (OrdSet<usize>, V
     let source_rows = first_source
         .iter()
         .flat_map(|call| rows_for(exchanges, focus, *call));
-    let mut required = OrdSet::new();
+    let mut required = BTreeSet::new();
     let extra = follow_ups.iter().chain(&focus.messages).copied();
     for index in own.flatten().chain(source_rows).chain(extra) {
         if required.len() < MAX_MESSAGES {
@@ -152,7 +152,7 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (OrdSet<usize>, V
         return (required, optional);
     };
     let mut candidates = find_candidates(exchanges, focus, [first, last]);
-    let mut repeats: OrdMap<Kind<'_>, u32> = OrdMap::new();
+    let mut repeats: BTreeMap<Kind<'_>, u32> = BTreeMap::new();
     loop {
         let weight =
             |each: &Candidate<'_>| each.score / (1 + repeats.get(&each.kind).unwrap_or(&0));
@@ -180,9 +180,9 @@ fn drop_middle(mut indices: Vec<usize>) -> Vec<usize> {
 
 /// Maps each message sent during an operation to that operation's position in the focus. This
 /// covers messages from the operation's node and from any peer it was waiting for.
-fn find_owners(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> OrdMap<usize, usize> {
+fn find_owners(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeMap<usize, usize> {
     let messages = &exchanges.run.messages;
-    let mut owners = OrdMap::new();
+    let mut owners = BTreeMap::new();
     for (position, operation) in focus.operations.iter().enumerate() {
         let direct = drop_middle(exchanges.sent_during(operation, GRACE));
         let mut indirect = Vec::new();
@@ -233,7 +233,7 @@ fn find_candidates<'a>(
             && (nodes.contains(&message.src) || nodes.contains(&message.dest))
             && is_in_time
     });
-    let mut indices: OrdSet<usize> = drop_middle(nearby.collect()).into_iter().collect();
+    let mut indices: BTreeSet<usize> = drop_middle(nearby.collect()).into_iter().collect();
     indices.extend(owners.keys());
 
     let score = |index: usize| {
@@ -284,7 +284,7 @@ fn find_candidates<'a>(
     };
     let mut candidates: Vec<Candidate<'a>> = indices.into_iter().filter_map(score).collect();
     // The last message of a kind has the newest state, or is the attempt that counted.
-    let mut seen = OrdSet::new();
+    let mut seen = BTreeSet::new();
     for candidate in candidates.iter_mut().rev() {
         candidate.score += 5 * u32::from(seen.insert(candidate.kind));
     }

@@ -5,9 +5,9 @@
 //! witness follows the keys that the sum came from. Unless stale replies account for all of the
 //! error, it adds the increments at which the sum first diverged.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hubcast::collections::{OrdMap, OrdSet, Sort};
 use hubcast::json::Json;
 
 use super::{Items, Witness, outcome};
@@ -87,7 +87,7 @@ impl<'a> Increments<'a> {
         let messages = &self.run.messages;
         let during = exchanges.sent_during(read, Duration::ZERO).into_iter();
         let is_read = |call: &usize| messages[*call].kind() == "read";
-        let keys: OrdSet<Key> = during
+        let keys: BTreeSet<Key> = during
             .filter(is_read)
             .filter_map(|call| key_of(self.run, call))
             .collect();
@@ -144,7 +144,7 @@ impl<'a> Increments<'a> {
     ) -> Option<(Option<&'a Operation<'a>>, Vec<usize>)> {
         let (messages, ledger) = (&self.run.messages, exchanges.ledger());
         // The increments that were open during each call.
-        let mut owners: OrdMap<usize, Vec<&Operation<'_>>> = OrdMap::new();
+        let mut owners: BTreeMap<usize, Vec<&Operation<'_>>> = BTreeMap::new();
         for add in &self.adds {
             for index in exchanges.sent_during(add, Duration::ZERO) {
                 owners.entry(index).or_default().push(add);
@@ -192,7 +192,7 @@ impl<'a> Increments<'a> {
                     // If several increments were open, their requests show that they overlap.
                     let writes = rows[..2].iter().flatten().filter(|_| add.is_none());
                     let open = writes.filter_map(|write| owners.get(write)).flatten();
-                    let requests: OrdSet<usize> = open
+                    let requests: BTreeSet<usize> = open
                         .filter_map(|add| exchanges.of_operation(add)[0])
                         .collect();
                     let overlapping = requests.into_iter().take(2);
@@ -211,7 +211,7 @@ impl<'a> Increments<'a> {
     /// accounts for the error in the next read.
     fn find_divergence(&self, node: usize) -> Option<&'a Operation<'a>> {
         let mut adds: Vec<&Operation<'_>> = self.acknowledged().collect();
-        adds.order_by_key(|add| add.ended);
+        adds.sort_by_key(|add| add.ended);
         let (mut counted, mut expected) = (0, 0);
         let (mut last_correct, mut first_wrong) = (0, None);
         for read in self.reads(node) {
@@ -237,7 +237,7 @@ impl<'a> Increments<'a> {
         let Some(&read) = witness.focus.operations.last() else {
             return;
         };
-        let (messages, mut peers) = (&self.run.messages, OrdSet::new());
+        let (messages, mut peers) = (&self.run.messages, BTreeSet::new());
         let deliveries = messages.iter().enumerate().rev().filter(|(_, each)| {
             each.link().is_some_and(|(_, dest)| Some(dest) == read.node)
                 && each.arrived.is_some_and(|at| at < read.begun)
@@ -261,7 +261,7 @@ impl<'a> Increments<'a> {
 
     fn describe_sums(&self, node: usize) -> Vec<String> {
         let count = self.run.nodes.len();
-        let nodes: OrdSet<usize> = (0..count.min(MAX_NODES)).chain([node]).collect();
+        let nodes: BTreeSet<usize> = (0..count.min(MAX_NODES)).chain([node]).collect();
         let list = |value: &dyn Fn(usize) -> Option<i64>| {
             let values = nodes
                 .iter()

@@ -1,15 +1,16 @@
 //! Witnesses for `echo`. An item is a request's number, starting at 1.
 
+use std::collections::BTreeMap;
+
 use super::{Items, Witness, outcome};
 use crate::explain::causes::timeline::Exchanges;
 use crate::recording::reader::Recorded;
 use crate::workloads::{Contradiction, Mark, Problems};
-use hubcast::collections::OrdMap;
 
 pub struct Echoes<'a> {
     run: &'a Recorded<'a>,
     /// The wrong replies, keyed by when their operation started.
-    wrong: OrdMap<Mark, Contradiction>,
+    wrong: BTreeMap<Mark, Contradiction>,
 }
 
 impl<'a> Echoes<'a> {

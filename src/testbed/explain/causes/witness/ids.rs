@@ -1,11 +1,12 @@
 //! Witnesses for `unique-ids`. An item is an id.
 
+use std::collections::BTreeMap;
+
 use super::{Items, Witness, unquoted};
 use crate::explain::causes::timeline::Exchanges;
 use crate::recording::reader::{Completion, Message, Operation, Recorded};
 use crate::support::words::times;
 use crate::workloads::Problems;
-use hubcast::collections::OrdMap;
 
 /// Above this, a 64-bit float cannot represent every integer.
 const MAX_EXACT_FLOAT: f64 = (1_u64 << 53) as f64;
@@ -14,7 +15,7 @@ pub struct Ids<'a> {
     run: &'a Recorded<'a>,
     problems: Problems,
     /// For each duplicate, the index of its first contradiction and how many times it was returned.
-    duplicates: OrdMap<String, (usize, usize)>,
+    duplicates: BTreeMap<String, (usize, usize)>,
 }
 
 fn id_of(operation: &Operation<'_>) -> Option<String> {
@@ -24,7 +25,7 @@ fn id_of(operation: &Operation<'_>) -> Option<String> {
 
 impl<'a> Ids<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Ids<'a> {
-        let mut duplicates = OrdMap::new();
+        let mut duplicates = BTreeMap::new();
         for (at, found) in problems.contradictions().iter().enumerate() {
             if let Some(id) = &found.item {
                 duplicates.entry(id.clone()).or_insert((at, 1)).1 += 1;

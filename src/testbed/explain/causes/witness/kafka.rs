@@ -1,6 +1,7 @@
 //! Witnesses for `kafka`. An item is a message, written `KEY/MESSAGE`.
 
-use hubcast::collections::{OrdMap, Sort};
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use super::{Items, Witness, outcome, successes, unquoted};
@@ -20,13 +21,13 @@ const COMMITTED: &str = "committed";
 pub struct Logs<'a> {
     run: &'a Recorded<'a>,
     /// The sends to each key, by start time.
-    sends: OrdMap<String, Vec<&'a Operation<'a>>>,
+    sends: BTreeMap<String, Vec<&'a Operation<'a>>>,
     /// Each message's first contradiction, ordered by [`rank`].
-    anomalies: OrdMap<String, Contradiction>,
+    anomalies: BTreeMap<String, Contradiction>,
 }
 
 /// The offsets and messages that a poll returned, by key.
-pub fn read_entries<'a>(poll: &'a Operation<'_>) -> OrdMap<&'a str, Vec<(i64, i64)>> {
+pub fn read_entries<'a>(poll: &'a Operation<'_>) -> BTreeMap<&'a str, Vec<(i64, i64)>> {
     poll.answer
         .get("msgs")
         .and_then(Json::as_object)
@@ -99,14 +100,14 @@ fn describe_offsets(key: &str, sends: &[&Operation<'_>]) -> String {
 
 impl<'a> Logs<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Logs<'a> {
-        let mut sends: OrdMap<String, Vec<_>> = OrdMap::new();
+        let mut sends: BTreeMap<String, Vec<_>> = BTreeMap::new();
         for send in run.operations.iter().filter(|each| each.kind == "send") {
             if let Some(key) = send.request.get("key") {
                 sends.entry(unquoted(key)).or_default().push(send);
             }
         }
         let mut found: Vec<&Contradiction> = problems.contradictions().iter().collect();
-        found.order_by_key(|found| rank(found));
+        found.sort_by_key(|found| rank(found));
         let found = found.into_iter().rev();
         let anomalies = found.filter_map(|found| Some((found.item.clone()?, found.clone())));
         Logs {
@@ -133,7 +134,7 @@ impl<'a> Logs<'a> {
             }
             None => ", and no poll returned it".into(),
         };
-        let last_polls: OrdMap<usize, _> =
+        let last_polls: BTreeMap<usize, _> =
             polls.filter_map(|poll| Some((poll.node?, poll))).collect();
         let lacking = last_polls.into_iter().find(|(_, poll)| {
             let offsets = poll.request.get("offsets");
@@ -153,7 +154,7 @@ impl<'a> Logs<'a> {
 impl<'a> Items<'a> for Logs<'a> {
     fn wrong(&self) -> Vec<String> {
         let mut found: Vec<_> = self.anomalies.iter().collect();
-        found.order_by_key(|(_, found)| {
+        found.sort_by_key(|(_, found)| {
             let ids = &found.operations;
             (rank(found), ids.iter().min(), ids.last())
         });

@@ -1,6 +1,7 @@
 //! Witnesses for `lin-kv`. An item is a key.
 
-use hubcast::collections::{OrdMap, Sort};
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use super::{Items, Witness};
@@ -15,7 +16,7 @@ const MAX_OPERATIONS: usize = 3;
 pub struct Keys<'a> {
     run: &'a Recorded<'a>,
     /// The operations on each key, by start time.
-    operations: OrdMap<i64, Vec<&'a Operation<'a>>>,
+    operations: BTreeMap<i64, Vec<&'a Operation<'a>>>,
     problems: Problems,
 }
 
@@ -27,7 +28,7 @@ fn new_value<'a>(operation: &'a Operation<'a>) -> Option<&'a Json<'a>> {
 
 impl<'a> Keys<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Keys<'a> {
-        let mut operations: OrdMap<i64, Vec<_>> = OrdMap::new();
+        let mut operations: BTreeMap<i64, Vec<_>> = BTreeMap::new();
         for operation in &run.operations {
             if let Some(key) = operation.request.get("key").and_then(Json::as_int) {
                 operations.entry(key).or_default().push(operation);
@@ -44,7 +45,7 @@ impl<'a> Keys<'a> {
 impl<'a> Items<'a> for Keys<'a> {
     fn wrong(&self) -> Vec<String> {
         let mut found: Vec<_> = self.problems.contradictions().iter().collect();
-        found.order_by_key(|found| found.operations.last());
+        found.sort_by_key(|found| found.operations.last());
         found.iter().filter_map(|each| each.item.clone()).collect()
     }
 

@@ -4,8 +4,8 @@
 //! that a transaction is shown with the weakest model that it violates.
 
 use std::cell::OnceCell;
+use std::collections::BTreeMap;
 
-use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 
 use super::{Items, Witness, outcome};
@@ -27,7 +27,7 @@ const MODELS: [&str; 5] = [
 
 pub struct Transactions<'a> {
     run: &'a Recorded<'a>,
-    by_name: OrdMap<&'a str, &'a Operation<'a>>,
+    by_name: BTreeMap<&'a str, &'a Operation<'a>>,
     /// The violations found under each model in [`MODELS`].
     violations: [OnceCell<Problems>; MODELS.len()],
 }

@@ -1,9 +1,10 @@
 //! The statistics that Jepsen's `kafka` checker (`jepsen.tests.kafka`) reports alongside errors.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::recording::event::{array_of, read_pair};
 use crate::report::maelstrom::Edn;
 use crate::report::maelstrom::history::Op;
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 
 /// How many unseen messages are listed per key.
@@ -15,9 +16,9 @@ type Key = String;
 #[derive(Debug, Default)]
 struct Topic {
     /// The acknowledged messages that no poll has returned.
-    unseen: OrdSet<i64>,
+    unseen: BTreeSet<i64>,
     /// The messages that a poll has returned.
-    polled: OrdSet<i64>,
+    polled: BTreeSet<i64>,
     /// Each new highest offset seen in a reply, with its time in nanoseconds. Both increase.
     ends: Vec<(i64, i64)>,
 }
@@ -27,7 +28,7 @@ struct Process {
     /// When its operation started, in nanoseconds.
     begun: i64,
     /// The highest offset polled for each assigned key, or -1.
-    offsets: OrdMap<Key, i64>,
+    offsets: BTreeMap<Key, i64>,
 }
 
 /// A lower bound on how far a poll lagged behind its log, in nanoseconds.
@@ -42,8 +43,8 @@ struct Lag {
 
 #[derive(Debug, Default)]
 pub struct KafkaStats {
-    topics: OrdMap<Key, Topic>,
-    processes: OrdMap<usize, Process>,
+    topics: BTreeMap<Key, Topic>,
+    processes: BTreeMap<usize, Process>,
     worst_lag: Option<Lag>,
     /// The distinct errors from sends and polls whose outcome is unknown.
     info_causes: Vec<Edn>,
@@ -151,11 +152,12 @@ impl KafkaStats {
     /// The acknowledged messages that no poll returned; `None` if there are none.
     pub fn unseen(&self) -> Option<Edn> {
         let topics = self.topics.iter().filter(|(_, it)| !it.unseen.is_empty());
-        let map = |describe: fn(&OrdSet<i64>) -> Edn| {
+        let map = |describe: fn(&BTreeSet<i64>) -> Edn| {
             let pair = |(key, topic): (&Key, &Topic)| (Edn::text(key), describe(&topic.unseen));
             Edn::Map(topics.clone().map(pair).collect())
         };
-        let first = |unseen: &OrdSet<i64>| Edn::list(unseen.iter().take(MAX_UNSEEN).map(Edn::word));
+        let first =
+            |unseen: &BTreeSet<i64>| Edn::list(unseen.iter().take(MAX_UNSEEN).map(Edn::word));
         let has_unseen = topics.clone().next().is_some();
         has_unseen.then(|| {
             Edn::map([

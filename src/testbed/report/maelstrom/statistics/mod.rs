@@ -8,11 +8,11 @@ mod log;
 mod set;
 
 use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Edn;
 use super::history::{Op, value};
 use crate::workloads::{AnomalyKind, Pair, Verdict};
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
@@ -33,7 +33,7 @@ pub enum Statistics {
     /// `unique-ids`: the lowest and the highest id.
     Ids(Option<[Json<'static>; 2]>),
     /// `lin-kv`: the keys.
-    Registers(OrdSet<i64>),
+    Registers(BTreeSet<i64>),
     /// `kafka`.
     Log(log::KafkaStats),
     /// Workloads that need nothing from the history, and runs whose history is truncated.
@@ -45,7 +45,7 @@ impl Statistics {
         match workload {
             Name::Broadcast | Name::GSet => Statistics::Set(set::Stalest::new(verdict)),
             Name::UniqueIds => Statistics::Ids(None),
-            Name::LinKv => Statistics::Registers(OrdSet::new()),
+            Name::LinKv => Statistics::Registers(BTreeSet::new()),
             Name::Kafka => Statistics::Log(log::KafkaStats::default()),
             _ => Statistics::Other,
         }
@@ -97,7 +97,7 @@ pub fn compare_ids(one: &Json<'_>, other: &Json<'_>) -> Ordering {
 }
 
 /// The per-key results for `lin-kv`.
-fn registers(keys: &OrdSet<i64>, verdict: &Verdict) -> Pairs {
+fn registers(keys: &BTreeSet<i64>, verdict: &Verdict) -> Pairs {
     let violations = &verdict.linearizability_violations;
     let failures: Vec<i64> = violations.iter().map(|each| each.key).collect();
     let valid = |is_valid: bool| (":valid?", Edn::word(is_valid));
@@ -135,7 +135,7 @@ fn error_type(kind: AnomalyKind) -> Option<&'static str> {
 
 /// The `kafka` results, with the first cases of each error type.
 fn log_results(log: &log::KafkaStats, verdict: &Verdict) -> Pairs {
-    let mut errors: OrdMap<&str, Vec<&str>> = OrdMap::new();
+    let mut errors: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for found in verdict.problems.contradictions() {
         if let Some(key) = error_type(found.kind) {
             errors.entry(key).or_default().push(&found.text);

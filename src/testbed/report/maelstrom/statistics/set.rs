@@ -4,6 +4,7 @@
 //! Unlike the testbed's verdict, they depend on the very last read, whichever node served it.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use super::Pairs;
 use crate::report::maelstrom::Edn;
@@ -11,7 +12,6 @@ use crate::report::maelstrom::history::Op;
 use crate::run::result::QUANTILES;
 use crate::workloads::broadcast::element::{Element, Fate};
 use crate::workloads::{OperationId, Verdict, quantile};
-use hubcast::collections::{OrdMap, Sort};
 
 /// How many of the stalest values are described.
 const MAX_WORST: usize = 8;
@@ -21,7 +21,7 @@ const MAX_WORST: usize = 8;
 pub struct Stalest {
     values: Vec<(i64, Element)>,
     /// The quoted ops, indexed by value and EDN key.
-    ops: OrdMap<(i64, &'static str), Edn>,
+    ops: BTreeMap<(i64, &'static str), Edn>,
 }
 
 /// A value's latency in whole milliseconds, as in Maelstrom.
@@ -50,9 +50,9 @@ impl Stalest {
     /// Picks the values to describe. Ties go to the higher value.
     pub fn new(verdict: &Verdict) -> Stalest {
         let mut values = stale(verdict);
-        values.order_by_key(|(value, element)| Reverse((millis(element), *value)));
+        values.sort_by_key(|(value, element)| Reverse((millis(element), *value)));
         values.truncate(MAX_WORST);
-        let ops = OrdMap::new();
+        let ops = BTreeMap::new();
         Stalest { values, ops }
     }
 

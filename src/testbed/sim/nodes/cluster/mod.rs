@@ -13,12 +13,11 @@
 //! the same steps. Ties go to sent lines first, then timers in node order, then events in queue
 //! order.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::time::Duration;
 
 use hubcast::cluster::ClusterError;
-use hubcast::collections::{OrdMap, OrdSet};
 use hubcast::config::Config;
 use hubcast::event;
 use hubcast::journal::{Journal, MIN_COMPACTION_LENGTH};
@@ -59,17 +58,17 @@ pub struct Cluster<E> {
     now: Instant,
     nodes: Vec<Box<dyn AnyNode>>,
     queue: Queue<E>,
-    timers: OrdSet<(Instant, usize)>,
+    timers: BTreeSet<(Instant, usize)>,
     /// Each node's entry in `timers`.
     timer_of: Vec<Option<Instant>>,
     /// Sent lines that the owner has not received yet.
     sent: VecDeque<(usize, Vec<u8>)>,
-    paused: OrdSet<usize>,
+    paused: BTreeSet<usize>,
     /// Each node's stalls; empty if stalls are disabled.
     processors: Vec<Processor>,
     /// Input queued for each paused or stalled node, as in a pipe.
-    waiting: OrdMap<usize, Vec<Vec<u8>>>,
-    down: OrdSet<usize>,
+    waiting: BTreeMap<usize, Vec<Vec<u8>>>,
+    down: BTreeSet<usize>,
     /// Each node's peak output size, in bytes.
     largest_outputs: Vec<usize>,
     config: Config,
@@ -132,13 +131,13 @@ impl<E> Cluster<E> {
                 .map(|_| create_node_with_limits(config.clone(), limits.clone()))
                 .collect(),
             queue: Queue::default(),
-            timers: OrdSet::new(),
+            timers: BTreeSet::new(),
             timer_of: vec![None; nodes],
             sent: VecDeque::new(),
-            paused: OrdSet::new(),
+            paused: BTreeSet::new(),
             processors: Vec::new(),
-            waiting: OrdMap::new(),
-            down: OrdSet::new(),
+            waiting: BTreeMap::new(),
+            down: BTreeSet::new(),
             largest_outputs: vec![0; nodes],
             config: config.clone(),
             limits,

@@ -7,9 +7,8 @@
 //! ```
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::path::Path;
-
-use hubcast::collections::{OrdMap, Sort};
 
 use crate::support::terminal::strip_controls;
 use crate::support::words::plural;
@@ -187,7 +186,7 @@ pub struct Goroutines {
     /// How many stacks the dump has had so far; `None` if there is no dump.
     stacks: Option<usize>,
     current: Option<Stack>,
-    places: OrdMap<Place, usize>,
+    places: BTreeMap<Place, usize>,
     /// Where the first goroutine was, if it was running.
     crash_site: Option<Location>,
 }
@@ -268,7 +267,7 @@ impl Goroutines {
             let may_hold_lock = each.0.suspicion == Suspicion::MayHoldLock;
             is_stuck(each) || is_any_stuck && may_hold_lock && !each.0.location.is_timer()
         });
-        places.order_by_key(|(_, count)| Reverse(*count));
+        places.sort_by_key(|(_, count)| Reverse(*count));
         if places.len() > MAX_REPORTED {
             // The crowds show the symptom, and the lone goroutines the cause.
             places.drain(MAX_REPORTED / 2..places.len() - MAX_REPORTED / 2);

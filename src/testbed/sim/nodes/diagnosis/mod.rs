@@ -7,11 +7,11 @@ mod go;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use hubcast::collections::OrdMap;
 use hubcast::message::clip;
 
 use super::node_log::is_echo;
@@ -62,7 +62,7 @@ pub struct Diagnosis {
     /// The start of a line that has no newline yet.
     partial: Vec<u8>,
     /// Each error's count and first line, keyed by its words.
-    errors: OrdMap<String, (usize, String)>,
+    errors: BTreeMap<String, (usize, String)>,
     /// Whether the last line announced an error, which is on this one.
     is_error_next: bool,
     races: Races,

@@ -1,11 +1,10 @@
 //! Recognises Go programs, which answer SIGQUIT with a dump of their goroutines. Other programs
 //! would dump core.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufReader, Read};
 use std::path::{Path, PathBuf};
-
-use hubcast::collections::OrdMap;
 
 use crate::sim::nodes::stalls::list_processes;
 
@@ -38,7 +37,7 @@ pub fn find_go_processes(groups: &[u32], program: &Path) -> Vec<(u32, u32)> {
     if processes.is_empty() {
         processes.extend(groups.iter().map(|&id| (id, id, program.into())));
     }
-    let mut known = OrdMap::new();
+    let mut known = BTreeMap::new();
     processes.retain(|(.., path)| {
         let binary = path.read_link().unwrap_or(path.clone());
         // `go run` is a Go program too, but not the node.

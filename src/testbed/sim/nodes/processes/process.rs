@@ -16,7 +16,6 @@ use super::{EXIT_DELAY, EXIT_TIMEOUT, wait_for};
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::locked;
 use crate::sim::nodes::signals::{self, Group};
-use crate::support::threads;
 use hubcast::stdio::{self, Line, Lines};
 
 /// How many bytes of an unterminated line are shown; enough to recognise it.
@@ -130,9 +129,9 @@ impl Process {
         };
         // The threads exit when their pipes close.
         let pipes = Arc::clone(&node.pipes);
-        threads::spawn(move || write_lines(&*stdin, &lines, &pipes))?;
+        thread::Builder::new().spawn(move || write_lines(&*stdin, &lines, &pipes))?;
         let pipes = Arc::clone(&node.pipes);
-        threads::spawn(move || {
+        thread::Builder::new().spawn(move || {
             let send = |kind| {
                 let event = StdoutEvent {
                     node: index,
@@ -147,7 +146,7 @@ impl Process {
             send(EventKind::Closed);
         })?;
         let pipes = Arc::clone(&node.pipes);
-        threads::spawn(move || {
+        thread::Builder::new().spawn(move || {
             log.copy_from(stderr, &pipes.diagnosis);
             pipes.is_stderr_closed.store(true, Ordering::Relaxed);
         })?;

@@ -1,6 +1,6 @@
 //! Partition shapes, and ways to choose which nodes to kill or pause.
 
-use hubcast::collections::OrdSet;
+use std::collections::BTreeSet;
 
 use crate::support::rng::Rng;
 
@@ -107,7 +107,7 @@ impl Kind {
 /// Whether cutting these directions (source, destination) leaves some node unable to reach another,
 /// even through other nodes. A `majorities-ring` cuts links, but separates no nodes.
 pub fn separates_nodes(nodes: usize, cut: &[(usize, usize)]) -> bool {
-    let cut: OrdSet<_> = cut.iter().copied().collect();
+    let cut: BTreeSet<_> = cut.iter().copied().collect();
     let first_reaches_all = |is_cut: &dyn Fn(usize, usize) -> bool| {
         let mut unreached: Vec<usize> = (1..nodes).collect();
         let mut frontier = vec![0];

@@ -279,8 +279,9 @@ impl Nemesis {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
-    use hubcast::collections::OrdSet;
 
     const INTERVAL: Duration = Duration::from_secs(2);
 
@@ -357,7 +358,7 @@ mod tests {
     #[test]
     fn jepsen_partitions_are_symmetric() {
         let mut nemesis = partitions(1).with_jepsen_partitions();
-        let mut kinds = OrdSet::new();
+        let mut kinds = BTreeSet::new();
         for _ in 0..40 {
             if let FaultStep::Begin(FaultStart::Partition(kind, cut)) = nemesis.next_step(5) {
                 kinds.insert(kind.name());
@@ -388,7 +389,7 @@ mod tests {
             let views = senders(Kind::MajoritiesRing, nodes);
             assert!(views.iter().all(|view| view.len() == nodes / 2 + 1));
         }
-        let views: OrdSet<_> = senders(Kind::MajoritiesRing, 25).into_iter().collect();
+        let views: BTreeSet<_> = senders(Kind::MajoritiesRing, 25).into_iter().collect();
         assert_eq!(views.len(), 25);
     }
 
@@ -412,7 +413,7 @@ mod tests {
                 .collect();
             assert_eq!(kinds.len(), 60, "every other step should start a fault");
             for round in kinds.chunks(Kind::RANDOM_KINDS) {
-                let names: OrdSet<_> = round.iter().collect();
+                let names: BTreeSet<_> = round.iter().collect();
                 assert_eq!(
                     names.len(),
                     Kind::RANDOM_KINDS,

@@ -24,9 +24,9 @@
 //! so that the node can report the problem.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use crate::support::rng::Rng;
-use hubcast::collections::OrdMap;
 use hubcast::json::Json;
 use hubcast::message::ErrorCode::{self, KeyDoesNotExist, NotSupported, PreconditionFailed};
 
@@ -61,12 +61,12 @@ pub struct Services {
     seq: Versions,
     /// The last state each `seq-kv` client has seen. Each client has its own RNG, so stories are
     /// reproducible even when requests race.
-    seen: OrdMap<String, (u64, Rng)>,
+    seen: BTreeMap<String, (u64, Rng)>,
     seed: u64,
     /// Whether `seq-kv` reads never go backwards.
     has_monotonic_reads: bool,
     /// The last `seq-kv` reply per client and key, if it was stale.
-    stale_reads: OrdMap<(String, String), StaleRead>,
+    stale_reads: BTreeMap<(String, String), StaleRead>,
     replicas: [Replica; REPLICAS],
     /// Whether the replicas of `lww-kv` merge.
     is_merging: bool,
@@ -89,10 +89,10 @@ impl Services {
         Services {
             lin: Versions::default(),
             seq: Versions::default(),
-            seen: OrdMap::new(),
+            seen: BTreeMap::new(),
             seed,
             has_monotonic_reads: true,
-            stale_reads: OrdMap::new(),
+            stale_reads: BTreeMap::new(),
             replicas: Default::default(),
             is_merging: true,
             next_time: 0,
@@ -208,7 +208,7 @@ struct Versions {
     /// The newest state's number.
     newest: u64,
     /// Each key's values, tagged with the state that wrote them.
-    keys: OrdMap<String, Vec<(u64, Json<'static>)>>,
+    keys: BTreeMap<String, Vec<(u64, Json<'static>)>>,
 }
 
 impl Versions {
@@ -241,7 +241,7 @@ impl Versions {
 #[derive(Clone, Debug, Default)]
 struct Replica {
     clock: u64,
-    keys: OrdMap<String, (u64, Json<'static>)>,
+    keys: BTreeMap<String, (u64, Json<'static>)>,
 }
 
 impl Replica {
@@ -328,7 +328,7 @@ fn normalize(json: &Json<'_>) -> Json<'static> {
         Json::Object(members) => {
             let normal =
                 |(name, value): &(Cow<'_, str>, _)| (name.to_string().into(), normalize(value));
-            let by_name: OrdMap<Cow<'static, str>, _> = members.iter().map(normal).collect();
+            let by_name: BTreeMap<Cow<'static, str>, _> = members.iter().map(normal).collect();
             Json::Object(by_name.into_iter().collect())
         }
         other => other.to_static(),

@@ -1,6 +1,7 @@
 //! Solutions to challenge 4: counters in `seq-kv`.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start};
@@ -96,14 +97,14 @@ enum Variant {
 struct Counter {
     variant: Variant,
     /// The sum last read or written under each key.
-    sums: OrdMap<String, i64>,
+    sums: BTreeMap<String, i64>,
 }
 
 impl Counter {
     fn new(variant: Variant) -> Counter {
         Counter {
             variant,
-            sums: OrdMap::new(),
+            sums: BTreeMap::new(),
         }
     }
 

@@ -1,6 +1,7 @@
 //! Solutions to challenge 5b: logs in `lin-kv`.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use super::{Node, Solution, appended, field, int, list, start, text};
@@ -73,7 +74,7 @@ enum Variant {
 struct Log {
     variant: Variant,
     /// The offset to return for each previously seen message.
-    seen: OrdMap<String, i64>,
+    seen: BTreeMap<String, i64>,
 }
 
 fn pair(offset: i64, message: Json<'static>) -> Json<'static> {
@@ -84,7 +85,7 @@ impl Log {
     fn new(variant: Variant) -> Log {
         Log {
             variant,
-            seen: OrdMap::new(),
+            seen: BTreeMap::new(),
         }
     }
 

@@ -1,6 +1,7 @@
 //! `txn-list-append` nodes that keep their lists in `lin-kv`, as in chapter 5 of Maelstrom's guide.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use super::{Node, Solution, appended, field, int, list, start, text};
@@ -123,7 +124,7 @@ fn execute(
     steps: &[Json<'static>],
     loses_appends: bool,
 ) -> (Json<'static>, Vec<Json<'static>>) {
-    let mut lists: OrdMap<String, Json<'static>> = lists
+    let mut lists: BTreeMap<String, Json<'static>> = lists
         .as_object()
         .unwrap_or(&[])
         .iter()

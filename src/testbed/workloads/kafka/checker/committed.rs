@@ -7,13 +7,14 @@
 //!
 //! Only the highest offsets are stored for each key: one per node, and two overall.
 
+use std::collections::BTreeMap;
+
 use super::Offsets;
 use crate::workloads::{AnomalyKind, Operation, Peak, Problems, Rule};
-use hubcast::collections::OrdMap;
 
 #[derive(Debug, Default)]
 pub struct Committed {
-    keys: OrdMap<i64, Commits>,
+    keys: BTreeMap<i64, Commits>,
 }
 
 #[derive(Debug, Default)]
@@ -23,7 +24,7 @@ struct Commits {
     /// The highest offset acknowledged by any node.
     acknowledged: Option<i64>,
     /// For each node, the highest offset that it has acknowledged or listed.
-    listed: OrdMap<String, Option<Peak>>,
+    listed: BTreeMap<String, Option<Peak>>,
 }
 
 impl Committed {

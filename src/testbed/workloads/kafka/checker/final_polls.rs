@@ -3,7 +3,8 @@
 //! Maelstrom pools the final polls of all nodes. Our rule is stricter: each node's final polls must
 //! return every known message, except those whose send failed with a definite error.
 
-use hubcast::collections::{OrdMap, OrdSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use hubcast::interval_set::IntervalSet;
 
 use super::Entries;
@@ -14,9 +15,9 @@ use crate::workloads::Problems;
 #[derive(Debug, Default)]
 pub struct FinalPolls {
     /// The messages returned, by node and key.
-    returned: OrdMap<String, OrdMap<i64, IntervalSet>>,
+    returned: BTreeMap<String, BTreeMap<i64, IntervalSet>>,
     /// The nodes whose final polls were cut short by a failed poll.
-    interrupted: OrdSet<String>,
+    interrupted: BTreeSet<String>,
 }
 
 impl FinalPolls {
@@ -40,7 +41,7 @@ impl FinalPolls {
     }
 
     /// Reports messages that are missing from a node's final polls.
-    pub fn check(&self, keys: &OrdMap<i64, KeyLog>, problems: &mut Problems) {
+    pub fn check(&self, keys: &BTreeMap<i64, KeyLog>, problems: &mut Problems) {
         for (node, returned) in &self.returned {
             let mut missing = Vec::new();
             for (key, log) in keys {

@@ -1,26 +1,27 @@
 //! One key's log, reconstructed from the entries in all replies.
 
+use std::collections::BTreeMap;
+
 use crate::workloads::{
     AnomalyKind, Contradiction, Mark, Operation, OperationId, Problems, Verdict,
 };
-use hubcast::collections::OrdMap;
 
 #[derive(Debug, Default)]
 pub struct KeyLog {
-    messages: OrdMap<i64, Message>,
+    messages: BTreeMap<i64, Message>,
     /// The messages at each offset. With a correct node, there is only one.
-    entries: OrdMap<i64, Vec<i64>>,
+    entries: BTreeMap<i64, Vec<i64>>,
     highest_polled: Option<i64>,
     /// Whether a poll returned this key with no entries.
     pub was_empty: bool,
     /// Whether a poll returned this key even though it wasn't requested.
     pub was_unrequested: bool,
     /// For each offset, the start of the last poll that stopped just short of it.
-    ends: OrdMap<i64, Mark>,
+    ends: BTreeMap<i64, Mark>,
     /// The latest poll from each offset. A poll supersedes earlier ones at or above its offset.
-    polls: OrdMap<i64, OperationId>,
+    polls: BTreeMap<i64, OperationId>,
     /// The polls that have not succeeded, with their requested offsets.
-    open_polls: OrdMap<OperationId, i64>,
+    open_polls: BTreeMap<OperationId, i64>,
 }
 
 /// The history of one message.
@@ -52,7 +53,7 @@ pub struct Entry {
 
 impl KeyLog {
     /// The messages at each occupied offset.
-    pub fn entries(&self) -> &OrdMap<i64, Vec<i64>> {
+    pub fn entries(&self) -> &BTreeMap<i64, Vec<i64>> {
         &self.entries
     }
 

@@ -46,11 +46,12 @@ mod final_polls;
 mod key;
 mod order;
 
+use std::collections::BTreeMap;
+
 use crate::support::words::{name_some, plural};
 use crate::workloads::{Operation, OperationId, Problems, Verdict};
 use committed::Committed;
 use final_polls::FinalPolls;
-use hubcast::collections::{OrdMap, Sort};
 use key::{Entry, KeyLog};
 use order::{LastMessages, Order};
 
@@ -58,17 +59,17 @@ use order::{LastMessages, Order};
 const MAX_OFFSET: i64 = 1_000_000_000;
 
 /// An offset for each key: the first offset to poll, or the offset to commit.
-pub type Offsets = OrdMap<i64, i64>;
+pub type Offsets = BTreeMap<i64, i64>;
 
 /// The (offset, message) pairs that a poll returned for each key.
-pub type Entries = OrdMap<i64, Vec<(i64, i64)>>;
+pub type Entries = BTreeMap<i64, Vec<(i64, i64)>>;
 
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct KafkaChecker {
-    keys: OrdMap<i64, KeyLog>,
-    orders: OrdMap<i64, Order>,
-    clients: OrdMap<usize, LastMessages>,
+    keys: BTreeMap<i64, KeyLog>,
+    orders: BTreeMap<i64, Order>,
+    clients: BTreeMap<usize, LastMessages>,
     committed: Committed,
     final_polls: FinalPolls,
     /// The largest number of entries returned for one key in a single reply.
@@ -235,8 +236,8 @@ impl KafkaChecker {
                  because it needs a slot for every lower offset; count offsets up from 0"
             ));
         }
-        verdict.lost.order();
-        verdict.stable.order();
+        verdict.lost.sort();
+        verdict.stable.sort();
         if gaps > 0 {
             let text = format!(
                 "{} skipped, leaving gaps in the log",

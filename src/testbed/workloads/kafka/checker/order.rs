@@ -17,17 +17,18 @@
 //! key back without entries. The testbed covers these cases with its own rule: a reply must start
 //! at the requested offset.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::key::{KeyLog, item};
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Pair, Problems};
-use hubcast::collections::{OrdMap, OrdSet};
 
 /// A client's last messages, by key.
 #[derive(Debug, Default)]
 pub struct LastMessages {
     /// The last message polled per key and the poll that returned it. `None` after an empty poll.
-    pub polled: OrdMap<i64, Option<(i64, OperationId)>>,
+    pub polled: BTreeMap<i64, Option<(i64, OperationId)>>,
     /// The last acknowledged message.
-    pub sent: OrdMap<i64, i64>,
+    pub sent: BTreeMap<i64, i64>,
 }
 
 /// The order in which clients sent and polled one key's messages. It is checked at the end, because
@@ -35,9 +36,9 @@ pub struct LastMessages {
 #[derive(Debug, Default)]
 pub struct Order {
     /// The pairs of messages to compare, and where each was first seen.
-    pairs: OrdMap<(Pair, i64, i64), Sighting>,
+    pairs: BTreeMap<(Pair, i64, i64), Sighting>,
     /// Replies that started at the wrong offset, as (requested offset, first offset, node).
-    starts: OrdSet<(i64, i64, String)>,
+    starts: BTreeSet<(i64, i64, String)>,
 }
 
 /// Where two messages were seen in a particular order.
@@ -115,13 +116,13 @@ impl Order {
     /// Reports ordering anomalies.
     pub fn check(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
         let entries = log.entries();
-        let positions: OrdMap<i64, (usize, i64)> = entries
+        let positions: BTreeMap<i64, (usize, i64)> = entries
             .iter()
             .enumerate()
             .map(|(position, (&offset, messages))| (messages[0], (position, offset)))
             .collect();
         // A node may skip the same entry both within a reply and between replies.
-        let mut skips = OrdMap::new();
+        let mut skips = BTreeMap::new();
         for ((pair, first, second), sighting) in &self.pairs {
             let Sighting {
                 name, operation, ..
@@ -188,7 +189,7 @@ fn describe_early_start(node: &str, key: i64, from: i64, first: i64) -> String {
 /// Returns it with a description.
 fn find_skip(
     key: i64,
-    entries: &OrdMap<i64, Vec<i64>>,
+    entries: &BTreeMap<i64, Vec<i64>>,
     node: &str,
     (from, returned): (i64, i64),
 ) -> Option<(i64, String)> {

@@ -1,6 +1,7 @@
 //! Request and reply bodies. Keys are strings in JSON, and integers in the checker.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use crate::workloads::kafka::checker::{Entries, Offsets};
@@ -47,8 +48,8 @@ pub fn encode_offsets(offsets: &Offsets) -> Json<'static> {
 fn read_members<T>(
     json: &Json<'_>,
     read: impl Fn(&Json<'_>) -> Option<T>,
-) -> Option<OrdMap<i64, T>> {
-    let mut members = OrdMap::new();
+) -> Option<BTreeMap<i64, T>> {
+    let mut members = BTreeMap::new();
     for (key, value) in json.as_object()? {
         let value = read(value)?;
         if let Ok(key) = key.parse() {

@@ -1,15 +1,16 @@
 //! The offsets that clients have learned from sends and polls.
 
+use std::collections::BTreeMap;
+
 use super::raise;
 use crate::workloads::kafka::checker::Offsets;
-use hubcast::collections::OrdMap;
 
 /// Shared by all clients.
 #[derive(Debug, Default)]
 pub struct KnownOffsets {
     highest: Offsets,
     /// The keys with *unseen* messages: those acknowledged at an offset that no poll has reached.
-    unseen: OrdMap<i64, Progress>,
+    unseen: BTreeMap<i64, Progress>,
 }
 
 /// A key's highest sent and polled offsets, or -1 for none.

@@ -29,9 +29,9 @@
 mod bodies;
 mod known;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hubcast::collections::OrdMap;
 use hubcast::json::{Json, Object};
 use hubcast::message::clip;
 
@@ -71,7 +71,7 @@ pub struct Kafka {
     pool: Pool,
     /// The operation postponed to make room for an assign: its key and, for a send, its message.
     postponed: Option<(i64, Option<i64>)>,
-    clients: OrdMap<usize, Client>,
+    clients: BTreeMap<usize, Client>,
     known: KnownOffsets,
     /// The highest acknowledged offset of each key.
     accepted: Offsets,

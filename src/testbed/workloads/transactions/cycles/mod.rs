@@ -12,13 +12,12 @@
 //! suffix. Real-time order therefore needs one edge per transaction, not one per pair.
 
 use std::cmp::Reverse;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use super::anomalies::{Anomalies, Anomaly};
 use super::models::{Consistency, Cycle, Order};
 use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::graph;
-use hubcast::collections::{OrdMap, Sort};
 
 /// The total edge budget for the shortest-cycle search. At least one search per component always
 /// completes. A hundred million edges take about a second.
@@ -130,7 +129,7 @@ impl<R: Copy> Dependencies<R> {
             next: spans.iter().map(|span| span.as_ref()?.ended).collect(),
             count: 0,
         };
-        let mut sessions: OrdMap<usize, usize> = OrdMap::new();
+        let mut sessions: BTreeMap<usize, usize> = BTreeMap::new();
         for (number, span) in spans.iter().enumerate() {
             let Some(span) = span else { continue };
             if span.ended.is_none() {
@@ -216,7 +215,7 @@ impl<R: Copy> Dependencies<R> {
                 }
             }
         }
-        found.order_by_key(Vec::len);
+        found.sort_by_key(Vec::len);
         for steps in found {
             let (cycle, order) = classify(&steps);
             anomalies.add_anomaly(AnomalyKind::Cycle(cycle, order), describe(&steps, history));

@@ -1,13 +1,14 @@
 //! Whole-history analysis: compares the lists that transactions read, and infers their
 //! dependencies.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::versions::VersionId;
 use super::{ListTxnState, Lists, StoredStep, Txn, format_list};
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Kind, Span};
 use crate::workloads::transactions::report_empty_graph;
 use crate::workloads::{AnomalyKind, Problems};
-use hubcast::collections::{OrdMap, OrdSet};
 
 /// Why one transaction depends on another. The first field is the key.
 #[derive(Clone, Copy, Debug)]
@@ -28,18 +29,18 @@ pub struct Analysis<'a> {
     history: &'a Lists,
     /// For each (key, element), its writer and the next element that the writer appended to that
     /// key.
-    writers: OrdMap<(i64, i64), (usize, Option<i64>)>,
+    writers: BTreeMap<(i64, i64), (usize, Option<i64>)>,
     /// The longest version of each key.
-    longest: OrdMap<i64, VersionId>,
+    longest: BTreeMap<i64, VersionId>,
     anomalies: Anomalies,
     problems: Problems,
 }
 
 impl<'a> Analysis<'a> {
     pub fn new(history: &'a Lists) -> Analysis<'a> {
-        let mut writers = OrdMap::new();
+        let mut writers = BTreeMap::new();
         for (number, txn) in history.txns.iter().enumerate() {
-            let mut last: OrdMap<i64, i64> = OrdMap::new();
+            let mut last: BTreeMap<i64, i64> = BTreeMap::new();
             for step in &txn.steps {
                 if let StoredStep::Append(key, element) = *step {
                     writers.insert((key, element), (number, None));
@@ -141,12 +142,12 @@ impl<'a> Analysis<'a> {
     /// Reports keys whose reads disagree on the order of appends.
     pub fn check_orders(&mut self) {
         let versions = &self.history.versions;
-        let in_order: OrdSet<VersionId> = self
+        let in_order: BTreeSet<VersionId> = self
             .longest
             .values()
             .flat_map(|&longest| versions.ancestors(Some(longest)))
             .collect();
-        let mut reported = OrdSet::new();
+        let mut reported = BTreeSet::new();
         for (id, version) in versions.iter() {
             if in_order.contains(&id) || !reported.insert(version.key) {
                 continue;
@@ -177,7 +178,7 @@ impl<'a> Analysis<'a> {
         });
         let mut dependencies = Dependencies::new(&spans.collect::<Vec<_>>());
         // The transactions that read each list, keyed by the list's last element.
-        let mut readers: OrdMap<(i64, Option<i64>), Vec<usize>> = OrdMap::new();
+        let mut readers: BTreeMap<(i64, Option<i64>), Vec<usize>> = BTreeMap::new();
         for (number, key, version) in self.reads() {
             let last = history.versions.last(version);
             let readers = readers.entry((key, last)).or_default();
@@ -191,8 +192,8 @@ impl<'a> Analysis<'a> {
             }
         }
         // Each element's predecessor in its key's longest list.
-        let mut before: OrdMap<(i64, i64), Option<i64>> = OrdMap::new();
-        let mut newest: OrdMap<i64, i64> = OrdMap::new();
+        let mut before: BTreeMap<(i64, i64), Option<i64>> = BTreeMap::new();
+        let mut newest: BTreeMap<i64, i64> = BTreeMap::new();
         for (&key, &longest) in &self.longest {
             let mut last = None;
             for element in history.versions.elements(Some(longest)) {
@@ -232,12 +233,12 @@ impl<'a> Analysis<'a> {
 
     /// Reports lost updates: two transactions read the same version, and both appended to it.
     pub fn check_updates(&mut self) {
-        let mut first: OrdMap<(i64, Option<VersionId>), usize> = OrdMap::new();
+        let mut first: BTreeMap<(i64, Option<VersionId>), usize> = BTreeMap::new();
         for (number, txn) in self.history.txns.iter().enumerate() {
             if !matches!(txn.outcome, ListTxnState::Done { .. }) {
                 continue;
             }
-            let mut read: OrdMap<i64, Option<Option<VersionId>>> = OrdMap::new();
+            let mut read: BTreeMap<i64, Option<Option<VersionId>>> = BTreeMap::new();
             for step in &txn.steps {
                 match *step {
                     StoredStep::Read(key, version) => {
@@ -267,7 +268,7 @@ impl<'a> Analysis<'a> {
     /// Reports acknowledged appends that are missing from a final read.
     pub fn check_final_reads(&mut self) {
         for (node, key, elements) in &self.history.final_reads {
-            let returned: OrdSet<i64> = elements.iter().copied().collect();
+            let returned: BTreeSet<i64> = elements.iter().copied().collect();
             let appends = self.writers.range((*key, i64::MIN)..=(*key, i64::MAX));
             for (&(_, element), &(number, _)) in appends {
                 let is_done = matches!(self.outcome(number), ListTxnState::Done { .. });

@@ -1,8 +1,9 @@
 //! Per-reply checks: the lists in a reply must be consistent with each other and with the
 //! transaction's own appends.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::workloads::AnomalyKind;
-use hubcast::collections::{OrdMap, OrdSet};
 
 use super::{ListOp, Lists, format_list};
 
@@ -22,8 +23,8 @@ impl Lists {
         number: usize,
         steps: impl Iterator<Item = &'a ListOp>,
     ) {
-        let mut expected: OrdMap<i64, Expected> = OrdMap::new();
-        let mut returned: OrdSet<(i64, i64)> = OrdSet::new();
+        let mut expected: BTreeMap<i64, Expected> = BTreeMap::new();
+        let mut returned: BTreeSet<(i64, i64)> = BTreeSet::new();
         for step in steps {
             match step {
                 ListOp::Other(key) | ListOp::OtherAppend(key) => {
@@ -58,7 +59,7 @@ impl Lists {
     }
 
     fn check_duplicates(&mut self, node: &str, number: usize, key: i64, elements: &[i64]) {
-        let mut seen = OrdSet::new();
+        let mut seen = BTreeSet::new();
         if let Some(duplicate) = elements.iter().find(|element| !seen.insert(**element)) {
             let text = format!(
                 "T{number} at {node} read {duplicate} twice in one list of key {key}, but it was \

@@ -33,7 +33,8 @@ mod analysis;
 mod answer;
 mod versions;
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
+
 use hubcast::json::Json;
 
 use crate::workloads::transactions::anomalies::Anomalies;
@@ -63,7 +64,7 @@ pub struct Lists {
     models: Consistency,
     txns: Vec<Txn>,
     /// The requested steps for each transaction that is still awaiting a reply.
-    requested: OrdMap<usize, Vec<ListOp>>,
+    requested: BTreeMap<usize, Vec<ListOp>>,
     versions: Versions,
     /// Each final read, as (node, key, elements).
     final_reads: Vec<(String, i64, Vec<i64>)>,

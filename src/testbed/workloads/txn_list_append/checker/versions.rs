@@ -4,7 +4,7 @@
 //! stores one index per read instead of a list. If every append went to the end of a single list,
 //! the tree is a path, which gives the order of the appends.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
 
 /// An index into [`Versions`].
 pub type VersionId = usize;
@@ -27,7 +27,7 @@ pub struct Version {
 pub struct Versions {
     all: Vec<Version>,
     /// Maps (key, version, element) to the result of appending that element.
-    next: OrdMap<(i64, Option<VersionId>, i64), VersionId>,
+    next: BTreeMap<(i64, Option<VersionId>, i64), VersionId>,
 }
 
 impl Versions {
@@ -77,8 +77,8 @@ impl Versions {
     }
 
     /// Each key's longest version. On a tie, the first one read wins.
-    pub fn longest(&self) -> OrdMap<i64, VersionId> {
-        let mut longest: OrdMap<i64, VersionId> = OrdMap::new();
+    pub fn longest(&self) -> BTreeMap<i64, VersionId> {
+        let mut longest: BTreeMap<i64, VersionId> = BTreeMap::new();
         for (id, version) in self.iter() {
             let best = longest.entry(version.key).or_insert(id);
             if version.length > self.all[*best].length {

@@ -4,11 +4,12 @@
 //! The final reads add dependencies that Maelstrom does not know about. A cycle that uses one
 //! breaks only our own rule.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::HistoryAnalysis;
 use crate::workloads::transactions::graph;
 use crate::workloads::transactions::models::{Cycle, Order};
 use crate::workloads::{AnomalyKind, Rule};
-use hubcast::collections::{OrdMap, OrdSet};
 
 /// Why one transaction depends on another. The first field is the key.
 #[derive(Clone, Copy, Debug)]
@@ -22,7 +23,7 @@ enum Reason {
 }
 
 /// Dependencies, keyed by (earlier, later) transaction.
-type Edges = OrdMap<(usize, usize), Reason>;
+type Edges = BTreeMap<(usize, usize), Reason>;
 
 impl HistoryAnalysis<'_> {
     /// The ww and wr dependencies. `with_final` adds the ww edges inferred from the final reads.
@@ -60,7 +61,7 @@ impl HistoryAnalysis<'_> {
     /// Reports the cycles that Maelstrom would find, then any that depend on the final reads.
     /// Returns `true` if Maelstrom would find one.
     pub(super) fn check_cycles(&mut self) -> bool {
-        let mut reported = OrdSet::new();
+        let mut reported = BTreeSet::new();
         let mut has_cycles = false;
         for with_final in [false, true] {
             let [ww, wr] = self.edges(with_final);
@@ -84,7 +85,7 @@ impl HistoryAnalysis<'_> {
         cycle: Cycle,
         edges: &Edges,
         is_stricter: bool,
-        reported: &mut OrdSet<usize>,
+        reported: &mut BTreeSet<usize>,
     ) {
         let kind = AnomalyKind::Cycle(cycle, Order::Any);
         let successors = successors(self.txns.len(), edges.keys().copied());
@@ -111,7 +112,7 @@ impl HistoryAnalysis<'_> {
     /// Reports transactions that read a value before writing it, and so depend on themselves. Elle
     /// classifies this as circular information flow only if the transaction is also part of a
     /// larger cycle, which may include *rw* edges.
-    fn check_early_reads(&mut self, dependencies: &Edges, reported: &mut OrdSet<usize>) {
+    fn check_early_reads(&mut self, dependencies: &Edges, reported: &mut BTreeSet<usize>) {
         let early: Vec<_> = self
             .reads
             .iter()
@@ -142,7 +143,7 @@ impl HistoryAnalysis<'_> {
             .filter(|(from, to)| from != to)
             .chain(dependencies.keys().copied());
         let components = graph::components(&successors(self.txns.len(), edges));
-        let on_cycles: OrdSet<usize> = components.into_iter().flatten().collect();
+        let on_cycles: BTreeSet<usize> = components.into_iter().flatten().collect();
         for (number, key, value) in early {
             if on_cycles.contains(&number) && reported.insert(number) {
                 let kind = AnomalyKind::Cycle(Cycle::CircularFlow, Order::Any);

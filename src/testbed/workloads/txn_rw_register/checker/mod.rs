@@ -80,7 +80,8 @@ mod reads;
 mod strong;
 mod versions;
 
-use hubcast::collections::{OrdMap, OrdSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use hubcast::json::Json;
 
 use crate::workloads::transactions::anomalies::contradict;
@@ -250,8 +251,8 @@ impl Checker for Registers {
 
 impl Txn {
     /// The external reads, by key.
-    fn reads(&self) -> OrdMap<i64, Option<i64>> {
-        let (mut reads, mut touched) = (OrdMap::new(), OrdSet::new());
+    fn reads(&self) -> BTreeMap<i64, Option<i64>> {
+        let (mut reads, mut touched) = (BTreeMap::new(), BTreeSet::new());
         for step in &self.steps {
             let (RegisterOp::Read(key, _) | RegisterOp::Write(key, _) | RegisterOp::Other(key)) =
                 *step;
@@ -265,7 +266,7 @@ impl Txn {
     }
 
     /// The external writes, by key. `None` only occurs in incorrect replies.
-    fn written(&self) -> OrdMap<i64, Option<i64>> {
+    fn written(&self) -> BTreeMap<i64, Option<i64>> {
         self.steps
             .iter()
             .filter_map(|step| match *step {
@@ -276,7 +277,7 @@ impl Txn {
     }
 
     /// The external writes, excluding any `None` values.
-    fn writes(&self) -> OrdMap<i64, i64> {
+    fn writes(&self) -> BTreeMap<i64, i64> {
         self.written()
             .into_iter()
             .filter_map(|(key, value)| Some((key, value?)))
@@ -307,17 +308,17 @@ struct HistoryAnalysis<'a> {
     is_read_committed: bool,
     txns: &'a [Txn],
     /// Each transaction's external reads. Empty if it was not acknowledged.
-    reads: Vec<OrdMap<i64, Option<i64>>>,
+    reads: Vec<BTreeMap<i64, Option<i64>>>,
     /// Each transaction's external writes.
-    writes: Vec<OrdMap<i64, i64>>,
+    writes: Vec<BTreeMap<i64, i64>>,
     /// Maps each (key, value) to the transaction that wrote it, including intermediate values.
-    writer: OrdMap<(i64, i64), usize>,
+    writer: BTreeMap<(i64, i64), usize>,
     /// Whether each transaction is committed.
     committed: Vec<bool>,
     /// Each key's value in the final reads, if they all agree.
-    last: OrdMap<i64, Option<i64>>,
+    last: BTreeMap<i64, Option<i64>>,
     /// The value that the node held when each transaction began, by (transaction, written key).
-    previous: OrdMap<(usize, i64), Option<i64>>,
+    previous: BTreeMap<(usize, i64), Option<i64>>,
     changes: Vec<Change>,
     problems: Problems,
     /// Kept separately and reported last, because each node may have many.
@@ -328,7 +329,7 @@ struct HistoryAnalysis<'a> {
 impl<'a> HistoryAnalysis<'a> {
     fn new(history: &'a Registers) -> HistoryAnalysis<'a> {
         let txns = &history.txns;
-        let mut writer = OrdMap::new();
+        let mut writer = BTreeMap::new();
         for (number, txn) in txns.iter().enumerate() {
             for step in &txn.steps {
                 if let RegisterOp::Write(key, Some(value)) = *step {
@@ -355,8 +356,8 @@ impl<'a> HistoryAnalysis<'a> {
             writes: txns.iter().map(Txn::writes).collect(),
             writer,
             committed,
-            last: OrdMap::new(),
-            previous: OrdMap::new(),
+            last: BTreeMap::new(),
+            previous: BTreeMap::new(),
             changes: Vec::new(),
             problems: history.problems.clone(),
             final_problems: Problems::default(),
@@ -384,8 +385,8 @@ impl<'a> HistoryAnalysis<'a> {
     fn overwriters(
         &self,
         is_included: impl Fn(usize) -> bool,
-    ) -> OrdMap<(i64, Option<i64>), Vec<usize>> {
-        let mut overwriters: OrdMap<_, Vec<usize>> = OrdMap::new();
+    ) -> BTreeMap<(i64, Option<i64>), Vec<usize>> {
+        let mut overwriters: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         for number in (0..self.txns.len()).filter(|&number| is_included(number)) {
             for &key in self.writes[number].keys() {
                 overwriters.entry((key, None)).or_default().push(number);
@@ -408,7 +409,7 @@ impl<'a> HistoryAnalysis<'a> {
     fn check_dependencies(&mut self) {
         let is_done = |number: &usize| self.txns[*number].done().is_some();
         let done = (0..self.txns.len()).filter(is_done);
-        let written: OrdSet<i64> = done
+        let written: BTreeSet<i64> = done
             .clone()
             .flat_map(|number| self.writes[number].keys().copied())
             .collect();

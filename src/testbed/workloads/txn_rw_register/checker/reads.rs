@@ -1,7 +1,8 @@
 //! Per-read checks: each read must return a committed value, and all nodes' final reads must agree.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::workloads::AnomalyKind;
-use hubcast::collections::{OrdMap, OrdSet};
 
 use super::{HistoryAnalysis, RegisterOp, Reply, TxnState, format_value};
 
@@ -13,7 +14,7 @@ impl HistoryAnalysis<'_> {
                 continue;
             };
             // Each key's value as this transaction sees it, and whether the transaction wrote it.
-            let mut known: OrdMap<i64, (Option<i64>, bool)> = OrdMap::new();
+            let mut known: BTreeMap<i64, (Option<i64>, bool)> = BTreeMap::new();
             for step in &txn.steps {
                 let (key, value) = match *step {
                     RegisterOp::Write(key, value) => {
@@ -89,8 +90,8 @@ impl HistoryAnalysis<'_> {
 
     /// Reports final reads that disagree, and any lost writes they reveal.
     pub(super) fn check_final_reads(&mut self) {
-        let mut first: OrdMap<i64, (&str, Option<i64>)> = OrdMap::new();
-        let mut disputed = OrdSet::new();
+        let mut first: BTreeMap<i64, (&str, Option<i64>)> = BTreeMap::new();
+        let mut disputed = BTreeSet::new();
         for (txn, reads) in self.txns.iter().zip(&self.reads) {
             let Some(Reply {
                 node,
@@ -146,13 +147,13 @@ impl HistoryAnalysis<'_> {
     /// Reports a write that was read and appears in two replies, which crashes Elle. No two
     /// requests contain the same write, so one of the replies must be wrong.
     pub(super) fn check_writers(&mut self) {
-        let mut writers: OrdMap<(i64, Option<i64>), Vec<usize>> = OrdMap::new();
+        let mut writers: BTreeMap<(i64, Option<i64>), Vec<usize>> = BTreeMap::new();
         for (number, txn) in self.txns.iter().enumerate() {
             for write in txn.done().map(|_| txn.written()).into_iter().flatten() {
                 writers.entry(write).or_default().push(number);
             }
         }
-        let returned: OrdSet<_> = self
+        let returned: BTreeSet<_> = self
             .reads
             .iter()
             .flatten()

@@ -4,12 +4,13 @@
 //! Like Maelstrom, the checker knows only part of the version order, so a run that passes may still
 //! have violated the model. `txn-list-append` catches more violations.
 
+use std::collections::BTreeMap;
+
 use super::{HistoryAnalysis, RegisterOp, TxnState, format_steps, format_value};
 use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Describe, Kind, Span};
 use crate::workloads::transactions::models::{Cycle, Order};
-use hubcast::collections::OrdMap;
 
 /// Why one transaction depends on another, with the key and the first transaction's value.
 #[derive(Clone, Copy, Debug)]
@@ -101,7 +102,7 @@ impl HistoryAnalysis<'_> {
             if !self.is_counted(number) {
                 continue;
             }
-            let mut known: OrdMap<i64, Option<i64>> = OrdMap::new();
+            let mut known: BTreeMap<i64, Option<i64>> = BTreeMap::new();
             for step in &txn.steps {
                 let (RegisterOp::Read(key, value) | RegisterOp::Write(key, value)) = *step else {
                     continue;
@@ -122,7 +123,7 @@ impl HistoryAnalysis<'_> {
 
     /// Reports lost updates: versions that two transactions both read and overwrote.
     fn check_updates(&self, anomalies: &mut Anomalies) {
-        let mut first: OrdMap<(i64, Option<i64>), usize> = OrdMap::new();
+        let mut first: BTreeMap<(i64, Option<i64>), usize> = BTreeMap::new();
         for (number, reads) in self.reads.iter().enumerate() {
             if !self.is_counted(number) {
                 continue;

@@ -1,9 +1,10 @@
 //! The known part of a register's version order. It is used to detect torn reads and nodes that go
 //! back in time, and to measure stable latency.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::{Change, HistoryAnalysis, Reply, format_value};
 use crate::workloads::{Boundary, Mark};
-use hubcast::collections::{OrdMap, OrdSet, Sort};
 
 /// The maximum number of predecessors to follow. A key has only a few dozen versions, so this limit
 /// only matters if a node's replies form a cycle.
@@ -18,8 +19,8 @@ impl HistoryAnalysis<'_> {
                 events.extend(Boundary::of(number, when[0], Some(when[1])).map(|at| (at, &**node)));
             }
         }
-        events.order();
-        let mut node_values: OrdMap<(&str, i64), Option<i64>> = OrdMap::new();
+        events.sort();
+        let mut node_values: BTreeMap<(&str, i64), Option<i64>> = BTreeMap::new();
         for (event, node) in events {
             let number = event.index;
             let (reads, writes) = (&self.reads[number], &self.writes[number]);
@@ -102,7 +103,7 @@ impl HistoryAnalysis<'_> {
     /// Reports torn reads, which see only part of another transaction.
     pub(super) fn check_torn_reads(&mut self) {
         for (number, reads) in self.reads.iter().enumerate() {
-            let mut reported = OrdSet::new();
+            let mut reported = BTreeSet::new();
             for (&key, value) in reads {
                 let Some(value) = *value else { continue };
                 let Some(writer) = self.version(key, value).filter(|&other| other != number) else {
@@ -128,7 +129,7 @@ impl HistoryAnalysis<'_> {
     /// Measures the stable latency of each transaction with at least one write that was read.
     pub(super) fn measure_latencies(&mut self) {
         // For each version, the end of its first read and the start of its last.
-        let mut returned: OrdMap<(i64, Option<i64>), (Mark, Mark)> = OrdMap::new();
+        let mut returned: BTreeMap<(i64, Option<i64>), (Mark, Mark)> = BTreeMap::new();
         for (txn, reads) in self.txns.iter().zip(&self.reads) {
             let Some([begun, ended]) = txn.done().map(|done| done.when) else {
                 continue;
@@ -163,7 +164,7 @@ impl HistoryAnalysis<'_> {
     /// The start of the last read of `key` that returned a version older than `value`.
     fn last_absent(
         &self,
-        returned: &OrdMap<(i64, Option<i64>), (Mark, Mark)>,
+        returned: &BTreeMap<(i64, Option<i64>), (Mark, Mark)>,
         key: i64,
         value: i64,
     ) -> Option<Mark> {

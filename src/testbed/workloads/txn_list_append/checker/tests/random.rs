@@ -1,6 +1,6 @@
 //! The checker must agree with a brute-force search on random histories.
 
-use hubcast::collections::OrdMap;
+use std::collections::BTreeMap;
 
 use super::*;
 use crate::support::rng::Rng;
@@ -17,7 +17,7 @@ struct SimpleTxn {
 
 /// A node with random bugs: it reads old versions and loses appends.
 struct Node {
-    lists: OrdMap<i64, Vec<i64>>,
+    lists: BTreeMap<i64, Vec<i64>>,
     rng: Rng,
     /// The probability that a step triggers a bug.
     bug_rate: f64,
@@ -49,7 +49,7 @@ impl Node {
 /// no reply.
 fn run(count: usize, rng: Rng, bug_rate: f64, models: &str) -> (Lists, Vec<SimpleTxn>) {
     let mut node = Node {
-        lists: OrdMap::new(),
+        lists: BTreeMap::new(),
         rng,
         bug_rate,
     };
@@ -106,7 +106,7 @@ fn run(count: usize, rng: Rng, bug_rate: f64, models: &str) -> (Lists, Vec<Simpl
 
 /// Whether some order of these transactions explains all reads. A transaction without a reply may
 /// be left out.
-fn has_order(remaining: &[SimpleTxn], lists: &OrdMap<i64, Vec<i64>>, in_real_time: bool) -> bool {
+fn has_order(remaining: &[SimpleTxn], lists: &BTreeMap<i64, Vec<i64>>, in_real_time: bool) -> bool {
     if remaining.iter().all(|txn| txn.ended.is_none()) {
         return true;
     }
@@ -140,7 +140,7 @@ fn serializability_verdicts_agree_with_brute_force() {
         let mut counts = [0; 2];
         for seed in 0..600 {
             let (lists, all) = run(6, Rng::new(seed, models), 0.1, models);
-            let expected = has_order(&all, &OrdMap::new(), in_real_time);
+            let expected = has_order(&all, &BTreeMap::new(), in_real_time);
             let mut problems = lists.verdict().problems;
             problems.ignore_inconclusive();
             let problems = problems.select(&[Rule::Maelstrom]);
