@@ -1,7 +1,6 @@
 //! Tests the node process over pipes: split lines, malformed lines, slow readers and closed pipes.
 
 use std::io::{BufRead, BufReader, Write};
-use std::process::Command;
 use std::time::Duration;
 
 #[path = "support/processes.rs"]
@@ -357,15 +356,18 @@ fn help_and_version_go_to_stdout() {
 #[test]
 fn pid_1_in_a_container_exits_on_a_signal() {
     let unshare = |program: &str| {
-        let mut command = Command::new("unshare");
+        let mut command = interruptible("unshare");
         command.args(["--user", "--map-root-user", "--pid", "--fork", program]);
         command
     };
-    let status = unshare("true").status();
+    let status = unshare("true").output().map(|output| output.status);
     if !status.is_ok_and(|status| status.success()) {
-        // Some systems only let root create a container.
-        return;
+        return skip("unshare is not installed, or may not create a container");
     }
+    if !std::path::Path::new("/proc/thread-self/children").exists() {
+        return skip("/proc does not list the children of a process");
+    }
+
     for signal in ["-HUP", "-INT", "-QUIT", "-TERM"] {
         let mut node = RunningNode::start(unshare(env!("CARGO_BIN_EXE_hubcast")));
         let id = node.child.id();

@@ -379,7 +379,7 @@ fn a_story_cannot_inject_markup() {
     let file = dir.join("markup.story");
     let sentence = "0 say </script><script>alert(1)</script>";
     std::fs::write(&file, sentence).unwrap();
-    let session = Session::start("markup", &format!("--story {}", file.display()));
+    let session = Session::start("markup", &format!("--story {}", quote(&file)));
     let page = session.send("GET /", &session.host(), "");
     assert!(page.contains("0 say \\u003c/script>") && !page.contains("<script>alert"));
     let error = session.act("0", "shout <b>", sentence);
@@ -404,7 +404,7 @@ fn write_node(path: &Path, fatal_value: i64) {
         ;;"#;
     let pids = path.with_file_name("pids");
     let node = shell_node(&cases.replace("DEADLY", &fatal_value.to_string()));
-    write_script(path, &format!("echo $$ >>{}\n{node}", pids.display()));
+    write_script(path, &format!("echo $$ >>{}\n{node}", quote(pids)));
 }
 
 #[test]
@@ -413,7 +413,7 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     let (node, file) = (dir.join("node.sh"), dir.join("begin.story"));
     write_node(&node, 13);
     std::fs::write(&file, "nodes 3\nlatency 1000\n").unwrap();
-    let args = format!("--bin {} --story {}", node.display(), file.display());
+    let args = format!("--bin {} --story {}", quote(&node), quote(&file));
     let session = Session::start("own-node-game", &args);
     let begin = "nodes 3\nlatency 1000\n";
     session.wait(|state| state.contains("topology_ok") || state.contains("\"run\":1"));
@@ -438,7 +438,7 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     session.wait(|state| state.contains(r#""event":"values","node":1,"values":[11]"#));
     let why = session.request_json("GET /why/11", "").to_string();
     why.assert_contains_all(&["n2", "dropped"]);
-    let bin = format!("--bin {}", node.display());
+    let bin = format!("--bin {}", quote(&node));
     let traced = session.trace(&format!("{story}expect all\n"), &bin);
     let printed = traced.with_status(1).printed();
     printed.assert_contains_all(&["FAIL: n2 is missing 11\n", "The nodes sent 2 messages.\n"]);
@@ -523,7 +523,7 @@ fn every_example_is_a_valid_story_for_its_workload() {
     write_node(&node, 0);
     let parser = Session::start("examples-parser", "");
     for workload in ["broadcast", "g-counter", "pn-counter", "kafka"] {
-        let args = format!("--bin {} -w {workload}", node.display());
+        let args = format!("--bin {} -w {workload}", quote(&node));
         let session = Session::start("examples", &args);
         let page = session.send("GET /", &session.host(), "");
         let (_, data) = page.split_once("application/json\">").unwrap();

@@ -10,7 +10,7 @@ use std::time::{Duration, UNIX_EPOCH};
 mod processes;
 #[path = "support/text.rs"]
 mod text;
-use processes::{empty_dir, output, root, run_command, write_program};
+use processes::{empty_dir, output, quote, root, run_command, write_program};
 use text::Text;
 
 const PROGRAMS: &str = "--bin hubcast --bin flood --bin testbed";
@@ -279,9 +279,10 @@ fn the_star_is_compiled_alone_and_only_when_it_has_changed() {
 fn the_star_needs_only_its_four_modules() {
     assert!(include_str!("../README.md").contains(STAR));
     let dir = empty_dir("star-alone");
+    let unoptimised = STAR.replace(" -O ", " ");
     let script = format!(
         "mkdir src && for part in star.rs time.rs json message stdio; do \
-         cp -R \"$0/src/$part\" src; done && {STAR} -D warnings"
+         cp -R \"$0/src/$part\" src; done && {unoptimised} -D warnings"
     );
     let mut build = processes::shell(&script, env!("CARGO_MANIFEST_DIR"));
     run_command(0, build.current_dir(&dir));
@@ -354,14 +355,15 @@ fn test_long_rejects_a_filter_that_matches_nothing() {
 #[test]
 fn command_help_needs_no_build_and_names_the_script_as_typed() {
     let script = root().join("run.sh");
+    let typed = quote(&script);
     let help = |args: &[&str]| run_without_cargo("options", args);
     help(&["crash", "--help"]).assert_contains("\n  --volatile ");
-    help(&["workload", "echo", "-h"]).assert_contains("/run.sh workload <NAME>");
+    help(&["workload", "echo", "-h"]).assert_contains(&format!("{typed} workload <NAME>"));
     help(&["test", "-w", "echo", "--help"]).assert_contains("`cargo test`");
     help(&["--help", "torture"]).assert_contains("\n  --runs N ");
-    help(&["lesson", "--help"]).assert_contains("/run.sh lesson [challenges]\n");
+    help(&["lesson", "--help"]).assert_contains(&format!("{typed} lesson [challenges]\n"));
     help(&["--version"]).assert_contains(concat!(" ", env!("CARGO_PKG_VERSION"), "\n"));
-    help(&[]).assert_contains(&format!("Usage: {} <command>", script.display()));
+    help(&[]).assert_contains(&format!("Usage: {typed} <command>"));
 }
 
 #[test]

@@ -94,7 +94,7 @@ fn a_node_explains_why_it_cannot_parse_a_line() {
 
 #[test]
 fn git_for_windows_preserves_line_endings_in_run_sh() {
-    if !processes::require("git", "the test of line endings") {
+    if !require("git") {
         return;
     }
     let dir = empty_dir("git");

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 mod processes;
 #[path = "support/text.rs"]
 mod text;
-use processes::{empty_dir, output, shell_node, trace_story, write_script};
+use processes::{empty_dir, output, quote, shell_node, trace_story, write_script};
 use text::Text;
 
 /// The exit status of `trace`, its output as one line, and its working directory.
@@ -51,12 +51,12 @@ fn trace(name: &str, story: &str, cases: Option<&str>) -> TraceResult {
 /// Writes a node that logs its requests to a file named after the node.
 fn write_node(dir: &Path, cases: &str) {
     let cases = format!(
-        r#"*) printf '%s\n' "$line" >>"{}/$node"
+        r#"*) printf '%s\n' "$line" >>{}/"$node"
         case $line in
         *'"topology"'*) body='"type":"topology_ok"' ;;
         {cases}
         esac ;;"#,
-        dir.display()
+        quote(dir)
     );
     write_script(&dir.join("node"), &shell_node(&cases));
 }

@@ -169,7 +169,7 @@ fn ctrl_c_leaves_no_processes_behind() {
     let dir = empty_dir("signal");
     let pids = dir.join("pids");
     let node = shell_node(r#"*) sleep 100 ;;"#);
-    let script = format!("echo $$ >> '{}'\n{node}", pids.display());
+    let script = format!("echo $$ >> {}\n{node}", quote(&pids));
     write_script(&dir.join("node"), &script);
     let child = spawn_with_pipes(testbed(&dir, "torture -w kafka --bin ./node"));
     let nodes = || fs::read_to_string(&pids).unwrap_or_default();

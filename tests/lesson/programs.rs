@@ -314,8 +314,7 @@ fn check_all(name: &str, runs: &[Run<'_>], jobs: usize) {
 
 /// Runs the stories against every program with this extension. Requires `tool`.
 fn play_stories(extension: &str, tool: &str, min_runs: usize) {
-    let what = format!("the test of the lesson's *.{extension} programs");
-    if !require(tool, &what) {
+    if !require(tool) {
         return;
     }
     let blocks = blocks();
@@ -395,7 +394,7 @@ fn run_commands(name: &str, jobs: usize, is_selected: impl Fn(Tolerance) -> bool
         } else {
             Tolerance::Figures
         };
-        let can_run = || command[0] != "python3" || require("python3", &block.marker.join(" "));
+        let can_run = || command[0] != "python3" || require("python3");
         (is_selected(tolerance) && can_run()).then_some(Run {
             block,
             command,

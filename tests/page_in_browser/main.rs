@@ -141,7 +141,7 @@ fn the_report_shows_real_processes_and_other_programs() {
     page.open("real", &format!("{run} {short}"));
     check_real_nodes(page);
 
-    let flood = env!("CARGO_BIN_EXE_flood");
+    let flood = processes::quote(env!("CARGO_BIN_EXE_flood"));
     let run = "efficient --virtual --time-limit 3 --topology line --bin";
     page.open("flood", &format!("{run} {flood} {short}"));
     check_other_program(page);
@@ -150,7 +150,7 @@ fn the_report_shows_real_processes_and_other_programs() {
     page.open_failed("challenge", &format!("{run} {flood}"));
 
     let node = processes::root().join("tests/page_in_browser/strange_node.sh");
-    let node = node.display();
+    let node = processes::quote(node);
     let run = "workload g-counter --node-count 5 --time-limit 1 --rate 20 --latency 2 --quiet 0";
     page.open_failed("strange", &format!("{run} --bin {node}"));
     check_strange_node(page);

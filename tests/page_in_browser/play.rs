@@ -4,20 +4,18 @@ use std::fs;
 use std::process::Command;
 
 use crate::page::{DIR, NARROW, Page, WIDE};
-use crate::processes::{Server, write_program};
+use crate::processes::{self, Server, quote, write_program};
 
 /// A testbed command that runs in the screenshot directory.
 fn testbed(args: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_testbed"));
-    command.args(args.split_whitespace()).current_dir(DIR);
-    command
+    processes::testbed(DIR.as_ref(), args)
 }
 
-/// Writes an executable into the screenshot directory, and returns its path.
+/// Writes an executable into the screenshot directory, and returns its quoted path.
 pub fn write_node(name: &str, source: &str) -> String {
     let path = format!("{DIR}/{name}");
     write_program(path.as_ref(), source);
-    path
+    quote(path)
 }
 
 /// Starts `play` and opens the playground.
@@ -237,7 +235,7 @@ pub fn check_play_with_user_node(page: &mut Page) {
     // Slow enough for this test to click messages on a busy machine.
     let story = format!("{DIR}/slow.story");
     fs::write(&story, "nodes 5\nlatency 2000\n").unwrap();
-    let session = open_session(page, &format!("--bin {node} --story {story}"));
+    let session = open_session(page, &format!("--bin {node} --story {}", quote(story)));
     page.click("node-2");
     drop_message(page, 2, 0);
     page.check(
@@ -294,7 +292,7 @@ pub fn check_play_with_user_counter(page: &mut Page) {
     let node = write_node("counter.py", COUNTER);
     let story = format!("{DIR}/counter.story");
     fs::write(&story, "workload g-counter\nnodes 3\nlatency 2000\n").unwrap();
-    let session = open_session(page, &format!("--bin {node} --story {story}"));
+    let session = open_session(page, &format!("--bin {node} --story {}", quote(story)));
     page.click("node-2");
     drop_message(page, 2, 0);
     page.check(

@@ -3,11 +3,16 @@
 #![allow(dead_code)] // No test file needs all of them.
 
 use std::borrow::BorrowMut;
+use std::ffi::c_int;
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Output, Stdio};
 use std::time::{Duration, Instant};
+
+#[path = "skip.rs"]
+mod skip;
+pub use skip::skip;
 
 /// The root of the source tree.
 pub fn root() -> PathBuf {
@@ -32,23 +37,68 @@ pub fn empty_dir(name: &str) -> PathBuf {
     dir
 }
 
-/// Returns whether a tool is installed. If not, reports that `what` is skipped.
-///
-/// # Panics
-///
-/// If the tool is missing and `CI` is set, since CI must run every test.
-pub fn require(tool: &str, what: &str) -> bool {
+/// Returns whether a tool is installed. If not, [skips](skip) the test.
+pub fn require(tool: &str) -> bool {
     let mut command = Command::new(tool);
     command.arg(if tool == "go" { "version" } else { "--version" });
     let is_installed = command.output().is_ok_and(|output| output.status.success());
     if !is_installed {
-        let is_ci = std::env::var_os("CI").is_some_and(|value| !value.is_empty());
-        assert!(!is_ci, "{tool} should be installed in CI: {what} needs it");
-        // The harness would capture `eprintln!`, and hide it when the test passes.
-        let notice = format!("SKIPPED: {what} needs {tool}, which is not installed\n");
-        let _ = std::io::stderr().write_all(notice.as_bytes());
+        skip(&format!("{tool} is not installed"));
     }
     is_installed
+}
+
+/// Quotes a path as one word, for a shell script or the arguments of [`testbed`] and [`installed`].
+pub fn quote(path: impl AsRef<Path>) -> String {
+    let path = path.as_ref().to_str().unwrap();
+    let is_plain = |c: char| c.is_alphanumeric() || "-_./:=,+@%".contains(c);
+    if path.chars().all(is_plain) {
+        path.to_owned()
+    } else {
+        format!("'{}'", path.replace('\'', r"'\''"))
+    }
+}
+
+/// Splits a command line into words, treating single quotes and backslashes as a shell does.
+fn split_words(line: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    let mut word: Option<String> = None;
+    let mut chars = line.chars();
+    while let Some(next) = chars.next() {
+        match next {
+            '\'' => {
+                let quoted = chars.by_ref().take_while(|&c| c != '\'');
+                word.get_or_insert_default().extend(quoted);
+            }
+            '\\' => word.get_or_insert_default().extend(chars.next()),
+            _ if next.is_whitespace() => words.extend(word.take()),
+            _ => word.get_or_insert_default().push(next),
+        }
+    }
+    words.extend(word);
+    words
+}
+
+/// Returns a command that SIGHUP, SIGINT and SIGQUIT can reach. If the tests run in the background
+/// or under `nohup`, they ignore these signals, and a program would inherit that.
+pub fn interruptible(program: &str) -> Command {
+    unsafe extern "C" {
+        fn signal(number: c_int, handler: usize) -> usize;
+    }
+    const HUP_INT_QUIT: [c_int; 3] = [1, 2, 3];
+    const SIG_DFL: usize = 0;
+
+    let mut command = Command::new(program);
+    // SAFETY: `signal` may be called between fork and exec, and this installs no handler.
+    unsafe {
+        command.pre_exec(|| {
+            for number in HUP_INT_QUIT {
+                signal(number, SIG_DFL);
+            }
+            Ok(())
+        });
+    }
+    command
 }
 
 /// Writes an executable file.
@@ -71,11 +121,11 @@ pub fn write_script(path: &Path, text: &str) {
 pub fn shell_node(cases: &str) -> String {
     let script = r#"
 while read -r line; do
-    id=$(printf %s "$line" | sed 's/.*"msg_id":\([0-9]*\).*/\1/')
-    client=$(printf %s "$line" | sed 's/.*"src":"\(c[0-9]*\)".*/\1/')
+    id=${line##*\"msg_id\":}; id=${id%%[!0-9]*}
+    client=${line##*\"src\":\"}; client=${client%%\"*}
     case $line in
     *'"init"'*)
-        node=$(printf %s "$line" | sed 's/.*"node_id":"\([^"]*\)".*/\1/')
+        node=${line##*\"node_id\":\"}; node=${node%%\"*}
         body='"type":"init_ok"'
         ;;
     CASES
@@ -89,16 +139,16 @@ done"#;
 pub fn echo_node() -> String {
     shell_node(
         r#"*)
-        echo=$(printf %s "$line" | sed 's/.*"echo":\("[^"]*"\).*/\1/')
-        body="\"type\":\"echo_ok\",\"echo\":$echo"
+        echo=${line##*\"echo\":\"}; echo=${echo%%\"*}
+        body="\"type\":\"echo_ok\",\"echo\":\"$echo\""
         ;;"#,
     )
 }
 
 /// Sets up a command as if a user had typed `NAME ARGS` in `dir`, with no stdin and `MAELSTROM`
-/// unset.
+/// unset. An absolute path in `args` needs [`quote`].
 fn as_typed(mut command: Command, name: &str, dir: &Path, args: &str) -> Command {
-    command.arg0(name).args(args.split_whitespace());
+    command.arg0(name).args(split_words(args));
     command.current_dir(dir).env_remove("MAELSTROM");
     command.stdin(Stdio::null());
     command
@@ -106,7 +156,7 @@ fn as_typed(mut command: Command, name: &str, dir: &Path, args: &str) -> Command
 
 /// Returns the command `testbed ARGS`.
 pub fn testbed(dir: &Path, args: &str) -> Command {
-    let command = Command::new(env!("CARGO_BIN_EXE_testbed"));
+    let command = interruptible(env!("CARGO_BIN_EXE_testbed"));
     as_typed(command, "testbed", dir, args)
 }
 
@@ -123,14 +173,14 @@ pub fn trace_story(dir: &Path, story: impl AsRef<[u8]>, args: &str) -> Command {
 
 /// Returns the command that starts a node.
 pub fn hubcast(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_hubcast"));
+    let mut command = interruptible(env!("CARGO_BIN_EXE_hubcast"));
     command.args(args);
     command
 }
 
 /// Returns a command that runs a shell script, with `program` as `$0` and no stdin.
 pub fn shell(script: &str, program: &str) -> Command {
-    let mut command = Command::new("sh");
+    let mut command = interruptible("sh");
     command.args(["-c", script, program]).stdin(Stdio::null());
     command
 }
@@ -290,19 +340,17 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // On SIGINT the server stops its nodes. Background jobs ignore SIGINT, and the tests may
-        // run as one, so SIGTERM follows.
+        // On SIGINT the server stops its nodes.
         if let Ok(None) = self.child.try_wait() {
             try_signal("-INT", self.child.id());
-            try_signal("-TERM", self.child.id());
             let _ = self.child.wait();
         }
     }
 }
 
-/// Runs `kill SIGNAL PID`, and returns whether the process exists.
+/// Runs the shell's built-in `kill SIGNAL PID`, and returns whether the process exists.
 pub fn try_signal(signal: &str, pid: impl ToString) -> bool {
-    let mut kill = Command::new("kill");
+    let mut kill = shell(r#"kill "$@""#, "sh");
     let output = kill.args([signal, &pid.to_string()]).output();
     output.unwrap().status.success()
 }
@@ -322,9 +370,16 @@ pub fn wait_until(mut is_done: impl FnMut() -> bool) {
     }
 }
 
-/// Waits for a killed process to disappear. That takes a moment, or longer if its parent exited
-/// first and `init` has to reap it.
+/// Whether a process has exited. In a Linux container, an orphan may stay a zombie for ever.
+pub fn has_exited(pid: &str) -> bool {
+    match std::fs::read_to_string(format!("/proc/{pid}/status")) {
+        Ok(status) => status.contains("\nState:\tZ"),
+        Err(_) => !try_signal("-0", pid),
+    }
+}
+
+/// Waits for a killed process to exit, which takes a moment.
 pub fn wait_for_exit(pid: &str) {
     println!("waiting for process {pid} to exit");
-    wait_until(|| !try_signal("-0", pid));
+    wait_until(|| has_exited(pid));
 }

@@ -3,9 +3,9 @@
 
 use crate::*;
 
-/// Builds `stuck.go` as a program called `bug`, and returns its path; `None` without Go.
+/// Builds `stuck.go` as a program called `bug`, and returns its quoted path; `None` without Go.
 fn build(bug: &str, flags: &[&str]) -> Option<String> {
-    if !require("go", "the Go nodes") {
+    if !require("go") {
         return None;
     }
     let source = root().join("tests/testbed_process/stuck.go");
@@ -16,7 +16,7 @@ fn build(bug: &str, flags: &[&str]) -> Option<String> {
     // `-race` needs cgo, which some builds of Go disable because they expect another compiler.
     go.env("CGO_ENABLED", "1").env("CC", "cc");
     run_command(0, go.env("GOCACHE", dir("go-cache")));
-    Some(program.display().to_string())
+    Some(quote(program))
 }
 
 /// The place in `stuck.go` that has this comment.
@@ -74,7 +74,7 @@ fn torture_names_the_full_channel_behind_a_wrapper_script() {
     let Some(node) = build("full-channel", &[]) else {
         return;
     };
-    let wrapper = write_node("wrapper", &format!("'{node}'; exit"));
+    let wrapper = write_node("wrapper", &format!("{node}; exit"));
     let waits = [
         ("chan send", "nobody receives"),
         ("Mutex.Lock", "read locks"),

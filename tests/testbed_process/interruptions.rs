@@ -11,7 +11,7 @@ use crate::*;
 fn trace_with_suspension(name: &str, node: &str) -> Exited {
     let dir = empty_dir(name);
     let story = "nodes 3\nlatency 700\nexpect all\n0 broadcast n1 11\n4000 end\n";
-    let script = format!("tee -a {}/input | {{\n{node}\n}}", dir.display());
+    let script = format!("tee -a {}/input | {{\n{node}\n}}", quote(&dir));
     let args = format!("--bin {}", write_node(name, &script));
     let child = spawn_with_pipes(trace_story(&dir, story, &args));
     wait_until(|| {
@@ -25,7 +25,7 @@ fn trace_with_suspension(name: &str, node: &str) -> Exited {
 
 #[test]
 fn a_suspended_story_resumes_where_it_left_off() {
-    let traced = trace_with_suspension("suspended", env!("CARGO_BIN_EXE_hubcast"));
+    let traced = trace_with_suspension("suspended", &quote(env!("CARGO_BIN_EXE_hubcast")));
     traced.with_status(0).stdout.assert_contains("\nPASS: ");
 }
 
@@ -48,7 +48,7 @@ fn no_node_outlives_a_fatal_signal() {
         let dir = empty_dir(&format!("fatal{signal}"));
         let pids = dir.join("pids");
         // The node ignores EOF, so only the testbed can stop it.
-        let script = format!("echo $$ >>{}; exec sleep 600", pids.display());
+        let script = format!("echo $$ >>{}; exec sleep 600", quote(&pids));
         let node = write_node("fatal", &script);
         let args = format!("torture -w broadcast --bin {node}");
         let mut child = spawn_with_pipes(testbed_with_ulimit(&dir, "-c 0", &args));

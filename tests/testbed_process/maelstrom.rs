@@ -16,7 +16,7 @@ END
 /// Returns the command `testbed ARGS` with this script as Maelstrom.
 fn testbed_with_maelstrom(name: &str, args: &str, script: &str) -> Command {
     let mut command = testbed(&empty_dir(name), args);
-    command.env("MAELSTROM", write_node(name, script));
+    command.env("MAELSTROM", write_bin(name, script));
     command
 }
 
@@ -105,7 +105,7 @@ fn a_run_on_maelstrom_does_not_inherit_journals() {
 case $data in /*) ;; *) exit 255 ;; esac
 [ -e "$data/n0.journal" ] && exit 255
 mkdir -p "$data"; echo value > "$data/n0.journal""#;
-    let script = write_node(name, &format!("{node}{MAELSTROM}"));
+    let script = write_bin(name, &format!("{node}{MAELSTROM}"));
     let directory = empty_dir(name);
     for _ in 0..2 {
         let mut command = testbed(&directory, "crash --maelstrom");
@@ -233,7 +233,7 @@ fn a_missed_limit_is_inconclusive_if_maelstrom_fell_short_of_the_load() {
 #[test]
 fn runs_on_maelstrom_are_listed_with_their_figures() {
     let mut command = installed(&empty_dir("jvm-listed"), "efficient");
-    command.env("MAELSTROM", write_node("jvm-listed", MAELSTROM));
+    command.env("MAELSTROM", write_bin("jvm-listed", MAELSTROM));
     run_command(0, command);
     let list = read("jvm-listed/store/index.html");
     list.assert_contains_all(&["on Maelstrom", ">PASS<", "268 ms"]);
@@ -244,7 +244,7 @@ fn runs_on_maelstrom_are_listed_with_their_figures() {
 fn a_signal_stops_maelstrom_and_its_nodes() {
     for args in ["efficient", "challenges 3b"] {
         let pids = empty_dir("jvm-pids").join("pids");
-        let script = format!("sleep 100 & echo $$ $! >'{}'; wait", pids.display());
+        let script = format!("sleep 100 & echo $$ $! >{}; wait", quote(&pids));
         let child = spawn_with_pipes(testbed_with_maelstrom("jvm-signal", args, &script));
         let pids = || fs::read_to_string(&pids).unwrap_or_default();
         wait_until(|| pids().ends_with('\n'));

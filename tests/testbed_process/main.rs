@@ -26,7 +26,7 @@ mod workloads;
 mod processes;
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 // What the modules share. Each imports all of it.
@@ -46,10 +46,15 @@ fn read(path: &str) -> String {
 }
 
 /// Writes an executable shell script, and returns its path.
-fn write_node(name: &str, text: &str) -> String {
+fn write_bin(name: &str, text: &str) -> PathBuf {
     let path = empty_dir(&format!("{name}-bin")).join("program");
     write_script(&path, text);
-    path.display().to_string()
+    path
+}
+
+/// Like [`write_bin`], with the path quoted for a command line.
+fn write_node(name: &str, text: &str) -> String {
+    quote(write_bin(name, text))
 }
 
 /// Options for a short run, with enough quiet time for the last values to spread on a busy machine.

@@ -45,7 +45,7 @@ fn only_documented_names_fall_back_to_a_built_in_node() {
 fn passes_the_workload_to_a_hubcast_binary() {
     let dir = empty_dir("hubcast-as-bin");
     for node_args in ["", "-- --workload unique-ids"] {
-        let bin = env!("CARGO_BIN_EXE_hubcast");
+        let bin = quote(env!("CARGO_BIN_EXE_hubcast"));
         let args = format!("test -w unique-ids --time-limit 1 --rate 20 --bin {bin} {node_args}");
         run_command(0, testbed(&dir, &args));
     }

@@ -35,7 +35,7 @@ fn messages_per_value(name: &str, args: &str) -> f64 {
 
 #[test]
 fn flooding_five_nodes_costs_four_messages_per_value() {
-    let flood = env!("CARGO_BIN_EXE_flood");
+    let flood = quote(env!("CARGO_BIN_EXE_flood"));
     for time in ["", "--virtual"] {
         let args = format!("{time} --bin {flood} --topology line");
         // In a line topology, each of the other four nodes receives each value once.
@@ -45,7 +45,7 @@ fn flooding_five_nodes_costs_four_messages_per_value() {
 
 #[test]
 fn star_needs_under_two_messages_per_value() {
-    let star = env!("CARGO_BIN_EXE_star");
+    let star = quote(env!("CARGO_BIN_EXE_star"));
     for time in ["", "--virtual"] {
         let messages = messages_per_value("star", &format!("{time} --bin {star}"));
         assert!(

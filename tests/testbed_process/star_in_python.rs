@@ -4,7 +4,7 @@ use crate::*;
 
 #[test]
 fn python_star_loses_no_values_in_a_partition() {
-    if require("python3", "the test of star.py") {
+    if require("python3") {
         let dir = empty_dir("star-python");
         write_program(&dir.join("star.py"), include_str!("../../src/star.py"));
         let args = "test -w broadcast --node-count 4 --rate 20 --time-limit 4 --latency 10 \
@@ -16,7 +16,7 @@ fn python_star_loses_no_values_in_a_partition() {
 
 #[test]
 fn python_star_survives_odd_requests() {
-    if require("python3", "the test of star.py") {
+    if require("python3") {
         let without_msg_id = r#"{"src":"c1","dest":"n1","body":{"type":"broadcast","message":7}}"#;
         let (unknown, read) = (request(2, r#""type":"fly""#), read_request(3));
         let input = format!("{}{without_msg_id}\n{unknown}{read}", init("n1"));

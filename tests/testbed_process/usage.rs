@@ -49,7 +49,7 @@ fn suggests_a_fix_when_a_program_fails_to_start() {
     write_program(&programs.join("executable.go"), "package main\n");
     let go_build = "it is Go source code; compile it with `go build` and pass the binary to --bin";
     let error = |status, name| {
-        let args = format!("efficient --bin {}", programs.join(name).display());
+        let args = format!("efficient --bin {}", quote(programs.join(name)));
         let stderr = run(status, "no-start", &args).stderr;
         stderr.assert_lacks("ulimit");
         stderr

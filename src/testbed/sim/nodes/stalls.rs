@@ -361,8 +361,7 @@ mod tests {
     #[test]
     fn cpu_time_includes_child_processes() {
         if read_times("/proc/self/schedstat").is_none() {
-            // This OS has no scheduler statistics.
-            return;
+            return crate::test_skip::skip("this system has no scheduler statistics");
         }
         let mut command = std::process::Command::new("sh");
         command.args(["-c", "while :; do :; done & wait"]);
