@@ -13,7 +13,7 @@ mod processes;
 #[path = "support/text.rs"]
 mod text;
 use processes::{
-    Exited, RunningNode, empty_dir, hubcast, init, read_request, request, run_with_input,
+    Exited, RunningNode, empty_dir, hubcast, init, read_request, request, run_with_input, skip,
 };
 use text::Text;
 
@@ -154,6 +154,7 @@ fn an_unacknowledged_value_is_stored_before_a_read_or_an_exit() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn each_turn_writes_one_record_and_long_journals_are_compacted() {
     let dir = DataDir::new("long");
     let values: String = (0..100_000).map(broadcast).collect();
@@ -420,7 +421,6 @@ fn a_full_disk_stops_the_node_before_it_acknowledges() {
 
 /// Broadcasts each value multiplied by 1000, in batches of 100. The values are so sparse that a
 /// snapshot is barely shorter than the records.
-#[cfg(target_os = "linux")]
 fn broadcast_with_gaps(values: Range<i64>, node: &mut RunningNode) {
     let values: Vec<String> = values.map(|value| broadcast(value * 1000)).collect();
     for batch in values.chunks(100) {
@@ -432,8 +432,10 @@ fn broadcast_with_gaps(values: Range<i64>, node: &mut RunningNode) {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn compaction_on_a_full_disk_warns_once_and_retries_later() {
+    if !cfg!(target_os = "linux") {
+        return skip("it needs Linux, for /dev/full");
+    }
     let dir = DataDir::new("rewrite");
     let mut node = RunningNode::start(dir.node());
     // Writes to /dev/full fail as they would on a full disk.
@@ -456,8 +458,10 @@ fn compaction_on_a_full_disk_warns_once_and_retries_later() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 fn starting_on_a_full_disk_fails_and_loses_nothing() {
+    if !cfg!(target_os = "linux") {
+        return skip("it needs Linux, for /dev/full");
+    }
     let dir = DataDir::new("full-start");
     dir.run_node(&broadcast(3));
     let journal = dir.read_journal();

@@ -141,7 +141,6 @@ fn an_unread_stderr_does_not_keep_the_node_from_exiting() {
 }
 
 /// Returns a process's peak memory so far, in KiB.
-#[cfg(target_os = "linux")]
 fn peak_memory(child: &std::process::Child) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap();
     let line = status.lines().find(|line| line.starts_with("VmHWM:"));
@@ -152,7 +151,6 @@ fn peak_memory(child: &std::process::Child) -> u64 {
 /// Makes the hub of a 500-node cluster forward 8000 values under this latency target. Returns the
 /// extra memory in KiB, or `None` if the machine was so slow that the hub flushed before it had
 /// every value.
-#[cfg(target_os = "linux")]
 fn measure_forwarding(within_ms: u64) -> Option<u64> {
     const VALUES: i64 = 8000;
     let within_ms = within_ms.to_string();
@@ -192,8 +190,11 @@ fn measure_forwarding(within_ms: u64) -> Option<u64> {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_500_node_hub_forwards_8000_values_in_under_16_mib() {
+    if !cfg!(target_os = "linux") {
+        return skip("it needs Linux, for /proc");
+    }
     // A busy machine needs a longer latency target.
     let added = [3_000, 12_000, 48_000, 192_000]
         .into_iter()
@@ -207,7 +208,6 @@ fn a_500_node_hub_forwards_8000_values_in_under_16_mib() {
 
 /// Writes many keys to a node with a journal, then restarts it. `body` builds the request for a
 /// key. Checks that the node stays below `limit` bytes per key.
-#[cfg(target_os = "linux")]
 fn check_bytes_per_key(workload: &str, limit: u64, body: impl Fn(i64) -> String) {
     const KEYS: i64 = 20_000;
     const TURN: i64 = 500;
@@ -246,16 +246,26 @@ fn check_bytes_per_key(workload: &str, limit: u64, body: impl Fn(i64) -> String)
 /// For comparison, a `BTreeMap` of the same strings takes 150 bytes per key, 260 with a list per
 /// key, and 210 if it also stores each log entry's origin.
 #[test]
-#[cfg(target_os = "linux")]
+#[ignore = "slow: ./run.sh test-long"]
 fn keys_use_at_most_about_twice_the_memory_of_a_plain_map() {
-    let write = |key| format!(r#""type":"txn","txn":[["w",{key},7]]"#);
+    if !cfg!(target_os = "linux") {
+        return skip("it needs Linux, for /proc");
+    }
     let append = |key| format!(r#""type":"txn","txn":[["append",{key},7]]"#);
     let set = |key| format!(r#""type":"write","key":{key},"value":7"#);
     let send = |key| format!(r#""type":"send","key":"{key}","msg":7"#);
-    check_bytes_per_key("txn-rw-register", 350, write);
     check_bytes_per_key("lin-kv", 350, set);
     check_bytes_per_key("txn-list-append", 550, append);
     check_bytes_per_key("kafka", 450, send);
+}
+
+#[test]
+fn registers_use_at_most_about_twice_the_memory_of_a_plain_map() {
+    if !cfg!(target_os = "linux") {
+        return skip("it needs Linux, for /proc");
+    }
+    let write = |key| format!(r#""type":"txn","txn":[["w",{key},7]]"#);
+    check_bytes_per_key("txn-rw-register", 350, write);
 }
 
 #[test]
@@ -352,9 +362,11 @@ fn help_and_version_go_to_stdout() {
     assert_eq!(version, format!("hubcast {}\n", env!("CARGO_PKG_VERSION")));
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn pid_1_in_a_container_exits_on_a_signal() {
+    if !cfg!(target_os = "linux") {
+        return skip("it needs Linux, for /proc");
+    }
     let unshare = |program: &str| {
         let mut command = interruptible("unshare");
         command.args(["--user", "--map-root-user", "--pid", "--fork", program]);

@@ -241,7 +241,10 @@ impl FinalState {
 /// with `trace` on the saved story. Returns how many stories failed and how many messages were
 /// dropped.
 fn play_random_sessions(args: &str, step: &str, session_count: u64) -> (u32, u32) {
-    let name = format!("random-{step}{}", args.replace("--bin ", "-"));
+    let name = format!(
+        "random-{session_count}-{step}{}",
+        args.replace("--bin ", "-")
+    );
     let session = Session::start(&name, args);
     let write = step;
     let (mut failed, mut dropped) = (0, 0);
@@ -300,6 +303,14 @@ fn play_random_sessions(args: &str, step: &str, session_count: u64) -> (u32, u32
 }
 
 #[test]
+fn the_playground_and_trace_agree_on_a_few_sessions() {
+    let (failed, dropped) = play_random_sessions("", "broadcast", 2);
+    assert!(dropped > 0);
+    assert!(failed > 0);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_playground_and_trace_agree_on_random_sessions() {
     // GAMES=100 plays more.
     let session_count = std::env::var("GAMES").map_or(20, |count| count.parse().unwrap());
@@ -517,14 +528,14 @@ fn lose_either_drops_one_message_in_either_direction() {
     }
 }
 
-#[test]
-fn every_example_is_a_valid_story_for_its_workload() {
-    let node = empty_dir("examples-node").join("node.sh");
+fn check_examples(workloads: &[&str]) {
+    let name = format!("examples-{}", workloads.join("-"));
+    let node = empty_dir(&format!("{name}-node")).join("node.sh");
     write_node(&node, 0);
-    let parser = Session::start("examples-parser", "");
-    for workload in ["broadcast", "g-counter", "pn-counter", "kafka"] {
+    let parser = Session::start(&format!("{name}-parser"), "");
+    for &workload in workloads {
         let args = format!("--bin {} -w {workload}", quote(&node));
-        let session = Session::start("examples", &args);
+        let session = Session::start(&name, &args);
         let page = session.send("GET /", &session.host(), "");
         let (_, data) = page.split_once("application/json\">").unwrap();
         let (data, _) = data.split_once("</script>").unwrap();
@@ -543,4 +554,15 @@ fn every_example_is_a_valid_story_for_its_workload() {
             assert_ne!(about, "", "expected a description in {example}");
         }
     }
+}
+
+#[test]
+fn every_broadcast_example_is_a_valid_story() {
+    check_examples(&["broadcast"]);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_example_is_a_valid_story_for_its_workload() {
+    check_examples(&["broadcast", "g-counter", "pn-counter", "kafka"]);
 }

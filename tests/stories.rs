@@ -132,6 +132,12 @@ fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
 }
 
 #[test]
+fn a_story_may_have_a_single_node() {
+    trace_text(0, "single", "", "nodes 1\nexpect all\n0 broadcast n0 11\n");
+    read_result("single", "story.svg").assert_contains(">n0<");
+}
+
+#[test]
 fn a_restarted_node_gets_its_topology_again() {
     let story = "nodes 3\nexpect all\n0 kill n1\n100 start n1\n500 broadcast n1 11\n";
     trace_text(0, "topology", "--bin flood", story);

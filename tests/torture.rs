@@ -88,6 +88,7 @@ fn torture_log(name: &str, on_send: &str, on_poll: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_correct_but_delayed_node_is_reported_as_late() {
     let sends_hello = r#"echo '{"src":"n1","dest":"n0","body":{"type":"hello"}}'"#;
     let hides_for_30_s = "[ $(($(date +%s) - born)) -ge 30 ] || from=99";
@@ -96,6 +97,7 @@ fn a_correct_but_delayed_node_is_reported_as_late() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn timeouts_too_short_for_the_latency_are_reported_as_slow() {
     // The node gives up if 15 calls to lin-kv take more than a second or two.
     let short_timeout = r#"began=$(date +%s)
@@ -122,6 +124,7 @@ fn a_crash_fails_the_simplest_story_and_prints_quoted_commands() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_node_that_rejects_everything_fails() {
     let node = shell_node(r#"*) body='"type":"error","code":11' ;;"#);
     let output = torture_script(1, "rejects", &node);
@@ -144,6 +147,7 @@ fn a_node_that_cannot_start_fails_without_evicting_a_run() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_node_that_never_replies_to_init_is_inconclusive() {
     let output = torture_script(1, "mute", "exec sleep 100");
     output.assert_contains("did not reply to init");

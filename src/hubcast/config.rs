@@ -179,6 +179,16 @@ fn option_names() -> impl Iterator<Item = &'static str> {
         .chain(["--help"])
 }
 
+/// Quotes an argument for the shell, if necessary.
+pub fn quote(argument: &str) -> String {
+    let is_plain = |c: char| c.is_alphanumeric() || "-_./:=,+@%".contains(c);
+    if !argument.is_empty() && argument.chars().all(is_plain) {
+        argument.into()
+    } else {
+        format!("'{}'", argument.replace('\'', "'\\''"))
+    }
+}
+
 /// Returns the closest match for a mistyped name, within an edit distance of two.
 pub fn find_similar<'a>(
     mistyped: &str,

@@ -50,13 +50,7 @@ pub fn require(tool: &str) -> bool {
 
 /// Quotes a path as one word, for a shell script or the arguments of [`testbed`] and [`installed`].
 pub fn quote(path: impl AsRef<Path>) -> String {
-    let path = path.as_ref().to_str().unwrap();
-    let is_plain = |c: char| c.is_alphanumeric() || "-_./:=,+@%".contains(c);
-    if path.chars().all(is_plain) {
-        path.to_owned()
-    } else {
-        format!("'{}'", path.replace('\'', r"'\''"))
-    }
+    hubcast::config::quote(path.as_ref().to_str().unwrap())
 }
 
 /// Splits a command line into words, treating single quotes and backslashes as a shell does.

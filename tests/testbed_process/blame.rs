@@ -106,8 +106,12 @@ fn a_data_race_is_a_warning_in_a_run_that_passes() {
 
 #[test]
 fn another_program_gets_no_sigquit_but_its_repeated_error_is_quoted() {
-    let hangs =
-        shell_node("*) for i in 1 2 3 4 5 6; do echo \"cannot encode $i\" >&2; done; continue ;;");
+    // A busy machine could excuse the missing replies, but not the wrong one before them.
+    let hangs = shell_node(
+        r#"*) [ "$has_replied" ] && continue
+        for i in 1 2 3 4 5 6; do echo "cannot encode $i" >&2; done
+        has_replied=yes body='"type":"echo_ok","echo":"wrong"' ;;"#,
+    );
     let node = write_node("not-go", &format!("trap 'echo SIGQUIT >&2' QUIT\n{hangs}"));
     let args = format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}");
     let stdout = run(1, "not-go", &args).stdout;

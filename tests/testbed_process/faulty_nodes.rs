@@ -84,6 +84,14 @@ fn an_endless_line_ends_the_run() {
 
 /// Only a process has a stderr pipe, which blocks when nobody reads it.
 #[test]
+fn a_node_may_write_more_to_stderr_than_a_pipe_holds() {
+    let node = "head -c 1100000 /dev/zero >&2\n".to_owned() + &echo_node();
+    expect("fills-stderr", &node, ECHO, 0, "PASS: every echo matched");
+}
+
+/// The testbed must keep reading that pipe when the log is full.
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_node_may_write_more_to_stderr_than_its_log_holds() {
     let node = "head -c 33000000 /dev/zero >&2\n".to_owned() + &echo_node();
     expect("floods-stderr", &node, ECHO, 0, "PASS: every echo matched");

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use crate::*;
 
-/// Plays a story, and suspends the testbed for longer than the story has left to run.
-fn trace_with_suspension(name: &str, node: &str) -> Exited {
+/// Plays a story that lasts `seconds`, and suspends the testbed for longer than that.
+fn trace_with_suspension(name: &str, node: &str, seconds: u64) -> Exited {
     let dir = empty_dir(name);
-    let story = "nodes 3\nlatency 700\nexpect all\n0 broadcast n1 11\n4000 end\n";
+    let story = format!("nodes 3\nlatency 700\nexpect all\n0 broadcast n1 11\n{seconds}000 end\n");
     let script = format!("tee -a {}/input | {{\n{node}\n}}", quote(&dir));
     let args = format!("--bin {}", write_node(name, &script));
     let child = spawn_with_pipes(trace_story(&dir, story, &args));
@@ -18,14 +18,14 @@ fn trace_with_suspension(name: &str, node: &str) -> Exited {
         fs::read_to_string(dir.join("input")).is_ok_and(|input| input.contains("\"broadcast\""))
     });
     send_signal("-STOP", child.id());
-    std::thread::sleep(Duration::from_secs(6));
+    std::thread::sleep(Duration::from_secs(seconds + 2));
     send_signal("-CONT", child.id());
     wait(child)
 }
 
 #[test]
 fn a_suspended_story_resumes_where_it_left_off() {
-    let traced = trace_with_suspension("suspended", &quote(env!("CARGO_BIN_EXE_hubcast")));
+    let traced = trace_with_suspension("suspended", &quote(env!("CARGO_BIN_EXE_hubcast")), 4);
     traced.with_status(0).stdout.assert_contains("\nPASS: ");
 }
 
@@ -36,7 +36,7 @@ fn a_missing_value_after_a_suspension_is_inconclusive() {
         *'"broadcast"'*) body='"type":"broadcast_ok"' ;;
         *) body='"type":"read_ok","messages":[]' ;;"#,
     );
-    let stdout = trace_with_suspension("suspended-loss", &node)
+    let stdout = trace_with_suspension("suspended-loss", &node, 2)
         .with_status(1)
         .stdout;
     stdout.assert_contains_all(&["\nINCONCLUSIVE: ", "suspended"]);
@@ -89,8 +89,10 @@ fn testbed_with_ulimit(dir: &Path, limit: &str, args: &str) -> Command {
 }
 
 #[test]
-#[cfg(target_os = "linux")] // Other systems do not enforce the limit.
 fn reports_a_memory_limit_that_is_too_low() {
+    if !cfg!(target_os = "linux") {
+        return skip("it needs Linux, for a memory limit");
+    }
     let dir = empty_dir("memory-limit");
     let args = "test -w echo --node-count 25 --time-limit 1";
     run_command(0, testbed_with_ulimit(&dir, "-v 1000000", args));

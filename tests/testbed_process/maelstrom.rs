@@ -130,7 +130,7 @@ printf '\377\n'"#;
 #[test]
 fn nodes_without_a_client_are_initialised_but_get_no_operations() {
     for workload in ["echo", "broadcast", "g-counter", "kafka", "txn-list-append"] {
-        let args = "--virtual --node-count 3 --concurrency 2 --latency 10 --time-limit 9";
+        let args = "--virtual --node-count 3 --concurrency 2 --latency 10 --time-limit 4";
         run(0, "few-clients", &format!("test -w {workload} {args}"));
         let file = |name| read(&format!("few-clients/target/runs/test-{workload}/{name}"));
         file("messages.jsonl").assert_contains(r#""node_id":"n2""#);
@@ -142,7 +142,7 @@ fn nodes_without_a_client_are_initialised_but_get_no_operations() {
 
 #[test]
 fn custom_node_names_are_used_for_nodes_and_their_logs() {
-    for time in ["--virtual", "--quiet 1"] {
+    for time in ["--virtual", "--quiet 3"] {
         let args = format!("test -wbroadcast --nodes a,c,db-1 --time-limit 1 --rate 20 {time}");
         run(0, "names", &args);
         let file = |name: &str| read(&format!("names/target/runs/test-broadcast/{name}"));

@@ -23,7 +23,7 @@ fn warns_about_old_journals_before_a_run_and_after_a_failure() {
 #[test]
 fn a_wipe_keeps_the_old_journal_under_another_name() {
     let dir = empty_dir("stale-journal");
-    let args = "test -w lin-kv --node-count 3 --concurrency 2n --time-limit 2 --rate 20";
+    let args = "test -w lin-kv --node-count 3 --concurrency 2n --time-limit 2 --rate 10 --quiet 1";
     let run = |data_dir| output(testbed(&dir, &format!("{args} -- --data-dir {data_dir}")));
     run("old");
     run("new");

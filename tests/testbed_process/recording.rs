@@ -17,7 +17,7 @@ done
 fn stop_reading(name: &str, bug: &str) -> (String, String) {
     let dir = empty_dir(name);
     write_program(&dir.join("node"), &NODE.replace("BUG", bug));
-    let args = "test -w g-set --node-count 1 --time-limit 1 --rate 20 --quiet 1 --bin ./node";
+    let args = "test -w g-set --node-count 1 --time-limit 1 --rate 20 --quiet 0 --bin ./node";
     run_command(1, testbed(&dir, args));
     let messages = read(&format!("{name}/target/runs/test-g-set/messages.jsonl"));
     let event = messages.lines().find(|line| line.contains("stop-reading"));
@@ -36,6 +36,7 @@ fn records_the_line_that_got_a_node_ignored() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn records_the_late_reply_that_got_a_node_ignored() {
     let (event, trace) = stop_reading("unread-late", "sleep 5.5");
     event.assert_contains(r#""node":0,"why":"late-reply""#);
@@ -46,7 +47,7 @@ fn records_the_late_reply_that_got_a_node_ignored() {
 
 #[test]
 fn a_kafka_trace_counts_replaced_clients() {
-    let args = "test -w kafka --virtual --time-limit 30 --seed 1";
+    let args = "test -w kafka --virtual --node-count 2 --rate 1 --time-limit 30 --seed 1";
     run(0, "replaced", args);
     let history = read("replaced/target/runs/test-kafka/history.jsonl");
     let count = history.matches(r#""event":"info","op":"crash""#).count();
@@ -80,14 +81,28 @@ fn write_full_state_run(dir: &Path, count: usize) {
     fs::write(dir.join("history.jsonl"), history.join("\n") + "\n").unwrap();
 }
 
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs ulimit -d to cover the heap")]
-fn tracing_full_state_gossip_uses_under_8_bytes_per_value() {
-    let dir = empty_dir("full-state");
-    // The messages hold 4.5 million values in all.
-    write_full_state_run(&dir, 3000);
-    let script = "ulimit -d 30000; exec \"$0\" trace . 7";
-    let mut command = shell(script, env!("CARGO_BIN_EXE_testbed"));
+/// Traces a value in a [full-state run](write_full_state_run), with at most `kib` KiB of heap.
+fn trace_full_state(count: usize, kib: usize) {
+    if !cfg!(target_os = "linux") {
+        return skip("ulimit -d covers the heap only on Linux");
+    }
+    let dir = empty_dir(&format!("full-state-{count}"));
+    write_full_state_run(&dir, count);
+
+    let script = format!("ulimit -d {kib}; exec \"$0\" trace . 7");
+    let mut command = shell(&script, env!("CARGO_BIN_EXE_testbed"));
     let trace = run_command(0, command.current_dir(&dir)).stdout;
     trace.assert_contains("n1 receives it from n0");
+}
+
+#[test]
+fn tracing_full_state_gossip_finds_the_first_delivery() {
+    trace_full_state(100, 30_000);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn tracing_full_state_gossip_uses_under_8_bytes_per_value() {
+    // The messages hold 4.5 million values in all.
+    trace_full_state(3000, 30_000);
 }

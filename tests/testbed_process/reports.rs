@@ -205,7 +205,8 @@ fn real_nodes_survive_kills_and_pauses() {
 
 #[test]
 fn recovery_is_not_measured_if_replies_cannot_reveal_it() {
-    let args = "workload echo --virtual --nemesis partition --nemesis-interval 2";
+    let args =
+        "workload echo --virtual --node-count 3 --rate 5 --nemesis partition --nemesis-interval 2";
     let stdout = run(0, "unjudged", args).stdout;
     stdout.assert_contains("  not measured\n");
 }

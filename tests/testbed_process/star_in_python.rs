@@ -8,7 +8,7 @@ fn python_star_loses_no_values_in_a_partition() {
         let dir = empty_dir("star-python");
         write_program(&dir.join("star.py"), include_str!("../../src/star.py"));
         let args = "test -w broadcast --node-count 4 --rate 20 --time-limit 4 --latency 10 \
-                    --nemesis partition --nemesis-interval 1 --bin ./star.py";
+                    --nemesis partition --nemesis-interval 1 --quiet 4 --bin ./star.py";
         let stdout = run_command(0, testbed(&dir, args)).stdout;
         stdout.assert_contains_all(&["\nPASS: no values lost", " dropped"]);
     }

@@ -2,17 +2,20 @@
 
 use crate::*;
 
+const STORY: &str = "nodes 2\n0 broadcast n1 11";
+
 /// Fails if the testbed writes a file that it later doesn't recognise as its own.
 #[test]
 fn an_evicted_run_leaves_nothing_behind() {
     let dir = empty_dir("evicted");
     let run = |args: &str| run_command(0, installed(&dir, args));
-    run("test -w broadcast --node-count 2 --time-limit 1 --quiet 1 --nemesis kill");
+    run("test -w broadcast --node-count 2 --time-limit 1 --quiet 3 --nemesis kill");
     for _ in 0..10 {
         run("test -w broadcast --virtual --node-count 2 --time-limit 1");
     }
+    fs::write(dir.join("my.story"), STORY).unwrap();
     for _ in 0..11 {
-        run("trace");
+        run("trace my.story");
     }
     for name in ["store/broadcast", "store/trace"] {
         let entries = fs::read_dir(dir.join(name)).unwrap();
@@ -26,7 +29,7 @@ fn reusing_a_directory_preserves_the_story_being_played() {
     let dir = empty_dir("story-in-run");
     let story = dir.join("target/runs/trace/my.story");
     run_command(0, testbed(&dir, "trace"));
-    fs::write(&story, "0 broadcast n1 11").unwrap();
+    fs::write(&story, STORY).unwrap();
     run_command(0, testbed(&dir, "trace target/runs/trace/my.story"));
     assert!(story.exists());
 }

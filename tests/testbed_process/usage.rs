@@ -2,6 +2,8 @@
 
 use crate::*;
 
+const BRIEF: &str = "efficient --virtual --time-limit 1 --node-count 2";
+
 #[test]
 fn bad_usage_exits_with_status_2_and_lists_the_valid_values() {
     let error = |args| run(2, "usage", args).stderr;
@@ -24,7 +26,7 @@ fn a_missing_program_is_reported_by_name() {
 
 #[test]
 fn a_mistyped_program_is_rejected_and_the_last_report_is_kept() {
-    run(0, "mistyped", "efficient --virtual --time-limit 1");
+    run(0, "mistyped", BRIEF);
     let dir = dir("mistyped");
     let stderr = run_command(2, testbed(&dir, "efficient --bin ./nodee")).stderr;
     let place = format!("(relative to {}): ", dir.display());
@@ -75,10 +77,21 @@ fn a_concurrent_run_is_rejected_and_a_killed_run_leaves_no_lock() {
     let stderr = run_command(1, testbed(&dir, "efficient --virtual")).stderr;
     stderr.assert_contains("'efficient' is already running here");
     // A different command has its own files.
-    run_command(0, testbed(&dir, "partition --virtual --time-limit 1"));
+    run_command(0, testbed(&dir, "workload echo --virtual --time-limit 1"));
     first.kill().unwrap();
     first.wait().unwrap();
-    run_command(0, testbed(&dir, "efficient --virtual"));
+    run_command(0, testbed(&dir, BRIEF));
+}
+
+#[test]
+fn suggested_commands_are_quoted() {
+    let stderr = run_command(2, hubcast(&["--data-dir", "my data", "crash"])).stderr;
+    stderr.assert_ends_with(": hubcast crash --data-dir 'my data'\n");
+
+    let dir = empty_dir("quoted");
+    write_script(&dir.join("Al's node"), "");
+    let stderr = run_command(2, testbed(&dir, "efficient").arg("Al's node")).stderr;
+    stderr.assert_contains(r"did you mean --bin 'Al'\''s node'?");
 }
 
 #[test]

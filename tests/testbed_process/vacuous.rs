@@ -4,10 +4,10 @@ use crate::*;
 
 const SHORT: &str = "--time-limit 1 --rate 100 --quiet 0.5";
 
-/// Runs `vacuous.py` with a flaw, and returns the report as one line.
+/// Runs `vacuous.sh` with a flaw, and returns the report as one line.
 fn report(status: i32, flaw: &str, args: &str) -> String {
     let dir = empty_dir(&format!("vacuous-{flaw}"));
-    write_program(&dir.join(flaw), include_str!("vacuous.py"));
+    write_program(&dir.join(flaw), include_str!("vacuous.sh"));
     let command = testbed(&dir, &format!("{args} --bin ./{flaw}"));
     run_command(status, command).stdout.unwrapped()
 }
@@ -18,9 +18,9 @@ fn assert_fails(flaw: &str, args: &str, reason: &str) {
 
 /// Asserts that the preset fails for this reason, and that `test` passes but warns about it.
 fn assert_unproven(flaw: &str, workload: &str, reason: &str) {
-    let args = format!("{workload} {SHORT} --latency 0");
-    assert_fails(flaw, &format!("efficient -w {args}"), reason);
-    let text = report(0, flaw, &format!("test -w {args}"));
+    let args = format!("{SHORT} --latency 0 -w {workload}");
+    assert_fails(flaw, &format!("efficient {args}"), reason);
+    let text = report(0, flaw, &format!("test {args}"));
     text.assert_contains("warning");
     let (_, warnings) = text.split_once("warning").unwrap();
     warnings.assert_contains(reason);
@@ -41,12 +41,16 @@ fn reading_a_counter_only_at_zero_is_vacuous() {
 #[test]
 fn one_accepted_broadcast_is_not_enough() {
     let reason = "broadcast requests succeeded";
-    assert_unproven("accepts-one", "broadcast --node-count 2", reason);
+    // With this many clients, even a slow node gets enough requests.
+    let workload = "broadcast --node-count 2 --concurrency 40n";
+    assert_unproven("accepts-one", workload, reason);
 }
 
 #[test]
 fn a_register_that_always_reads_null_is_vacuous() {
-    assert_unproven("reads-null", "lin-kv --node-count 1", "no read was checked");
+    // Some cas must succeed, even on a busy machine. With this seed, the third operation can.
+    let workload = "lin-kv --node-count 1 --time-limit 3 --seed 8";
+    assert_unproven("reads-null", workload, "no read was checked");
 }
 
 #[test]
@@ -84,7 +88,8 @@ fn a_run_without_requests_is_vacuous() {
 
 #[test]
 fn the_crash_preset_fails_if_no_node_was_killed() {
-    let args = "crash --virtual --node-count 3 --time-limit 1 --nemesis-interval 100 --seed";
+    let args =
+        "crash --virtual --node-count 3 --time-limit 1 --rate 20 --nemesis-interval 100 --seed";
     let run = |seed| output(testbed(&empty_dir("no-kill"), &format!("{args} {seed}"))).stdout;
     let (passed, failed): (Vec<_>, Vec<_>) =
         (1..=6).map(run).partition(|text| text.contains("\nPASS"));

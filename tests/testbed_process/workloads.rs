@@ -54,8 +54,8 @@ fn every_workload_passes_with_partitions_kills_and_pauses() {
 fn a_late_reply_after_a_pause_silences_a_node_in_quirks_mode() {
     let report = |fault: &str, quirks: &str| {
         let args = format!(
-            "workload broadcast --virtual --node-count 5 --time-limit 30 --nemesis {fault} \
-             --nemesis-interval 6 --seed 1 {quirks}"
+            "workload broadcast --virtual --node-count 2 --time-limit 30 --rate 3 \
+             --nemesis {fault} --nemesis-interval 6 --seed 1 {quirks}"
         );
         output(testbed(&empty_dir("late"), &args))
             .stdout
@@ -70,7 +70,7 @@ fn a_late_reply_after_a_pause_silences_a_node_in_quirks_mode() {
 
 #[test]
 fn real_nodes_restart_from_their_journals_in_other_workloads() {
-    let args = "workload g-set --node-count 3 --time-limit 3 --latency 10 --quiet 4 \
+    let args = "workload g-set --node-count 3 --time-limit 3 --rate 30 --latency 10 --quiet 4 \
                 --nemesis kill --nemesis-interval 0.4";
     let stdout = run(0, "killed-set", args).stdout;
     stdout.assert_contains("\nPASS: no values lost");

@@ -21,7 +21,8 @@ fn generate(cluster: &mut LocalCluster<UniqueIds>, node: usize) -> String {
 fn ids_generated_in_the_same_millisecond_are_unique() {
     let mut cluster = LocalCluster::new(3);
     let mut ids = Vec::new();
-    for _ in 0..10_000 {
+    // More than the 4096 that a node can count in a millisecond.
+    for _ in 0..4200 {
         for node in 0..3 {
             ids.push(generate(&mut cluster, node));
         }

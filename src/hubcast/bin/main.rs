@@ -113,7 +113,10 @@ fn with_command_first(args: &[String]) -> Option<String> {
         |at: usize| matches!(config::parse_args(&args[..at]), Ok(Command::Run(_)));
     let at = (0..args.len())
         .find(|&at| COMMANDS.contains(&args[at].as_str()) && is_after_options(at))?;
-    Some([&args[at..], &args[..at]].concat().join(" "))
+
+    let mut words: Vec<String> = args.iter().map(|arg| config::quote(arg)).collect();
+    words.rotate_left(at);
+    Some(words.join(" "))
 }
 
 fn print(text: &str) -> io::Result<()> {

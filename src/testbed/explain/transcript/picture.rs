@@ -62,7 +62,7 @@ struct Picture {
 /// Renders a trace as SVG.
 pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let messages = &transcript.messages;
-    let pitch = PITCH.min(LANES_WIDTH / (story.nodes - 1));
+    let pitch = PITCH.min(LANES_WIDTH / (story.nodes - 1).max(1));
     let text_x = FIRST_LANE + pitch * (story.nodes - 1) + 72;
     let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
     for message in messages {

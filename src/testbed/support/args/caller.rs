@@ -18,6 +18,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
+pub use hubcast::config::quote;
+
 /// Placeholder for the program name in our messages. [`adapt_text`] replaces it.
 const PLACEHOLDER: &str = "./run.sh";
 
@@ -123,16 +125,6 @@ pub fn adapt_text(text: &str) -> String {
         text
     };
     text.replace(PLACEHOLDER, &quote(program))
-}
-
-/// Quotes an argument for the shell, if necessary.
-pub fn quote(argument: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "-_./:=,+@%".contains(c);
-    if !argument.is_empty() && argument.chars().all(is_plain) {
-        argument.into()
-    } else {
-        format!("'{}'", argument.replace('\'', "'\\''"))
-    }
 }
 
 /// Quotes a path for the shell, if necessary.

@@ -127,7 +127,8 @@ pub const STRAY_SPACE_HINT: &str =
 pub fn unexpected_word(specs: &[Spec], word: &str) -> UsageError {
     let is_program = find_option(specs, "--bin").is_some() && Path::new(word).is_file();
     UsageError(if is_program {
-        format!("unexpected argument '{word}': did you mean --bin {word}?")
+        let program = caller::quote(word);
+        format!("unexpected argument '{word}': did you mean --bin {program}?")
     } else if word.trim().is_empty() {
         format!("unexpected argument '{word}'{STRAY_SPACE_HINT}")
     } else {
