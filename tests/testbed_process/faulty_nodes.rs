@@ -1,8 +1,7 @@
 //! Nodes that misbehave as processes: they exit, write half a line, or never reply.
 //!
 //! Bad message contents are tested in virtual time, in `src/testbed/tests/misbehaving/`. Each test
-//! here notes why it needs a real process. A busy machine makes these runs slower, but does not
-//! change their outcome.
+//! here notes why it needs a real process.
 
 use std::thread;
 
@@ -14,7 +13,8 @@ const ECHO: &str = "workload echo --node-count 1 --time-limit 1 --quiet 0 --stri
 /// Runs a shell script as the node, and checks the testbed's exit status and output.
 fn expect(name: &str, node: &str, args: &str, status: i32, part: &str) {
     let node = write_node(name, node);
-    let exited = run(status, name, &format!("{args} {node}"));
+    let command = || testbed(&empty_dir(name), &format!("{args} {node}"));
+    let exited = conclusive_output(command).with_status(status);
     // Long lines are wrapped.
     if !exited.stdout.unwrapped().contains(part) {
         exited.printed().assert_contains(part);
@@ -77,9 +77,11 @@ fn a_malformed_line_ends_the_run_and_is_shown() {
 /// An in-memory node writes whole lines. Only a process can leave one unterminated.
 #[test]
 fn an_endless_line_ends_the_run() {
-    let node = "read line; exec cat /dev/zero";
+    let node = shell_node("*) exec cat /dev/zero ;;");
+    // A busy machine needs time to read that much.
+    let args = ECHO.replace("--time-limit 1", "--time-limit 120");
     let text = "n0 wrote a malformed line: more than 16777216 bytes; the process is still running";
-    expect("endless", node, ECHO, 1, text);
+    expect("endless", &node, &args, 1, text);
 }
 
 /// Only a process has a stderr pipe, which blocks when nobody reads it.
