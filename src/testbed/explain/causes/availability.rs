@@ -35,12 +35,13 @@ pub(super) enum Reason {
 /// `None` if all succeeded.
 pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     let mut groups: BTreeMap<Reason, Vec<&Operation<'_>>> = BTreeMap::new();
+    let replaced: BTreeSet<&usize> = run.replaced_clients.iter().collect();
     for (index, operation) in run.operations.iter().enumerate() {
         if operation.outcome == Completion::Ok || operation.ended.is_none() {
             continue;
         }
         let reason = match run.find_exchange(operation) {
-            _ if run.replaced_clients.contains(&index) => Reason::Replaced,
+            _ if replaced.contains(&index) => Reason::Replaced,
             Some((_, Some(reply))) => {
                 let code = reply.body.get("code").and_then(Json::as_int);
                 code.map_or(Reason::Unusable, Reason::Error)

@@ -6,7 +6,7 @@
 //! kill, a pause or a long stall of the machine is not held against the node either.
 
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hubcast::json::Json;
@@ -284,13 +284,18 @@ impl<'a> Requests<'a> {
 
     /// Detects replies with the wrong `in_reply_to`.
     fn find_wrong_id(&self) -> Option<Silence> {
+        let mut by_id: BTreeMap<_, Vec<&Message<'_>>> = BTreeMap::new();
+        for Request { message, .. } in &self.all {
+            let key = (message.src, id(message, "msg_id"));
+            by_id.entry(key).or_default().push(message);
+        }
+
         // Don't mistake a late reply to an earlier request for a wrong id.
         let matches_request = |reply: &Message<'_>| {
-            self.all.iter().any(|each| {
-                each.message.src == reply.dest
-                    && each.message.sent < reply.sent
-                    && id(each.message, "msg_id") == id(reply, "in_reply_to")
-                    && (reply.kind() == "error" || reply.kind().starts_with(each.message.kind()))
+            let requests = by_id.get(&(reply.dest, id(reply, "in_reply_to")));
+            requests.into_iter().flatten().any(|request| {
+                request.sent < reply.sent
+                    && (reply.kind() == "error" || reply.kind().starts_with(request.kind()))
             })
         };
         let wrong: Vec<(&Request<'a>, &'a Message<'a>)> = self

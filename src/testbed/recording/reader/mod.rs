@@ -64,6 +64,7 @@ pub struct Recorded<'a> {
     pub is_truncated: bool,
     pub directory: PathBuf,
     begin: Duration,
+    has_server_traffic: OnceCell<bool>,
     /// Node logs, loaded on demand.
     logs: Vec<OnceCell<Vec<LogLine>>>,
 }
@@ -203,7 +204,8 @@ impl<'a> Recorded<'a> {
 
     /// Whether any node sent a message to a node or service.
     pub fn has_server_traffic(&self) -> bool {
-        self.messages.iter().any(Message::is_between_servers)
+        let search = || self.messages.iter().any(Message::is_between_servers);
+        *self.has_server_traffic.get_or_init(search)
     }
 
     /// The reply to a message, if there was one.

@@ -10,6 +10,7 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::{self, Explainer};
 use crate::recording::reader::{Files, Recorded};
+use crate::workloads::entry;
 
 /// The size limit for explanations before packing, in bytes. The standard run fits in full.
 const MAX_EXPLANATIONS: usize = 400_000;
@@ -62,9 +63,6 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
 /// got a stale read from `seq-kv` has its own explanation.
 fn likely_items(result: &ExplainedRun, wrong: &[String]) -> Vec<String> {
     let causes = result.causes.iter().map(|cause| cause.item.clone());
-    let mut stable: Vec<_> = result.verdict.stable.iter().collect();
-    stable.sort_by_key(|item| std::cmp::Reverse(item.latency));
-    let stable = stable.into_iter().map(|item| item.value.to_string());
     let stale_readers = result
         .verdict
         .stale_reads
@@ -74,9 +72,21 @@ fn likely_items(result: &ExplainedRun, wrong: &[String]) -> Vec<String> {
     causes
         .chain(stale_readers)
         .chain(wrong.iter().cloned())
-        .chain(stable)
+        .chain(slowest_values(result))
         .filter(|item| seen.insert(item.clone()))
         .collect()
+}
+
+/// A set's stable values, slowest first. Empty for other workloads, where a stable item's number
+/// is not the name of an explanation.
+fn slowest_values(result: &ExplainedRun) -> Vec<String> {
+    if !entry(result.options.workload).has_integer_items {
+        return Vec::new();
+    }
+
+    let mut stable: Vec<_> = result.verdict.stable.iter().collect();
+    stable.sort_by_key(|item| std::cmp::Reverse(item.latency));
+    stable.iter().map(|item| item.value.to_string()).collect()
 }
 
 /// Explains as many of these items as fit. Each entry has the item, title, conclusion and
@@ -147,4 +157,27 @@ fn carriers(all: &dyn Explainer, run: &Recorded<'_>) -> (String, bool) {
 /// The line in `messages.jsonl` where a message is sent. The report uses it as an id.
 fn line_of(run: &Recorded<'_>, message: usize) -> usize {
     run.messages[message].sent.index as usize
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::run_options;
+    use crate::run::result::{Counts, RunResult};
+    use crate::workloads::{Mark, Verdict};
+
+    #[test]
+    fn only_items_that_exist_are_looked_up() {
+        let items = |workload: &str| {
+            let mut verdict = Verdict::default();
+            verdict.add_stable(7, Mark::default(), None);
+            let options = run_options(&format!("workload {workload}"));
+            let result = RunResult::new(&options, Counts::default(), verdict);
+            likely_items(&result.into(), &[])
+        };
+
+        assert_eq!(items("g-set"), ["7"]);
+        assert_eq!(items("txn-rw-register"), [""; 0]);
+        assert_eq!(items("kafka"), [""; 0]);
+    }
 }

@@ -3,7 +3,7 @@
 //! Nodes are numbered from 0, and `edges[n]` lists node n's successors. Both functions take linear
 //! time.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The strongly connected components with at least two nodes. Each is sorted, and they are ordered
 /// by their first node.
@@ -60,20 +60,20 @@ pub fn cycle(edges: &[Vec<usize>], component: &[usize]) -> Vec<usize> {
     let Some(&start) = component.first() else {
         return Vec::new();
     };
-    let mut from = vec![None; edges.len()];
+    let mut from = BTreeMap::new();
     let mut queue = VecDeque::from([start]);
     while let Some(node) = queue.pop_front() {
         for &next in &edges[node] {
             if next == start {
                 let mut path = vec![node];
-                while let Some(before) = path.last().and_then(|&last: &usize| from[last]) {
+                while let Some(&before) = path.last().and_then(|last| from.get(last)) {
                     path.push(before);
                 }
                 path.reverse();
                 return path;
             }
-            if from[next].is_none() && component.binary_search(&next).is_ok() {
-                from[next] = Some(node);
+            if !from.contains_key(&next) && component.binary_search(&next).is_ok() {
+                from.insert(next, node);
                 queue.push_back(next);
             }
         }

@@ -203,11 +203,10 @@ impl<'a> Spread<'a> {
                 ("shown and then gone", end)
             }
         };
+
+        let traffic = &self.values.value_traffic;
         if let Some(stale) = stale.filter(|_| returned.is_some() || message.is_none())
-            && let Some(last) = self.run.messages.iter().rfind(|each| {
-                let is_between = each.arrived > Some(since) && each.arrived < Some(stale.ended);
-                is_between && each.dest == Party::Node(node) && self.values.has_values(each)
-            })
+            && let Some(last) = traffic.newest_delivered(node, since, stale.ended)
         {
             let (src, kind, body) = (self.run.name(last.src), last.kind(), payload(last));
             end += &format!(" Before the first read without it, {src} delivered `{kind}` {body}.");
@@ -262,13 +261,10 @@ impl<'a> Spread<'a> {
     /// take precedence.
     fn describe_next(&self, src: usize, dest: Option<usize>, since: Mark) -> String {
         let name = self.name(src);
-        let is_on_link = |each: &&Message<'_>| {
-            let link = each.link().filter(|(from, _)| *from == src);
-            link.is_some_and(|(_, to)| dest.is_none_or(|dest| dest == to))
-        };
-        let mut later = self.run.messages_after(since).iter().filter(is_on_link);
-        let mut with_values = later.clone().filter(|each| self.values.has_values(each));
-        let next = with_values.next().or_else(|| later.next());
+        let later = self.values.traffic.sent_after(src, dest, since);
+        let with_values = self.values.value_traffic.sent_after(src, dest, since);
+        let next = with_values.first().or(later.first());
+
         let kill = self.run.next_kill(src, since);
         if let Some(kill) = kill.filter(|kill| next.is_none_or(|next| *kill < next.sent)) {
             return format!(" The testbed killed {name} at {}.", seconds(kill.time));
@@ -278,13 +274,14 @@ impl<'a> Spread<'a> {
             format!("`{}` {} to {to} at {at}", message.kind(), payload(message))
         };
         if let Some(next) = next {
-            let count = with_values.clone().count();
-            let rest = with_values.next_back().map_or(String::new(), |last| {
+            let more = with_values.get(1..).unwrap_or_default();
+            let count = more.len();
+            let rest = more.last().map_or(String::new(), |last| {
                 format!(" It sent {count} more, ending with {}.", describe(last))
             });
             return format!(" {name}'s next message was {}.{rest}", describe(next));
         }
-        let Some(last) = self.run.messages.iter().rfind(is_on_link) else {
+        let Some(last) = self.values.traffic.sent(src, dest).last() else {
             return String::new();
         };
         let is_unanswered =

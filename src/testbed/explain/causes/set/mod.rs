@@ -7,6 +7,7 @@ mod counts;
 pub mod flights;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,7 @@ use crate::sim::world::network::DropReason;
 use crate::support::words::{duration, join, plural, seconds};
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
+use traffic::Traffic;
 
 /// Events within this window are merged into one sentence.
 const MERGE_WINDOW: Duration = Duration::from_millis(5);
@@ -45,6 +47,10 @@ pub struct Values<'a> {
     carriers: Carriers,
     /// The (sender, receiver) pairs that exchanged values. A probe or an ack makes nobody a peer.
     links: BTreeSet<(usize, usize)>,
+    /// All messages.
+    traffic: Traffic<'a>,
+    /// The messages of the types that carry values.
+    value_traffic: Traffic<'a>,
     /// The result of [`Values::count_never_retried`].
     never_retried: OnceCell<Option<usize>>,
     /// Per node, how many values its final read returned and how many it received. The first pair
@@ -116,11 +122,15 @@ impl<'a> Values<'a> {
             items,
             reads,
             links: BTreeSet::new(),
+            traffic: Traffic::new(run.messages.iter()),
+            value_traffic: Traffic::default(),
             never_retried: OnceCell::new(),
             returned: OnceCell::new(),
         };
         let with_values = run.messages.iter().filter(|each| values.has_values(each));
-        values.links = with_values.filter_map(Message::link).collect();
+        let with_values: Vec<_> = with_values.collect();
+        values.links = with_values.iter().filter_map(|each| each.link()).collect();
+        values.value_traffic = Traffic::new(with_values.into_iter());
         values
     }
 
@@ -128,9 +138,10 @@ impl<'a> Values<'a> {
     fn name_last_reads(&self, nodes: &[usize]) -> &'static str {
         let has_later_read = |node: &usize| {
             let last = self.final_reads.get(node).map(|read| read.begun);
-            let is_later = |op: &Operation<'_>| op.node == Some(*node) && Some(op.begun) > last;
-            let mut operations = self.run.operations.iter();
-            operations.any(|op| op.kind == "read" && is_later(op))
+            let operations = self.run.operations.iter().rev();
+            operations
+                .take_while(|op| Some(op.begun) > last)
+                .any(|op| op.kind == "read" && op.node == Some(*node))
         };
         if nodes.iter().any(has_later_read) {
             "last successful"

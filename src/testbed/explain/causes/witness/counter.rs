@@ -151,6 +151,7 @@ impl<'a> Increments<'a> {
             }
         }
         let find_in = |calls: &Vec<usize>| {
+            let positions: BTreeMap<usize, usize> = calls.iter().copied().zip(0..).collect();
             let mut stored: Option<(i64, usize)> = None;
             for (position, &call) in calls.iter().enumerate() {
                 if messages[call].kind() == "read" {
@@ -163,7 +164,7 @@ impl<'a> Increments<'a> {
                 let (before, has_failed) = (stored, exchanges.error(call).is_some());
                 let is_bad = if has_failed {
                     let is_retry =
-                        |later: &usize| *later > call && calls[position..].contains(later);
+                        |later: &usize| *later > call && positions.get(later) > Some(&position);
                     let sent = add.map(|add| exchanges.sent_during(add, Duration::ZERO));
                     sent.is_some_and(|sent| !sent.iter().any(is_retry))
                 } else {

@@ -22,6 +22,8 @@ pub struct Logs<'a> {
     run: &'a Recorded<'a>,
     /// The sends to each key, by start time.
     sends: BTreeMap<String, Vec<&'a Operation<'a>>>,
+    /// The sends of each message to any key, by start time.
+    by_message: BTreeMap<Option<i64>, Vec<&'a Operation<'a>>>,
     /// Each message's first contradiction, ordered by [`rank`].
     anomalies: BTreeMap<String, Contradiction>,
 }
@@ -47,11 +49,16 @@ pub fn find_missed_commit<'a>(
     run: &'a Recorded<'a>,
     are_compared: impl Fn(Option<usize>, Option<usize>) -> bool,
 ) -> Option<(i64, [&'a Operation<'a>; 2])> {
-    let commits: Vec<_> = successes(run, "commit_offsets").collect();
+    let commits: Vec<_> = successes(run, "commit_offsets")
+        .filter_map(|commit| {
+            let offset = commit.request.get("offsets")?.get(KEY)?.as_int()?;
+            Some((offset, commit))
+        })
+        .collect();
+
     successes(run, "list_committed_offsets").find_map(|list| {
         let listed = list.answer.get("listed")?.get(KEY).and_then(Json::as_int);
-        commits.iter().rev().find_map(|&commit| {
-            let offset = commit.request.get("offsets")?.get(KEY)?.as_int()?;
+        commits.iter().rev().find_map(|&(offset, commit)| {
             let is_missed = commit.ended < Some(list.begun) && listed < Some(offset);
             (is_missed && are_compared(commit.node, list.node)).then_some((offset, [commit, list]))
         })
@@ -101,9 +108,11 @@ fn describe_offsets(key: &str, sends: &[&Operation<'_>]) -> String {
 impl<'a> Logs<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Logs<'a> {
         let mut sends: BTreeMap<String, Vec<_>> = BTreeMap::new();
+        let mut by_message: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for send in run.operations.iter().filter(|each| each.kind == "send") {
             if let Some(key) = send.request.get("key") {
                 sends.entry(unquoted(key)).or_default().push(send);
+                by_message.entry(message_of(send)).or_default().push(send);
             }
         }
         let mut found: Vec<&Contradiction> = problems.contradictions().iter().collect();
@@ -113,6 +122,7 @@ impl<'a> Logs<'a> {
         Logs {
             run,
             sends,
+            by_message,
             anomalies: anomalies.collect(),
         }
     }
@@ -193,12 +203,11 @@ impl<'a> Items<'a> for Logs<'a> {
             let title = format!("message {message} of key {key}");
             let mut witness = Witness::from_contradiction(self.run, title, found);
             // Show the last send to this key, and the last send of this number to any key.
-            let is_earlier = |send: &&Operation<'_>| send.begun < found.operations[0].begun;
-            let own = self.sends.get(key).into_iter().flatten().copied();
-            witness.add_context(own.rev().find(is_earlier));
-            let earlier = self.sends.values().flatten().copied().filter(is_earlier);
-            let same = earlier.filter(|send| message_of(send) == message.parse().ok());
-            witness.add_context(same.max_by_key(|send| send.begun));
+            let same_message = self.by_message.get(&message.parse().ok());
+            for sends in [self.sends.get(key), same_message].into_iter().flatten() {
+                let earlier = sends.partition_point(|send| send.begun < found.operations[0].begun);
+                witness.add_context(sends[..earlier].last().copied());
+            }
             witness.focus.keys.push(key.into());
             witness.focus.values.push(message.into());
             return Ok(witness);

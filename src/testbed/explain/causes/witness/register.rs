@@ -18,6 +18,8 @@ pub struct Keys<'a> {
     /// The operations on each key, by start time.
     operations: BTreeMap<i64, Vec<&'a Operation<'a>>>,
     problems: Problems,
+    /// The index of each key's first contradiction.
+    violations: BTreeMap<String, usize>,
 }
 
 /// The value that a `write` or `cas` stores.
@@ -34,10 +36,19 @@ impl<'a> Keys<'a> {
                 operations.entry(key).or_default().push(operation);
             }
         }
+
+        let mut violations = BTreeMap::new();
+        for (index, found) in problems.contradictions().iter().enumerate() {
+            if let Some(key) = &found.item {
+                violations.entry(key.clone()).or_insert(index);
+            }
+        }
+
         Keys {
             run,
             operations,
             problems,
+            violations,
         }
     }
 }
@@ -62,9 +73,9 @@ impl<'a> Items<'a> for Keys<'a> {
             .and_then(|key| self.operations.get(&key))
             .ok_or_else(|| format!("no client used the key {item}"))?;
         let title = format!("key {item}");
-        let mut found = self.problems.contradictions().iter();
-        let mut witness = match found.find(|found| found.item.as_deref() == Some(item)) {
-            Some(found) => Witness::from_contradiction(self.run, title, found),
+        let found = self.problems.contradictions();
+        let mut witness = match self.violations.get(item) {
+            Some(&index) => Witness::from_contradiction(self.run, title, &found[index]),
             None => {
                 let count = plural(all.len(), "operation");
                 let summary = format!("no violation was found in its {count}");

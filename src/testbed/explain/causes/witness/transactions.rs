@@ -14,7 +14,7 @@ use crate::explain::causes::timeline::Exchanges;
 use crate::recording::reader::{Operation, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::transactions::models::Cycle;
-use crate::workloads::{AnomalyKind, Contradiction, Problems, entry};
+use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, entry};
 
 /// The models to try, from weakest to strongest.
 const MODELS: [&str; 5] = [
@@ -28,8 +28,44 @@ const MODELS: [&str; 5] = [
 pub struct Transactions<'a> {
     run: &'a Recorded<'a>,
     by_name: BTreeMap<&'a str, &'a Operation<'a>>,
+    /// The highest transaction number.
+    last: usize,
     /// The violations found under each model in [`MODELS`].
-    violations: [OnceCell<Problems>; MODELS.len()],
+    violations: [OnceCell<Violations>; MODELS.len()],
+}
+
+/// The contradictions under one model, indexed by transaction.
+struct Violations {
+    problems: Problems,
+    /// The index of the smallest contradiction that each transaction is part of.
+    smallest: BTreeMap<OperationId, usize>,
+}
+
+impl Violations {
+    fn new(run: &Recorded<'_>, model: &str) -> Violations {
+        let consistency = Consistency::parse(model).expect("MODELS should list only valid names");
+        let problems = replay(run, consistency).problems;
+
+        let mut by_size: Vec<_> = problems.contradictions().iter().enumerate().collect();
+        by_size.sort_by_key(|(_, found)| found.operations.len());
+
+        let mut smallest = BTreeMap::new();
+        for (index, found) in by_size {
+            for &id in &found.operations {
+                smallest.entry(id).or_insert(index);
+            }
+        }
+        Violations { problems, smallest }
+    }
+
+    fn find_smallest(&self, transaction: &Operation<'_>) -> Option<&Contradiction> {
+        let id = OperationId {
+            begun: transaction.begun,
+            client: transaction.client,
+        };
+        let index = *self.smallest.get(&id)?;
+        Some(&self.problems.contradictions()[index])
+    }
 }
 
 /// Each step's key, and the value it writes or appends, if any.
@@ -48,14 +84,20 @@ fn steps<'a>(operation: &'a Operation<'_>) -> impl Iterator<Item = (i64, Option<
 
 impl<'a> Transactions<'a> {
     pub fn new(run: &'a Recorded<'a>) -> Transactions<'a> {
-        let named = run
+        let by_name: BTreeMap<_, _> = run
             .operations
             .iter()
             .filter(|each| each.node.is_some())
-            .filter_map(|each| Some((each.request.get("name")?.as_str()?, each)));
+            .filter_map(|each| Some((each.request.get("name")?.as_str()?, each)))
+            .collect();
+        let numbers = by_name
+            .keys()
+            .filter_map(|name| name.strip_prefix('T')?.parse().ok());
+
         Transactions {
             run,
-            by_name: named.collect(),
+            last: numbers.max().unwrap_or(0),
+            by_name,
             violations: Default::default(),
         }
     }
@@ -69,16 +111,8 @@ impl<'a> Transactions<'a> {
             .iter()
             .zip(&self.violations)
             .find_map(|(model, found)| {
-                let found = found.get_or_init(|| {
-                    let consistency =
-                        Consistency::parse(model).expect("MODELS should list only valid names");
-                    replay(self.run, consistency).problems
-                });
-                let own = found.contradictions().iter().filter(|found| {
-                    let mut ids = found.operations.iter();
-                    ids.any(|id| id.begun == transaction.begun && id.client == transaction.client)
-                });
-                Some((*model, own.min_by_key(|found| found.operations.len())?))
+                let found = found.get_or_init(|| Violations::new(self.run, model));
+                Some((*model, found.find_smallest(transaction)?))
             })
     }
 }
@@ -99,8 +133,7 @@ impl<'a> Items<'a> for Transactions<'a> {
 
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let Some(&transaction) = self.by_name.get(item) else {
-            let number = |name: &&str| name.strip_prefix('T')?.parse::<usize>().ok();
-            let last = self.by_name.keys().filter_map(number).max().unwrap_or(0);
+            let last = self.last;
             return Err(format!(
                 "there is no transaction {item}: they are called T0 to T{last}"
             ));

@@ -265,6 +265,8 @@ struct Search<'a, R> {
     graph: &'a Dependencies<R>,
     /// Whether each state is in the current component.
     is_member: Vec<bool>,
+    /// One past the current component's last transaction. Real-time edges are followed up to here.
+    end: usize,
     /// The predecessor and edge by which each state was reached.
     reached: Vec<Option<(State, Edge<R>)>>,
     steps_left: usize,
@@ -277,6 +279,7 @@ impl<'a, R: Copy> Search<'a, R> {
         Search {
             graph,
             is_member: vec![false; states],
+            end: 0,
             reached: vec![None; states],
             steps_left: MAX_STEPS,
             is_complete: true,
@@ -285,6 +288,8 @@ impl<'a, R: Copy> Search<'a, R> {
 
     /// Returns the shortest cycle found, or `None` if there is none or the budget ran out first.
     fn shortest_cycle(&mut self, rule: Rule, component: &[State]) -> Option<Vec<Hop<R>>> {
+        self.end = component.last()? / 2 + 1;
+
         let is_skew = rule.cycle == Cycle::ReadSkew;
         let mut starts: Vec<(Reverse<usize>, State)> = Vec::new();
         for &state in component {
@@ -334,12 +339,11 @@ impl<'a, R: Copy> Search<'a, R> {
         target: State,
         max: usize,
     ) -> Option<Vec<Hop<R>>> {
-        let count = self.graph.edges.len();
         let mut queue = VecDeque::from([(start, 0)]);
         let mut touched = Vec::new();
         // Indexed by state parity. Every transaction from this number up has already been reached
         // via a real-time edge.
-        let mut later = [count; 2];
+        let mut later = [self.end; 2];
         while let Some((state, length)) = queue.pop_front() {
             if length == max || self.reached[target].is_some() {
                 break;
@@ -347,7 +351,7 @@ impl<'a, R: Copy> Search<'a, R> {
             let edges = &self.graph.edges[state / 2];
             let next = self.graph.next[state / 2].filter(|_| rule.allows(Kind::RealTime));
             let layer = rule.follow(state, Kind::RealTime, 0).unwrap_or(0);
-            let (first, end) = (next.unwrap_or(count), later[layer]);
+            let (first, end) = (next.unwrap_or(self.end), later[layer]);
             later[layer] = end.min(first);
             let real_time = (first..end).map(|to| Edge {
                 to,

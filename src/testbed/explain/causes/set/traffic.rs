@@ -1,0 +1,59 @@
+//! Indexes messages by node, so that explaining a lost value does not scan the whole run.
+
+use std::collections::BTreeMap;
+
+use crate::recording::reader::Message;
+use crate::workloads::Mark;
+
+/// Some of a run's messages, by sender and by receiver.
+#[derive(Default)]
+pub struct Traffic<'a> {
+    /// By sending and receiving node, in send order. `None` stands for any node.
+    sent: BTreeMap<(usize, Option<usize>), Vec<&'a Message<'a>>>,
+    /// By receiving node, in order of arrival.
+    delivered: BTreeMap<usize, Vec<&'a Message<'a>>>,
+}
+
+impl<'a> Traffic<'a> {
+    /// Indexes these messages, which must be in send order.
+    pub fn new(messages: impl Iterator<Item = &'a Message<'a>>) -> Traffic<'a> {
+        let mut traffic = Traffic::default();
+        for message in messages {
+            if let Some((src, dest)) = message.link() {
+                for key in [(src, Some(dest)), (src, None)] {
+                    traffic.sent.entry(key).or_default().push(message);
+                }
+            }
+            if let Some((node, _)) = message.delivery() {
+                traffic.delivered.entry(node).or_default().push(message);
+            }
+        }
+
+        for messages in traffic.delivered.values_mut() {
+            messages.sort_by_key(|message| message.arrived);
+        }
+        traffic
+    }
+
+    /// What `src` sent to `dest`, or to any node, in send order.
+    pub fn sent(&self, src: usize, dest: Option<usize>) -> &[&'a Message<'a>] {
+        self.sent.get(&(src, dest)).map_or(&[], Vec::as_slice)
+    }
+
+    /// The part of [`Traffic::sent`] that was sent after `since`.
+    pub fn sent_after(&self, src: usize, dest: Option<usize>, since: Mark) -> &[&'a Message<'a>] {
+        let sent = self.sent(src, dest);
+        &sent[sent.partition_point(|message| message.sent <= since)..]
+    }
+
+    /// The newest message that reached `node` after `start` and before `end`.
+    pub fn newest_delivered(&self, node: usize, start: Mark, end: Mark) -> Option<&'a Message<'a>> {
+        let delivered = self.delivered.get(&node)?;
+        let first = delivered.partition_point(|message| message.arrived <= Some(start));
+        delivered[first..]
+            .iter()
+            .copied()
+            .take_while(|message| message.arrived < Some(end))
+            .max_by_key(|message| message.sent)
+    }
+}
