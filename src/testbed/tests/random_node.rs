@@ -219,8 +219,17 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
 }
 
 #[test]
+fn one_run_of_nonsense_per_workload_does_not_crash_the_testbed() {
+    check_nonsense(Name::ALL.len() as u64);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn nonsense_messages_never_crash_the_testbed() {
-    let seeds = std::env::var("SEEDS").map_or(60, |seeds| seeds.parse().unwrap());
+    check_nonsense(std::env::var("SEEDS").map_or(60, |seeds| seeds.parse().unwrap()));
+}
+
+fn check_nonsense(seeds: u64) {
     let (mut verdicts, mut crashes) = (0, Vec::new());
     for seed in 0..seeds {
         let run = |dir: &Path| panic::catch_unwind(AssertUnwindSafe(|| run_and_report(seed, dir)));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::transcript::{DEFAULT_STORY, run_story};
@@ -24,6 +25,7 @@ fn the_default_story_converges_and_is_deterministic() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn recording_size_grows_linearly_with_story_length() {
     let size = |values: u64| {
         let steps: String = (1..=values)
@@ -77,6 +79,14 @@ fn stories() -> Vec<String> {
     golden.chain([DEFAULT_STORY.into()]).collect()
 }
 
+/// Each of the [`stories`] with its transcript, shared between tests.
+static NARRATED: LazyLock<Vec<(String, Vec<Sentence>)>> = LazyLock::new(|| {
+    stories()
+        .iter()
+        .map(|story| (story.clone(), narrate(story)))
+        .collect()
+});
+
 /// Reads the delay that follows `words`, and returns when it ends. `unit` converts it to seconds.
 fn announced_time(sentence: &Sentence, words: &str, unit: f64) -> Option<f64> {
     let (_, rest) = sentence.words.split_once(words)?;
@@ -90,9 +100,9 @@ fn time(sentence: &Sentence) -> f64 {
 #[test]
 fn each_batch_is_flushed_at_the_last_announced_time() {
     let (mut flushes, mut changes) = (0, 0);
-    for story in stories() {
+    for (story, sentences) in &*NARRATED {
         let mut announced: Option<f64> = None;
-        for each in narrate(&story).iter().filter(|each| each.node() == Some(0)) {
+        for each in sentences.iter().filter(|each| each.node() == Some(0)) {
             if each.mark() == '[' {
                 changes += usize::from(announced.is_some());
                 announced = announced_time(each, "(in ", 0.001);
@@ -129,10 +139,10 @@ fn a_batch_that_no_leaf_needs_is_not_mentioned() {
 fn each_probe_is_on_time_or_says_why_it_is_early() {
     const REASONS: [&str; 3] = ["can send", "after a recovery", "round-robin"];
     let mut probes = 0;
-    for story in stories() {
+    for (story, sentences) in &*NARRATED {
         // When the next probe is due, by sender and receiver.
         let mut announced: BTreeMap<String, f64> = BTreeMap::new();
-        for each in narrate(&story).iter().filter(|each| each.mark() == '!') {
+        for each in sentences.iter().filter(|each| each.mark() == '!') {
             let Some((link, _)) = each.words.split_once(" from offset") else {
                 continue;
             };

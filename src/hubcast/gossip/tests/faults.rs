@@ -21,6 +21,7 @@ fn load(cluster: &mut GossipCluster, pause: Duration, time: Duration) -> Vec<Pac
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn one_broken_link_costs_at_most_half_as_much_again() {
     for (hubs, pause) in [(1, 50), (1, 500), (3, 50)] {
         let start = GossipCluster::warm(10, hubs, 0);

@@ -96,6 +96,12 @@ fn check_graphs(nodes: usize, hubs: usize) {
 }
 
 #[test]
+fn an_item_reaches_its_component_in_every_graph_of_three_nodes() {
+    check_graphs(3, 1);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn an_item_reaches_its_component_in_every_graph_of_four_nodes() {
     check_graphs(4, 1);
     check_graphs(4, 2);

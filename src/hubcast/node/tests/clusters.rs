@@ -86,6 +86,7 @@ fn all_journals_share_the_cluster_id() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn stale_minority_sets_its_journals_aside_and_rejoins() {
     let cases: [(usize, &[usize]); 5] = [(2, &[1]), (3, &[0]), (3, &[2]), (5, &[0, 1]), (7, &[6])];
     for workload in [Name::LinKv, Name::Kafka, Name::TxnListAppend] {

@@ -116,6 +116,7 @@ fn voter_that_discards_committed_entries_keeps_its_journal() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn rolling_shrink_loses_no_acknowledged_write() {
     let mut network = founded(Name::TxnListAppend, 5);
     let mut acknowledged = Vec::new();
@@ -188,6 +189,7 @@ fn compacted_kafka() -> Network {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn kafka_voter_is_admitted_only_once_it_has_the_messages() {
     let mut network = compacted_kafka();
     replace_disk(&mut network, 2);
@@ -227,6 +229,7 @@ fn kafka_consumers_get_past_messages_that_every_voter_has_lost() {
 
 /// n2 has every message, so the others must wait for it, however long it is away.
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn kafka_gaps_stay_while_an_absent_voter_may_have_the_messages() {
     let mut network = compacted_kafka();
     for node in [1, 0] {

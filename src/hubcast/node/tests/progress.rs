@@ -59,6 +59,7 @@ fn terms(network: &Network) -> Vec<u64> {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn voters_make_progress_on_any_connected_graph() {
     let graphs: [&[(usize, usize)]; 3] = [
         &[(0, 4), (1, 4), (2, 4), (3, 4)],
@@ -110,6 +111,7 @@ fn deaf_voter_does_not_depose_the_leader() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn elections_settle_on_a_network_with_seconds_of_latency() {
     for is_leader_isolated in [false, true] {
         let mut network = warm_up(Network::new(Name::LinKv, 5, ms(5)));
@@ -279,6 +281,7 @@ fn with_lagging_voter(voter: usize) -> Network {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn returning_voter_gets_the_state_once_while_others_serve() {
     for voter in [0, 2] {
         let mut network = with_lagging_voter(voter);
@@ -319,6 +322,7 @@ fn transfer_resends_only_the_parts_dropped_in_an_outage() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn leader_is_not_deposed_while_a_needed_voter_catches_up() {
     let mut network = with_lagging_voter(2);
     network.bandwidth = Some(100_000);
@@ -398,6 +402,7 @@ fn large_write_bursts_need_no_extra_round_trips() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn elections_skip_a_voter_that_is_far_behind() {
     let mut network = with_lagging_voter(1);
     network.bandwidth = Some(100_000);
@@ -410,6 +415,7 @@ fn elections_skip_a_voter_that_is_far_behind() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn reads_do_not_make_a_transfer_obsolete() {
     let mut network = with_limit(Name::TxnListAppend, 3, Limit::CompactionBytes, 1);
     network.isolate(2);
@@ -442,6 +448,7 @@ fn first_voter_regains_leadership_under_constant_load() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn new_leader_does_not_resend_the_log_to_voters_that_have_it() {
     let mut network = with_lagging_voter(2);
     network.run(ms(10_000));

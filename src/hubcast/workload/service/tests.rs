@@ -263,6 +263,11 @@ fn rejection_names_the_exceeded_limit() {
         .request(0, &sized_write(0, MAX_COMMAND))
         .unwrap_err();
     refusal.text.assert_contains("limit is 131072");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_full_store_rejects_only_new_keys_and_names_its_limit() {
     let mut registers = lin_kv::Registers::default();
     let mut execute = |key: usize, length: usize| {
         let command = command(0, 0, &sized_write(key, length)).command;

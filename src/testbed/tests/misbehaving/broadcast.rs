@@ -5,7 +5,7 @@ use std::time::Duration;
 use hubcast::json::Json;
 
 use super::Bug::{Sends, Stateful};
-use super::{ALL, Case, Effect, LATER, Message, StatefulBug, check, maelstrom, strict};
+use super::{ALL, Case, Effect, LATER, Message, StatefulBug, check, check_slow, maelstrom, strict};
 
 /// 25-node runs with enough values that some end in 07: fault-free, with packet loss, and with
 /// partitions.
@@ -38,15 +38,27 @@ const CASES: &[Case] = &[
         behaviour: "loses each value that ends in 07",
         bug: Stateful(|| Box::new(LosesValues::default())),
         runs: &[
-            strict("n0", MANY_VALUES).fails_with(LOST_AT_N0),
-            strict("n3", MANY_VALUES).fails_with(LOST_AT_N3),
-            strict("n24", MANY_VALUES).fails_with(LOST_AT_N24),
-            strict("n0", MANY_VALUES_WITH_LOSS).fails_with(LOST_AT_N0),
-            strict("n3", MANY_VALUES_WITH_LOSS).fails_with(LOST_AT_N3),
-            strict("n24", MANY_VALUES_WITH_LOSS).fails_with(LOST_AT_N24),
-            strict("n0", MANY_VALUES_WITH_PARTITIONS).fails_with(LOST_AT_N0),
-            strict("n3", MANY_VALUES_WITH_PARTITIONS).fails_with(LOST_AT_N3),
-            strict("n24", MANY_VALUES_WITH_PARTITIONS).fails_with(LOST_AT_N24),
+            strict("n0", MANY_VALUES).fails_with(LOST_AT_N0).slow(),
+            strict("n3", MANY_VALUES).fails_with(LOST_AT_N3).slow(),
+            strict("n24", MANY_VALUES).fails_with(LOST_AT_N24).slow(),
+            strict("n0", MANY_VALUES_WITH_LOSS)
+                .fails_with(LOST_AT_N0)
+                .slow(),
+            strict("n3", MANY_VALUES_WITH_LOSS)
+                .fails_with(LOST_AT_N3)
+                .slow(),
+            strict("n24", MANY_VALUES_WITH_LOSS)
+                .fails_with(LOST_AT_N24)
+                .slow(),
+            strict("n0", MANY_VALUES_WITH_PARTITIONS)
+                .fails_with(LOST_AT_N0)
+                .slow(),
+            strict("n3", MANY_VALUES_WITH_PARTITIONS)
+                .fails_with(LOST_AT_N3)
+                .slow(),
+            strict("n24", MANY_VALUES_WITH_PARTITIONS)
+                .fails_with(LOST_AT_N24)
+                .slow(),
         ],
     },
     Case {
@@ -69,7 +81,9 @@ const CASES: &[Case] = &[
             let empty = reply.change_list("messages", Vec::clear);
             reply.deliver_unless(HIDDEN.contains(&reply.age), empty)
         }),
-        runs: &[strict("n3", WITH_LATENCY_LIMITS).fails_with(TOO_SLOW)],
+        runs: &[strict("n3", WITH_LATENCY_LIMITS)
+            .fails_with(TOO_SLOW)
+            .slow()],
     },
     Case {
         behaviour: "shows a value twice",
@@ -107,13 +121,19 @@ const CASES: &[Case] = &[
         behaviour: "forwards each value 1.2 s late",
         // Two such delays exceed challenge 3e's limit.
         bug: Sends(&["delta"], |delta| delta.delay(Duration::from_millis(1200))),
-        runs: &[strict(ALL, WITH_LATENCY_LIMITS).fails_with(TOO_SLOW)],
+        runs: &[strict(ALL, WITH_LATENCY_LIMITS).fails_with(TOO_SLOW).slow()],
     },
 ];
 
 #[test]
-fn a_node_that_loses_invents_or_delays_values_fails() {
+fn a_node_that_loses_or_invents_values_fails() {
     check(CASES);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn lost_or_delayed_values_fail_a_run_of_25_nodes() {
+    check_slow(CASES);
 }
 
 /// Selects one value in a hundred.

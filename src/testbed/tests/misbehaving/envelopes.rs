@@ -2,7 +2,7 @@
 //! everything outside the body: `id`, `src` and `dest`.
 
 use super::Bug::{ReceivesAny, Sends};
-use super::{ALL, Case, Effect, MIDDLE, Message, check, maelstrom, strict};
+use super::{ALL, Case, Effect, MIDDLE, Message, check, check_slow, maelstrom, strict};
 
 /// The message types that a `broadcast` node gets from Maelstrom and from hubcast's own nodes.
 const KNOWN_TYPES: [&str; 7] = [
@@ -54,7 +54,8 @@ const CASES: &[Case] = &[
             Effect::Deliver([flood.as_bytes(), b"\n", reply.line].concat())
         }),
         runs: &[strict("n1", "partition --latency 20000 --duplicate 1")
-            .fails_with(&["n1 sent too much: more than 268435456 bytes are in flight"])],
+            .fails_with(&["n1 sent too much: more than 268435456 bytes are in flight"])
+            .slow()],
     },
     Case {
         behaviour: "has an unknown key in the envelope",
@@ -102,6 +103,12 @@ const CASES: &[Case] = &[
 #[test]
 fn rejects_the_same_lines_as_maelstrom() {
     check(CASES);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_node_that_floods_the_network_fails() {
+    check_slow(CASES);
 }
 
 /// Writes `line` instead of handling one message partway through the run.

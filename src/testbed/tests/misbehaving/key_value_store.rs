@@ -7,7 +7,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::Bug::Program;
-use super::{ALL, Case, check, maelstrom, run_nodes, seeds, strict};
+use super::{ALL, Case, check, check_slow, maelstrom, run_nodes, seeds, strict};
 use crate::run::options::{Job, Options};
 use crate::sim::nodes::sans_io::Node;
 use crate::tests::lines::{addresses, field, list, send, text};
@@ -36,7 +36,8 @@ const CASES: &[Case] = &[
         bug: Program(|| Store::start(Variant::LosesWrites)),
         // Only every tenth write is lost, so this run is longer.
         runs: &[maelstrom(ALL, "workload lin-kv --rate 400 --time-limit 3")
-            .fails_with(&["problem: key 0 is not linearizable: c*, when it"])],
+            .fails_with(&["problem: key 0 is not linearizable: c*, when it"])
+            .slow()],
     },
     Case {
         behaviour: "executes cas without a comparison",
@@ -51,10 +52,10 @@ const CASES: &[Case] = &[
             maelstrom(ALL, BUSY_RUN).passes_with(&[
                 "no read was checked: all * returned null, which Maelstrom accepts as any value",
                 "this run fails: n* returned null for key 0 after a write",
-            ]),
+            ]).slow(),
             strict(ALL, BUSY_RUN).fails_with(&[
                 "problem: n* returned null for key 0 after a write to it had succeeded",
-            ]),
+            ]).slow(),
         ],
     },
     Case {
@@ -62,13 +63,19 @@ const CASES: &[Case] = &[
         bug: Program(|| Store::start(Variant::ForgetsKeys)),
         runs: &[maelstrom(ALL, BUSY_RUN).passes_with(&[
             "this run fails: n* replied with error 20 (key does not exist) for key",
-        ])],
+        ]).slow()],
     },
 ];
 
 #[test]
 fn each_store_gets_the_expected_verdict() {
     check(CASES);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn stores_that_lose_data_get_the_expected_verdicts() {
+    check_slow(CASES);
 }
 
 /// Runs a store under partitions. Returns the verdict and the number of timeouts.
@@ -84,6 +91,7 @@ fn run_with_partitions(variant: Variant, seed: u64) -> (Verdict, u64) {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_linearizable_store_is_valid_under_partitions() {
     let (mut runs, mut timeouts) = (0, 0);
     for seed in seeds(3) {
@@ -99,6 +107,7 @@ fn a_linearizable_store_is_valid_under_partitions() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn most_counterexamples_have_only_a_few_operations() {
     for variant in [Variant::LocalReads, Variant::LosesWrites, Variant::BlindCas] {
         let mut lengths: Vec<usize> = (1..=9)

@@ -3,7 +3,7 @@
 use hubcast::json::Json;
 
 use super::Bug::{Receives, Sends};
-use super::{ALL, Case, Effect, Message, check, maelstrom, strict};
+use super::{ALL, Case, Effect, Message, check, check_slow, maelstrom, strict};
 
 const KAFKA: &str = "workload kafka";
 
@@ -20,7 +20,8 @@ const CASES: &[Case] = &[
                 " (message 2) and returned offset ",
             ]),
             strict(ALL, "workload kafka --rate 400")
-                .fails_with(&["message 2 is lost: it was acknowledged at offset "]),
+                .fails_with(&["message 2 is lost: it was acknowledged at offset "])
+                .slow(),
         ],
     },
     Case {
@@ -29,7 +30,8 @@ const CASES: &[Case] = &[
             reply.deliver_with("offset", Json::Int(1_700_000_000_000 + reply.int("offset")))
         }),
         runs: &[maelstrom(ALL, KAFKA)
-            .fails_with(&["not decided: offset 17* is too large for Maelstrom"])],
+            .fails_with(&["not decided: offset 17* is too large for Maelstrom"])
+            .slow()],
     },
     Case {
         behaviour: "shows only the first three messages of each log",
@@ -37,7 +39,9 @@ const CASES: &[Case] = &[
             let is_old = |entry: &Json<'_>| pair(entry).is_some_and(|[offset, _]| offset < Some(3));
             change_logs(reply, |entries| entries.retain(is_old))
         }),
-        runs: &[maelstrom("n1", KAFKA).passes_with(&["this run fails: n1 is missing "])],
+        runs: &[maelstrom("n1", KAFKA)
+            .passes_with(&["this run fails: n1 is missing "])
+            .slow()],
     },
     Case {
         behaviour: "appends messages twice",
@@ -51,7 +55,9 @@ const CASES: &[Case] = &[
         bug: Sends(&["poll_ok"], |reply| {
             change_logs(reply, |entries| entries.reverse())
         }),
-        runs: &[strict("n1", KAFKA).fails_with(&["a poll at n1 returned offset "])],
+        runs: &[strict("n1", KAFKA)
+            .fails_with(&["a poll at n1 returned offset "])
+            .slow()],
     },
     Case {
         behaviour: "shows a message that no client sent to the log",
@@ -59,7 +65,9 @@ const CASES: &[Case] = &[
             let entry = Json::Array(vec![Json::Int(1_000_000), Json::Int(1_000_000)]);
             change_logs(reply, |entries| entries.push(entry.clone()))
         }),
-        runs: &[maelstrom(ALL, KAFKA).fails_with(&[" returned message 1000000 for key "])],
+        runs: &[maelstrom(ALL, KAFKA)
+            .fails_with(&[" returned message 1000000 for key "])
+            .slow()],
     },
     Case {
         behaviour: "shows an empty log of a key that no client used",
@@ -68,7 +76,9 @@ const CASES: &[Case] = &[
             let logs = logs(reply).into_iter().chain([more]);
             reply.deliver_with("msgs", Json::Object(logs.collect()))
         }),
-        runs: &[maelstrom(ALL, KAFKA).fails_with(&["polls returned key 1000000 with no messages"])],
+        runs: &[maelstrom(ALL, KAFKA)
+            .fails_with(&["polls returned key 1000000 with no messages"])
+            .slow()],
     },
     Case {
         behaviour: "has null for a log without entries",
@@ -79,12 +89,14 @@ const CASES: &[Case] = &[
             });
             reply.deliver_with("msgs", Json::Object(logs.collect()))
         }),
-        runs: &[maelstrom(ALL, KAFKA).passes()],
+        runs: &[maelstrom(ALL, KAFKA).passes().slow()],
     },
     Case {
         behaviour: "has null for all logs",
         bug: Sends(&["poll_ok"], |reply| reply.deliver_with("msgs", Json::Null)),
-        runs: &[maelstrom(ALL, KAFKA).fails_with(&["problem: no poll succeeded, of "])],
+        runs: &[maelstrom(ALL, KAFKA)
+            .fails_with(&["problem: no poll succeeded, of "])
+            .slow()],
     },
     Case {
         behaviour: "loses committed offsets",
@@ -92,9 +104,12 @@ const CASES: &[Case] = &[
             reply.deliver_with("offsets", Json::Object(Vec::new()))
         }),
         runs: &[
-            strict("n1", KAFKA).fails_with(&[" but had already acknowledged or listed offset "]),
+            strict("n1", KAFKA)
+                .fails_with(&[" but had already acknowledged or listed offset "])
+                .slow(),
             maelstrom("n1", "workload kafka --rate 400")
-                .passes_with(&["this run fails: n1 listed no committed offset for key"]),
+                .passes_with(&["this run fails: n1 listed no committed offset for key"])
+                .slow(),
         ],
     },
     Case {
@@ -111,29 +126,39 @@ const CASES: &[Case] = &[
             Some(Json::Object(keys)) if keys.is_empty() => request.deliver(),
             _ => request.reject(11),
         }),
-        runs: &[maelstrom(ALL, KAFKA).fails_with(&["was acknowledged but never polled"])],
+        runs: &[maelstrom(ALL, KAFKA)
+            .fails_with(&["was acknowledged but never polled"])
+            .slow()],
     },
     Case {
         // A client commits after each poll, so a rejected commit fails the poll too.
         behaviour: "refuses commits",
         bug: Receives(&["commit_offsets"], |request| request.reject(11)),
-        runs: &[maelstrom(ALL, KAFKA).fails_with(&[
-            "no commit_offsets succeeded, of *: n* replied with {\"type\":\"error\"",
-            "was acknowledged but never polled",
-            "c* -> n*  commit_offsets offsets=",
-            "n* -> c*  error code=11",
-        ])],
+        runs: &[maelstrom(ALL, KAFKA)
+            .fails_with(&[
+                "no commit_offsets succeeded, of *: n* replied with {\"type\":\"error\"",
+                "was acknowledged but never polled",
+                "c* -> n*  commit_offsets offsets=",
+                "n* -> c*  error code=11",
+            ])
+            .slow()],
     },
     Case {
         behaviour: "does not support list_committed_offsets",
         bug: Receives(&["list_committed_offsets"], |request| request.reject(10)),
-        runs: &[maelstrom(ALL, KAFKA).passes()],
+        runs: &[maelstrom(ALL, KAFKA).passes().slow()],
     },
 ];
 
 #[test]
 fn a_log_that_contradicts_client_writes_fails() {
     check(CASES);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn unusual_logs_get_the_expected_verdicts() {
+    check_slow(CASES);
 }
 
 /// Returns an entry's offset and message.

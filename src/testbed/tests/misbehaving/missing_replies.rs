@@ -1,7 +1,7 @@
 //! Nodes that never reply, or reply after the client has given up.
 
 use super::Bug::{Receives, Sends};
-use super::{ALL, Case, Effect, LATE, MIDDLE, check, maelstrom, strict};
+use super::{ALL, Case, Effect, LATE, MIDDLE, check, check_slow, maelstrom, strict};
 
 const CASES: &[Case] = &[
     Case {
@@ -39,10 +39,10 @@ const CASES: &[Case] = &[
             )
             .passes_with(&[
                 "warning: requests to n1: Like Maelstrom, the testbed ignored n1's output from ",
-            ]),
+            ]).slow(),
             strict("n1", "partition --accidents no --time-limit 7 --rate 100").fails_with(&[
                 " when the client had already given up; Maelstrom would stop reading its output",
-            ]),
+            ]).slow(),
         ],
     },
     Case {
@@ -55,4 +55,10 @@ const CASES: &[Case] = &[
 #[test]
 fn missing_replies_are_treated_as_in_maelstrom() {
     check(CASES);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn replies_after_the_client_gave_up_are_treated_as_in_maelstrom() {
+    check_slow(CASES);
 }

@@ -12,7 +12,7 @@
 //!
 //! ```text
 //! $ cargo test --bin testbed misbehaving -- --nocapture
-//! $ SEEDS=30 cargo test --bin testbed misbehaving
+//! $ SEEDS=30 cargo test --bin testbed misbehaving -- --include-ignored
 //! ```
 
 mod agreement;
@@ -66,6 +66,8 @@ struct Run {
     /// Patterns that must each match a line of output. `*` matches anything, and the prefix
     /// `first ` restricts a pattern to the first problem.
     patterns: &'static [&'static str],
+    /// Whether the run belongs to the long tests.
+    is_slow: bool,
 }
 
 /// The [`Run::node`] that makes every node misbehave.
@@ -143,11 +145,20 @@ fn seeds(default: u64) -> RangeInclusive<u64> {
     1..=last.unwrap_or(default)
 }
 
-/// Checks that every case gets the expected verdicts.
+/// Checks that every case gets the expected verdicts, except in its [slow](Run::slow) runs.
 fn check(cases: &'static [Case]) {
+    check_runs(cases, |run| !run.is_slow);
+}
+
+/// Checks the runs that [`check`] leaves out.
+fn check_slow(cases: &'static [Case]) {
+    check_runs(cases, |run| run.is_slow);
+}
+
+fn check_runs(cases: &'static [Case], is_selected: fn(&Run) -> bool) {
     let mut failures = Vec::new();
     for case in cases {
-        for run in case.runs {
+        for run in case.runs.iter().filter(|run| is_selected(run)) {
             let wrong = seeds(1).filter(|&seed| !run.has_expected_result(case, seed));
             failures.extend(wrong.map(|seed| run.describe(case, seed)));
         }
@@ -167,6 +178,7 @@ impl Setup {
             node: self.node,
             command: self.command,
             patterns,
+            is_slow: false,
         }
     }
 
@@ -179,6 +191,14 @@ impl Setup {
 }
 
 impl Run {
+    /// Leaves this run to [`check_slow`], which its module must call in a long test.
+    const fn slow(self) -> Run {
+        Run {
+            is_slow: true,
+            ..self
+        }
+    }
+
     /// Describes the expected result as a sentence.
     fn describe(&self, case: &Case, seed: u64) -> String {
         let verdict = match self.verdict {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hubcast::json::Json;
 
 use super::Bug::{Sends, Stateful};
-use super::{ALL, Case, Effect, Message, StatefulBug, check, maelstrom, strict};
+use super::{ALL, Case, Effect, Message, StatefulBug, check, check_slow, maelstrom, strict};
 
 /// A run with enough transactions for some to write to a key twice.
 const BUSY_RUN: &str = "workload txn-rw-register --rate 400 --time-limit 3";
@@ -15,16 +15,29 @@ const CASES: &[Case] = &[
         behaviour: "shows only one of the writes of a transaction",
         bug: Stateful(|| Box::new(ShowsOneWrite::default())),
         runs: &[
-            strict(ALL, BUSY_RUN).fails_with(&[" is torn: it saw T"]),
-            maelstrom(ALL, BUSY_RUN).passes_with(&["this run fails: T"]),
+            strict(ALL, BUSY_RUN)
+                .fails_with(&[" is torn: it saw T"])
+                .slow(),
+            maelstrom(ALL, BUSY_RUN)
+                .passes_with(&["this run fails: T"])
+                .slow(),
         ],
     },
     Case {
         behaviour: "shows an intermediate value",
         bug: Stateful(|| Box::new(DropsLastWrite::default())),
         runs: &[
-            strict("n1", BUSY_RUN).fails_with(&[" before it finished (G1b)"]),
-            maelstrom("n1", BUSY_RUN).fails_with(&[" before it finished (G1b)"]),
+            strict("n1", BUSY_RUN)
+                .fails_with(&[" before it finished (G1b)"])
+                .slow(),
+            maelstrom("n1", BUSY_RUN)
+                .fails_with(&[" before it finished (G1b)"])
+                .slow(),
+            maelstrom(
+                ALL,
+                "workload txn-rw-register --key-count 2 --max-txn-length 6",
+            )
+            .fails_with(&[" before it finished (G1b)"]),
         ],
     },
     Case {
@@ -52,8 +65,12 @@ const CASES: &[Case] = &[
             change_reads(reply, 2, Json::Null, |_| true)
         }),
         runs: &[
-            maelstrom(ALL, BUSY_RUN).passes_with(&["this run fails: T"]),
-            strict(ALL, BUSY_RUN).fails_with(&[" and then read nothing from it"]),
+            maelstrom(ALL, BUSY_RUN)
+                .passes_with(&["this run fails: T"])
+                .slow(),
+            strict(ALL, BUSY_RUN)
+                .fails_with(&[" and then read nothing from it"])
+                .slow(),
         ],
     },
 ];
@@ -61,6 +78,12 @@ const CASES: &[Case] = &[
 #[test]
 fn a_partly_visible_transaction_fails() {
     check(CASES);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn partial_transactions_get_the_expected_verdicts_in_busy_runs() {
+    check_slow(CASES);
 }
 
 /// Replaces one element of each step that reads a chosen key.

@@ -5,6 +5,7 @@ use super::run_options;
 use crate::tests::parse_run;
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_lin_kv_deadline_preserves_availability_on_a_slow_network() {
     // Each bound was measured with a node that always waits 4.5 s. A failed `cas` counts as a
     // failure.

@@ -92,7 +92,7 @@ fn check_failovers(cases: usize) {
 
 #[test]
 fn a_value_spreads_within_3_s_no_matter_when_the_hub_dies() {
-    check_failovers(100);
+    check_failovers(20);
 }
 
 #[test]

@@ -117,6 +117,7 @@ fn after_hub_outage(is_killed: bool, time: Duration) -> Scenario {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_backup_takes_over_if_the_hub_is_cut_off_before_any_load() {
     for idle in [0, 500, 3000] {
         let mut test = Scenario::standard();
@@ -162,6 +163,7 @@ fn idle_leaves_get_new_values_while_their_lower_hub_is_down() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn backup_links_close_within_10_s_of_the_hubs_return() {
     for is_killed in [false, true] {
         let mut test = after_hub_outage(is_killed, secs(8));
@@ -219,6 +221,7 @@ fn the_hub_catches_up_within_3_s_of_a_ten_minute_partition() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn an_idle_leaf_probes_its_backup_hub_five_times_a_minute() {
     let mut test = Scenario::standard();
     test.add_load(20, secs(15), 1..25);

@@ -13,9 +13,19 @@ fn check_new_values_spread(test: &mut Scenario) {
 }
 
 #[test]
+fn a_briefly_stopped_leaf_catches_up_within_2500_ms_when_idle() {
+    check_idle_catch_up(&[("leaf", LEAF)], &[5]);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_restarted_node_catches_up_within_2500_ms_when_idle() {
-    for (name, node) in [("leaf", LEAF), ("hub", HUB)] {
-        for age in [5, 600] {
+    check_idle_catch_up(&[("leaf", LEAF), ("hub", HUB)], &[5, 600]);
+}
+
+fn check_idle_catch_up(nodes: &[(&str, usize)], outages_s: &[u64]) {
+    for &(name, node) in nodes {
+        for &age in outages_s {
             let mut test = after_load();
             test.restart(node, secs(age));
             let values = test.all_values.clone();

@@ -28,6 +28,7 @@ fn first_values_meet_the_target_during_the_initial_digests() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_long_target_is_met_from_the_start_on_slow_networks() {
     for (latency, hubs, within) in [
         (100, 5, 2663),

@@ -103,6 +103,7 @@ mod tests {
     use crate::tests::in_scratch_dir;
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn the_tail_of_a_huge_log_is_kept_on_disk_and_in_memory() {
         in_scratch_dir(|dir| {
             fs::create_dir_all(dir.join("node-logs")).unwrap();

@@ -6,7 +6,7 @@ use hubcast::json::Json;
 
 use super::{Node, Solution, appended, field, int, list, start, text};
 use crate::tests::misbehaving::Bug::Program;
-use crate::tests::misbehaving::{ALL, Case, check, maelstrom, strict};
+use crate::tests::misbehaving::{ALL, Case, check, check_slow, maelstrom, strict};
 
 /// A shortened challenge 5b.
 const CHALLENGE_5B: &str = "workload kafka --node-count 2 --concurrency 2n --rate 1000 \
@@ -20,19 +20,19 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "has a key in lin-kv for each entry of a log",
         bug: Program(|| start(Log::new(Variant::KeyPerEntry))),
-        runs: &[strict(ALL, CHALLENGE_5B).passes()],
+        runs: &[strict(ALL, CHALLENGE_5B).passes().slow()],
     },
     Case {
         behaviour: "has a key in lin-kv for each log",
         bug: Program(|| start(Log::new(Variant::KeyPerLog))),
-        runs: &[strict(ALL, CHALLENGE_5B).passes()],
+        runs: &[strict(ALL, CHALLENGE_5B).passes().slow()],
     },
     Case {
         behaviour: "ignores a message with the same number as one in another log",
         bug: Program(|| start(Log::new(Variant::IgnoreRepeatedNumbers))),
-        runs: &[
-            maelstrom(ALL, CHALLENGE_5B).fails_with(&[" is lost: it was acknowledged at offset "])
-        ],
+        runs: &[maelstrom(ALL, CHALLENGE_5B)
+            .fails_with(&[" is lost: it was acknowledged at offset "])
+            .slow()],
     },
     Case {
         behaviour: "reads a log and writes a longer one, without a cas",
@@ -52,6 +52,13 @@ fn challenge_5b_solutions_get_the_expected_verdicts() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn challenge_5b_solutions_get_the_expected_verdicts_at_full_rate() {
+    check_slow(CASES);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_challenge_5b_failure_fits_on_one_screen() {
     crate::tests::misbehaving::agreement::check_fits_one_screen(CASES);
 }

@@ -6,7 +6,7 @@ use hubcast::json::Json;
 
 use super::{Node, Solution, appended, field, int, list, start, text};
 use crate::tests::misbehaving::Bug::Program;
-use crate::tests::misbehaving::{ALL, Case, check, maelstrom, strict};
+use crate::tests::misbehaving::{ALL, Case, check, check_slow, maelstrom, strict};
 
 /// A light run, and one whose transactions often touch the same lists.
 const LIGHT: &str = "workload txn-list-append --rate 80 --time-limit 2";
@@ -42,7 +42,7 @@ const CASES: &[Case] = &[
             "problem: aborted read (G1a): T* appended, although T* failed with definite error 30",
             "(cas_ok at ",
             "n* -> c*  error code=30 *(T",
-        ])],
+        ]).slow()],
     },
     Case {
         behaviour: "acknowledges appends that it does not store",
@@ -52,9 +52,9 @@ const CASES: &[Case] = &[
                 "problem: * (G*): T",
                 "n* -> lin-kv  cas key=",
                 "n* -> c*  txn_ok",
-            ]),
+            ]).slow(),
             strict(ALL, LIGHT)
-                .fails_with(&["problem: n*'s final read of key * is missing *, which T* appended"]),
+                .fails_with(&["problem: n*'s final read of key * is missing *, which T* appended"]).slow(),
         ],
     },
     Case {
@@ -64,7 +64,7 @@ const CASES: &[Case] = &[
             "problem: own steps (internal): T",
             "problem: intermediate read (G1b): T",
             "lin-kv rejected * cas calls (error 22).",
-        ])],
+        ]).slow()],
     },
     Case {
         behaviour: "does not notice that a list has changed since it was read",
@@ -72,13 +72,19 @@ const CASES: &[Case] = &[
         runs: &[maelstrom(ALL, CONTENDED).fails_with(&[
             "problem: * skew (G*-item): T*, so T* came before T*, but T",
             "n* -> lin-kv  cas key=",
-        ])],
+        ]).slow()],
     },
 ];
 
 #[test]
 fn lin_kv_transactions_get_the_expected_verdicts() {
     check(CASES);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn lost_aborted_or_interleaved_transactions_fail() {
+    check_slow(CASES);
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

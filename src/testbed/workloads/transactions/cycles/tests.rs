@@ -25,10 +25,20 @@ fn has_cycle(dependencies: &Dependencies<()>, models: &str) -> bool {
 }
 
 #[test]
+fn forbidden_cycles_agree_with_brute_force_on_a_sample() {
+    compare_with_brute_force(200);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn forbidden_cycles_agree_with_brute_force() {
+    compare_with_brute_force(1000);
+}
+
+fn compare_with_brute_force(graphs: usize) {
     let mut rng = Rng::new(1, "dependencies");
     let mut found = [0; 9];
-    for _ in 0..1000 {
+    for _ in 0..graphs {
         let count = 3 + rng.below(5) as usize;
         let mut ended = |number: usize| (number + 1 + rng.below(4) as usize).min(count);
         let ended: Vec<usize> = (0..count).map(&mut ended).collect();
@@ -100,7 +110,10 @@ fn forbidden_cycles_agree_with_brute_force() {
             *count += usize::from(is_forbidden);
         }
     }
-    let is_mixed = found.iter().all(|found| (30..970).contains(found));
+    let margin = graphs * 3 / 100;
+    let is_mixed = found
+        .iter()
+        .all(|found| (margin..graphs - margin).contains(found));
     assert!(
         is_mixed,
         "each model should pass and fail often; failures per model: {found:?}"
