@@ -169,7 +169,11 @@ mod tests {
 
     /// Parses a command line and returns its node names.
     fn names(line: &str) -> Result<String, String> {
-        let args: Vec<String> = line.split(' ').map(String::from).collect();
+        names_from(line.split(' '))
+    }
+
+    fn names_from<'a>(args: impl IntoIterator<Item = &'a str>) -> Result<String, String> {
+        let args: Vec<String> = args.into_iter().map(String::from).collect();
         let options = Options::new(Job::Test)
             .with(&args)
             .map_err(|error| error.0)?;
@@ -221,7 +225,7 @@ mod tests {
             let path = dir.join("nodes");
             let read = |bytes: &[u8]| {
                 std::fs::write(&path, bytes).unwrap();
-                names(&format!("--nodes z --nodes-file {}", path.display()))
+                names_from(["--nodes", "z", "--nodes-file", path.to_str().unwrap()])
             };
             for bytes in [
                 &b"a\nb"[..],
