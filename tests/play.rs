@@ -77,7 +77,7 @@ impl Session {
 
     /// Replays a story with `trace`.
     fn trace(&self, story: &str, args: &str) -> Exited {
-        conclusive_output(|| trace_story(&self.dir, story, args))
+        output(trace_story(&self.dir, story, args))
     }
 
     /// Polls the session's state until `test` returns true.

@@ -6,9 +6,7 @@ use std::path::{Path, PathBuf};
 mod processes;
 #[path = "support/text.rs"]
 mod text;
-use processes::{
-    conclusive_output, dir, empty_dir, output, quote, shell_node, trace_story, write_script,
-};
+use processes::{empty_dir, output, quote, shell_node, trace_story, write_script};
 use text::Text;
 
 /// The exit status of `trace`, its output as one line, and its working directory.
@@ -36,19 +34,18 @@ impl TraceResult {
 
 /// Traces a story on hubcast, or on a shell node with these `case` branches.
 fn trace(name: &str, story: &str, cases: Option<&str>) -> TraceResult {
-    let exited = conclusive_output(|| {
-        let dir = empty_dir(name);
-        let mut command = trace_story(&dir, story, "");
-        if let Some(cases) = cases {
-            write_node(&dir, cases);
-            command.args(["--bin", "./node"]);
-        }
-        command
-    });
+    let dir = empty_dir(name);
+    let mut command = trace_story(&dir, story, "");
+    if let Some(cases) = cases {
+        write_node(&dir, cases);
+        command.args(["--bin", "./node"]);
+    }
+
+    let exited = output(command);
     TraceResult {
         status: exited.status,
         output: exited.printed().unwrapped(),
-        dir: dir(name),
+        dir,
     }
 }
 

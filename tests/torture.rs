@@ -65,7 +65,7 @@ fn a_correct_node_passes() {
 }
 
 /// Tortures a log whose nodes share a file. `on_send` and `on_poll` run only in the story 'one'.
-fn torture_log(name: &str, on_send: &str, on_poll: &str) -> String {
+fn torture_log(status: i32, name: &str, on_send: &str, on_poll: &str) -> String {
     let cases = r#"*'"hello"'*) continue ;;
         *'"send"'*)
             msg=${line##*\"msg\":}; msg=${msg%%[,\}]*}
@@ -84,7 +84,7 @@ fn torture_log(name: &str, on_send: &str, on_poll: &str) -> String {
     let cases = cases.replace("ON_SEND", on_send);
     let node = shell_node(&cases.replace("ON_POLL", on_poll));
     let script = format!("born=$(date +%s)\n{node}");
-    verdict(&torture_script(0, name, &script))
+    verdict(&torture_script(status, name, &script))
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn torture_log(name: &str, on_send: &str, on_poll: &str) -> String {
 fn a_correct_but_delayed_node_is_reported_as_late() {
     let sends_hello = r#"echo '{"src":"n1","dest":"n0","body":{"type":"hello"}}'"#;
     let hides_for_30_s = "[ $(($(date +%s) - born)) -ge 30 ] || from=99";
-    let verdict = torture_log("late", sends_hello, hides_for_30_s);
+    let verdict = torture_log(0, "late", sends_hello, hides_for_30_s);
     verdict.assert_starts_with("LATE: in 'one' (no fault), ");
 }
 
@@ -106,7 +106,7 @@ fn timeouts_too_short_for_the_latency_are_reported_as_slow() {
             read -r reply
         done
         [ $(($(date +%s) - began)) -lt 2 ] || body='"type":"error","code":0'"#;
-    let verdict = torture_log("slow", short_timeout, ":");
+    let verdict = torture_log(0, "slow", short_timeout, ":");
     verdict.assert_starts_with("SLOW: in 'one' (no fault), ");
 }
 
@@ -151,6 +151,8 @@ fn a_node_that_cannot_start_fails_without_evicting_a_run() {
 fn a_node_that_never_replies_to_init_is_inconclusive() {
     let output = torture_script(1, "mute", "exec sleep 100");
     output.assert_contains("did not reply to init");
+    output.unwrapped().assert_contains("plays were repeated");
+    output.assert_contains("-attempt-1");
     verdict(&output).assert_starts_with("INCONCLUSIVE: ");
 }
 
@@ -182,4 +184,21 @@ fn ctrl_c_leaves_no_processes_behind() {
     let stderr = wait(child).with_status(1).stderr;
     stderr.assert_contains("interrupted by signal 2");
     nodes().lines().for_each(wait_for_exit);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_loss_that_no_replay_repeats_is_not_called_late() {
+    let sends_hello = r#"echo '{"src":"n1","dest":"n0","body":{"type":"hello"}}'"#;
+    let hides_once = "case $PWD in */running-*) from=99 ;; esac";
+    let verdict = torture_log(1, "lost-once", sends_hello, hides_once);
+    verdict.assert_starts_with("FAIL: in 'one' (no fault), ");
+}
+
+#[test]
+fn a_crash_during_setup_is_not_retried() {
+    let node = shell_node("*) exit 1 ;;");
+    let script = format!("mkdir ../crashed 2>/dev/null && exit 1\n{node}");
+    let output = torture_script(1, "crashes-once", &script);
+    assert_eq!(verdict(&output), "FAIL: a node failed during setup");
 }

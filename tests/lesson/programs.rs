@@ -34,6 +34,9 @@ const STORIES: &str = "src/lesson/stories";
 /// How many stories run concurrently. Their nodes mostly wait for messages.
 const JOBS: usize = 12;
 
+/// How the testbed reports a failed check or a crash.
+const FAILURES: [&str; 2] = ["FAIL", " died"];
+
 /// A marked code block.
 struct Block {
     page: String,
@@ -219,6 +222,15 @@ impl Run<'_> {
         compare(&shown, &printed, self.tolerance)
     }
 
+    /// Whether a busy machine can explain that this output differs from the page. It cannot explain
+    /// a failure that the page does not show.
+    fn may_be_slow(&self, printed: &str) -> bool {
+        let has_new_failure = FAILURES
+            .iter()
+            .any(|words| printed.contains(words) && !self.block.text.contains(words));
+        self.tolerance != Tolerance::Nothing && !has_new_failure
+    }
+
     /// Runs the command in a fresh directory. Returns its output as an error if it doesn't match
     /// the page.
     fn check(&self, dir: &Path) -> Result<(), String> {
@@ -276,17 +288,21 @@ fn check_all(name: &str, runs: &[Run<'_>], jobs: usize) {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     let all: Vec<&Run<'_>> = runs.iter().collect();
     let mut failures = find_failures(&dir, &all, jobs);
+
     // The nodes may have slowed each other down, so retry with less concurrency.
     for jobs in [4, 1] {
-        let is_real_time = |run: &&Run<'_>| run.tolerance != Tolerance::Nothing;
-        let failed = failures.iter().map(|(run, _)| *run);
-        let retries: Vec<&Run<'_>> = failed.filter(is_real_time).collect();
-        for run in &retries {
-            println!("differs, so it runs again: {}", run.command.join(" "));
+        let mut retries = Vec::new();
+        for (run, printed) in failures.extract_if(.., |(run, printed)| run.may_be_slow(printed)) {
+            println!(
+                "differs, so it runs again: {}\n{printed}",
+                run.command.join(" ")
+            );
+            retries.push(run);
         }
-        failures.retain(|(run, _)| !is_real_time(run));
+        let dir = dir.join(format!("{jobs}-at-a-time"));
         failures.extend(find_failures(&dir, &retries, jobs));
     }
+
     // Work backwards, because a correction can shift what follows it.
     failures.sort_by_key(|(run, _)| Reverse((&run.block.page, run.block.start)));
     let mut corrected = None;

@@ -219,21 +219,6 @@ pub fn output(mut command: impl BorrowMut<Command>) -> Exited {
     Exited::new(command.output().unwrap())
 }
 
-/// Runs the testbed on a node with scripted behaviour, and runs it again if it withholds its verdict
-/// because the machine is busy. Each such report is shown. A PASS or a FAIL is never repeated.
-pub fn conclusive_output(mut command: impl FnMut() -> Command) -> Exited {
-    const MAX_RUNS: usize = 5;
-    for _ in 1..MAX_RUNS {
-        let exited = output(command());
-        let Some((_, reason)) = exited.stdout.split_once("\nINCONCLUSIVE: ") else {
-            return exited;
-        };
-        let notice = format!("repeating an inconclusive run: {reason}");
-        std::io::stderr().write_all(notice.as_bytes()).unwrap();
-    }
-    output(command())
-}
-
 /// Runs a command that must exit with this status.
 #[track_caller]
 pub fn run_command(status: i32, command: impl BorrowMut<Command>) -> Exited {

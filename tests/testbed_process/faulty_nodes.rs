@@ -13,8 +13,8 @@ const ECHO: &str = "workload echo --node-count 1 --time-limit 1 --quiet 0 --stri
 /// Runs a shell script as the node, and checks the testbed's exit status and output.
 fn expect(name: &str, node: &str, args: &str, status: i32, part: &str) {
     let node = write_node(name, node);
-    let command = || testbed(&empty_dir(name), &format!("{args} {node}"));
-    let exited = conclusive_output(command).with_status(status);
+    let command = testbed(&empty_dir(name), &format!("{args} {node}"));
+    let exited = run_command(status, command);
     // Long lines are wrapped.
     if !exited.stdout.unwrapped().contains(part) {
         exited.printed().assert_contains(part);

@@ -66,23 +66,15 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     } else {
         open_run_dir(&options.directory(), options.workload.name())?
     };
-    let result = execute(options, &dir);
-    let has_failed = match &result {
-        Ok(result) => !result.exits_successfully(),
-        Err(failure) => failure.node.is_some() && signals::signal_received().is_none(),
-    };
-    if has_failed && !options.virtual_time && caller::is_unoptimised() {
-        print(&layout.sentence(
-            "The run did not pass, but this unoptimised build may be too slow to tell. Repeating \
-             it with an optimised build.",
-        ));
-        drop(dir);
-        return Err(Failure::cannot("repeat the run")(caller::exec_optimised()));
-    }
-    let result = match result {
+
+    let result = match execute(options, &dir) {
         Ok(result) => result,
         Err(failure) => return report_abort(options, failure, &dir.path, &old_journals),
     };
+    if needs_faster_build(&result) {
+        return Err(repeat_optimised(result, dir, layout));
+    }
+
     if let Some(table) = comparison::table(&result, &dir.path.join(cleanup::COMPARISON))? {
         print(&format!("{table}\n"));
     }
@@ -109,6 +101,36 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         print(&format!("\n{}\n", last_line(&result)));
     }
     Ok(result.exits_successfully())
+}
+
+/// Whether the unoptimised build may be the only reason that a run did not pass.
+fn needs_faster_build(result: &ExplainedRun) -> bool {
+    let options = &result.options;
+    // A repeat would find this run's journals in the user's directory.
+    let can_start_afresh = options.given_data_dir().is_none();
+
+    caller::is_unoptimised()
+        && !options.virtual_time
+        && can_start_afresh
+        && !result.exits_successfully()
+        && result.may_be_repeated()
+}
+
+/// Reports a run and keeps its files, then replaces this process with the same command on the
+/// optimised build. Returns only if that fails.
+fn repeat_optimised(first: ExplainedRun, dir: RunDir, layout: Layout) -> Failure {
+    let kept = match cleanup::keep_attempt(&dir.path, 1) {
+        Ok(kept) => kept,
+        Err(error) => return Failure::cannot_write(error),
+    };
+    drop(dir);
+
+    let first = ExplainedRun::new(first.result, &kept);
+    let notice = layout.sentence(
+        "This unoptimised build may just be too slow. Repeating the run with an optimised one.",
+    );
+    print(&format!("{}\n{notice}\n", report(&first, &kept, layout)));
+    Failure::cannot("repeat the run")(caller::exec_optimised())
 }
 
 /// Returns a warning if the nodes will find journals in the user's `--data-dir`. The checkers

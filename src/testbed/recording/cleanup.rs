@@ -43,6 +43,9 @@ const SEAL: &str = ".run-files";
 /// The subdirectory for `--verbose`'s comparison runs.
 pub const COMPARISON: &str = ".comparison";
 
+/// Comes between a run's name and a number, in the directory of an attempt that was repeated.
+const ATTEMPT: &str = "-attempt-";
+
 /// The extensions of the files in a hubcast node's data directory.
 const JOURNAL_FILES: [&str; 3] = ["journal", "journal.new", "lock"];
 
@@ -110,6 +113,36 @@ pub fn clear(directory: &Path) -> io::Result<()> {
         .map(|name| directory.join(name))
         .filter(|path| path.is_symlink())
         .try_for_each(|link| move_aside(&link).map(drop))
+}
+
+/// Moves the testbed's files out of the way of a repeat, from `NAME` to `NAME-attempt-1` for the
+/// first attempt. Returns that directory.
+///
+/// # Errors
+///
+/// If a file cannot be moved.
+pub fn keep_attempt(directory: &Path, attempt: usize) -> io::Result<PathBuf> {
+    let name = directory.file_name().unwrap_or_default().display();
+    let kept = directory.with_file_name(format!("{name}{ATTEMPT}{attempt}"));
+    clear(&kept)?;
+
+    for file in own_paths(directory).iter().filter(|path| path.is_file()) {
+        let moved = kept.join(file.strip_prefix(directory).unwrap_or(file));
+        fs::create_dir_all(moved.parent().unwrap_or(&kept))?;
+        // The nodes' own files stay behind, and the repeat needs this list to delete them.
+        if !file.ends_with(NODE_FILES) {
+            fs::rename(file, moved)?;
+        }
+    }
+    Ok(kept)
+}
+
+/// A directory's name without the suffix that [`keep_attempt`] adds.
+pub fn strip_attempt(name: &str) -> &str {
+    match name.rsplit_once(ATTEMPT) {
+        Some((run, attempt)) if attempt.parse::<usize>().is_ok() => run,
+        _ => name,
+    }
 }
 
 /// Renames a file to `NAME.1`, `NAME.2` or the next free name, and returns the new path.

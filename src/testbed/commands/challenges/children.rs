@@ -21,6 +21,7 @@ use super::schedule::Runner;
 use super::scoreboard::notes_width;
 use super::summary::Summary;
 use crate::commands::{job, print};
+use crate::recording::cleanup;
 use crate::sim::nodes::processes::error_hint;
 use crate::sim::nodes::signals;
 use crate::support::args::caller;
@@ -197,6 +198,10 @@ impl Runner for Children {
         };
         let failure = Err(Failure::new(reason));
         Ok((id, Summary::new(&failure, notes_width(id))))
+    }
+
+    fn keep_files(&mut self, run: &Challenge) -> Result<PathBuf, Failure> {
+        cleanup::keep_attempt(&self.directory.join(run.id), 1).map_err(Failure::cannot_write)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Decides which runs share the machine and which are retried alone.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use super::list::Challenge;
 use super::summary::Summary;
@@ -18,6 +19,19 @@ pub trait Runner {
     ///
     /// [`Failure`] if the testbed receives a signal.
     fn wait(&mut self) -> Result<(&'static str, Summary), Failure>;
+
+    /// Moves an ended run's files out of the way of a repeat, and returns their directory.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if they cannot be moved.
+    fn keep_files(&mut self, run: &Challenge) -> Result<PathBuf, Failure>;
+}
+
+/// The first attempt at a run that was repeated.
+pub struct FirstAttempt {
+    pub summary: Summary,
+    pub directory: PathBuf,
 }
 
 /// How many runs may be in progress at once.
@@ -41,11 +55,11 @@ impl Capacity {
     }
 }
 
-/// Executes `runs` and passes each one's final summary to `report`, in order.
+/// Executes `runs` and passes each one's summary to `report`, in order.
 ///
-/// A run is retried once, alone and at the end, if it was inconclusive, or if it was valid but
-/// missed its limits on a shared machine: busy nodes can slow each other down without a visible
-/// stall.
+/// A run that [may be repeated](Summary::may_be_repeated) gets a second attempt, alone, if it was
+/// inconclusive or shared the machine: busy nodes can slow each other down without a visible stall.
+/// `report` then gets the first attempt too.
 ///
 /// # Errors
 ///
@@ -54,14 +68,16 @@ pub fn run_all(
     runs: &[&'static Challenge],
     capacity: Capacity,
     runner: &mut impl Runner,
-    mut report: impl FnMut(&'static Challenge, Summary) -> Result<(), Failure>,
+    mut report: impl FnMut(&'static Challenge, Summary, Option<FirstAttempt>) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let mut waiting = runs.to_vec();
     let mut running: Vec<&Challenge> = Vec::new();
     let mut shared = BTreeSet::new();
     let mut finished = BTreeMap::new();
+    let mut to_repeat = BTreeMap::new();
+
     for &next in runs {
-        let summary = loop {
+        loop {
             waiting.retain(|&run| {
                 let can_start = capacity.admits(run, &running);
                 if can_start {
@@ -70,26 +86,33 @@ pub fn run_all(
                 }
                 !can_start
             });
-            if let Some(summary) = finished.remove(next.id) {
-                break summary;
-            }
-            if running.is_empty() {
-                // Every run has ended, so this one's first result was discarded.
-                runner.start(next);
-                break runner.wait()?.1;
-            }
             if running.len() > 1 {
                 shared.extend(running.iter().map(|run| run.id));
             }
+
+            if let Some(summary) = finished.remove(next.id) {
+                report(next, summary, None)?;
+                break;
+            }
+            if running.is_empty()
+                && let Some(summary) = to_repeat.remove(next.id)
+            {
+                let directory = runner.keep_files(next)?;
+                runner.start(next);
+                let (_, second) = runner.wait()?;
+                report(next, second, Some(FirstAttempt { summary, directory }))?;
+                break;
+            }
+
             let (id, summary) = runner.wait()?;
             running.retain(|run| run.id != id);
-            let needs_rerun = summary.outcome == Outcome::Inconclusive
-                || (summary.missed_only_limits && shared.contains(id));
-            if !needs_rerun {
+            let was_disturbed = summary.outcome == Outcome::Inconclusive || shared.contains(id);
+            if summary.may_be_repeated && was_disturbed {
+                to_repeat.insert(id, summary);
+            } else {
                 finished.insert(id, summary);
             }
-        };
-        report(next, summary)?;
+        }
     }
     Ok(())
 }

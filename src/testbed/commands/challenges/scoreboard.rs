@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::Challenges;
 use super::list::{CHALLENGES, Challenge, numbers};
-use super::schedule::{self, Runner};
+use super::schedule::{self, FirstAttempt, Runner};
 use super::summary::Summary;
 use crate::commands::bin_option;
 use crate::report::summary::nonzero;
@@ -45,18 +45,24 @@ pub fn run(
     let mut table = row("", title, ["msgs/op", "median", "max"]);
     print(&table);
     let mut results = Vec::new();
-    schedule::run_all(&runs, challenges.capacity(), runner, |run, summary| {
-        let rows = result_rows(challenges, run, &summary);
-        print(&rows);
-        table += &rows;
-        let report = finish(run, &summary)?;
-        results.push(Finished {
-            run,
-            report,
-            summary,
-        });
-        Ok(())
-    })?;
+    schedule::run_all(
+        &runs,
+        challenges.capacity(),
+        runner,
+        |run, summary, first| {
+            let mut rows = result_rows(challenges, run, &summary);
+            rows.extend(first.as_ref().map(first_attempt_rows));
+            print(&rows);
+            table += &rows;
+            let report = finish(run, &summary)?;
+            results.push(Finished {
+                run,
+                report,
+                summary,
+            });
+            Ok(())
+        },
+    )?;
     let has_passed = results.iter().all(Finished::has_passed) && !runs.is_empty();
     print(&if has_passed {
         describe_success(challenges, &results, all_reports)
@@ -261,6 +267,14 @@ fn result_rows(challenges: &Challenges, run: &Challenge, summary: &Summary) -> S
         rows += &row("", "   limit", [&messages, &median, &max]);
     }
     rows
+}
+
+/// The result of an attempt that was repeated, and where its files are.
+fn first_attempt_rows(first: &FirstAttempt) -> String {
+    let name = format!("   attempt 1: {}", first.summary.outcome.label());
+    let figures = first.summary.figures.each_ref().map(String::as_str);
+    let files = format!("{:17}kept in {}\n", "", first.directory.display());
+    row("", &name, figures) + &files
 }
 
 fn row(verdict: &str, name: &str, [messages, median, max]: [&str; 3]) -> String {

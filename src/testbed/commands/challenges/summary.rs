@@ -4,7 +4,7 @@ use hubcast::json::Json;
 
 use crate::explain::ExplainedRun;
 use crate::report::summary::{Brief, Layout};
-use crate::run::result::{Outcome, Validity};
+use crate::run::result::Outcome;
 use crate::support::failure::Failure;
 use crate::support::screen::{Part, Rank};
 
@@ -17,6 +17,8 @@ pub struct Summary {
     pub outcome: Outcome,
     /// Whether the run was valid, but exceeded a message or latency limit.
     pub missed_only_limits: bool,
+    /// Whether slowness can explain everything that is wrong with the run.
+    pub may_be_repeated: bool,
     /// Messages per operation, and the median and maximum latency with their units.
     pub figures: [String; 3],
     /// Why the run did not pass. If it did, the reasons are its warnings.
@@ -39,6 +41,7 @@ impl Summary {
                 return Summary {
                     outcome: Outcome::Fail,
                     missed_only_limits: false,
+                    may_be_repeated: false,
                     figures: [NO_FIGURE; 3].map(String::from),
                     brief: Brief { evidence, reasons },
                 };
@@ -62,10 +65,11 @@ impl Summary {
         } else {
             result.brief(wide, layout)
         };
-        let misses_limit = result.checks().iter().any(|it| it.outcome != Outcome::Pass);
         Summary {
             outcome: result.outcome(),
-            missed_only_limits: result.validity == Validity::Valid && misses_limit,
+            missed_only_limits: result.missed_only_limits(),
+            // In virtual time, a repeat would give the same result.
+            may_be_repeated: result.may_be_repeated() && !result.options.virtual_time,
             figures: [messages.unwrap_or(NO_FIGURE.into()), median, max],
             brief,
         }
@@ -77,7 +81,10 @@ impl Summary {
         let string = |text: &str| Json::String(text.to_owned().into());
         let part = |part: &Part| Json::Array(vec![Json::Int(part.rank as i64), string(&part.text)]);
         let parts = |parts: &Vec<Part>| Json::Array(parts.iter().map(part).collect());
-        let mut fields = vec![Json::Bool(self.missed_only_limits)];
+        let mut fields = vec![
+            Json::Bool(self.missed_only_limits),
+            Json::Bool(self.may_be_repeated),
+        ];
         fields.extend([self.outcome.label(), messages, median, max].map(string));
         fields.extend([&self.brief.reasons, &self.brief.evidence].map(parts));
         Json::Array(fields).to_string()
@@ -86,7 +93,15 @@ impl Summary {
     /// The inverse of [`Summary::encode`]; `None` for any other line.
     pub fn decode(line: &str) -> Option<Summary> {
         let json = Json::parse(line.as_bytes()).ok()?;
-        let [Json::Bool(missed), label, figures @ .., reasons, evidence] = json.as_array()? else {
+        let [
+            Json::Bool(missed),
+            Json::Bool(may_be_repeated),
+            label,
+            figures @ ..,
+            reasons,
+            evidence,
+        ] = json.as_array()?
+        else {
             return None;
         };
         let string = |json: &Json<'_>| json.as_str().map(String::from);
@@ -100,6 +115,7 @@ impl Summary {
         Some(Summary {
             outcome: outcomes.find(|outcome| label.as_str() == Some(outcome.label()))?,
             missed_only_limits: *missed,
+            may_be_repeated: *may_be_repeated,
             figures: figures.try_into().ok()?,
             brief: Brief {
                 evidence: parts(evidence)?,

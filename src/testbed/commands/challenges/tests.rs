@@ -5,11 +5,12 @@ use std::time::Duration;
 use super::*;
 use crate::explain::ExplainedRun;
 use crate::run::options::{Concurrency, Job, Options};
-use crate::run::result::{Counts, KindCounts, RunResult, StallEffect, limits};
+use crate::run::result::{Counts, KindCounts, RunResult, StallEffect, Timeout, limits};
 use crate::support::screen;
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
-use crate::workloads::Verdict;
+use crate::workloads::{AnomalyKind, Rule, Verdict};
+use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 /// The IDs of the runs in progress after each start.
@@ -33,6 +34,10 @@ impl schedule::Runner for FakeRunner<'_> {
         let run = self.running.pop().unwrap();
         let line = (self.summarize)(run).encode();
         Ok((run.id, Summary::decode(&line).unwrap()))
+    }
+
+    fn keep_files(&mut self, run: &Challenge) -> Result<PathBuf, Failure> {
+        Ok(format!("{}-attempt-1", run.id).into())
     }
 }
 
@@ -322,6 +327,45 @@ fn an_inconclusive_run_is_retried_once_on_its_own() {
     let end = "\ncounted as one challenge: 3d and 3d-partition\n\nPASS: 2 of 2 passed\n";
     text.assert_ends_with(end);
     text.assert_lacks("3d: ");
+    text.unwrapped()
+        .assert_contains("attempt 1: INCONCLUSIVE 1.25 420 ms 752 ms kept in 3d-attempt-1");
+}
+
+#[test]
+fn a_busy_machine_earns_a_repeat_for_timeouts_but_not_for_a_loss() {
+    let count_starts = |anomaly: AnomalyKind| {
+        let (_, starts) = run_scoreboard("3b", |options| {
+            let period = Instant::ZERO..Instant::ZERO + Duration::from_secs(5);
+            let mut counts = Counts::default();
+            counts.backlogs.push(period.clone());
+            counts.timeouts.push(Timeout {
+                node: 0,
+                period,
+                is_final: true,
+            });
+            let mut verdict = Verdict::default();
+            verdict
+                .problems
+                .add_anomaly(Rule::Maelstrom, anomaly, "a problem".into());
+            Ok(RunResult::new(options, counts, verdict))
+        });
+        starts.len()
+    };
+    assert_eq!(count_starts(AnomalyKind::NothingStable), 2);
+    assert_eq!(count_starts(AnomalyKind::LostValue), 1);
+    assert_eq!(count_starts(AnomalyKind::WrongSum), 1);
+    assert_eq!(count_starts(AnomalyKind::UnknownValue), 1);
+}
+
+#[test]
+fn a_missed_limit_earns_no_repeat_if_requests_failed_too() {
+    let (_, starts) = run_scoreboard("3d --jobs 2", |options| {
+        let mut result = stalled(options)?;
+        result.options.rules.availability = 0.9;
+        result.availability = Some(0.5);
+        Ok(result)
+    });
+    assert_eq!(starts.len(), 2);
 }
 
 #[test]
@@ -354,7 +398,7 @@ fn the_scoreboard_does_not_depend_on_the_number_of_jobs() {
 fn by_default_only_the_busy_runs_wait_for_a_core() {
     let mut summarize = |_: &Challenge| Summary::new(&Err(Failure::new("any result")), 80);
     let (runs, mut runner) = (parse("").runnable(), fake(&mut summarize));
-    schedule::run_all(&runs, Capacity::Cores(2), &mut runner, |_, _| Ok(())).unwrap();
+    schedule::run_all(&runs, Capacity::Cores(2), &mut runner, |_, _, _| Ok(())).unwrap();
     let light = ["1", "3a", "3b", "3c", "4"];
     assert_eq!(runner.starts[6], ["1", "2", "3a", "3b", "3c", "3d", "4"]);
     assert_eq!(runner.starts.len(), CHALLENGES.len());

@@ -34,7 +34,7 @@ const MAX_COMMANDS: usize = 32;
 /// The outcome of replaying a failed story, from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Verdict {
-    /// The node gave a wrong reply, or failed again in this many replays.
+    /// The node gave a wrong reply, lost data or crashed, or it failed again in this many replays.
     Broken(usize),
     /// The failure did not recur, and timing does not explain it.
     Unconfirmed,
@@ -44,6 +44,19 @@ enum Verdict {
     Late,
     /// The only failures were timeouts, and they went away without latency.
     Slow,
+}
+
+impl Verdict {
+    /// The verdict on a story that showed `symptom`, and then failed in this many replays.
+    fn new(symptom: Symptom, failures: usize) -> Verdict {
+        match (failures, symptom) {
+            (0, Symptom::Incomplete) => Verdict::Late,
+            (0, Symptom::Timeouts) => Verdict::Slow,
+            (0, Symptom::Delayed) => Verdict::Delayed,
+            (0, Symptom::Other) => Verdict::Unconfirmed,
+            _ => Verdict::Broken(failures),
+        }
+    }
 }
 
 /// Tortures `program` and prints the report. Returns whether it held up; late and slow nodes count
@@ -68,6 +81,7 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
     let player = Player {
         program,
         dir: dir.join("plays"),
+        repeated: Default::default(),
     };
     player.delete_old_plays(&stories);
     handle_signals();
@@ -77,7 +91,12 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
     let heading = fill(&format!("Playing {count} {name} stories against {bin}"));
     print(&heading);
     let mut parts = Vec::new();
-    let (verdict, has_passed) = match torture(&player, &stories, &mut parts) {
+    let worst = torture(&player, &stories, &mut parts);
+    if let Some(text) = player.describe_repeats() {
+        parts.push(Rank::Verdict.of(labeled(Style::Warning, "warning", &text)));
+    }
+
+    let (verdict, has_passed) = match worst {
         Ok(Some((verdict, story, finding))) => {
             let file = choose_story_file(&dir, story.name, &stories);
             fs::write(&file, &story.parsed.text).map_err(cannot_write(&file))?;
@@ -174,15 +193,12 @@ fn torture<'a>(
         let failures = replays.len();
         let finding = match (finding.symptom, replays.pop()) {
             (Symptom::Delayed, Some(clean)) => clean,
-            (Symptom::WrongReply, _) | (_, Some(_)) => finding,
+            (Symptom::WrongReply | Symptom::Abort, _) | (_, Some(_)) => finding,
             (_, None) => delayed.unwrap_or(finding),
         };
-        let verdict = match (failures, finding.symptom) {
-            (0, Symptom::Incomplete) => Verdict::Late,
-            (0, Symptom::Timeouts) => Verdict::Slow,
-            (0, Symptom::Delayed) => Verdict::Delayed,
-            (0, Symptom::Abort | Symptom::Other) => Verdict::Unconfirmed,
-            _ => Verdict::Broken(failures),
+        let verdict = match Verdict::new(finding.symptom, failures) {
+            Verdict::Late if !is_late_again(player, story)? => Verdict::Broken(0),
+            verdict => verdict,
         };
         results.push((verdict, story, finding));
         if matches!(verdict, Verdict::Broken(_)) {
@@ -190,6 +206,17 @@ fn torture<'a>(
         }
     }
     Ok(results.into_iter().min_by_key(|(verdict, ..)| *verdict))
+}
+
+/// Whether the unchanged story ends in an incomplete read again. If not, it was luck and not the
+/// longer silence that made the replays pass, and the first play lost data.
+fn is_late_again(player: &Player<'_>, story: &BuiltIn) -> Result<bool, Failure> {
+    let findings = player.play_all("replay", &vec![story.clone(); count_replays(story)])?;
+    let symptoms: Vec<Symptom> = findings.iter().flatten().map(|it| it.symptom).collect();
+
+    Ok(symptoms.contains(&Symptom::Incomplete)
+        && !symptoms.contains(&Symptom::WrongReply)
+        && !symptoms.contains(&Symptom::Abort))
 }
 
 /// How many times to replay a failed story: as many as can run in parallel, up to [`MAX_REPLAYS`].
@@ -290,6 +317,15 @@ fn claim_dir(workload: Name) -> Result<(PathBuf, File), Failure> {
 mod tests {
     use super::*;
     use crate::tests::in_scratch_dir;
+
+    #[test]
+    fn passing_replays_excuse_slowness_but_no_wrong_reply_or_crash() {
+        assert_eq!(Verdict::new(Symptom::Incomplete, 0), Verdict::Late);
+        assert_eq!(Verdict::new(Symptom::Timeouts, 0), Verdict::Slow);
+        assert_eq!(Verdict::new(Symptom::Timeouts, 1), Verdict::Broken(1));
+        assert_eq!(Verdict::new(Symptom::WrongReply, 0), Verdict::Broken(0));
+        assert_eq!(Verdict::new(Symptom::Abort, 0), Verdict::Broken(0));
+    }
 
     #[test]
     fn an_edited_story_is_not_overwritten() {

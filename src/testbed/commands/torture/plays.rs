@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 use std::thread::{self, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
@@ -20,9 +20,10 @@ use crate::recording::reader::{Files, Operation, Recorded};
 use crate::recording::writer::Recording;
 use crate::report::summary::{Brief, Layout};
 use crate::run::{run, run_virtual};
+use crate::sim::nodes::locked;
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::stalls::suspended_time;
-use crate::support::failure::Failure;
+use crate::support::failure::{Failure, FailureKind};
 use crate::support::screen::{self, Part, Rank};
 use crate::support::terminal;
 use crate::torture::stories::BuiltIn;
@@ -32,9 +33,7 @@ use crate::workloads::{AnomalyKind, Rule};
 /// The maximum number of nodes running at once. Each needs four open files, and macOS allows 256.
 pub const MAX_NODES: usize = 45;
 
-/// How many times to start a story before giving up on a node that fails during setup. A busy
-/// machine can delay the reply to `init`, which is not the node's fault. A story that the
-/// machine has [delayed](Symptom::Delayed) is also retried.
+/// How many times to start a story that ends in timeouts which a busy machine can explain.
 const MAX_ATTEMPTS: usize = 3;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -78,6 +77,8 @@ pub enum Symptom {
 pub struct Player<'a> {
     pub program: &'a Program,
     pub dir: PathBuf,
+    /// For each attempt that was repeated, what happened and where its files are.
+    pub repeated: Mutex<Vec<String>>,
 }
 
 /// A play in progress.
@@ -89,6 +90,18 @@ struct Running<'scope> {
 }
 
 impl Player<'_> {
+    /// Says how many attempts were repeated, and how the first one ended. `None` if none was.
+    pub fn describe_repeats(&self) -> Option<String> {
+        match &locked(&self.repeated)[..] {
+            [] => None,
+            [only] => Some(format!("a play was repeated: {only}")),
+            all @ [first, ..] => Some(format!(
+                "{} plays were repeated, the first because {first}",
+                all.len()
+            )),
+        }
+    }
+
     /// Deletes plays left by an earlier invocation, so they are not mistaken for new ones.
     pub fn delete_old_plays(&self, stories: &[BuiltIn]) {
         for play in cleanup::subdirectories(&self.dir) {
@@ -96,7 +109,9 @@ impl Player<'_> {
             if let ["running" | "replay", number, story] =
                 name.splitn(3, '-').collect::<Vec<_>>()[..]
                 && number.parse::<usize>().is_ok()
-                && stories.iter().any(|each| each.name == story)
+                && stories
+                    .iter()
+                    .any(|each| each.name == cleanup::strip_attempt(story))
             {
                 let _ = cleanup::clear(&play);
                 cleanup::delete(&play, &[]);
@@ -197,18 +212,31 @@ impl Player<'_> {
                     .map(explain)
                     .inspect(|_| nodes.stop())
             };
-            match ended {
+
+            let can_repeat = attempts < MAX_ATTEMPTS;
+            let reason = match ended {
                 Ok(result) => match check(story, &result, dir)? {
-                    Some(it) if it.symptom == Symptom::Delayed && attempts < MAX_ATTEMPTS => {}
+                    Some(it)
+                        if can_repeat
+                            && it.symptom == Symptom::Delayed
+                            && result.has_only_timeouts() =>
+                    {
+                        it.summary
+                    }
                     finding => return Ok(finding),
                 },
-                Err(failure) if failure.node.is_none() => return Err(failure),
-                Err(failure) if has_begun.load(Ordering::Relaxed) => {
+                Err(failure) if failure.node.is_some() && has_begun.load(Ordering::Relaxed) => {
                     return Ok(Some(Finding::abort(&failure)));
                 }
-                Err(failure) if attempts == MAX_ATTEMPTS => return Err(failure),
-                Err(_) => {}
-            }
+                Err(failure) if can_repeat && failure.kind == FailureKind::NoReply => {
+                    "the setup timed out".into()
+                }
+                Err(failure) => return Err(failure),
+            };
+
+            let kept = cleanup::keep_attempt(dir, attempts).map_err(Failure::cannot_write)?;
+            let text = format!("in '{}', {reason}; see {}", story.name, kept.display());
+            locked(&self.repeated).push(text);
         }
     }
 }

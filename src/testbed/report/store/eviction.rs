@@ -94,7 +94,10 @@ fn delete(store: &Path, run: &str) {
         let name = part.file_name().unwrap_or_default().to_string_lossy();
         // Challenge names look like `1`, `3b` or `3d-partition`.
         let is_challenge = name_of(run) == "challenges"
-            && name.trim_end_matches("-partition").len() <= 2
+            && cleanup::strip_attempt(&name)
+                .trim_end_matches("-partition")
+                .len()
+                <= 2
             && name.starts_with(|c: char| c.is_ascii_digit());
         is_challenge || name == cleanup::COMPARISON
     };

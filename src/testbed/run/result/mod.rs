@@ -5,6 +5,7 @@
 mod challenge_limits;
 mod counts;
 mod outcome;
+mod repeat;
 mod stalls;
 mod target;
 
