@@ -64,6 +64,10 @@ fn main() -> ExitCode {
         let hint = match error.kind() {
             // CI artifacts often lose the executable bit.
             ErrorKind::PermissionDenied => "; make it executable with chmod +x",
+            // `cargo run` builds only one program.
+            ErrorKind::NotFound => {
+                "\nIn a clone, use ./run.sh instead of `cargo run --`, or run `cargo build` first."
+            }
             _ => "",
         };
         log_final_line(&format!(
