@@ -10,7 +10,7 @@ mutants | ablation | lesson | test-page)
     *) wrong=${3-} ;;
     esac
     if [ "$wrong" ]; then
-        echo "run.sh: unexpected argument '$wrong'; see $RUN_SH help $command" >&2
+        echo "run.sh: unexpected argument '$wrong'; see $run_sh help $command" >&2
         exit 2
     fi
     ;;
@@ -25,24 +25,51 @@ run_ignored() {
     shift
     exec cargo test --quiet --target-dir target --test "$target" -- --ignored --nocapture "$@"
 }
+
+# Whether the arguments of `test` describe a run of a node, and not a `cargo test`.
+is_testbed_run() {
+    # Cargo has a --bin too, which takes the name of one of our programs.
+    case $bin in '' | hubcast | testbed | star | flood) ;; *) return 0 ;; esac
+    for argument; do
+        case $argument in
+        -- | --bin | --bin=* | --quiet | --verbose) ;;
+        -w* | -n* | --node* | --within-ms* | --hubs* | --data-dir* | --log | --log=*) return 0 ;;
+        --*)
+            while IFS= read -r line; do
+                case "$line " in "  ${argument%%=*} "* | "  -"?", ${argument%%=*} "*) return 0 ;; esac
+            done <$cli/run-options.txt
+            ;;
+        esac
+    done
+    return 1
+}
+
+run_suite() {
+    # The slow tests mostly wait for processes, so use more threads than cores.
+    export RUST_TEST_THREADS="${RUST_TEST_THREADS-8}"
+    # Optimising would take longer than these tests do.
+    case " $* " in
+    *' --profile'* | *' --release '* | *' -r '*) ;;
+    *) set -- --profile quick "$@" ;;
+    esac
+    # These options ask for the output that the runner would replace with its total.
+    case " $* " in
+    *' --no-run '* | *' --message-format'* | *' --list '* | *' --format'* | *' --help '* | \
+        *' --nocapture '* | *' --no-capture '* | *' --show-output '*) exec cargo test "$@" ;;
+    esac
+
+    mkdir -p target
+    is_fresh target/test-runner tests/runner ||
+        rustc --edition 2024 tests/runner/main.rs -o target/test-runner
+    exec target/test-runner "$@"
+}
+
 case $command in
 test)
-    # Maelstrom's options mean a testbed run. Anything else goes to `cargo test`.
-    case " $* " in
-    *' -w'* | *' --workload'[\ =]* | *' --node'* | *' --time-limit'* | *' --concurrency'*) ;;
-    *' --rate'* | *' --latency'* | *' --nemesis'* | *' --virtual '*) ;;
-    *' --within-ms'* | *' --hubs'* | *' --data-dir'* | *' --log'[\ =]*) ;;
-    *)
+    if ! is_testbed_run "$@"; then
         shift
-        # The slow tests mostly wait for processes, so use more threads than cores.
-        export RUST_TEST_THREADS="${RUST_TEST_THREADS-8}"
-        # Optimising would take longer than these tests do.
-        case " $* " in
-        *' --profile'* | *' --release '* | *' -r '*) exec cargo test "$@" ;;
-        *) exec cargo test --profile quick "$@" ;;
-        esac
-        ;;
-    esac
+        run_suite "$@"
+    fi
     ;;
 test-long)
     shift

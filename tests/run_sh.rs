@@ -18,7 +18,7 @@ const PROGRAMS: &str = "--bin hubcast --bin flood --bin testbed";
 /// Creates a `PATH` directory with every tool the script needs except cargo.
 fn make_tools_dir(name: &str) -> PathBuf {
     let tools = empty_dir(&format!("{name}-tools"));
-    for tool in ["sh", "dirname", "readlink", "find", "touch"] {
+    for tool in ["sh", "dirname", "readlink", "find", "touch", "sed", "mkdir"] {
         let paths = ["/bin", "/usr/bin"].map(|dir| Path::new(dir).join(tool));
         let found = paths.iter().find(|path| path.exists());
         let found = found.unwrap_or_else(|| panic!("{tool} should be in /bin or /usr/bin"));
@@ -80,6 +80,16 @@ fn run_sh_finds_its_sources_through_two_symbolic_links() {
     symlink("a folder/absolute", links.join("relative")).unwrap();
     let command = command("linked", &links.join("relative"), &["trace"]);
     assert_eq!(run_command(0, command).stdout, calls_for_trace());
+}
+
+#[test]
+fn run_sh_quotes_its_own_name() {
+    let link = empty_dir("it's here").join("run.sh");
+    symlink(root().join("run.sh"), &link).unwrap();
+    for args in [&["help"][..], &["wrong"], &["mutants", "--wrong"]] {
+        let printed = output(command("quoted", &link, args)).printed();
+        printed.assert_contains(&quote(&link));
+    }
 }
 
 #[test]
@@ -149,6 +159,7 @@ impl Tree {
             "Cargo.toml",
             "tests/commands.sh",
             "src/testbed/cli/usage.txt",
+            "src/testbed/cli/run-options.txt",
             "src/testbed/cli/development.txt",
         ] {
             tree.touch(file, 0);
@@ -236,6 +247,9 @@ fn running_another_node_builds_one_optimised_testbed() {
         "release",
         &[
             "test -w echo --bin node.py",
+            "test --bin ./node",
+            "test --bin=node.py",
+            "test --bin hubcast --topology line",
             "test -wecho --bin node.py",
             "test --bin node.py --node-count 3",
             "efficient --bin=node.py -- --bin x",
@@ -290,32 +304,103 @@ fn the_star_needs_only_its_four_modules() {
     star.stdout.assert_contains("init_ok");
 }
 
-#[test]
-fn a_real_run_that_fails_unoptimised_is_repeated_optimised() {
-    let dir = empty_dir("repeat");
+/// Returns the testbed as `run.sh` starts it with this profile. A repeat only prints its arguments.
+fn testbed_with_profile(dir: &Path, profile: &str, args: &str) -> Command {
     write_program(&dir.join("script"), "echo \"again: $RUN_SH_PROFILE $*\"\n");
-    let run = |profile: &str, args: &str| {
-        let mut testbed = processes::testbed(&dir, args);
-        testbed.env("RUN_SH", "./script");
-        output(testbed.env("RUN_SH_PROFILE", profile)).stdout
-    };
-    let aborts = "test -w echo --bin /usr/bin/false";
-    let loses = "partition --node-count 3 --time-limit 1 --quiet 1 --loss 1";
-    for args in [aborts, loses] {
-        let first = run("first", args);
-        first.assert_ends_with(&format!("again: release {args}\n"));
-        first.assert_lacks("FAIL");
-        run("release", args).assert_contains("FAIL");
-    }
-    // Virtual time does not depend on the build's speed.
-    run("first", &format!("{loses} --virtual")).assert_contains("FAIL");
+    let mut testbed = processes::testbed(dir, args);
+    testbed
+        .env("RUN_SH", "./script")
+        .env("RUN_SH_PROFILE", profile);
+    testbed
 }
 
 #[test]
-fn test_commands_go_straight_to_cargo() {
+fn a_crash_or_a_lost_value_is_never_repeated() {
+    let dir = empty_dir("no-repeat");
+    write_program(&dir.join("node"), "#!/bin/sh\nexit 1\n");
+    for args in [
+        "test -w echo --bin ./node",
+        "partition --node-count 3 --time-limit 1 --quiet 1 --loss 1",
+    ] {
+        let stdout = run_command(1, testbed_with_profile(&dir, "first", args)).stdout;
+        stdout.assert_lacks("again:");
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_missed_limit_is_shown_and_kept_before_it_is_repeated() {
+    let dir = empty_dir("repeat");
+    let args = "efficient --bin flood --topology total --rate 5 --time-limit 3 --quiet 5";
+    let stdout = output(testbed_with_profile(&dir, "first", args)).stdout;
+    stdout.assert_contains("messages per operation");
+    stdout.assert_contains("report: target/runs/efficient-attempt-1/report.html\n");
+    stdout.assert_ends_with(&format!("again: release {args}\n"));
+    assert!(
+        dir.join("target/runs/efficient-attempt-1/node-logs/n0.log")
+            .exists()
+    );
+
+    run_command(1, testbed_with_profile(&dir, "release", args));
+    // Virtual time does not depend on the build's speed.
+    run_command(
+        1,
+        testbed_with_profile(&dir, "first", &format!("{args} --virtual")),
+    );
+}
+
+#[test]
+#[ignore = "compiles a small project: ./run.sh test-long"]
+fn the_suite_runs_every_binary_and_ends_with_its_total() {
+    let tree = Tree::new("a 'small' project");
+    let manifest = "[package]\nname = 'small'\nedition = '2024'\n[workspace]\n";
+    for (file, text) in [
+        ("Cargo.toml", manifest),
+        (
+            "src/lib.rs",
+            "//! ```\n//! ```\n#[test] fn fails() { panic!(\"the cause\") }",
+        ),
+        ("tests/other.rs", "#[test] fn passes() {}"),
+        ("tests/runner/main.rs", include_str!("runner/main.rs")),
+        ("tests/runner/tally.rs", include_str!("runner/tally.rs")),
+    ] {
+        tree.touch(file, 0);
+        std::fs::write(tree.dir.join(file), text).unwrap();
+    }
+    let run = |status, filter| {
+        let mut command = Command::new(tree.dir.join("run.sh"));
+        command.args(["test", "--profile", "dev", "--", "--skip", filter]);
+        run_command(status, command).stdout
+    };
+
+    let stdout = run(101, "tally");
+    stdout.assert_contains("the cause");
+    stdout.assert_ends_with("FAILED  small fails\nFAIL: 2 passed, 1 failed, 0 skipped\n");
+    run(0, "fails").assert_contains("\nPASS: ");
+
+    std::fs::write(tree.dir.join("src/lib.rs"), "not Rust").unwrap();
+    run(101, "fails").assert_contains("FAILED  cargo");
+}
+
+#[test]
+fn test_commands_do_not_start_the_testbed() {
     let tree = Tree::new("tests");
-    assert_eq!(tree.calls("test --lib"), ["test --profile quick --lib"]);
-    assert_eq!(tree.calls("test --profile dev"), ["test --profile dev"]);
+    tree.touch("tests/runner/main.rs", 0);
+    tree.touch("target/.keep", 0);
+    write_program(
+        &tree.dir.join("target/test-runner"),
+        "#!/bin/sh\necho \"runner $*\"\n",
+    );
+    assert_eq!(tree.calls("test --lib"), ["runner --profile quick --lib"]);
+    assert_eq!(
+        tree.calls("test --bin testbed"),
+        ["runner --profile quick --bin testbed"]
+    );
+    assert_eq!(tree.calls("test --profile dev"), ["runner --profile dev"]);
+    assert_eq!(
+        tree.calls("test -- --list"),
+        ["test --profile quick -- --list"]
+    );
     tree.calls("mutants")[0].assert_contains("test --quiet --target-dir target --test mutants");
 }
 
