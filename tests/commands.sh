@@ -55,7 +55,7 @@ run_suite() {
     # These options ask for the output that the runner would replace with its total.
     case " $* " in
     *' --no-run '* | *' --message-format'* | *' --list '* | *' --format'* | *' --help '* | \
-        *' --nocapture '* | *' --no-capture '* | *' --show-output '*) exec cargo test "$@" ;;
+        *' --doc '* | *' --nocapture '* | *' --no-capture '* | *' --show-output '*) exec cargo test "$@" ;;
     esac
 
     mkdir -p target

@@ -379,7 +379,7 @@ fn the_suite_runs_every_binary_and_ends_with_its_total() {
     run(0, "fails").assert_contains("\nPASS: ");
 
     std::fs::write(tree.dir.join("src/lib.rs"), "not Rust").unwrap();
-    run(101, "fails").assert_contains("FAILED  cargo");
+    run(101, "fails").assert_lacks("PASS");
 }
 
 #[test]

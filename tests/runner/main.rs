@@ -4,7 +4,7 @@
 //! cargo to start each binary through a *runner*, which is this program again. The runner only
 //! announces the command and exits. That leaves building and selecting the tests to cargo.
 
-use std::io::{self, BufRead, BufReader};
+use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
@@ -28,6 +28,9 @@ const WORKERS: usize = 3;
 /// The binaries that wait the longest. They start first, so that the others run meanwhile.
 const LONGEST: [&str; 3] = ["testbed_process", "torture", "play"];
 
+/// Cargo's exit status for a failed build or test.
+const FAILURE: u8 = 101;
+
 fn main() -> io::Result<ExitCode> {
     let args: Vec<String> = std::env::args().skip(1).collect();
     match args.split_first() {
@@ -50,19 +53,31 @@ fn announce(command: &[String]) -> io::Result<ExitCode> {
 
 /// Runs the tests that `cargo test ARGS` selects.
 fn run_suite(args: &[String]) -> io::Result<ExitCode> {
+    // This format keeps cargo's progress and errors on stderr, without its list of binaries.
+    let built = Command::new("cargo")
+        .args([
+            "test",
+            "--no-run",
+            "--message-format=json-render-diagnostics",
+        ])
+        .args(args)
+        .stdout(Stdio::null())
+        .status()?;
+    if !built.success() {
+        return Ok(ExitCode::from(FAILURE));
+    }
+
     let own = std::env::current_exe()?.display().to_string();
     let own = own.replace('\\', r"\\").replace('"', r#"\""#);
     let config = format!(r#"target.'cfg(unix)'.runner = ["{own}", "{ANNOUNCE}"]"#);
-    let mut cargo = Command::new("cargo")
+    let cargo = Command::new("cargo")
         .args(["test", "--config", &config])
         .args(args)
-        .stdout(Stdio::piped())
-        .spawn()?;
+        .output()?;
 
     let mut binaries = Vec::new();
     let mut doctests = String::new();
-    for line in BufReader::new(cargo.stdout.take().expect("stdout is piped")).lines() {
-        let line = line?;
+    for line in String::from_utf8_lossy(&cargo.stdout).lines() {
         if let Some(command) = line.strip_prefix(SEPARATOR) {
             binaries.push(command.split(SEPARATOR).map(String::from).collect());
         } else {
@@ -70,15 +85,19 @@ fn run_suite(args: &[String]) -> io::Result<ExitCode> {
         }
     }
 
-    let mut total = Tally::parse("cargo", cargo.wait()?, &doctests, "");
+    let stderr = String::from_utf8_lossy(&cargo.stderr);
+    let mut total = Tally::parse("doctests", cargo.status, &doctests, &stderr);
     if total.has_failures() {
-        print!("{doctests}");
+        print!("{doctests}{stderr}");
     }
     total.add(run_binaries(binaries)?);
 
     print!("\n{}", total.summary());
-    // This is cargo's status for failed tests.
-    Ok(ExitCode::from(if total.has_failures() { 101 } else { 0 }))
+    Ok(ExitCode::from(if total.has_failures() {
+        FAILURE
+    } else {
+        0
+    }))
 }
 
 /// Runs the test binaries, a few at a time.

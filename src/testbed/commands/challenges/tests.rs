@@ -138,6 +138,15 @@ fn with_messages(count: f64, options: &Options) -> Result<RunResult, Failure> {
 
 /// Parses the arguments to `challenges`.
 fn parse(args: &str) -> Challenges {
+    // An absolute path comes last, and may contain spaces.
+    if let Some((others, path)) = args.split_once(" --bin /") {
+        let bin = Some(Program::resolve(&format!("/{path}")));
+        return Challenges {
+            bin,
+            ..parse(others)
+        };
+    }
+
     match crate::cli::parse_line(&format!("challenges {args}")) {
         Ok(crate::cli::Command::Challenges(challenges)) => challenges,
         other => panic!("expected '{args}' to select challenges, but got {other:?}"),
