@@ -7,8 +7,10 @@
 //! [`object`], [`list`] and [`encode_int`] write straight to the output, without building a value.
 //!
 //! Read `parser.rs` and `write.rs` next. The rest can wait: `strings.rs` handles escapes,
-//! `numbers.rs` writes a million integers quickly, and `limits.rs` bounds memory use.
+//! `numbers.rs` writes a million integers quickly, `canonical.rs` makes values comparable, and
+//! `limits.rs` bounds memory use.
 
+mod canonical;
 mod limits;
 mod numbers;
 mod parser;
@@ -34,7 +36,7 @@ pub enum Json<'a> {
     /// A number with no fraction or exponent that fits in an `i64`. `-0` is 0.
     Int(i64),
     /// Any other number, such as `1.0`, `1e2` or 9223372036854775808, kept as text so that nothing
-    /// is rounded and `echo` returns it unchanged. It cannot be a value, an offset or an ID.
+    /// is rounded and `echo` returns it unchanged. It cannot be an offset or an ID.
     Number(Cow<'a, str>),
     /// A string, unquoted and unescaped. `\u0000` gets no special treatment.
     String(Cow<'a, str>),

@@ -185,3 +185,28 @@ fn ranges_are_written_as_a_flat_array() {
         );
     }
 }
+
+#[test]
+fn every_spelling_of_a_value_has_the_same_canonical_form() {
+    let canonical = |text: &str| {
+        Json::parse(text.as_bytes())
+            .unwrap()
+            .to_canonical()
+            .to_string()
+    };
+    for (text, expected) in [
+        ("1e3", "1000.0"),
+        ("1000", "1000"),
+        ("1.0E21", "1e21"),
+        ("0.10", "0.1"),
+        ("1e400", "1e400"),
+        ("18446744073709551615", "18446744073709551615"),
+        (
+            r#"[{"b":0, "\u0061":[15e-1], "b":2}]"#,
+            r#"[{"a":[1.5],"b":2}]"#,
+        ),
+    ] {
+        assert_eq!(canonical(text), expected);
+        assert_eq!(canonical(expected), expected);
+    }
+}
