@@ -11,15 +11,17 @@ use crate::config::{Config, UsageError};
 use crate::gossip::Gossip;
 use crate::gossip::timetable::{Announcement, ChildrenSchedule, Network, ParentSchedule};
 use crate::item::verbatim::Verbatim;
-use crate::item::{Effects, Item};
+use crate::item::{Effects, Item, Name};
 use crate::journal::Header;
 use crate::json::{Json, Object};
+use crate::limits::Limits;
 use crate::link::{Link, ResendCause, RoundTrip, Segment};
 use crate::message::Refusal;
-use crate::node::AnyNode;
+use crate::node::{AnyNode, Node};
 use crate::stdio::Lines;
 use crate::time::Instant;
 use crate::workload::Workload;
+use crate::workload::broadcast::{Broadcast, GSet};
 
 /// The former name of [`BatchMode`](crate::config::BatchMode).
 #[deprecated(note = "use `config::BatchMode`")]
@@ -119,8 +121,29 @@ pub fn raised(epoch: u64, named: u64) -> Option<u64> {
     crate::link::epoch_above(epoch, named)
 }
 
+/// Like [`build_node`](crate::node::build_node), but `broadcast` and `g-set` accept only integers:
+/// the node is a `Node<Broadcast>` or a `Node<GSet>`.
+#[deprecated(note = "use `node::build_node`, whose sets accept any JSON value")]
+#[inline]
+pub fn create_node(config: Config) -> Box<dyn AnyNode> {
+    create_node_with_limits(config, Limits::default())
+}
+
+/// Like [`create_node`], but with custom limits.
+#[deprecated(note = "use `node::build_node_with_limits`, whose sets accept any JSON value")]
+// Only a program that calls this needs to compile these two nodes.
+#[inline]
+pub fn create_node_with_limits(config: Config, limits: Limits) -> Box<dyn AnyNode> {
+    match config.workload {
+        Name::Broadcast => Box::new(Node::<Broadcast>::with_limits(config, limits)),
+        Name::GSet => Box::new(Node::<GSet>::with_limits(config, limits)),
+        _ => crate::node::build_node_with_limits(config, limits),
+    }
+}
+
 /// The former name of [`create_node`](crate::node::create_node).
-#[deprecated(note = "use `node::create_node`")]
+#[deprecated(note = "use `node::build_node`")]
+#[inline]
 pub fn node(config: Config) -> Box<dyn AnyNode> {
     crate::node::create_node(config)
 }

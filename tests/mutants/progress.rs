@@ -192,7 +192,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "all registers share one hash",
-        file: "src/hubcast/workload/txn.rs",
+        file: "src/hubcast/item/verbatim.rs",
         right: "words.fold(0, |hash, word| mix(hash ^ word))",
         wrong: "words.fold(0, |hash, word| mix(hash ^ word)) << 16",
     },

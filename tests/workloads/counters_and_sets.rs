@@ -1,8 +1,8 @@
 //! The `g-set`, `g-counter` and `pn-counter` workloads.
 
 use crate::text::Text;
-use hubcast::workload::broadcast::GSet;
 use hubcast::workload::counter::{GCounter, PnCounter};
+use hubcast::workload::json_set::JsonGSet;
 
 use crate::{CLOCK, EARLIER_CLOCK, LocalCluster};
 
@@ -10,7 +10,7 @@ const READ: &str = r#""type":"read""#;
 
 #[test]
 fn every_g_set_node_sees_every_element() {
-    let mut cluster = LocalCluster::<GSet>::new(3);
+    let mut cluster = LocalCluster::<JsonGSet>::new(3);
     cluster.send(1, r#""type":"add","element":5"#);
     cluster.send(2, r#""type":"add","element":3"#);
     cluster.run_ms(1000);
@@ -19,7 +19,7 @@ fn every_g_set_node_sees_every_element() {
 
 #[test]
 fn a_g_set_rejects_broadcasts_as_unsupported() {
-    let mut cluster = LocalCluster::<GSet>::new(3);
+    let mut cluster = LocalCluster::<JsonGSet>::new(3);
     let rejection = cluster.request(0, r#""type":"broadcast","message":3"#);
     rejection.assert_contains(r#""code":10"#);
 }

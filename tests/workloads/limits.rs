@@ -6,8 +6,8 @@ use hubcast::json::Json;
 use hubcast::node::Node;
 use hubcast::stdio::MAX_LINE;
 use hubcast::workload::Workload;
-use hubcast::workload::broadcast::{Broadcast, GSet};
 use hubcast::workload::counter::{GCounter, PnCounter};
+use hubcast::workload::json_set::{JsonBroadcast, JsonGSet};
 use hubcast::workload::lin_kv::LinKv;
 use hubcast::workload::list_append::TxnListAppend;
 use hubcast::workload::log::Log;
@@ -106,10 +106,10 @@ fn check_all(seed: u64) {
     const VALUE: usize = 1 << 20;
     const COMMAND: usize = 128 << 10;
     let integer = |random: &mut Random| random.below(1 << 40);
-    check::<Broadcast>(seed, |random| {
+    check::<JsonBroadcast>(seed, |random| {
         format!(r#""type":"broadcast","message":{}"#, integer(random))
     });
-    check::<GSet>(seed, |random| {
+    check::<JsonGSet>(seed, |random| {
         format!(r#""type":"add","element":{}"#, integer(random))
     });
     check::<GCounter>(seed, |random| {

@@ -18,7 +18,7 @@ use hubcast::config::{self, Command, Config};
 use hubcast::event::{Event, Level};
 use hubcast::journal::{CorruptRecord, Journal, MIN_COMPACTION_LENGTH};
 use hubcast::json::Json;
-use hubcast::node::{AnyNode, create_node};
+use hubcast::node::{AnyNode, build_node};
 use hubcast::stdio::{
     Arrival, Input, Line, LogOutput, MAX_LINE, Output, end_on_signals_as_process_1, exec_neighbour,
 };
@@ -152,7 +152,7 @@ fn run(config: Config) -> io::Result<()> {
         data_dir: config.data_dir.clone(),
         journal: None,
         records: Vec::new(),
-        node: create_node(config),
+        node: build_node(config),
         stdout: Output::stdout()?,
         output: Vec::new(),
         log: LogOutput::stderr()?,

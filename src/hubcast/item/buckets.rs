@@ -15,7 +15,7 @@ use crate::json::{self, Json};
 const BUCKET_SIZE: usize = 16;
 
 /// The most buckets: 1 MiB of text. Beyond a million elements, the buckets grow instead.
-const MAX_BUCKETS: usize = 1 << 16;
+pub(crate) const MAX_BUCKETS: usize = 1 << 16;
 
 /// Hexadecimal digits per bucket.
 const DIGITS: usize = 16;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::buckets::mix;
 use crate::json::{self, Json};
 use crate::message::Refusal;
 
@@ -56,6 +57,16 @@ impl Verbatim {
     /// The JSON text.
     pub fn text(&self) -> &str {
         &self.0
+    }
+
+    /// A hash of the text for [`Buckets`](super::Buckets). It is the same on every node.
+    pub(crate) fn hash(&self) -> u64 {
+        let words = self.0.as_bytes().chunks(8).map(|bytes| {
+            bytes
+                .iter()
+                .fold(0, |word, byte| word << 8 | u64::from(*byte))
+        });
+        words.fold(0, |hash, word| mix(hash ^ word))
     }
 
     /// The length in bytes.

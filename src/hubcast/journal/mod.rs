@@ -4,7 +4,7 @@
 //! all the lines that have arrived. This journal holds two turns:
 //!
 //! ```text
-//! 018fa0dd {"journal":6,"node":"n3","workload":"broadcast"}    the header: format, node, workload
+//! 817fb7c2 {"journal":7,"node":"n3","workload":"broadcast"}    the header: format, node, workload
 //! df2ff689 {"epoch":17}           the node starts, as incarnation 17
 //! b4ec62f9 {"synced":80}          a sync marker: the 80 bytes before it were synced
 //! 14c29a32 {"items":[3,5,8]}      one turn's new items
@@ -17,7 +17,7 @@
 //! the node writes the snapshot to a second file and renames it over the journal:
 //!
 //! ```text
-//! 018fa0dd {"journal":6,"node":"n3","workload":"broadcast"}
+//! 817fb7c2 {"journal":7,"node":"n3","workload":"broadcast"}
 //! a1c3f677 {"holds":[]}           this journal begins with a snapshot
 //! df2ff689 {"epoch":17}
 //! 1e13ca5b {"holds":[[3,5],8]}    items 3 to 5, and 8

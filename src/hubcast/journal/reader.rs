@@ -110,7 +110,9 @@ impl Header<'_> {
         Name::ALL
             .iter()
             .map(|(_, workload)| Some(*workload))
-            .flat_map(|name| [(VERSION, name), (VERSION_WITHOUT_CLUSTER, name)])
+            .flat_map(|name| {
+                (VERSION_WITHOUT_CLUSTER..=VERSION).map(move |version| (version, name))
+            })
             .chain([(VERSION_WITHOUT_WORKLOAD, None)])
             .any(|(version, workload)| {
                 let mut header = Vec::new();

@@ -9,7 +9,7 @@ use crate::json::{self, Json, Object};
 use crate::workload::Workload;
 
 /// The current format version, as written in the header.
-pub(super) const VERSION: i64 = 6;
+pub(super) const VERSION: i64 = 7;
 
 /// The last version without a cluster ID. The node still reads it.
 pub(super) const VERSION_WITHOUT_CLUSTER: i64 = 5;

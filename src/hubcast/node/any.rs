@@ -16,9 +16,9 @@ use crate::journal::{Disk, Journal};
 use crate::limits::Limits;
 use crate::link::LinkState;
 use crate::time::Instant;
-use crate::workload::broadcast::{Broadcast, GSet};
 use crate::workload::counter::{GCounter, PnCounter};
 use crate::workload::echo::Echo;
+use crate::workload::json_set::{JsonBroadcast, JsonGSet};
 use crate::workload::lin_kv::LinKv;
 use crate::workload::list_append::TxnListAppend;
 use crate::workload::log::Log;
@@ -155,17 +155,17 @@ pub trait AnyNode: std::fmt::Debug {
 }
 
 /// Creates an uninitialised node for the configured workload.
-pub fn create_node(config: Config) -> Box<dyn AnyNode> {
-    create_node_with_limits(config, Limits::default())
+pub fn build_node(config: Config) -> Box<dyn AnyNode> {
+    build_node_with_limits(config, Limits::default())
 }
 
-/// Like [`create_node`], but with custom limits. For simulators.
-pub fn create_node_with_limits(config: Config, limits: Limits) -> Box<dyn AnyNode> {
+/// Like [`build_node`], but with custom limits. For simulators.
+pub fn build_node_with_limits(config: Config, limits: Limits) -> Box<dyn AnyNode> {
     match config.workload {
-        Name::Broadcast => Box::new(Node::<Broadcast>::with_limits(config, limits)),
+        Name::Broadcast => Box::new(Node::<JsonBroadcast>::with_limits(config, limits)),
         Name::Echo => Box::new(Node::<Echo>::with_limits(config, limits)),
         Name::UniqueIds => Box::new(Node::<UniqueIds>::with_limits(config, limits)),
-        Name::GSet => Box::new(Node::<GSet>::with_limits(config, limits)),
+        Name::GSet => Box::new(Node::<JsonGSet>::with_limits(config, limits)),
         Name::GCounter => Box::new(Node::<GCounter>::with_limits(config, limits)),
         Name::PnCounter => Box::new(Node::<PnCounter>::with_limits(config, limits)),
         Name::Kafka => Box::new(Node::<Log>::with_limits(config, limits)),

@@ -38,8 +38,8 @@ use crate::time::Instant;
 use crate::workload::{Workload, echo};
 
 #[allow(deprecated)]
-pub use crate::hubcast::deprecated::node;
-pub use any::{AnyNode, create_node, create_node_with_limits};
+pub use crate::hubcast::deprecated::{create_node, create_node_with_limits, node};
+pub use any::{AnyNode, build_node, build_node_with_limits};
 use cluster::write_cluster;
 pub use notices::Notice;
 use notices::Notices;

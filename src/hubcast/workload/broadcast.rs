@@ -16,12 +16,17 @@
 //! Merging is set union, the simplest join. Values cannot be removed: the next merge with a node
 //! that still has one would restore it.
 //!
-//! A non-integer `message` is rejected. Maelstrom sends none, and only integers compress into
-//! ranges, where a million take a few bytes.
+//! Maelstrom's clients send only integers, and those compress into ranges, where a million take a
+//! few bytes. This set rejects everything else. The node runs a [`json_set`](super::json_set),
+//! which adds all other JSON values on top of it.
+
+use std::collections::BTreeSet;
 
 use crate::item::buckets::mix;
 use crate::item::interval_set::IntervalSet;
+use crate::item::verbatim::Verbatim;
 use crate::item::{Buckets, Effects, Ranges, Run};
+use crate::json::encode_int;
 use crate::limits::{Limit, Limits};
 use crate::message::{Message, Refusal};
 use crate::workload::listing::Listing;
@@ -32,7 +37,7 @@ use crate::workload::{self, Workload};
 #[derive(Clone, Debug, Default)]
 pub struct Set<const G_SET: bool> {
     values: IntervalSet,
-    listing: Listing,
+    pub(super) listing: Listing,
     limits: Limits,
 }
 
@@ -43,18 +48,18 @@ pub type Broadcast = Set<false>;
 pub type GSet = Set<true>;
 
 /// The wire names that differ between the two workloads.
-struct Names {
+pub(super) struct Names {
     /// The request that adds a value.
-    add: &'static str,
+    pub add: &'static str,
     /// The request field that holds the value.
-    value: &'static str,
-    add_ok: &'static str,
+    pub value: &'static str,
+    pub add_ok: &'static str,
     /// The `read_ok` field that holds all values.
     all_values: &'static str,
 }
 
 impl<const G_SET: bool> Set<G_SET> {
-    const NAMES: Names = if G_SET {
+    pub(super) const NAMES: Names = if G_SET {
         Names {
             add: "add",
             value: "element",
@@ -73,6 +78,43 @@ impl<const G_SET: bool> Set<G_SET> {
     /// The values.
     pub fn values(&self) -> &IntervalSet {
         &self.values
+    }
+
+    /// Handles any request but the one that adds a value. A `read` also returns `others`.
+    pub(super) fn query<I>(
+        &mut self,
+        kind: &str,
+        request: &Message<'_>,
+        others: &BTreeSet<Verbatim>,
+        effects: &mut Effects<'_, I>,
+    ) -> Result<(), Refusal> {
+        match kind {
+            "read" => self.reply_to_read(request, others, effects),
+            "topology" if !G_SET => effects.reply(request, "topology_ok", |_| ()),
+            _ => return Err(workload::unknown_request(kind, Self::REQUESTS)),
+        }
+        Ok(())
+    }
+
+    fn reply_to_read<I>(
+        &mut self,
+        request: &Message<'_>,
+        others: &BTreeSet<Verbatim>,
+        effects: &mut Effects<'_, I>,
+    ) {
+        let start = effects.replies.len();
+        let mut is_complete = true;
+        effects.reply(request, "read_ok", |body| {
+            let out = body.field(Self::NAMES.all_values);
+            is_complete = self.listing.write(&self.values, others, out);
+        });
+
+        // A long list goes out in parts. Take the reply back, up to where the list begins.
+        if !is_complete {
+            let end = effects.replies.len() - "}}\n".len();
+            effects.replies.truncate(end);
+            self.listing.send_parts(effects.replies.split_off(start));
+        }
     }
 }
 
@@ -102,29 +144,15 @@ impl<const G_SET: bool> Workload for Set<G_SET> {
         request: &Message<'_>,
         effects: &mut Effects<'_, i64>,
     ) -> Result<(), Refusal> {
-        match kind {
-            _ if kind == Self::NAMES.add => {
-                let value = request.body.int(Self::NAMES.value)?;
-                if self.merge(&value) {
-                    effects.spread(value);
-                }
-                effects.reply(request, Self::NAMES.add_ok, |_| ());
-            }
-            "read" => {
-                let (start, mut is_complete) = (effects.replies.len(), true);
-                effects.reply(request, "read_ok", |body| {
-                    let out = body.field(Self::NAMES.all_values);
-                    is_complete = self.listing.write(&self.values, out);
-                });
-                if !is_complete {
-                    let end = effects.replies.len() - "}}\n".len();
-                    effects.replies.truncate(end);
-                    self.listing.send_parts(effects.replies.split_off(start));
-                }
-            }
-            "topology" if !G_SET => effects.reply(request, "topology_ok", |_| ()),
-            _ => return Err(workload::unknown_request(kind, Self::REQUESTS)),
+        if kind != Self::NAMES.add {
+            return self.query(kind, request, &BTreeSet::new(), effects);
         }
+
+        let value = request.body.int(Self::NAMES.value)?;
+        if self.merge(&value) {
+            effects.spread(value);
+        }
+        effects.reply(request, Self::NAMES.add_ok, |_| ());
         Ok(())
     }
 
@@ -135,7 +163,7 @@ impl<const G_SET: bool> Workload for Set<G_SET> {
     fn merge(&mut self, item: &i64) -> bool {
         let is_new = self.values.insert(*item);
         if is_new {
-            self.listing.add(*item);
+            self.listing.add(|out| encode_int(*item, out));
         }
         is_new
     }

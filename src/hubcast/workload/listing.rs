@@ -3,10 +3,10 @@
 //! Every read returns all values, yet few are new. A reply may list them in any order, so new
 //! values are appended and old ones never re-encoded.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use crate::item::interval_set::IntervalSet;
-use crate::json::encode_int;
+use crate::item::verbatim::Verbatim;
 
 /// Replies longer than this many bytes are sent in parts of this size, so that millions of values
 /// are not copied whole. Tests use small parts.
@@ -26,8 +26,8 @@ pub struct Listing {
 }
 
 impl Listing {
-    /// Adds a value that is new to the set.
-    pub fn add(&mut self, value: i64) {
+    /// Adds a value that is new to the set. `encode` appends its JSON.
+    pub fn add(&mut self, encode: impl FnOnce(&mut Vec<u8>)) {
         if self.text.is_empty() {
             return;
         }
@@ -37,18 +37,31 @@ impl Listing {
             *self = Listing::default();
             return;
         }
+        self.push(encode);
+    }
+
+    fn push(&mut self, encode: impl FnOnce(&mut Vec<u8>)) {
         if self.text.len() > 1 {
             self.text.push(b',');
         }
-        encode_int(value, &mut self.text);
+        encode(&mut self.text);
     }
 
-    /// Appends all `values` as an array. If it is long, appends nothing and returns false.
-    pub fn write(&mut self, values: &IntervalSet, out: &mut Vec<u8>) -> bool {
+    /// Appends all values as an array. If it is long, appends nothing and returns false.
+    pub fn write(
+        &mut self,
+        integers: &IntervalSet,
+        others: &BTreeSet<Verbatim>,
+        out: &mut Vec<u8>,
+    ) -> bool {
         if self.text.is_empty() {
-            values.encode(&mut self.text);
+            integers.encode(&mut self.text);
             self.text.pop();
+            for value in others {
+                self.push(|out| out.extend_from_slice(value.text().as_bytes()));
+            }
         }
+
         self.read_length = self.text.len();
         if self.text.len() > PART_BYTES {
             return false;

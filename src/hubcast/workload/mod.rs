@@ -10,6 +10,7 @@
 //! | [`echo`] | 1 | none |
 //! | [`unique_ids`] | 2 | the time up to which IDs are reserved (journal only) |
 //! | [`broadcast`] | 3a to 3e, and Maelstrom's `g-set` | integers |
+//! | [`json_set`] | the same, on top of `broadcast` | any JSON values |
 //! | [`counter`] | 4, and Maelstrom's `pn-counter` | one node's sums |
 //! | [`log`] | 5a to 5c | messages with their offsets, and voter packets |
 //! | [`txn`] | 6a to 6c | one transaction's writes |
@@ -42,6 +43,7 @@
 pub mod broadcast;
 pub mod counter;
 pub mod echo;
+pub mod json_set;
 pub mod lin_kv;
 pub mod list_append;
 mod listing;

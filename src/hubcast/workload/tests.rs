@@ -2,6 +2,7 @@
 
 use super::broadcast::{Broadcast, GSet};
 use super::counter::{GCounter, PnCounter};
+use super::json_set::{JsonBroadcast, JsonGSet};
 use super::log::Log;
 use super::txn::Txn;
 use super::unique_ids::UniqueIds;
@@ -139,6 +140,11 @@ fn check_merging<W: Workload>(requests: &[&str]) {
 fn sets_merge_by_union() {
     check_merging::<Broadcast>(&[r#""type":"broadcast","message":#"#]);
     check_merging::<GSet>(&[r#""type":"add","element":#"#]);
+    check_merging::<JsonBroadcast>(&[
+        r#""type":"broadcast","message":#"#,
+        r#""type":"broadcast","message":[0,#]"#,
+    ]);
+    check_merging::<JsonGSet>(&[r#""type":"add","element":{"id":#}"#]);
 }
 
 #[test]

@@ -154,16 +154,6 @@ const BUCKETS: usize = 32;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Hash([u64; BUCKETS]);
 
-fn hash_key(key: &Verbatim) -> u64 {
-    let word = |bytes: &[u8]| {
-        bytes
-            .iter()
-            .fold(0, |word, byte| word << 8 | u64::from(*byte))
-    };
-    let words = key.text().as_bytes().chunks(8).map(word);
-    words.fold(0, |hash, word| mix(hash ^ word))
-}
-
 /// The hash of a register, given that of its key.
 fn hash_register(key: u64, [clock, node, epoch]: Stamp) -> u64 {
     mix(mix(mix(key ^ clock) ^ node) ^ epoch)
@@ -242,7 +232,7 @@ impl Txn {
         if count > self.buckets.hashes().len() {
             self.buckets = Buckets::from_hashes(&vec![0; count]);
             for (key, writer) in &self.writers {
-                let key = hash_key(key);
+                let key = key.hash();
                 self.buckets.add(key, hash_register(key, writer.stamp));
             }
         }
@@ -337,7 +327,7 @@ impl Workload for Txn {
                 continue;
             }
             is_new = true;
-            let hash = hash_key(key);
+            let hash = key.hash();
             let old = last.map_or(0, |last| hash_register(hash, last));
             self.buckets
                 .add(hash, hash_register(hash, item.stamp).wrapping_sub(old));
@@ -366,7 +356,7 @@ impl Workload for Txn {
 
     fn missing_from_buckets(&self, _have: &Hash, buckets: &Buckets) -> Vec<Committed> {
         let differs = self.buckets.compare(buckets);
-        self.transactions(|key| differs(hash_key(key))).collect()
+        self.transactions(|key| differs(key.hash())).collect()
     }
 
     fn pieces(&self) -> impl Iterator<Item = Committed> {

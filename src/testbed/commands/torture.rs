@@ -101,9 +101,6 @@ impl Torture {
 /// [`Failure`] if the options contradict each other, or the user's program cannot be tested.
 pub fn main(test: &Torture) -> Result<bool, Failure> {
     match (&test.bin, &test.random_option) {
-        (None, _) if test.has_journal_faults && test.workload.is_some_and(|w| !w.has_log()) => Err(
-            Failure::usage("--journals needs kafka, lin-kv or txn-list-append as the workload"),
-        ),
         (None, _) if test.verbose => Err(Failure::usage("torture takes --verbose only with --bin")),
         (None, _) => Ok(run_random_plans(test)),
         (Some(program), None) => node::main(program, test.workload, test.verbose),

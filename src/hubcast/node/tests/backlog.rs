@@ -4,13 +4,13 @@ use super::line;
 use super::network::config;
 use crate::item::Name;
 use crate::limits::{Limit, Limits};
-use crate::node::create_node_with_limits;
+use crate::node::build_node_with_limits;
 use crate::time::Instant;
 
 #[test]
 fn serves_pipelined_reads_in_bounded_chunks_within_a_turn() {
     let limits = Limits::with_one(Limit::TurnReplyBytes, 2500);
-    let mut node = create_node_with_limits(config(Name::LinKv), limits);
+    let mut node = build_node_with_limits(config(Name::LinKv), limits);
     let init = r#""type":"init","node_id":"n0","node_ids":["n0"]"#;
     let write = format!(r#""type":"write","key":1,"value":"{}""#, "x".repeat(1000));
     let reads = [r#""type":"read","key":1"#; 30];

@@ -10,7 +10,7 @@ use crate::journal::memory_disk::MemoryDisk;
 const INIT: &str = r#""type":"init","msg_id":1,"node_id":"n0","node_ids":["n0","n1"]"#;
 
 /// Starts a node whose clock reads `epoch`, and restores its state from the journal on `disk`.
-fn start_node(epoch: u64, disk: &MemoryDisk) -> Node<Broadcast> {
+fn start_node(epoch: u64, disk: &MemoryDisk) -> Node<JsonBroadcast> {
     let mut node = Node::new(Config {
         epoch,
         data_dir: Some("data".into()),
@@ -30,12 +30,12 @@ fn start_node(epoch: u64, disk: &MemoryDisk) -> Node<Broadcast> {
 }
 
 /// Passes a client's request to the node, and leaves the reply queued.
-fn request(node: &mut Node<Broadcast>, body: &str) {
+fn request(node: &mut Node<JsonBroadcast>, body: &str) {
     node.handle_line(ms(0), line("c0", "n0", body).as_bytes());
 }
 
 /// Drains the node's pending journal records, and strips their checksums.
-fn take_records(node: &mut Node<Broadcast>) -> String {
+fn take_records(node: &mut Node<JsonBroadcast>) -> String {
     let mut out = Vec::new();
     while node.poll_persist(&mut out) {}
     let text = String::from_utf8(out).unwrap();
@@ -45,7 +45,7 @@ fn take_records(node: &mut Node<Broadcast>) -> String {
 #[test]
 fn startup_persists_the_epoch_and_each_turn_writes_one_record() {
     let mut node = start_node(1, &MemoryDisk::default());
-    let start = r#"{"journal":6,"node":"n0","workload":"broadcast"} {"epoch":1}"#;
+    let start = r#"{"journal":7,"node":"n0","workload":"broadcast"} {"epoch":1}"#;
     assert_eq!(take_records(&mut node), start);
     request(&mut node, r#""type":"broadcast","msg_id":2,"message":7"#);
     node.handle_line(ms(0), line("n1", "n0", &first_delta(&[7, 8])).as_bytes());

@@ -14,7 +14,7 @@ mod wrong_workload;
 use super::*;
 use crate::gossip::PROBE_INTERVAL;
 use crate::test_text::Text;
-use crate::workload::broadcast::Broadcast;
+use crate::workload::json_set::JsonBroadcast;
 use std::time::Duration;
 
 // Helpers that drive a node.
@@ -24,11 +24,11 @@ fn ms(millis: u64) -> Instant {
 }
 
 /// An initialised node `id` with default settings, in a cluster of `nodes`.
-fn node(nodes: usize, id: &str) -> Node<Broadcast> {
+fn node(nodes: usize, id: &str) -> Node<JsonBroadcast> {
     node_with(Config::default(), nodes, id)
 }
 
-fn node_with(config: Config, nodes: usize, id: &str) -> Node<Broadcast> {
+fn node_with(config: Config, nodes: usize, id: &str) -> Node<JsonBroadcast> {
     let ids: Vec<String> = (0..nodes).map(|n| format!("n{n}")).collect();
     let mut node = Node::new(config);
     let body = format!(r#""type":"init","msg_id":1,"node_id":"{id}","node_ids":{ids:?}"#);
@@ -69,7 +69,7 @@ fn line(src: &str, dest: &str, body: &str) -> String {
 }
 
 /// Delivers a message from `src`. Returns any replies sent before the turn ends.
-fn receive(node: &mut Node<Broadcast>, now: Instant, src: &str, body: &str) -> Vec<Sent> {
+fn receive(node: &mut Node<JsonBroadcast>, now: Instant, src: &str, body: &str) -> Vec<Sent> {
     let id = node.running().map_or("n0", |node| &node.id).to_owned();
     node.handle_line(now, line(src, &id, body).as_bytes());
     take_output(node)
@@ -77,14 +77,14 @@ fn receive(node: &mut Node<Broadcast>, now: Instant, src: &str, body: &str) -> V
 
 /// Delivers a client's request, which must get one immediate reply. Returns the reply's body.
 #[track_caller]
-fn call(node: &mut Node<Broadcast>, now: Instant, body: &str) -> String {
+fn call(node: &mut Node<JsonBroadcast>, now: Instant, body: &str) -> String {
     let mut sent = receive(node, now, "c0", body);
     assert_eq!(receivers(&sent), ["c0"], "expected one reply to {body}");
     sent.remove(0).body
 }
 
 /// Passes a `broadcast` request to the node, and checks the reply.
-fn broadcast(node: &mut Node<Broadcast>, now: Instant, value: i64) {
+fn broadcast(node: &mut Node<JsonBroadcast>, now: Instant, value: i64) {
     let body = format!(r#""type":"broadcast","msg_id":9,"message":{value}"#);
     let ok = r#""type":"broadcast_ok","in_reply_to":9"#;
     assert_eq!(call(node, now, &body), ok);
@@ -93,7 +93,7 @@ fn broadcast(node: &mut Node<Broadcast>, now: Instant, value: i64) {
 /// Ends a turn and returns the messages sent.
 ///
 /// Omits the `watch` field, which is tested separately in `gossip`.
-fn end_turn(node: &mut Node<Broadcast>, now: Instant) -> Vec<Sent> {
+fn end_turn(node: &mut Node<JsonBroadcast>, now: Instant) -> Vec<Sent> {
     node.end_turn(now);
     let mut sent = take_output(node);
     for Sent { body, .. } in &mut sent {
@@ -108,7 +108,7 @@ const ANY: &str = "";
 /// Runs the node from `now` until it sends `peer` a message whose body contains `part`. Returns
 /// when it was sent, and all messages so far.
 fn run_until(
-    node: &mut Node<Broadcast>,
+    node: &mut Node<JsonBroadcast>,
     mut now: Instant,
     peer: &str,
     part: &str,
@@ -125,7 +125,7 @@ fn run_until(
 }
 
 /// Takes the node's messages, and checks their sender.
-fn take_output(node: &mut Node<Broadcast>) -> Vec<Sent> {
+fn take_output(node: &mut Node<JsonBroadcast>) -> Vec<Sent> {
     let mut out = Vec::new();
     let has_stopped = (0..100_000).any(|_| !node.poll_transmit(&mut out));
     assert!(has_stopped, "the node should stop sending");
@@ -141,20 +141,20 @@ fn take_output(node: &mut Node<Broadcast>) -> Vec<Sent> {
     String::from_utf8(out).unwrap().lines().map(parse).collect()
 }
 
-fn take_events(node: &mut Node<Broadcast>) -> Vec<Event> {
+fn take_events(node: &mut Node<JsonBroadcast>) -> Vec<Event> {
     std::iter::from_fn(|| node.poll_event()).collect()
 }
 
 /// Checks that the node has ignored exactly one message or line. Returns the logged reason.
-fn ignored_reason(node: &mut Node<Broadcast>) -> String {
+fn ignored_reason(node: &mut Node<JsonBroadcast>) -> String {
     match take_events(node).as_slice() {
         [Event::Ignored(_, _, reason) | Event::Refused(reason, _)] => reason.clone(),
         events => panic!("expected one event about an ignored message, got {events:?}"),
     }
 }
 
-fn values(node: &Node<Broadcast>) -> Vec<i64> {
-    node.workload().values().iter().collect()
+fn values(node: &Node<JsonBroadcast>) -> Vec<i64> {
+    node.workload().integers().iter().collect()
 }
 
 // Segment bodies. All nodes have epoch 1 unless a test says otherwise.
@@ -225,7 +225,7 @@ fn requests_before_init_get_a_temporary_error() {
 
 #[test]
 fn invalid_init_is_rejected_and_can_be_retried() {
-    let mut node = Node::<Broadcast>::new(Config::default());
+    let mut node = Node::<JsonBroadcast>::new(Config::default());
     for (id, ids) in [
         ("n0", r#"["n1"]"#),
         ("n0", "[]"),
@@ -291,7 +291,7 @@ fn requests_get_immediate_replies() {
 
 #[test]
 fn init_takes_the_name_from_node_id_not_dest() {
-    let mut node = Node::<Broadcast>::new(Config::default());
+    let mut node = Node::<JsonBroadcast>::new(Config::default());
     let init = r#""type":"init","msg_id":1,"node_id":"n3","node_ids":["n1","n2","n3"]"#;
     for _ in 0..2 {
         node.handle_line(ms(0), line("c0", "n1", init).as_bytes());
@@ -366,9 +366,9 @@ fn errors_for_invalid_messages_list_the_valid_values() {
     let mut error = |body: &str| call(&mut node, ms(1), &format!(r#"{body},"msg_id":1"#));
     error(r#""type":"fly""#)
         .assert_contains(r#""code":10,"text":"unknown request type \"fly\"; supported types:"#);
-    error(r#""type":"broadcast""#).assert_contains("message is missing; it must be an integer");
-    error(r#""type":"broadcast","message":"x""#).assert_contains("message must be an integer");
-    error(r#""type":"broadcast","message":1e2"#).assert_contains("with no fraction or exponent");
+    error(r#""type":"broadcast""#).assert_contains("message is missing; it must be any JSON");
+    error(r#""type":"ack","offset":"x""#).assert_contains("offset must be an integer");
+    error(r#""type":"ack","offset":1e2"#).assert_contains("with no fraction or exponent");
     error(r#""type":"echo""#).assert_contains("echo is missing; it must be any JSON");
     error(r#""type":"delta","epoch":0,"offset":1"#)
         .assert_contains("epoch must be an integer from 1 to 4611686018427387904");
@@ -602,7 +602,7 @@ fn a_segment_with_impossible_offsets_opens_no_backup_link() {
 // Suspects.
 
 /// A hub whose three leaves are all suspect, and the time of the first probes.
-fn hub_with_suspects() -> (Node<Broadcast>, Instant) {
+fn hub_with_suspects() -> (Node<JsonBroadcast>, Instant) {
     let mut node = node(4, "n0");
     broadcast(&mut node, ms(0), 1);
     assert_eq!(end_turn(&mut node, ms(150)).len(), 3);
@@ -759,7 +759,7 @@ fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
 }
 
 /// Returns n1 of four nodes, once it has given up on the hub and probed the others, and the time.
-fn first_leaf_without_hub() -> (Node<Broadcast>, Instant) {
+fn first_leaf_without_hub() -> (Node<JsonBroadcast>, Instant) {
     let mut node = node(4, "n1");
     broadcast(&mut node, ms(0), 7);
     let (now, _) = run_until(&mut node, ms(0), "n2", ANY);
@@ -911,4 +911,15 @@ fn stale_segment_gets_one_ack_with_the_current_epoch() {
     receive(&mut node, ms(1), "n2", &ack_from(8));
     assert_eq!(end_turn(&mut node, ms(1)), [message("n2", &ack_to(9))]);
     assert_eq!(end_turn(&mut node, ms(500)), []);
+}
+
+#[test]
+#[allow(deprecated)]
+fn create_node_still_returns_the_integer_set() {
+    use crate::workload::broadcast::Broadcast;
+    assert!(
+        create_node(Config::default())
+            .as_any()
+            .is::<Node<Broadcast>>()
+    );
 }

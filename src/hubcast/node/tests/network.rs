@@ -10,7 +10,7 @@ use crate::journal::memory_disk::MemoryDisk;
 use crate::json::Json;
 use crate::limits::Limits;
 use crate::message::Message;
-use crate::node::{AnyNode, create_node_with_limits};
+use crate::node::{AnyNode, build_node_with_limits};
 use crate::time::Instant;
 
 pub const fn ms(millis: u64) -> Duration {
@@ -111,7 +111,7 @@ impl Network {
     }
 
     fn create(config: Config, limits: Limits, nodes: usize, latency: Duration) -> Network {
-        let create = |_| create_node_with_limits(config.clone(), limits.clone());
+        let create = |_| build_node_with_limits(config.clone(), limits.clone());
         Network {
             disks: Vec::new(),
             journals: BTreeMap::new(),
@@ -150,7 +150,7 @@ impl Network {
             epoch: self.config.epoch + self.now.as_micros(),
             ..self.config.clone()
         };
-        self.nodes[node] = create_node_with_limits(config, self.limits.clone());
+        self.nodes[node] = build_node_with_limits(config, self.limits.clone());
         self.init(node, nodes);
     }
 

@@ -1,7 +1,7 @@
 //! Catching up on a lossless network with limited bandwidth.
 
 use super::network::{Network, ms};
-use super::{Broadcast, Node};
+use super::{JsonBroadcast, Node};
 use crate::item::Name;
 use crate::json::Json;
 
@@ -156,7 +156,7 @@ fn high_latency_is_measured_despite_timeouts() {
     network.write(1, 0, 0);
     settle(&mut network, 1);
     for node in &network.nodes {
-        let node = node.as_any().downcast_ref::<Node<Broadcast>>();
+        let node = node.as_any().downcast_ref::<Node<JsonBroadcast>>();
         let link = node.unwrap().links().next();
         assert_eq!(link.unwrap().1.round_trip().smoothed(), ms(3000));
     }

@@ -34,7 +34,7 @@ const REQUESTS: [(&str, &str); 17] = [
 fn wrong_workload_error_suggests_the_right_option() {
     for (own, workload) in Name::ALL {
         for (request, intended) in REQUESTS {
-            let mut node = create_node(network::config(workload));
+            let mut node = build_node(network::config(workload));
             let init = r#""type":"init","node_id":"n0","node_ids":["n0"]"#;
             for body in [init, &format!(r#""msg_id":2,"type":{request}"#)] {
                 node.handle_line(ms(0), line("c0", "n0", body).as_bytes());

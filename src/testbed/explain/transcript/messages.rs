@@ -5,7 +5,7 @@ use std::time::Duration;
 use hubcast::event::{Direction, Event};
 use hubcast::link::{self, Link};
 use hubcast::time::Instant;
-use hubcast::workload::broadcast::Broadcast;
+use hubcast::workload::json_set::{JsonBroadcast, Value};
 
 use super::packet::{Packet, read_packet};
 use super::{Cause, Kind, Style, Tracer, Transfer, cluster};
@@ -62,9 +62,9 @@ impl Tracer<'_> {
         }
     }
 
-    pub(super) fn link(&self, node: usize, peer: usize) -> Option<&Link<i64>> {
+    pub(super) fn link(&self, node: usize, peer: usize) -> Option<&Link<Value>> {
         let peer = cluster::name(peer);
-        let mut links = self.simulation.cluster.node::<Broadcast>(node).links();
+        let mut links = self.simulation.cluster.node::<JsonBroadcast>(node).links();
         links.find(|(name, _)| *name == peer).map(|(_, link)| link)
     }
 

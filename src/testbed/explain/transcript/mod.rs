@@ -33,7 +33,7 @@ use hubcast::event::Level;
 use hubcast::interval_set::IntervalSet;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
-use hubcast::workload::broadcast::Broadcast;
+use hubcast::workload::json_set::JsonBroadcast;
 
 use crate::explain::causes::diagram::{self, Sentence};
 use crate::explain::causes::ending::Findings;
@@ -366,9 +366,9 @@ impl Tracer<'_> {
     fn values(&self, node: usize) -> &IntervalSet {
         self.simulation
             .cluster
-            .node::<Broadcast>(node)
+            .node::<JsonBroadcast>(node)
             .workload()
-            .values()
+            .integers()
     }
 
     /// Converts `at` to seconds since the start of the story.

@@ -2,7 +2,7 @@
 
 use hubcast::config::Config;
 use hubcast::json::Json;
-use hubcast::node::{AnyNode, create_node};
+use hubcast::node::{AnyNode, build_node};
 use hubcast::time::Instant;
 
 use super::ALL;
@@ -70,7 +70,7 @@ impl MisbehavingNode {
     /// Creates a node that has the bug if `at` is its name or [`ALL`].
     pub fn new(config: Config, bug: &'static Bug, at: &'static str) -> MisbehavingNode {
         MisbehavingNode {
-            node: create_node(config),
+            node: build_node(config),
             bug,
             state: match bug {
                 Bug::Stateful(new) => Some(new()),

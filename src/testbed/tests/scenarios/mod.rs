@@ -25,7 +25,7 @@ use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 use hubcast::message::Message;
 use hubcast::time::Instant;
-use hubcast::workload::broadcast::Broadcast;
+use hubcast::workload::json_set::JsonBroadcast;
 
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
@@ -316,7 +316,11 @@ impl Scenario {
     }
 
     fn has_all(&self, node: usize, values: &IntervalSet) -> bool {
-        let held = self.cluster.node::<Broadcast>(node).workload().values();
+        let held = self
+            .cluster
+            .node::<JsonBroadcast>(node)
+            .workload()
+            .integers();
         // The cheap length check usually settles it.
         held.len() >= values.len() && {
             let held: Vec<_> = held.ranges().collect();

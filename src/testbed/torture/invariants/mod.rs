@@ -1,13 +1,12 @@
 //! Invariants: what must hold inside the nodes after each step and once the cluster is quiet.
 //!
-//! Clients see none of this; the workload's checker covers their view (`run/clients.rs`). Integer
+//! Clients see none of this; the workload's checker covers their view (`run/clients.rs`). The two
 //! sets use [`SetChecker`]; all other workloads use [`MergeChecker`].
 
 use hubcast::cluster::{Claim, ClusterId};
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
 use hubcast::workload::Name;
-use hubcast::workload::broadcast::{Broadcast, GSet};
 use hubcast::workload::counter::{GCounter, PnCounter};
 use hubcast::workload::echo::Echo;
 use hubcast::workload::lin_kv::LinKv;
@@ -17,7 +16,6 @@ use hubcast::workload::txn::Txn;
 use hubcast::workload::unique_ids::UniqueIds;
 
 use super::plan::Plan;
-use crate::sim::nodes::cluster::downcast;
 use merging::MergeChecker;
 use set::SetChecker;
 
@@ -95,12 +93,8 @@ pub trait Invariants {
 pub fn create_checker(plan: &Plan) -> Box<dyn Invariants> {
     match plan.config.workload {
         Name::Echo => Box::new(MergeChecker::<Echo>::new(plan)),
-        Name::Broadcast => Box::new(SetChecker::new(plan, |node| {
-            downcast::<Broadcast>(node).workload().values()
-        })),
-        Name::GSet => Box::new(SetChecker::new(plan, |node| {
-            downcast::<GSet>(node).workload().values()
-        })),
+        Name::Broadcast => Box::new(SetChecker::<false>::new(plan)),
+        Name::GSet => Box::new(SetChecker::<true>::new(plan)),
         Name::UniqueIds => Box::new(MergeChecker::<UniqueIds>::new(plan)),
         Name::GCounter => Box::new(MergeChecker::<GCounter>::new(plan)),
         Name::PnCounter => Box::new(MergeChecker::<PnCounter>::new(plan)),

@@ -1,19 +1,20 @@
-//! The invariant for integer sets: each node has exactly the values that were delivered to it.
+//! The invariant for sets: each node has exactly the values that were delivered to it.
 
 use std::collections::BTreeSet;
 
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
+use hubcast::workload::json_set::JsonSet;
 
 use super::Invariants;
-use crate::torture::plan::Plan;
+use crate::sim::nodes::cluster::downcast;
+use crate::torture::plan::{Plan, Substitutes};
 
-/// Checks a workload whose state is a set of integers.
+/// Checks a [`JsonSet`]. It knows each value by the integer that it [stands for](Substitutes).
 #[derive(Debug)]
-pub struct SetChecker {
-    /// Extracts a node's set.
-    get_set: fn(&dyn AnyNode) -> &IntervalSet,
+pub struct SetChecker<const G_SET: bool> {
+    substitutes: Substitutes,
     /// All values that clients have sent.
     sent: IntervalSet,
     /// The values each node must have: everything delivered to its current incarnation, plus what
@@ -27,15 +28,27 @@ pub struct SetChecker {
     lost: BTreeSet<i64>,
 }
 
-impl SetChecker {
-    pub fn new(plan: &Plan, get_set: fn(&dyn AnyNode) -> &IntervalSet) -> SetChecker {
+impl<const G_SET: bool> SetChecker<G_SET> {
+    pub fn new(plan: &Plan) -> Self {
         SetChecker {
-            get_set,
+            substitutes: plan.substitutes.clone(),
             sent: IntervalSet::new(),
             expected: vec![IntervalSet::new(); plan.nodes],
             unsynced: vec![Vec::new(); plan.nodes],
             lost: BTreeSet::new(),
         }
+    }
+
+    /// A node's values. One that no client sent is left out, but fails the count after each turn.
+    fn values_of(&self, node: &dyn AnyNode) -> IntervalSet {
+        let set = downcast::<JsonSet<G_SET>>(node).workload();
+        let mut values = set.integers().clone();
+        for other in set.others() {
+            if let Some(integer) = self.substitutes.integer(other.text()) {
+                values.insert(integer);
+            }
+        }
+        values
     }
 
     fn handle_value(&mut self, node: usize, value: i64) {
@@ -46,20 +59,22 @@ impl SetChecker {
     }
 }
 
-impl Invariants for SetChecker {
+impl<const G_SET: bool> Invariants for SetChecker<G_SET> {
     fn handle_request(&mut self, node: usize, value: i64) {
         self.sent.insert(value);
         self.handle_value(node, value);
     }
 
     fn check_items(&mut self, node: usize, items: &[Json<'_>]) -> Result<(), String> {
-        for value in items.iter().filter_map(Json::as_int) {
+        for item in items {
+            let value = match item {
+                Json::String(text) => self.substitutes.integer(text),
+                _ => item.as_int(),
+            };
+            let Some(value) = value.filter(|value| self.sent.contains(*value)) else {
+                return Err(format!("n{node} receives {item}, which no client has sent"));
+            };
             self.handle_value(node, value);
-            if !self.sent.contains(value) {
-                return Err(format!(
-                    "n{node} receives {value}, which no client has sent"
-                ));
-            }
         }
         Ok(())
     }
@@ -80,7 +95,7 @@ impl Invariants for SetChecker {
     }
 
     fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
-        let values = (self.get_set)(node);
+        let values = self.values_of(node);
         let expected = &mut self.expected[index];
         if let Some(missing) = expected.iter().find(|value| !values.contains(*value)) {
             return Err(format!(
@@ -107,7 +122,7 @@ impl Invariants for SetChecker {
     }
 
     fn is_synced(&self, nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
-        let values = |node: usize| (self.get_set)(&*nodes[node]);
+        let values = |node: usize| self.values_of(&*nodes[node]);
         component
             .windows(2)
             .all(|pair| values(pair[0]).ranges().eq(values(pair[1]).ranges()))
@@ -120,7 +135,7 @@ impl Invariants for SetChecker {
 
     fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<(usize, String)> {
         nodes.iter().enumerate().find_map(|(index, node)| {
-            let values = (self.get_set)(&**node);
+            let values = self.values_of(&**node);
             let is_missing = |value: &i64| !values.contains(*value) && !self.lost.contains(value);
             let missing = self.sent.iter().find(is_missing)?;
             Some((index, missing.to_string()))

@@ -113,6 +113,7 @@ impl Plan {
         plan.draw_old_copies(&mut Rng::new(seed, "old copies"));
         plan.draw_earlier_journals(&mut Rng::new(seed, "wipes"));
         plan.draw_operations(&mut Rng::new(seed, "operator"));
+        plan.draw_substitutes(&mut Rng::new(seed, "substitutes"));
         plan
     }
 

@@ -11,17 +11,22 @@ use crate::support::rng::Rng;
 
 impl Plan {
     /// Draws a plan that wipes or replaces journals or resizes the cluster, trying a sequence of
-    /// seeds from `seed` until one fits. The workload must use the replicated log.
+    /// seeds from `seed` until one fits. For a workload without the replicated log, any plan fits
+    /// that kills a node with a journal.
     pub fn draw_with_journal_faults(workload: Option<Name>, seed: u64) -> Plan {
         let is_journal_fault = |kill: &Kill| {
             kill.is_journal_lost || !kill.copies.is_empty() || kill.stale_at.is_some()
         };
         (0..)
             .map(|attempt: u64| Plan::draw_for(workload, seed.wrapping_add(attempt << 32)))
-            .filter(|plan| plan.has_replicated_log() && !plan.is_steady())
+            .filter(|plan| !plan.is_steady())
             .find(|plan| {
                 let mut kills = plan.faults.iter().filter_map(Fault::kill);
-                kills.any(is_journal_fault) || !plan.resizes.is_empty()
+                if plan.has_replicated_log() {
+                    kills.any(is_journal_fault) || !plan.resizes.is_empty()
+                } else {
+                    workload.is_some() && plan.has_journals() && kills.next().is_some()
+                }
             })
             .expect("an endless iterator should not run out")
     }

@@ -79,7 +79,10 @@ impl Plan {
                 .requests(self.nodes)
                 .map(|(time, _)| (time, stream.call.bytes()))
         });
-        let single = self.requests.iter().map(|request| (request.time, 0));
+        let single = self.requests.iter().map(|request| {
+            let length = self.substitutes.text(request.value).map_or(0, str::len);
+            (request.time, length.saturating_sub(REQUEST_BYTES))
+        });
         let mut all: Vec<(Instant, usize)> = streamed.chain(single).collect();
         all.sort();
         let (mut peak, mut first, mut bytes) = (Demand::default(), 0, 0);

@@ -26,12 +26,14 @@ mod operator;
 mod shrink;
 mod steady;
 mod time_limits;
+mod values;
 
 pub use limits::REQUEST_BYTES;
 pub use load::{BULK_KEY_BYTES, Call, Stream};
 pub use operator::Resize;
 pub use shrink::shrink;
 pub use time_limits::CLIENT_TIMEOUT;
+pub use values::Substitutes;
 
 /// The cap on each latency, and on the extra delay for reordering. Uncapped, an exponential latency
 /// could exceed any time limit.
@@ -74,6 +76,8 @@ pub struct Plan {
     pub reorder: f64,
     /// Sorted by time.
     pub requests: Vec<Request>,
+    /// What a set gets in place of some of the requests' integers.
+    pub substitutes: Substitutes,
     /// The extra requests in a [steady run](Plan::is_steady).
     pub streams: Vec<Stream>,
     pub faults: Vec<Fault>,
@@ -342,6 +346,9 @@ impl fmt::Display for Plan {
             self.requests.len(),
             self.heal
         )?;
+        if let count @ 1.. = self.substitutes.count() {
+            writeln!(f, "  up to {count} of the values are not integers")?;
+        }
         for stream in &self.streams {
             writeln!(f, "  {stream}")?;
         }

@@ -16,7 +16,7 @@ use hubcast::workload::Name;
 use crate::run::options::{Job, Options};
 use crate::sim::nodes::cluster;
 use crate::support::rng::Rng;
-use crate::torture::plan::Plan;
+use crate::torture::plan::{Plan, Substitutes};
 use crate::workloads::{Kind, Load, LocalEnd, Mark, Operation, Rule};
 
 /// The maximum number of final operations per client. In `lin-kv` each reads a different key, and
@@ -77,6 +77,7 @@ struct Request {
 #[derive(Debug)]
 pub struct Clients {
     load: Box<dyn Load>,
+    substitutes: Substitutes,
     groups: Vec<Group>,
     /// The requests in flight, by `msg_id`.
     waiting: BTreeMap<i64, Request>,
@@ -119,6 +120,7 @@ impl Clients {
         };
         Clients {
             load: options.create_load(),
+            substitutes: plan.substitutes.clone(),
             groups: (0..plan.nodes).map(group).collect(),
             waiting: BTreeMap::new(),
             requests: 0,
@@ -280,7 +282,10 @@ impl Clients {
             body.word("type", request.kind.name());
             body.int("msg_id", self.requests);
             for (name, value) in &request.fields {
-                body.value(name, value);
+                match value.as_int().and_then(|int| self.substitutes.text(int)) {
+                    Some(text) => body.field(name).extend_from_slice(text.as_bytes()),
+                    None => body.value(name, value),
+                }
             }
         })
     }
@@ -318,7 +323,8 @@ impl Clients {
         }
         operation.ended = self.create_mark(now);
         let reply = request.first_reply.as_ref().unwrap_or(body.0);
-        self.load.handle_ok(&operation, reply)?;
+        self.load
+            .handle_ok(&operation, &self.substitutes.translate(reply))?;
         self.end(operation.client);
         Ok(None)
     }

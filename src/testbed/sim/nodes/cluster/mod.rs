@@ -24,7 +24,7 @@ use hubcast::journal::{Journal, MIN_COMPACTION_LENGTH};
 use hubcast::json::{Object, encode_str};
 use hubcast::limits::Limits;
 use hubcast::message;
-use hubcast::node::{AnyNode, Node, Notice, create_node_with_limits};
+use hubcast::node::{AnyNode, Node, Notice, build_node_with_limits};
 use hubcast::time::Instant;
 use hubcast::workload::Workload;
 
@@ -128,7 +128,7 @@ impl<E> Cluster<E> {
         Cluster {
             now: Instant::ZERO,
             nodes: (0..nodes)
-                .map(|_| create_node_with_limits(config.clone(), limits.clone()))
+                .map(|_| build_node_with_limits(config.clone(), limits.clone()))
                 .collect(),
             queue: Queue::default(),
             timers: BTreeSet::new(),
@@ -285,7 +285,7 @@ impl<E> Cluster<E> {
         }
         let mut config = self.config.clone();
         config.epoch = epoch;
-        self.nodes[index] = create_node_with_limits(config, self.limits.clone());
+        self.nodes[index] = build_node_with_limits(config, self.limits.clone());
     }
 
     /// Deletes the journal of a node that is down.

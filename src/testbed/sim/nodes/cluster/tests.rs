@@ -3,7 +3,7 @@ use crate::test_text::Text;
 use hubcast::json::Json;
 use hubcast::message::Message;
 use hubcast::workload::Name;
-use hubcast::workload::broadcast::Broadcast;
+use hubcast::workload::json_set::JsonBroadcast;
 
 /// A client's `broadcast` request. It has no `msg_id`, so the node does not reply.
 pub fn broadcast(node: usize, value: i64) -> Vec<u8> {
@@ -31,8 +31,8 @@ fn with_journals(workload: Name) -> Config {
 }
 
 fn values(cluster: &TestCluster, node: usize) -> Vec<i64> {
-    let workload = cluster.node::<Broadcast>(node).workload();
-    workload.values().iter().collect()
+    let workload = cluster.node::<JsonBroadcast>(node).workload();
+    workload.integers().iter().collect()
 }
 
 /// Expects the next step to be a line from n0, and returns it.
@@ -139,7 +139,7 @@ fn a_paused_or_killed_node_does_not_run_when_its_stall_ends() {
     cluster.start(0);
     assert!(!cluster.is_held(0), "a node should not start in a stall");
     cluster.init_one(0);
-    assert!(cluster.waiting.is_empty() && cluster.node::<Broadcast>(0).items() == 0);
+    assert!(cluster.waiting.is_empty() && cluster.node::<JsonBroadcast>(0).items() == 0);
 }
 
 #[test]

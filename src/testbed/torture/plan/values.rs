@@ -1,0 +1,119 @@
+//! JSON values that take the place of some of a set's integers.
+//!
+//! The plan and the checkers know each value by its integer. The clients send its substitute, and
+//! translate what they read back, so a value that a node has changed in any way counts as lost.
+
+use std::collections::BTreeMap;
+
+use hubcast::json::Json;
+use hubcast::workload::Name;
+
+use super::Plan;
+use crate::support::rng::Rng;
+
+/// Values that are easy to confuse, or to take for no value. Each is used once in a plan.
+const ODD_VALUES: [&str; 8] = [
+    "null", "true", "false", "[]", "{}", r#""""#, "-0.0", "1e400",
+];
+
+/// The most substitutes in a plan: more than fit in one segment.
+const MAX_SUBSTITUTES: u64 = 1500;
+
+/// The most bytes of large values in all the nodes together, which keeps a run quick.
+const MAX_LARGE_BYTES: usize = 6 << 20;
+
+/// The length of the longest string. With its prefix, it is just within the node's limit.
+const MAX_STRING: usize = (1 << 20) - 32;
+
+/// The substitutes, as canonical JSON.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Substitutes {
+    texts: BTreeMap<i64, String>,
+    integers: BTreeMap<String, i64>,
+}
+
+impl Substitutes {
+    /// How many integers have a substitute.
+    pub fn count(&self) -> usize {
+        self.texts.len()
+    }
+
+    /// The substitute for an integer, if it has one.
+    pub fn text(&self, integer: i64) -> Option<&str> {
+        self.texts.get(&integer).map(String::as_str)
+    }
+
+    /// The integer that this JSON stands for, if any.
+    pub fn integer(&self, text: &str) -> Option<i64> {
+        self.integers.get(text).copied()
+    }
+
+    /// Returns a reply's body with the integers back in its list of values.
+    pub fn translate<'a>(&self, body: &Json<'a>) -> Json<'a> {
+        let mut members = body.as_object().unwrap_or_default().to_vec();
+        for (_, member) in &mut members {
+            let Json::Array(values) = member else {
+                continue;
+            };
+            for value in values.iter_mut().filter(|it| it.as_int().is_none()) {
+                if let Some(integer) = self.integer(&value.to_string()) {
+                    *value = Json::Int(integer);
+                }
+            }
+        }
+        Json::Object(members)
+    }
+
+    /// Gives an integer a substitute, unless it has one.
+    fn insert(&mut self, integer: i64, text: String) {
+        if self.text(integer).is_none() {
+            self.integers.insert(text.clone(), integer);
+            self.texts.insert(integer, text);
+        }
+    }
+}
+
+impl Plan {
+    /// Mixes other JSON values into most plans for a set, and a few large ones into some of those.
+    pub(super) fn draw_substitutes(&mut self, rng: &mut Rng) {
+        let is_set = matches!(self.config.workload, Name::Broadcast | Name::GSet);
+        if !is_set || self.requests.is_empty() || !rng.chance(0.8) {
+            return;
+        }
+
+        if rng.chance(0.25) {
+            // Small limits are reached without megabytes, which would take long to get through.
+            let room = if self.small_limits.is_empty() && self.bandwidth.is_none() {
+                MAX_LARGE_BYTES / self.nodes
+            } else {
+                8 << 10
+            };
+            let count = 1 + rng.below(6) as usize;
+            let filler = "x".repeat((room / count).min(MAX_STRING));
+            for _ in 0..count {
+                let integer = self.draw_requested_value(rng);
+                self.substitutes
+                    .insert(integer, format!(r#""{integer} {filler}""#));
+            }
+        }
+
+        let count = 1 + rng.below(MAX_SUBSTITUTES.min(2 * self.requests.len() as u64));
+        let mut odd_values = ODD_VALUES.to_vec();
+        for index in 0..count {
+            let integer = self.draw_requested_value(rng);
+            let text = match rng.below(6) {
+                0 => format!(r#""{integer}""#),
+                1 => format!("[{integer},{}]", integer.saturating_add(3)),
+                2 => format!(r#"{{"id":{integer},"tags":["é \"\\\n",null]}}"#),
+                3 => (u64::MAX - index).to_string(),
+                4 => format!("{index}.0"),
+                _ => odd_values.pop().map_or(format!("{index}.5"), String::from),
+            };
+            self.substitutes.insert(integer, text);
+        }
+    }
+
+    fn draw_requested_value(&self, rng: &mut Rng) -> i64 {
+        self.requests[rng.below(self.requests.len() as u64) as usize].value
+    }
+}
