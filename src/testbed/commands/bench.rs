@@ -270,6 +270,7 @@ pub fn main() -> Result<String, Failure> {
         measure_codec(),
         measure_worst_case_lines(),
         measure_memory(program)?,
+        measure_strings(program)?,
     ];
     Ok(parts.concat())
 }
@@ -429,7 +430,6 @@ fn measure_worst_case_lines() -> String {
 /// Measures how much memory a node needs for a million values.
 fn measure_memory(program: &Path) -> Result<String, Failure> {
     let mut text = String::new();
-    let format_kib = |kib: Option<u64>| kib.map_or("-".into(), |kib| format!("{kib} KiB"));
     for (name, stride) in [("dense", 1), ("sparse", 1000)] {
         let values = (0..1_000_000).map(|value| value * stride);
         let input = [create_init(&["n1"]), broadcasts(values)].concat();
@@ -443,4 +443,37 @@ fn measure_memory(program: &Path) -> Result<String, Failure> {
         text += &row(&name, format_kib(excluding_reply));
     }
     Ok(text)
+}
+
+/// Measures the time and the memory that a node needs for values that are not integers.
+fn measure_strings(program: &Path) -> Result<String, Failure> {
+    let mut text = String::new();
+    for count in [100_000, 1_000_000] {
+        let mut requests = create_init(&["n1"]);
+        for id in 0..count {
+            write_line(&mut requests, "broadcast", |body| {
+                body.int("msg_id", id);
+                body.text("message", &format!("value {id}"));
+            });
+        }
+
+        let mut times = Vec::new();
+        let mut memory = None;
+        for _ in 0..ROUNDS {
+            let mut node = Node::start(program, None)?;
+            times.push(node.exchange(&requests)?.time.as_secs_f64());
+            memory = memory.max(node.peak_memory());
+        }
+
+        let result = format!("{:.0} ms, {}", median(times) * 1e3, format_kib(memory));
+        text += &row(
+            &format!("time and peak memory, {count} short strings"),
+            result,
+        );
+    }
+    Ok(text)
+}
+
+fn format_kib(kib: Option<u64>) -> String {
+    kib.map_or("-".into(), |kib| format!("{kib} KiB"))
 }
