@@ -334,7 +334,9 @@ fn non_integer_msg_id_is_rejected_and_echoed() {
     for id in ["3.0", r#""x""#, "9223372036854775808", "[1]"] {
         let body = format!(r#""type":"broadcast","msg_id":{id},"message":7"#);
         call(&mut node, ms(1), &body).assert_contains(&format!(r#""in_reply_to":{id},"code":12"#));
-        ignored_reason(&mut node).assert_starts_with("msg_id must be an integer from");
+        let reason = ignored_reason(&mut node);
+        reason.assert_starts_with("msg_id must be an integer from");
+        reason.assert_contains("with no fraction or exponent");
     }
     assert_eq!(values(&node), []);
 }
@@ -367,8 +369,7 @@ fn errors_for_invalid_messages_list_the_valid_values() {
     error(r#""type":"fly""#)
         .assert_contains(r#""code":10,"text":"unknown request type \"fly\"; supported types:"#);
     error(r#""type":"broadcast""#).assert_contains("message is missing; it must be any JSON");
-    error(r#""type":"ack","offset":"x""#).assert_contains("offset must be an integer");
-    error(r#""type":"ack","offset":1e2"#).assert_contains("with no fraction or exponent");
+    error(r#""type":"ack","offset":"x""#).assert_contains("offset must be a non-negative integer");
     error(r#""type":"echo""#).assert_contains("echo is missing; it must be any JSON");
     error(r#""type":"delta","epoch":0,"offset":1"#)
         .assert_contains("epoch must be an integer from 1 to 4611686018427387904");
