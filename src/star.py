@@ -9,93 +9,230 @@ The values from one node to another form a numbered stream, as in TCP. Nodes sen
 
 "You have my first 7 values. Here are the rest. I have your first 12."
 If a message is dropped, the next one supersedes it, so nobody needs to notice.
+A value is any JSON, and a long backlog travels 1 MiB at a time.
 """
 import json
+import os
+import sys
+from math import inf, isfinite
 from select import select
 from time import monotonic as clock
 
 BATCH_TIME = 0.190        # The hub batches for 190 ms. Two 100 ms hops make that 390 ms.
 ACK_DELAY = 1.0           # How long an ack waits to piggyback on outgoing values.
 RETRANSMIT_AFTER = 1.4    # No ack after ACK_DELAY and a round trip? Retransmit.
-NEVER = float("inf")
-REPLIES = {kind: {"type": kind + "_ok"} for kind in ("init", "topology", "broadcast")}
+NEVER = inf
+
+FULL_DELTA = 1 << 20      # A delta takes no more values once it holds this many bytes of them.
+MAX_LENGTH = 1 << 20      # The longest value that a client may send, in bytes of JSON.
+MAX_DEPTH = 100           # The deepest, in nested arrays and objects.
+
+me, is_hub = "", False    # set by `init`
+links = {}                # a Link for each neighbour's name
+seen = set()              # every value as JSON text, because to Python 1 == 1.0 == True
 
 
 class Link:
     """A neighbour, and the streams to and from it."""
     def __init__(self):
-        self.stream = []        # every value queued for the neighbour, in order
-        self.acked = 0          # how many of them the neighbour has acknowledged
-        self.received = 0       # how many values we have received from it: our ack
-        self.send_at = NEVER    # when to send the unacknowledged values
-        self.ack_at = NEVER     # when to send our ack if it cannot piggyback
+        self.stream = []          # every value queued for the neighbour, in order
+        self.acked = 0            # how many of them the neighbour has acknowledged
+        self.received = 0         # how many values we have received from it: our ack
+        self.send_at = NEVER      # when to send the unacknowledged values
+        self.ack_at = NEVER       # when to send our ack if it cannot piggyback
+        self.has_backlog = False  # whether the last delta left values out
+
+    def next_values(self):
+        """The unacknowledged values, or as many of them as fill a delta."""
+        end, length = self.acked, 0
+        while end < len(self.stream) and length < FULL_DELTA:
+            length += len(self.stream[end])
+            end += 1
+        return self.stream[self.acked:end]
 
 
-def send(dest, **body):
-    print(json.dumps({"src": me, "dest": dest, "body": body}), flush=True)
+def init(name, nodes):
+    """Every node gets the same list, so they agree on the hub without communicating."""
+    global me, is_hub, links
+    if not nodes or not all(isinstance(n, str) and n.isprintable() for n in [name, *nodes]):
+        raise ValueError("node_id and node_ids must name nodes")
+
+    me, is_hub = name, name == nodes[0]
+    links = {node: Link() for node in (nodes[1:] if is_hub else nodes[:1])}
 
 
 def add_value(value, sender):
     """Stores a value and, if it is new, queues it for every neighbour except the sender."""
+    if value in seen:
+        return
+    seen.add(value)
+
     for name, link in links.items():
-        if value not in values and name != sender:
+        if name != sender:
             link.stream.append(value)
-            # The first value in a batch sets the deadline for all of them.
-            link.send_at = min(link.send_at, clock() + (BATCH_TIME if is_hub else 0))
-    values.add(value)
+            if not link.has_backlog:  # The first value in a batch sets the batch's deadline.
+                link.send_at = min(link.send_at, clock() + (BATCH_TIME if is_hub else 0))
 
 
-def handle_delta(sender, offset, values, ack, **_):  # `**_` ignores any other fields.
+def handle_delta(sender, offset, values, ack):
     """Handles a neighbour's delta: first its ack of our values, then its own values."""
+    if sender not in links:
+        raise ValueError("a delta from a node that is not a neighbour")
     link = links[sender]
-    if ack <= len(link.stream):  # A higher ack was meant for an earlier run of this node.
-        link.acked = max(link.acked, ack)  # A delayed message carries a stale ack.
-    if link.acked == len(link.stream):
-        link.send_at = NEVER  # The neighbour has everything.
+
+    # A lower ack was delayed. A higher one was meant for an earlier run of this node.
+    if link.acked < ack <= len(link.stream):
+        link.acked = ack
+        if link.has_backlog:
+            link.send_at = clock()
+        elif ack == len(link.stream):
+            link.send_at = NEVER
+
     # `offset` is an ack we sent, so we have every value before it, unless we have restarted.
     link.received = max(link.received, offset + len(values))
     if values:  # Acknowledge duplicates too, in case the first ack was dropped.
         link.ack_at = min(link.ack_at, clock() + ACK_DELAY)
+
     for value in values:
         add_value(value, sender)
 
 
-def handle_message(src, body, **_):
-    if (kind := body["type"]) == "delta":
-        return handle_delta(src, **body)
-    if kind == "broadcast":
-        add_value(body["message"], src)
-    reply = dict(type="read_ok", messages=list(values)) if kind == "read" else REPLIES.get(kind)
-    if body.get("msg_id") is not None:  # Error 10 is Maelstrom's "not supported".
-        send(src, in_reply_to=body["msg_id"], **(reply or dict(type="error", code=10)))
+def handle_message(src, body):
+    """Acts on a message and returns the reply. Raises ValueError if it is malformed."""
+    kind = field(body, "type", str)
+    if kind == "init":
+        if not me:
+            init(field(body, "node_id", str), field(body, "node_ids", list))
+    elif not me:
+        return {"type": "error", "code": 11, "text": "init must come first"}
+    elif kind == "broadcast":
+        value = encode(field(body, "message", object))
+        if len(value) > MAX_LENGTH:
+            raise ValueError(f"message is too long (the limit is {MAX_LENGTH} bytes)")
+        add_value(value, src)
+    elif kind == "read":
+        return {"type": "read_ok", "messages": join(seen)}
+    elif kind == "delta":
+        values = [encode(value) for value in field(body, "values", list)]
+        handle_delta(src, count(body, "offset"), values, count(body, "ack"))
+    elif kind != "topology":
+        return {"type": "error", "code": 10, "text": "unknown message type"}
+    return {"type": kind + "_ok"}
+
+
+def handle_line(line):
+    """Replies to the line if it has a `msg_id`. Raises ValueError if it is ignored."""
+    message = parse(line)
+    src, dest = field(message, "src", str), field(message, "dest", str)
+    body = field(message, "body", dict)
+    if body.get("in_reply_to") is not None:
+        raise ValueError("a reply, but this node sends no requests")
+
+    try:
+        reply = handle_message(src, body)
+    except ValueError as error:
+        reply = {"type": "error", "code": 12, "text": str(error)}
+
+    if body.get("msg_id") is not None:
+        send(me or dest, src, in_reply_to=body["msg_id"], **reply)
+    elif reply["type"] == "error":
+        raise ValueError(reply["text"])
 
 
 def end_turn():
     """Sends whatever is due, at most one message per neighbour."""
     for name, link in links.items():
         if min(link.send_at, link.ack_at) <= clock():
-            values = link.stream[link.acked:]  # Everything unacknowledged, new or not.
-            send(name, type="delta", offset=link.acked, values=values, ack=link.received)
-            link.ack_at = NEVER
+            values = link.next_values()
+            send(me, name, type="delta", offset=link.acked, values=join(values), ack=link.received)
+
+            link.has_backlog = link.acked + len(values) < len(link.stream)
             link.send_at = clock() + RETRANSMIT_AFTER if values else NEVER
+            link.ack_at = NEVER
 
 
-# The first line is always `init`. Every node gets the same node list, so they agree on the
-# hub without communicating. (stdin is unbuffered because `select` cannot see buffered data.)
-stdin = open(0, "rb", buffering=0)
-init = json.loads(next(line for line in stdin if line.strip()))
-me, nodes = init["body"]["node_id"], init["body"]["node_ids"]
-is_hub = me == nodes[0]
-links = {name: Link() for name in (nodes[1:] if is_hub else nodes[:1])}
-values = set()    # every value the node has seen, for `read`
-handle_message(**init)
+# That is the whole protocol. The rest is JSON and I/O, where `bytes` always hold JSON text.
 
-while True:
-    # Sleep until a line arrives or a message is due, but at most an hour: `select` rejects infinity.
-    due = min([NEVER] + [min(link.send_at, link.ack_at) for link in links.values()])
-    if select([stdin], [], [], max(0, min(due - clock(), 3600)))[0]:
-        if not (line := stdin.readline()):
-            break
-        if line.strip():
-            handle_message(**json.loads(line))
+def parse(line):
+    """Gives each value one spelling, as Maelstrom reorders objects and turns 1e3 into 1000.0.
+
+    Numbers stay text, because Python would not return 1e400 or 5,000 digits unchanged.
+    """
+    return json.loads(
+        line.decode(errors="surrogateescape"),
+        object_hook=lambda members: dict(sorted(members.items())),
+        parse_float=lambda text: (repr(float(text)) if isfinite(float(text)) else text).encode(),
+        parse_int=str.encode,
+    )
+
+
+def field(fields, name, kind):
+    if isinstance(fields, dict) and name in fields and isinstance(fields[name], kind):
+        return fields[name]
+    raise ValueError(f"{name} is missing or has the wrong type")
+
+
+def count(fields, name):
+    text = field(fields, name, bytes)
+    if text.isdigit() and int(text) < 2**63:
+        return int(text)
+    raise ValueError(f"{name} must be a non-negative integer")
+
+
+def encode(value, depth=0):
+    """Returns JSON text. Raises ValueError for what a neighbour could not parse, such as NaN."""
+    if isinstance(value, bytes):
+        return b"0" if value == b"-0" else value
+    if isinstance(value, (list, dict)):
+        return encode_nested(value, depth)
+    return json.dumps(value, ensure_ascii=False, allow_nan=False).encode()
+
+
+def encode_nested(value, depth):
+    if depth == MAX_DEPTH:
+        raise ValueError(f"a value is nested too deeply (the limit is {MAX_DEPTH} levels)")
+    if isinstance(value, list):
+        return join(encode(element, depth + 1) for element in value)
+    members = (encode(name) + b":" + encode(value[name], depth + 1) for name in value)
+    return b"{" + b",".join(members) + b"}"
+
+
+def join(texts):
+    return b"[" + b",".join(texts) + b"]"
+
+
+def send(src, dest, **body):
+    line = encode({"src": src, "dest": dest, "body": body}) + b"\n"
+    while line:  # Unlike `print`, this loses nothing if stdout is non-blocking.
+        select([], [1], [])
+        line = line[os.write(1, line):]
+
+
+def turns():
+    """Yields the complete lines so far, whenever input arrives or a message is due."""
+    rest = bytearray()
+    while True:
+        due = min([NEVER] + [min(link.send_at, link.ack_at) for link in links.values()])
+        timeout = None if due == NEVER else max(0, due - clock())
+
+        lines = []
+        if select([0], [], [], timeout)[0]:
+            block = os.read(0, 65536)  # Not sys.stdin: `select` cannot see into its buffer.
+            if not block:
+                break
+            rest += block
+            if b"\n" in block:
+                *lines, rest = rest.split(b"\n")
+        yield lines
+
+    if rest:
+        yield [rest]
+
+
+for lines in turns():
+    for line in lines:
+        try:
+            handle_line(line)
+        except (ValueError, RecursionError) as error:
+            print("ignored:", error, file=sys.stderr)
     end_turn()

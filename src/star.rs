@@ -18,14 +18,14 @@
 //!
 //! This says: "You have acknowledged my first 7 values. Here is everything after them, including
 //! any I have already sent. I have your first 12." Each message thus supersedes all earlier ones,
-//! whether or not they arrived.
+//! whether or not they arrived. A value is any JSON, and a long backlog travels 1 MiB at a time.
 //!
 //! The star solves challenges 3a to 3e and loses no values to dropped messages or partitions. It
 //! has four limitations, and the lesson (`src/lesson`) shows how hubcast, this project's full
 //! node, overcomes them:
 //!
 //! - It does not adapt. Its timers are constants tuned for 100 ms of latency (`timetable.md`).
-//! - It never gives up on a neighbour. Messages to an unreachable one keep growing (chapter 6).
+//! - It never gives up on a neighbour. An unreachable one gets the same values forever (chapter 6).
 //! - Values stop spreading while the hub is cut off (chapter 7).
 //! - A restarted node comes back empty, and its neighbours do not notice (chapter 8).
 //!
@@ -48,11 +48,11 @@ pub mod stdio;
 pub mod time;
 
 use std::collections::BTreeSet;
-use std::io::{self, Write};
+use std::io;
 use std::time::Duration;
 
-use json::{Json, encode_int};
-use message::Message;
+use json::Json;
+use message::{ErrorCode, Message, Refusal, Value};
 use stdio::{Arrival, Input, Line, LogOutput};
 use time::Instant;
 
@@ -68,12 +68,15 @@ const ACK_DELAY: Duration = Duration::from_millis(1000);
 /// (200 ms) plus [`ACK_DELAY`].
 const RETRANSMIT_AFTER: Duration = Duration::from_millis(1400);
 
+/// A delta takes no more values once it holds this many bytes of them, so that it fits in a line.
+const FULL_DELTA: usize = 1 << 20;
+
 /// A neighbour, and the streams to and from it.
 #[derive(Debug, Default)]
 struct Link {
     neighbour: String,
     /// Every value queued for the neighbour. A value's index is its offset in the stream.
-    stream: Vec<i64>,
+    stream: Vec<Value>,
     /// How many values in `stream` the neighbour has acknowledged.
     acked: usize,
     /// How many values we have received from the neighbour. This is our ack.
@@ -82,6 +85,20 @@ struct Link {
     send_at: Option<Instant>,
     /// The deadline for sending our ack.
     ack_at: Option<Instant>,
+    /// Whether the last delta left values out. The next one then waits for an ack or a timeout.
+    has_backlog: bool,
+}
+
+impl Link {
+    /// The unacknowledged values, or as many of them as fill a delta.
+    fn next_values(&self) -> &[Value] {
+        let (mut end, mut bytes) = (self.acked, 0);
+        while end < self.stream.len() && bytes < FULL_DELTA {
+            bytes += self.stream[end].length();
+            end += 1;
+        }
+        &self.stream[self.acked..end]
+    }
 }
 
 /// The node. It has no clock and does no I/O: the caller passes in the time and the messages.
@@ -91,7 +108,7 @@ pub struct Star {
     is_hub: bool,
     links: Vec<Link>,
     /// Every value the node has seen, for `read`.
-    values: BTreeSet<i64>,
+    values: BTreeSet<Value>,
 }
 
 impl Star {
@@ -108,42 +125,53 @@ impl Star {
     ) -> Result<(), String> {
         let json = Json::parse(line).map_err(|error| error.to_string())?;
         let message = Message::read(&json)?;
+        if message.is_reply {
+            return Err("a reply, but this node sends no requests".into());
+        }
+
+        let result = self.handle_message(now, &message, out);
+        result.or_else(|refusal| message.refuse(out, &self.id, refusal))
+    }
+
+    /// Acts on a message and replies to it. A missing or invalid field is refused with error 12.
+    fn handle_message(
+        &mut self,
+        now: Instant,
+        message: &Message<'_>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Refusal> {
         let (src, kind, body) = (message.src, message.kind()?, message.body);
         if self.id.is_empty() && kind != "init" {
-            return Err(format!("{kind} before init"));
+            return Err(ErrorCode::TemporarilyUnavailable.because("init must come first"));
         }
-        // Only the reply to `read` carries values.
-        let (reply, values) = match kind {
-            "init" if !self.id.is_empty() => ("init_ok", None),
+
+        let reply = match kind {
+            "init" if !self.id.is_empty() => "init_ok",
             "init" => {
                 let nodes = body.list("node_ids", "a string", Json::as_str)?;
                 self.init(body.text("node_id")?, &nodes)?;
-                ("init_ok", None)
+                "init_ok"
             }
             // Ignore the suggested topology: every link leads to the hub.
-            "topology" => ("topology_ok", None),
+            "topology" => "topology_ok",
             "broadcast" => {
-                self.add_value(now, body.int("message")?, src);
-                ("broadcast_ok", None)
+                self.add_value(now, &body.value("message")?, src);
+                "broadcast_ok"
             }
-            "read" => ("read_ok", Some(&self.values)),
+            "read" => "read_ok",
             "delta" => {
                 let offset = body.count("offset")? as usize;
-                let values = body.list("values", "an integer", Json::as_int)?;
+                let values = body.read("values", "an array", Json::as_array)?;
                 let ack = body.count("ack")? as usize;
-                return self.handle_delta(now, src, offset, &values, ack);
+                self.handle_delta(now, src, offset, values, ack)?;
+                "delta_ok" // Nodes send no `msg_id`, so they never get this.
             }
-            _ => ("error", None),
+            _ => return Err(ErrorCode::NotSupported.because("unknown message type")),
         };
-        let msg_id = message.msg_id.ok_or("no msg_id to reply to")?;
-        message::write(out, &self.id, src, |body| {
-            body.word("type", reply);
-            body.value("in_reply_to", msg_id);
-            if reply == "error" {
-                body.int("code", 10); // Maelstrom's "not supported"
-            }
-            if let Some(values) = values {
-                body.list("messages", values, |value, out| encode_int(*value, out));
+
+        message.reply(out, &self.id, reply, |body| {
+            if kind == "read" {
+                body.list("messages", &self.values, Value::encode);
             }
         });
         Ok(())
@@ -154,6 +182,7 @@ impl Star {
         let (hub, leaves) = nodes.split_first().ok_or("node_ids is empty")?;
         self.id = id.into();
         self.is_hub = *hub == id;
+
         let neighbours = if self.is_hub { leaves } else { &nodes[..1] };
         let link = |&neighbour: &&str| Link {
             neighbour: neighbour.into(),
@@ -164,17 +193,18 @@ impl Star {
     }
 
     /// Stores a value and, if it is new, queues it for every neighbour except the sender.
-    fn add_value(&mut self, now: Instant, value: i64, sender: &str) {
-        if !self.values.insert(value) {
+    fn add_value(&mut self, now: Instant, value: &Value, sender: &str) {
+        if !self.values.insert(value.clone()) {
             return;
         }
+
         let send_at = if self.is_hub { now + BATCH_TIME } else { now };
         for link in &mut self.links {
             if link.neighbour != sender {
-                link.stream.push(value);
+                link.stream.push(value.clone());
                 // The first value in a batch sets the batch's deadline. If only a retransmission
                 // is pending, the new value brings it forward.
-                if link.send_at.is_none_or(|time| time > send_at) {
+                if !link.has_backlog && link.send_at.is_none_or(|time| time > send_at) {
                     link.send_at = Some(send_at);
                 }
             }
@@ -187,7 +217,7 @@ impl Star {
         now: Instant,
         sender: &str,
         offset: usize,
-        values: &[i64],
+        values: &[Json<'_>],
         ack: usize,
     ) -> Result<(), String> {
         let link = self.links.iter_mut().find(|link| link.neighbour == sender);
@@ -195,11 +225,13 @@ impl Star {
 
         // A delayed message carries a stale ack, so keep the highest. An ack past the end of the
         // stream was meant for an earlier run of this node.
-        if ack <= link.stream.len() {
-            link.acked = link.acked.max(ack);
-        }
-        if link.acked == link.stream.len() {
-            link.send_at = None;
+        if link.acked < ack && ack <= link.stream.len() {
+            link.acked = ack;
+            if link.has_backlog {
+                link.send_at = Some(now);
+            } else if ack == link.stream.len() {
+                link.send_at = None;
+            }
         }
 
         // A delta starts at the last ack its sender got from us, so we already have every earlier
@@ -209,8 +241,9 @@ impl Star {
         if !values.is_empty() && link.ack_at.is_none() {
             link.ack_at = Some(now + ACK_DELAY);
         }
-        for &value in values {
-            self.add_value(now, value, sender);
+
+        for value in values {
+            self.add_value(now, &Value::new(value), sender);
         }
         Ok(())
     }
@@ -223,21 +256,21 @@ impl Star {
             if !is_due(link.send_at) && !is_due(link.ack_at) {
                 continue;
             }
-            // Include every unacknowledged value, even if only our ack is due. The message then
+
+            // Include the unacknowledged values, even if only our ack is due. The message then
             // supersedes all earlier ones, so it does not matter whether they arrived.
-            let values = &link.stream[link.acked..];
+            let values = link.next_values();
             message::write(out, &self.id, &link.neighbour, |body| {
                 body.word("type", "delta");
                 body.int("offset", link.acked as i64);
-                body.list("values", values, |value, out| encode_int(*value, out));
+                body.list("values", values, Value::encode);
                 body.int("ack", link.received as i64);
             });
+
+            let sent = values.len();
+            link.has_backlog = link.acked + sent < link.stream.len();
+            link.send_at = (sent > 0).then_some(now + RETRANSMIT_AFTER);
             link.ack_at = None;
-            link.send_at = if values.is_empty() {
-                None
-            } else {
-                Some(now + RETRANSMIT_AFTER)
-            };
         }
     }
 
@@ -256,12 +289,16 @@ impl Star {
 fn main() -> io::Result<()> {
     let (mut star, mut out) = (Star::default(), Vec::new());
     let (mut input, mut log) = (Input::stdin()?, LogOutput::stderr()?);
+    let output = stdio::unbuffered(io::stdout())?;
+
     // Our `Instant` counts from node startup, so tests can simulate time.
     let start = std::time::Instant::now();
     let clock = || Instant::ZERO + start.elapsed();
+
     loop {
         let wait = star.poll_timeout().map(|deadline| deadline - clock());
         let arrival = input.wait_and_read(wait, &mut log)?;
+
         let now = clock();
         while let Some(line) = input.lines.next_line() {
             let result = match line {
@@ -272,9 +309,9 @@ fn main() -> io::Result<()> {
                 log.push(&format!("ignored: {reason}"));
             }
         }
+
         star.end_turn(now, &mut out);
-        io::stdout().write_all(&out)?;
-        io::stdout().flush()?;
+        stdio::write_all(&output, &out)?;
         out.clear();
         log.flush(Duration::ZERO);
         if arrival == Arrival::End {

@@ -15,11 +15,13 @@
 //! [`Message::read`] parses the envelope and [`write()`] writes it. Other modules read the rest of
 //! the body with [`Fields`] and write it with [`json::Object`].
 //!
-//! `refusals.rs` defines how the full node reports what it rejects. The star does not use it.
+//! `refusals.rs` defines how a node reports what it rejects, and `value.rs` what it can broadcast.
 
 mod refusals;
+pub(crate) mod value;
 
 pub use refusals::{BYTE_ORDER_MARK, ErrorCode, Refusal, clip, likely_cause};
+pub use value::Value;
 
 use std::fmt;
 
@@ -34,8 +36,7 @@ pub struct Message<'a> {
     pub dest: &'a str,
     /// The request's ID, exactly as received; `None` if the sender wants no reply.
     pub msg_id: Option<&'a Json<'a>>,
-    /// Whether the body has `in_reply_to`, which makes it a reply whatever its type. The star sends
-    /// no requests, so it never reads this.
+    /// Whether the body has `in_reply_to`, which makes it a reply whatever its type.
     pub is_reply: bool,
     /// The body's fields.
     pub body: Fields<'a>,
@@ -69,6 +70,42 @@ impl<'a> Message<'a> {
     /// If the type is missing or not a string.
     pub fn kind(&self) -> Result<&'a str, String> {
         self.body.text("type")
+    }
+
+    /// Appends a reply of type `kind` from the node `id`, unless the message has no `msg_id`.
+    /// `fields` writes the rest of the body. If `id` is empty, the reply comes from `dest`.
+    pub fn reply(
+        &self,
+        out: &mut Vec<u8>,
+        id: &str,
+        kind: &'static str,
+        fields: impl FnOnce(&mut json::Object<'_>),
+    ) {
+        let Some(msg_id) = self.msg_id else { return };
+        let id = if id.is_empty() { self.dest } else { id };
+
+        write(out, id, self.src, |body| {
+            body.word("type", kind);
+            body.value("in_reply_to", msg_id);
+            fields(body);
+        });
+    }
+
+    /// Appends an error as the [reply](Message::reply).
+    ///
+    /// # Errors
+    ///
+    /// Returns the refusal's text, for the log, if the message has no `msg_id` to reply to.
+    pub fn refuse(&self, out: &mut Vec<u8>, id: &str, refusal: Refusal) -> Result<(), String> {
+        if self.msg_id.is_none() {
+            return Err(refusal.text);
+        }
+
+        self.reply(out, id, "error", |body| {
+            body.int("code", refusal.code as i64);
+            body.text("text", &refusal.text);
+        });
+        Ok(())
     }
 }
 

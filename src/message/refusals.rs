@@ -22,6 +22,14 @@ pub enum ErrorCode {
     PreconditionFailed = 22,
 }
 
+impl ErrorCode {
+    /// A refusal with this code and `text`.
+    pub fn because(self, text: &str) -> Refusal {
+        let text = text.into();
+        Refusal { code: self, text }
+    }
+}
+
 /// Why a request was rejected. A rejected request changes no state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {

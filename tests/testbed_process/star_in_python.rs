@@ -23,7 +23,7 @@ fn python_star_survives_odd_requests() {
         let mut python = Command::new("python3");
         python.args(["-c", include_str!("../../src/star.py")]);
         let stdout = run_with_input(python, input).stdout;
-        stdout.assert_contains(r#""in_reply_to": 2, "type": "error", "code": 10"#);
-        stdout.assert_contains(r#""messages": [7]"#);
+        stdout.assert_contains(r#""in_reply_to":2,"type":"error","code":10"#);
+        stdout.assert_contains(r#""messages":[7]"#);
     }
 }
