@@ -80,6 +80,9 @@ def handle_delta(sender, offset, values, ack):
         raise ValueError("a delta from a node that is not a neighbour")
     link = links[sender]
 
+    # Under load most values are repeats. A number is already text, so it is cheap to skip.
+    texts = [encode(value) for value in values if type(value) is not bytes or value not in seen]
+
     # A lower ack was delayed. A higher one was meant for an earlier run of this node.
     if link.acked < ack <= len(link.stream):
         link.acked = ack
@@ -93,8 +96,8 @@ def handle_delta(sender, offset, values, ack):
     if values:  # Acknowledge duplicates too, in case the first ack was dropped.
         link.ack_at = min(link.ack_at, clock() + ACK_DELAY)
 
-    for value in values:
-        add_value(value, sender)
+    for text in texts:
+        add_value(text, sender)
 
 
 def handle_message(src, body):
@@ -113,8 +116,7 @@ def handle_message(src, body):
     elif kind == "read":
         return {"type": "read_ok", "messages": join(seen)}
     elif kind == "delta":
-        values = [encode(value) for value in field(body, "values", list)]
-        handle_delta(src, count(body, "offset"), values, count(body, "ack"))
+        handle_delta(src, count(body, "offset"), field(body, "values", list), count(body, "ack"))
     elif kind != "topology":
         return {"type": "error", "code": 10, "text": "unknown message type"}
     return {"type": kind + "_ok"}
