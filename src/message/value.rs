@@ -6,7 +6,7 @@ use super::Fields;
 use super::json::{Json, encode_int};
 
 /// The maximum length of a client's value, in bytes of JSON. Several must fit in one line.
-const MAX_LENGTH: usize = 1 << 20;
+pub(crate) const MAX_LENGTH: usize = 1 << 20;
 
 /// The maximum depth of a client's value. It leaves room for the messages that carry the value.
 const MAX_DEPTH: usize = 100;

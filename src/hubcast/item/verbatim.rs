@@ -5,13 +5,8 @@ use std::sync::Arc;
 use super::buckets::mix;
 use crate::json::{self, Json};
 use crate::message::Refusal;
-
-/// The maximum nesting depth. It is below [`json::MAX_DEPTH`], because items, deltas and journal
-/// records add levels of their own.
-const MAX_DEPTH: usize = 100;
-
-/// The maximum length in bytes. A delta holds several items, and must fit in a 16 MiB line.
-pub(crate) const MAX_LENGTH: usize = 1 << 20;
+pub(crate) use crate::message::value::MAX_LENGTH;
+use crate::message::value::check_size;
 
 /// Serialised JSON without whitespace.
 ///
@@ -28,17 +23,7 @@ impl Verbatim {
     /// Returns a [`Refusal`] if the JSON is too long or too deeply nested for an item.
     pub fn from_client(name: &str, json: &Json<'_>) -> Result<Verbatim, Refusal> {
         let text = Verbatim::from_json(json);
-        let length = text.0.len();
-        if length > MAX_LENGTH {
-            let text =
-                format!("{name} is too long: {length} bytes of JSON (the limit is {MAX_LENGTH})");
-            return Err(text.into());
-        }
-        if depth(json) > MAX_DEPTH {
-            return Err(
-                format!("{name} is nested too deeply (the limit is {MAX_DEPTH} levels)").into(),
-            );
-        }
+        check_size(name, json, text.0.len())?;
         Ok(text)
     }
 
@@ -73,16 +58,6 @@ impl Verbatim {
     pub fn weight(&self) -> usize {
         self.0.len()
     }
-}
-
-/// The depth of nested arrays and objects in `json`: 0 for a number, 1 for an empty array.
-fn depth(json: &Json<'_>) -> usize {
-    let inner = match json {
-        Json::Array(elements) => elements.iter().map(depth).max(),
-        Json::Object(members) => members.iter().map(|(_, value)| depth(value)).max(),
-        _ => return 0,
-    };
-    1 + inner.unwrap_or(0)
 }
 
 /// Appends an array of serialised JSON values.
@@ -120,9 +95,9 @@ mod tests {
     #[test]
     fn rejection_names_the_exceeded_limit() {
         let deep = |levels: usize| "[".repeat(levels) + &"]".repeat(levels);
-        assert!(from_client(&deep(MAX_DEPTH)).is_ok());
+        assert!(from_client(&deep(100)).is_ok());
         assert!(from_client(&format!("\"{}\"", "[".repeat(500))).is_ok());
-        let refusal = from_client(&deep(MAX_DEPTH + 1)).unwrap_err();
+        let refusal = from_client(&deep(101)).unwrap_err();
         refusal.text.assert_contains("100 levels");
         let long = format!("\"{}\"", "x".repeat(MAX_LENGTH));
         let refusal = from_client(&long).unwrap_err();

@@ -140,7 +140,7 @@ fn with_messages(count: f64, options: &Options) -> Result<RunResult, Failure> {
 fn parse(args: &str) -> Challenges {
     // An absolute path comes last, and may contain spaces.
     if let Some((others, path)) = args.split_once(" --bin /") {
-        let bin = Some(Program::resolve(&format!("/{path}")));
+        let bin = Some(Program::resolve(format!("/{path}")));
         return Challenges {
             bin,
             ..parse(others)
