@@ -191,6 +191,18 @@ impl Census {
         }
     }
 
+    /// Asks the nodes with another ID again, without waiting for the next round. An operator may
+    /// have wiped them since, and a node without an ID cannot tell anybody.
+    pub(crate) fn ask_again(&mut self) {
+        if let Some(conflict) = &self.conflict
+            && let Some((start, _)) = conflict.round
+        {
+            for &node in conflict.foreign_nodes.keys() {
+                self.outbox.entry(node).or_default().asks = Some(start);
+            }
+        }
+    }
+
     /// Handles an inquiry and its sender's claim. `own` is this node's ID.
     pub fn handle_inquiry(&mut self, own: ClusterId, from: usize, inquiry: Inquiry, claim: Claim) {
         if inquiry.asks.is_some() {

@@ -73,7 +73,12 @@ impl<W: Workload> Running<W> {
             self.census.tell(from);
             return Ok(false);
         }
-        Ok(self.census.verdict() == Verdict::Serve)
+
+        let is_serving = self.census.verdict() == Verdict::Serve;
+        if !is_serving {
+            self.census.ask_again();
+        }
+        Ok(is_serving)
     }
 
     /// Returns the sender's index and cluster ID, if it is a node and included one.
@@ -191,12 +196,15 @@ impl<W: Workload> Running<W> {
     }
 
     /// Rejects a client's request if this node has stopped serving.
-    pub(super) fn reject_in_conflict(&self) -> Result<(), Refusal> {
-        self.conflict().map_or(Ok(()), |conflict| {
-            Err(Refusal {
-                code: ErrorCode::TemporarilyUnavailable,
-                text: conflict.reason(),
-            })
+    pub(super) fn reject_in_conflict(&mut self) -> Result<(), Refusal> {
+        let Some(conflict) = self.conflict() else {
+            return Ok(());
+        };
+
+        self.census.ask_again();
+        Err(Refusal {
+            code: ErrorCode::TemporarilyUnavailable,
+            text: conflict.reason(),
         })
     }
 

@@ -165,6 +165,24 @@ fn stale_majority_after_a_resize_stops_every_node() {
 }
 
 #[test]
+fn a_conflict_ends_soon_after_the_operator_has_resolved_it() {
+    let old = run_cluster(Name::LinKv, 1, 5, 2);
+    let new = run_cluster(Name::LinKv, 2, 2, 2);
+    let mut network = start(Name::LinKv, 3, &[&new[..], &old[2..]].concat());
+    // The census has just begun a round of eight seconds.
+    network.run(ms(16_000));
+    read(&mut network, 0).assert_contains(r#""code":11"#);
+    network.run(ms(500));
+
+    for node in 2..5 {
+        network.disks[node] = Default::default();
+        network.restart(node);
+    }
+    network.run(ms(4000));
+    assert_reads(&mut network, 2);
+}
+
+#[test]
 fn old_journals_get_an_id_even_if_a_lagging_node_is_down() {
     let write = |number: usize| {
         let value = "x".repeat(number);
