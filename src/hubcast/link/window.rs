@@ -28,6 +28,8 @@ const MAX_GROWTH: usize = 4;
 pub struct Window {
     /// How many bytes the network can deliver within the target delay.
     bytes: usize,
+    /// How far the window may shrink.
+    min_bytes: usize,
     /// The shortest round trip under light load, assumed to be free of queueing.
     min_round_trip: Option<Duration>,
 }
@@ -36,6 +38,7 @@ impl Default for Window {
     fn default() -> Window {
         Window {
             bytes: MIN_BYTES,
+            min_bytes: MIN_BYTES,
             min_round_trip: None,
         }
     }
@@ -60,7 +63,7 @@ impl Window {
             self.bytes = self.bytes.max(fitting);
         } else if load >= MIN_BYTES {
             // A smaller load cannot have caused the delay.
-            self.bytes = self.bytes.min(fitting).max(MIN_BYTES);
+            self.bytes = self.bytes.min(fitting).max(self.min_bytes);
         }
     }
 
@@ -68,11 +71,13 @@ impl Window {
     /// say little about bandwidth.
     pub fn handle_reordering(&mut self) {
         self.bytes = self.bytes.max(REORDERING_BYTES);
+        self.min_bytes = REORDERING_BYTES;
     }
 
     /// Returns to the initial size.
     pub fn restart(&mut self) {
         self.bytes = MIN_BYTES;
+        self.min_bytes = MIN_BYTES;
     }
 
     /// A generous estimate of how long `bytes` take to arrive: one second per window.
@@ -84,6 +89,14 @@ impl Window {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn jitter_does_not_shrink_the_window_of_a_link_that_reorders() {
+        let mut window = Window::default();
+        window.handle_reordering();
+        window.sample(Duration::from_secs(4), REORDERING_BYTES);
+        assert_eq!(window.bytes(&Limits::default()), REORDERING_BYTES);
+    }
 
     #[test]
     fn window_grows_on_fast_acks_and_shrinks_on_slow_ones() {

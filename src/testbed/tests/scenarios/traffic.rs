@@ -29,7 +29,7 @@ fn reordering_adds_little_to_the_cost_of_a_burst() {
     assert!(ratio <= 1.1 && time <= constant * 2);
 }
 
-/// The last value's delay depends on a few draws of the latency: it is 4 to 11 s for seeds 1 to 10.
+/// The last value's delay depends on a few draws of the latency, so it varies by seconds.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn heavy_load_with_2_s_of_jitter_needs_few_retransmissions() {
@@ -44,11 +44,11 @@ fn heavy_load_with_2_s_of_jitter_needs_few_retransmissions() {
     let ratio = sent.values as f64 / needed as f64;
     println!(
         "10 000 values a second, latency 0 to 2 s: {} values sent, {needed} needed, ratio \
-         {ratio:.3} (bound 1.3); all nodes have all values {time:?} after the load (bound 12 s); \
+         {ratio:.3} (bound 1.3); all nodes have all values {time:?} after the load (bound 10 s); \
          {sent:?}",
         sent.values
     );
-    assert!(ratio <= 1.3 && time <= secs(12));
+    assert!(ratio <= 1.3 && time <= secs(10));
 }
 
 #[test]
