@@ -124,7 +124,7 @@ limits! {
 
     // Backup links.
     /// Max ranges of unreached nodes per segment. The last range covers any others.
-    UnreachedRanges = 64;
+    UnreachedRanges = 256;
 }
 
 /// A value for each [`Limit`]. All nodes in a cluster must use the same values.

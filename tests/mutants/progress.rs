@@ -232,7 +232,7 @@ pub const LIVELOCKS: &[Patch] = &[
     },
     Patch {
         name: "a missed probe leaves a timer in the past",
-        file: "src/hubcast/gossip/yardstick.rs",
+        file: "src/hubcast/gossip/detector/yardstick.rs",
         right: "            self.probe_at = now + PAUSE;",
         wrong: "            self.probe_at = self.probe_at.min(now + PAUSE);",
     },

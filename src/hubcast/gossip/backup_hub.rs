@@ -29,17 +29,15 @@
 
 use std::time::Duration;
 
+use super::detector::Doubt;
 use super::link_kind::{LinkKind, Need};
-use super::neighbours::{Neighbour, Neighbours};
+use super::neighbours::{Neighbour, Neighbours, PARENT};
 use super::reach::{self, Reach};
-use super::search::{self, Search};
+use super::search::{self, Role, Search};
 use crate::event::{Event, Events, SyncCause};
 use crate::item::{Item, Ranges};
 use crate::link::Segment;
 use crate::time::Instant;
-
-/// How long a reply shows that a link works, so that it can be opened without another probe.
-const REPLY_LIFETIME: Duration = Duration::from_secs(1);
 
 /// How long news of a fault waits to piggyback on a delta.
 const NEWS_DELAY: Duration = Duration::from_millis(300);
@@ -47,10 +45,6 @@ const NEWS_DELAY: Duration = Duration::from_millis(300);
 /// How long a search waits for its first round in a busy cluster, where the missing nodes notice
 /// the fault and search for themselves.
 const BUSY_DELAY: Duration = Duration::from_millis(2500);
-
-/// After an urgent ping for another node's sake, the next ones are routine for this long. On a
-/// lossy network, urgent pings cause false failovers, whose searches would cause more pings.
-const ALERT_PAUSE: Duration = Duration::from_secs(5);
 
 /// Where this node is attached, and what it tells its neighbours about that.
 #[derive(Clone, Debug, Default)]
@@ -62,14 +56,25 @@ pub(super) struct BackupHubs {
     reach: Reach,
     /// This node's unreachable children, and theirs.
     lost: Ranges,
+    /// The nodes that need a backup link to this node, or to one below it.
+    adopted: Ranges,
     search: Search,
-    /// When another node's search last made this one send an urgent ping.
-    alerted_at: Option<Instant>,
     /// When to choose the links again, because something has changed.
     update_at: Option<Instant>,
 }
 
 impl BackupHubs {
+    pub(super) fn new(neighbours: &Neighbours<impl Item>) -> BackupHubs {
+        BackupHubs {
+            above: neighbours.parent().map(|_| PARENT),
+            ..BackupHubs::default()
+        }
+    }
+
+    pub(super) fn above(&self) -> Option<usize> {
+        self.above
+    }
+
     /// Whether this node stands in for the root: it reaches no earlier node, and no bridge does.
     pub(super) fn is_acting_hub(&self) -> bool {
         self.is_first && !self.reach.includes_root() && !self.search.is_in_stages()
@@ -82,21 +87,28 @@ impl BackupHubs {
 
     /// What to tell a neighbour. The parent hears only of this node's own children, so that no
     /// `unreached` can travel in a circle.
-    pub(super) fn reach_for<I>(&self, neighbour: &Neighbour<I>) -> Reach {
+    pub(super) fn reach_for<I>(&self, index: usize, neighbour: &Neighbour<I>) -> Reach {
         let unreached = match neighbour.kind {
             _ if neighbour.is_below() => self.reach.unreached.clone(),
             LinkKind::Tree => self.lost.clone(),
             LinkKind::Backup(_) => Ranges::default(),
         };
+        let adopted = if self.above == Some(index) {
+            self.adopted.clone()
+        } else {
+            Ranges::default()
+        };
+
         Reach {
             group: self.reach.group,
             joined: self.reach.joined.clone(),
             unreached,
+            adopted,
         }
     }
 
     /// Handles a segment, after its link has: records what it says about the sender, and opens or
-    /// closes a backup link as the sender asks.
+    /// closes a backup link as the sender asks. Returns any reason to check on the node above.
     pub(super) fn handle_segment<I: Item>(
         &mut self,
         now: Instant,
@@ -104,7 +116,7 @@ impl BackupHubs {
         from: usize,
         (segment, reach): (&Segment<I>, Reach),
         has_restarted: bool,
-    ) {
+    ) -> Option<Doubt> {
         let own_position = neighbours.own_position();
         let neighbour = &mut neighbours[from];
         let (kind, was_open) = (neighbour.kind, neighbour.kind.is_open());
@@ -123,32 +135,33 @@ impl BackupHubs {
                 neighbour.link.ack_immediately();
             }
         }
-        let (is_below, position) = (neighbour.is_below(), neighbour.position);
+
+        let is_below = neighbour.is_below();
+        let position = neighbour.position;
+        let is_cut_off = reach.group != 0;
         let contact = &mut neighbour.contact;
         contact.heard_at = now;
-        if is_reply {
-            contact.record_reply(now);
-        }
         if contact.reach != reach || neighbour.kind != kind || is_reply && !was_open {
             contact.reach = reach;
             self.update_soon(now);
         }
-        let was_probed = contact
-            .probed
-            .is_some_and(|(_, at)| now - at < REPLY_LIFETIME);
-        if is_alert && !was_probed && position < own_position && contact.reach.group != 0 {
-            // If the parent turns out to be down, this node will need the sender.
-            search::probe(now, position, neighbours);
+        if is_reply && kind != LinkKind::Tree {
+            neighbours.probes.record_reply(now, position);
         }
-        let Some(above) = self.above.or(neighbours.parent().map(|_| 0)) else {
-            return;
-        };
-        if is_alert && self.alerted_at.is_none_or(|at| now - at >= ALERT_PAUSE) {
-            self.alerted_at = Some(now);
-            neighbours.touch(above).link.ping();
-        } else if is_alert || is_probe && is_below && neighbours[above].link.is_quiet() {
-            // The sender relies on this node's group, which an idle link may have left outdated.
-            neighbours.touch(above).link.ping_routinely(now);
+
+        if is_alert && position < own_position && is_cut_off {
+            // If the parent turns out to be down, this node will need the sender.
+            self.search.handle_offer(position);
+            self.update_soon(now);
+            if !neighbours.probes.was_just_probed(now, position) {
+                search::probe(now, position, neighbours);
+            }
+        }
+
+        if is_alert {
+            Some(Doubt::Alert)
+        } else {
+            (is_probe && is_below).then_some(Doubt::Routine)
         }
     }
 
@@ -172,6 +185,7 @@ impl BackupHubs {
         self.close_dead_links(now, neighbours);
         self.choose_above(now, neighbours);
         let (mut reach, source) = self.choose_links(now, neighbours, events);
+
         let mut scope = vec![source.is_none() && self.is_first; neighbours.ids().len()];
         if let Some(source) = source {
             reach::set_all(&mut scope, &neighbours[source].contact.reach.unreached);
@@ -179,10 +193,13 @@ impl BackupHubs {
         let lost = self.find_lost(now, neighbours);
         reach::set_all(&mut scope, &lost);
         scope[neighbours.own_position()] = false;
-        let mut unreached = scope.clone();
-        for neighbour in neighbours.all() {
-            unreached[neighbour.position] &= !neighbour.is_in_contact();
-        }
+
+        let adopted = find_adopted(neighbours);
+        let unreached: Vec<bool> = (0..scope.len())
+            .map(|position| {
+                scope[position] && !adopted[position] && !neighbours.is_in_contact(position)
+            })
+            .collect();
         reach.unreached = reach::to_ranges(&unreached, neighbours.limits());
 
         let has_new_group = (reach.group, &reach.joined) != (self.reach.group, &self.reach.joined);
@@ -194,31 +211,60 @@ impl BackupHubs {
             _ => Duration::ZERO,
         };
         self.announce(now, neighbours, (reach, lost), has_new_group);
+        self.announce_adopted(now, neighbours, &adopted);
+
         self.search
             .set_scope(now, scope, (has_new_group, uses_backup), delay);
-        let (is_cut_off, is_first) = (!self.reach.includes_root(), self.is_acting_hub());
-        self.search
-            .handle_timeout(now, neighbours, is_cut_off, is_first);
+        self.search.handle_timeout(now, neighbours, self.role());
+    }
+
+    fn role(&self) -> Role {
+        if self.reach.includes_root() {
+            Role::Connected
+        } else if self.is_acting_hub() {
+            Role::First
+        } else {
+            Role::CutOff
+        }
+    }
+
+    /// Makes sure that the node above will hear whom this node has adopted. It is urgent only if
+    /// somebody has been dropped, because the others must then look for that node again.
+    fn announce_adopted(
+        &mut self,
+        now: Instant,
+        neighbours: &mut Neighbours<impl Item>,
+        is_adopted: &[bool],
+    ) {
+        let adopted = reach::to_exact_ranges(is_adopted, neighbours.limits());
+        if adopted != self.adopted
+            && let Some(above) = self.above
+        {
+            let link = &mut neighbours.touch(above).link;
+            link.ack_soon(now);
+            if !adopted.covers(&self.adopted) {
+                link.ack_by(now + NEWS_DELAY);
+            }
+        }
+        self.adopted = adopted;
     }
 
     /// Closes the backup links to unreachable neighbours, and forgets outdated replies.
     fn close_dead_links(&self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
+        neighbours
+            .probes
+            .forget_outdated(now, |position| self.search.is_in_scope(position));
+
         let own_position = neighbours.own_position();
         for index in neighbours.backup_indices() {
             let neighbour = &mut neighbours[index];
-            if !self.search.is_in_scope(neighbour.position) {
-                let contact = &mut neighbour.contact;
-                contact.replied_at.take_if(|at| now - *at >= REPLY_LIFETIME);
-                contact
-                    .probed
-                    .take_if(|(_, at)| now - *at >= REPLY_LIFETIME);
-            }
             if let LinkKind::Backup(backup) = &mut neighbour.kind
                 && neighbour.contact.unreachable_since.take().is_some()
             {
                 backup.own_need.end();
                 backup.peer_need.suspend();
-                (neighbour.contact.replied_at, neighbour.contact.probed) = (None, None);
+                let position = neighbour.position;
+                neighbours.probes.forget(position);
                 neighbours.touch(index).apply_needs(true, own_position);
             }
         }
@@ -232,7 +278,9 @@ impl BackupHubs {
         let can_serve = |index: &usize| {
             let neighbour = &neighbours[*index];
             let is_earlier = neighbour.position < neighbours.own_position();
-            is_earlier && (neighbour.kind.is_open() || has_replied(now, neighbour))
+            let is_candidate = neighbours.probes.has_just_replied(now, neighbour.position)
+                && !self.search.is_witness(neighbour.position);
+            is_earlier && (neighbour.kind.is_open() || is_candidate)
         };
         let current = self.above.filter(|above| *above != 0);
         let above = if parent.contact.unreachable_since.is_some() {
@@ -244,7 +292,9 @@ impl BackupHubs {
             Some(0)
         };
         if above.is_none() && !self.is_first {
-            self.search.start_stages(now);
+            let lost = &neighbours[self.above.unwrap_or(PARENT)];
+            self.search
+                .start_stages(now, neighbours.own_position(), lost.position);
         } else if above != self.above {
             self.search.end_stages();
         }
@@ -274,13 +324,13 @@ impl BackupHubs {
             for index in neighbours.backup_indices() {
                 let neighbour = &neighbours[index];
                 let other = &neighbour.contact.reach;
-                let replied_at = neighbour.contact.replied_at;
+                let replied_at = neighbours.probes.replied_at(neighbour.position);
                 let is_working = if is_open {
                     neighbour.kind.is_needed()
                 } else {
                     // A node below this one only repeats what it last heard from here.
                     !neighbour.is_below()
-                        && has_replied(now, neighbour)
+                        && neighbours.probes.has_just_replied(now, neighbour.position)
                         && replied_at.is_some_and(|at| self.search.is_current(at))
                 };
                 let is_useful = other.group < reach.group || other.includes_root();
@@ -315,7 +365,6 @@ impl BackupHubs {
                         is_lost[leaf] = true;
                     }
                 }
-                None if child.contact.reach.unreached.0.is_empty() => {}
                 None => reach::set_all(&mut is_lost, &child.contact.reach.unreached),
             }
         }
@@ -351,10 +400,19 @@ impl BackupHubs {
     }
 }
 
-/// Whether the neighbour has just shown that its link works in both directions.
-fn has_replied<I>(now: Instant, neighbour: &Neighbour<I>) -> bool {
-    let replied_at = neighbour.contact.replied_at;
-    replied_at.is_some_and(|at| now - at < REPLY_LIFETIME)
+/// For each position, whether that node needs a backup link to this one, or to one below it.
+///
+/// Nobody has to look for such a node. If it loses that link too, it enters the others' scope
+/// afresh, and they probe it at once, however old the first fault is.
+fn find_adopted(neighbours: &Neighbours<impl Item>) -> Vec<bool> {
+    let mut is_adopted = vec![false; neighbours.ids().len()];
+    for neighbour in neighbours.all() {
+        if neighbour.is_below() && neighbour.contact.unreachable_since.is_none() {
+            is_adopted[neighbour.position] |= neighbour.kind.is_needed_by_peer();
+            reach::set_all(&mut is_adopted, &neighbour.contact.reach.adopted);
+        }
+    }
+    is_adopted
 }
 
 /// Starts or ends this node's need for a backup link, and tells the neighbour.

@@ -120,8 +120,13 @@ impl Batches {
             release(Direction::Hub, neighbours, events);
         }
         let network = || {
+            // A neighbour that is gone must not set the pace for the others.
             let open = neighbours.all().iter().filter(|n| n.kind.is_open());
-            Network::of(open.map(|n| n.link.round_trip()))
+            let reachable = open
+                .clone()
+                .filter(|n| n.contact.unreachable_since.is_none());
+            Network::of(reachable.map(|n| n.link.round_trip()))
+                .or_else(|| Network::of(open.map(|n| n.link.round_trip())))
         };
         self.children_schedule.init_network(network);
         let flush_at = self.children_schedule.departs_at();

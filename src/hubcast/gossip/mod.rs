@@ -29,9 +29,8 @@
 //! node whose parent stops responding probes the nodes ahead of it in that list (`search.rs`), and
 //! the first to respond becomes its backup hub. *Bridges* join the resulting groups, so items reach
 //! every node that working links lead to (`backup_hub.rs`). Under load, a node notices a dead hub
-//! as soon as a delta is overdue (`pulse.rs`), and otherwise within about two seconds of sending
-//! it an item (`handover.rs`). Before its first round-trip sample, it compares the hub with other
-//! nodes (`yardstick.rs`).
+//! as soon as a delta is overdue, and otherwise within about two seconds of sending it an item
+//! (`detector/mod.rs`).
 //!
 //! **Watch.** While any of a hub's neighbours may be missing an item, a few others monitor the hub.
 //! If it dies, they notice, and the item still reaches every node (`watch.rs`).
@@ -53,10 +52,10 @@
 mod backup_hub;
 mod batches;
 mod catch_up;
-mod handover;
+mod detector;
 mod link_kind;
 mod neighbours;
-mod pulse;
+mod probes;
 mod reach;
 mod recovery;
 mod routes;
@@ -66,7 +65,6 @@ mod tests;
 pub mod timetable;
 pub mod tree;
 mod watch;
-mod yardstick;
 
 use std::time::Duration;
 
@@ -76,15 +74,14 @@ use crate::event::{Event, Events, SyncCause};
 pub use crate::hubcast::deprecated::Came;
 use crate::item::{Item, Route};
 use crate::limits::Limits;
-use crate::link::{Link, LinkError, Segment};
+use crate::link::{Link, LinkError, LinkStats, Segment};
 use crate::time::Instant;
 use backup_hub::BackupHubs;
 use batches::Batches;
 use catch_up::CatchUp;
-use handover::Handover;
+use detector::Detector;
 use link_kind::{BackupLink, LinkKind};
 use neighbours::{Contact, Neighbour, Neighbours};
-use pulse::Pulse;
 pub(crate) use reach::Reach;
 pub use recovery::PROBE_INTERVAL;
 // Shared with the testbed, but not part of the API.
@@ -92,7 +89,6 @@ pub use recovery::PROBE_INTERVAL;
 pub use batches::WAITED_IF_LATE;
 use recovery::Suspects;
 use watch::Watch;
-use yardstick::Yardstick;
 
 /// Rounds down to whole milliseconds, as on the wire.
 fn as_millis(time: Duration) -> u64 {
@@ -107,9 +103,7 @@ pub struct Gossip<I> {
     catch_up: CatchUp,
     suspects: Suspects,
     watch: Watch,
-    handover: Handover,
-    pulse: Pulse,
-    yardstick: Yardstick,
+    detector: Detector,
     backup_hubs: BackupHubs,
     /// The latency target: how long a value may take to reach all nodes.
     target: Duration,
@@ -167,10 +161,8 @@ impl<I: Item> Gossip<I> {
             catch_up,
             suspects: Suspects::new(now),
             watch: Watch::new(&neighbours),
-            handover: Handover::new(config.within),
-            pulse: Pulse::default(),
-            yardstick: Yardstick::default(),
-            backup_hubs: BackupHubs::default(),
+            detector: Detector::new(config.within, &neighbours),
+            backup_hubs: BackupHubs::new(&neighbours),
             neighbours,
             target: config.within,
             limits,
@@ -197,7 +189,9 @@ impl<I: Item> Gossip<I> {
             }
         }
         self.watch = Watch::new(&self.neighbours);
-        (self.pulse, self.backup_hubs) = Default::default();
+        self.neighbours.probes = Default::default();
+        self.backup_hubs = BackupHubs::new(&self.neighbours);
+        self.detector.restart(&self.neighbours);
         self.catch_up = CatchUp::new(now, self.target, has_caught_up);
     }
 
@@ -207,6 +201,11 @@ impl<I: Item> Gossip<I> {
             .all()
             .iter()
             .map(|n| (n.id.as_str(), &n.link))
+    }
+
+    /// The summed counters of the links that only carried probes, and are no longer listed.
+    pub(crate) fn forgotten_stats(&self) -> &LinkStats {
+        self.neighbours.forgotten_stats()
     }
 
     /// The parent's name; `None` for the root.
@@ -407,35 +406,31 @@ impl<I: Item> Gossip<I> {
             self.catch_up
                 .handle_earlier_incarnation(&mut self.neighbours);
         }
-        let trip = self.neighbours[from].link.round_trip();
-        if effects.trip.is_some() && trip.is_measured() {
-            self.yardstick.measure(trip.longest(), &mut self.neighbours);
+
+        if effects.trip.is_some() {
+            self.detector.handle_sample(from, &mut self.neighbours);
         }
-        if self.is_parent(from) {
-            let link = &mut self.neighbours[from].link;
-            if !link.round_trip().is_measured() && link.has_lost_items() {
-                // The parent can send, but may be receiving nothing. Without a ping, only the
-                // timeout would reveal that, and it is still a guess.
-                link.ping();
-            }
-            self.handover.handle_segment(now, segment, link);
-            if !segment.items.is_empty() {
-                self.batches
-                    .handle_parent_flush(now, segment, link.round_trip());
-                self.pulse
-                    .handle_delta(now, segment, link.round_trip(), self.target);
-            }
+        self.detector
+            .handle_segment(now, from, segment, &mut self.neighbours);
+        if self.is_parent(from) && !segment.items.is_empty() {
+            let trip = self.neighbours[from].link.round_trip();
+            self.batches.handle_parent_flush(now, segment, trip);
         }
         if is_in_tree && segment.digest {
             self.catch_up.handle_digest(from, &mut self.neighbours);
         }
-        self.backup_hubs.handle_segment(
+
+        let doubt = self.backup_hubs.handle_segment(
             now,
             &mut self.neighbours,
             from,
             (segment, reach),
             effects.restarted,
         );
+        if let Some(doubt) = doubt {
+            self.detector.handle_doubt(now, doubt, &mut self.neighbours);
+        }
+
         let should_watch = segment.watch && self.neighbours[from].kind.is_open();
         self.neighbours[from].link.watch(now, segment, should_watch);
         Ok(Some(Delivery {
@@ -500,25 +495,16 @@ impl<I: Item> Gossip<I> {
         self.catch_up.handle_timeout(now, neighbours);
         self.batches.flush(now, neighbours, events);
         self.suspects.handle_timeout(now, neighbours);
-        self.handover.handle_timeout(now, neighbours);
-        if self.pulse.take_overdue(now) {
-            neighbours.touch(0).link.ping();
-        }
-        if neighbours.parent().is_some() {
-            neighbours[0].link.allow_for_jitter(self.pulse.allowance());
-        }
-        neighbours.handle_timeouts(now);
-        self.yardstick
-            .handle_timeout(now, neighbours, self.pulse.allowance());
-        self.suspects.add_new(now, neighbours, events);
-        self.catch_up.update(neighbours);
-        if neighbours.note_unreachable(now, self.yardstick.is_measured()) {
+
+        if self.detector.handle_timeout(now, neighbours) {
             self.backup_hubs.update_soon(now);
         }
-        self.yardstick
-            .skip_missed_probe(now, neighbours, self.pulse.allowance());
+        self.suspects.add_new(now, neighbours, events);
+        self.catch_up.update(neighbours);
+
         self.backup_hubs
-            .update(now, neighbours, self.pulse.is_busy(), events);
+            .update(now, neighbours, self.detector.is_busy(), events);
+        self.detector.follow(now, self.backup_hubs.above());
         self.watch.update(now, neighbours, &self.suspects);
         neighbours.end_turn();
     }
@@ -558,9 +544,8 @@ impl<I: Item> Gossip<I> {
                     segment.next = announcement;
                 }
             }
-            if neighbour.is_parent && neighbour.kind == LinkKind::Tree && segment.items_end() > nxt
-            {
-                self.handover.start(self.now);
+            if segment.items_end() > nxt {
+                self.detector.handle_items_sent(self.now, index);
             }
             segment.need = neighbour.kind.need();
             let peer = neighbour.id.clone();
@@ -578,14 +563,16 @@ impl<I: Item> Gossip<I> {
                 events.push(Event::Hole(peer, *missing, segment.missing.len()));
             }
             let is_standalone_ack = has_new_items && segment.items.is_empty();
-            segment.watch = self.watch.ask(index, is_standalone_ack);
+            segment.watch = neighbour.kind.is_open() && self.watch.ask(index, is_standalone_ack);
             let neighbour = &self.neighbours[index];
             return Some((
                 &neighbour.id,
                 segment,
-                self.backup_hubs.reach_for(neighbour),
+                self.backup_hubs.reach_for(index, neighbour),
             ));
         }
+
+        self.neighbours.forget_unused(self.now);
         None
     }
 
@@ -621,10 +608,7 @@ impl<I: Item> Gossip<I> {
             self.catch_up.poll_timeout(),
             self.suspects.poll_timeout(),
             self.backup_hubs.poll_timeout(),
-            self.pulse.poll_timeout(),
-            self.yardstick
-                .poll_timeout(&self.neighbours, self.pulse.allowance()),
-            self.handover.poll_timeout(&self.neighbours),
+            self.detector.poll_timeout(&self.neighbours),
         ];
         timers.into_iter().flatten().min()
     }

@@ -11,14 +11,22 @@ use std::ops::{Index, IndexMut, Range};
 use std::time::Duration;
 
 use super::link_kind::{BackupLink, LinkKind};
+use super::probes::Probes;
 use super::reach::Reach;
 use super::tree;
 use crate::config::Config;
 use crate::event::SyncCause;
 use crate::item::Item;
 use crate::limits::Limits;
-use crate::link::{self, Link};
+use crate::link::{self, Link, LinkStats};
 use crate::time::Instant;
+
+/// The index of the parent, in every node but the root.
+pub(super) const PARENT: usize = 0;
+
+/// How long a link that has only carried probes is kept after its last segment, in case one end
+/// opens it.
+const UNUSED_LIFETIME: Duration = Duration::from_secs(2);
 
 /// A node linked to this one.
 #[derive(Clone, Debug)]
@@ -47,26 +55,7 @@ pub(super) struct Contact {
     /// What its latest segment said, and when that arrived.
     pub(super) reach: Reach,
     pub(super) heard_at: Instant,
-    /// When it was first and last probed, since it last entered the search's scope.
-    pub(super) probed: Option<(Instant, Instant)>,
-    /// The probes since its last reply.
-    unanswered: u32,
-    /// When it last echoed a timestamp, which shows that the link works both ways.
-    pub(super) replied_at: Option<Instant>,
     pub(super) unreachable_since: Option<Instant>,
-}
-
-impl Contact {
-    pub(super) fn record_probe(&mut self, now: Instant) {
-        // One dropped probe should not send all the nodes below to look for it.
-        self.replied_at.take_if(|_| self.unanswered >= 2);
-        self.unanswered = self.unanswered.saturating_add(1);
-        self.probed = Some((self.probed.map_or(now, |(first, _)| first), now));
-    }
-
-    pub(super) fn record_reply(&mut self, now: Instant) {
-        (self.replied_at, self.unanswered) = (Some(now), 0);
-    }
 }
 
 impl<I> Neighbour<I> {
@@ -93,14 +82,16 @@ impl<I> Neighbour<I> {
     pub(super) fn is_below(&self) -> bool {
         self.kind == LinkKind::Tree && !self.is_parent || self.kind.is_needed_by_peer()
     }
+}
 
-    /// Whether its link works, as far as this node knows.
-    pub(super) fn is_in_contact(&self) -> bool {
-        if self.kind.is_open() {
-            self.contact.unreachable_since.is_none()
-        } else {
-            self.contact.replied_at.is_some()
-        }
+impl<I: Item> Neighbour<I> {
+    /// Whether its link holds nothing that a new one would lack. One that has ever been open must
+    /// remember its offsets, and the versions of its needs.
+    fn is_unused(&self, now: Instant) -> bool {
+        let was_never_open = self.kind == LinkKind::Backup(BackupLink::default());
+        let stats = self.link.stats();
+        let has_only_acks = stats.sent == 0 && stats.syncs == 0 && self.link.received() == 0;
+        was_never_open && has_only_acks && now - self.contact.heard_at >= UNUSED_LIFETIME
     }
 }
 
@@ -115,6 +106,11 @@ pub(super) struct Neighbours<I> {
     index: BTreeMap<String, usize>,
     ack_delay: Duration,
     limits: Limits,
+    pub(super) probes: Probes,
+    /// The summed counters of the links that were removed as unused.
+    forgotten_stats: LinkStats,
+    /// When to look for unused links again. No timer runs for this.
+    forget_at: Instant,
 
     /// All node names, in `init` order.
     ids: Vec<String>,
@@ -190,6 +186,9 @@ impl<I: Item> Neighbours<I> {
             list,
             ack_delay,
             limits: limits.clone(),
+            probes: Probes::default(),
+            forgotten_stats: LinkStats::default(),
+            forget_at: Instant::ZERO,
             ids: ids.to_vec(),
             own_position,
             hubs,
@@ -221,6 +220,45 @@ impl<I: Item> Neighbours<I> {
         self.list
             .push(Neighbour::new(name, position, is_parent, kind, link));
         Ok(index)
+    }
+
+    /// Removes the links that probes have left behind. Call it once all links have been polled.
+    pub(super) fn forget_unused(&mut self, now: Instant) {
+        if now < self.forget_at || !self.touched.is_empty() {
+            return;
+        }
+        self.forget_at = now + UNUSED_LIFETIME;
+
+        // Other mechanisms know the active links by their indices, so only later ones may move.
+        let last_active = self
+            .list
+            .iter()
+            .rposition(|n| n.kind.is_open() || n.timer.is_some());
+        for neighbour in self.list.split_off(last_active.map_or(0, |last| last + 1)) {
+            if neighbour.is_unused(now) {
+                self.index.remove(&neighbour.id);
+                self.forgotten_stats.add(neighbour.link.stats());
+            } else {
+                self.index.insert(neighbour.id.clone(), self.list.len());
+                self.list.push(neighbour);
+            }
+        }
+        self.list.shrink_to(2 * self.list.len());
+    }
+
+    pub(super) fn forgotten_stats(&self) -> &LinkStats {
+        &self.forgotten_stats
+    }
+
+    /// Whether the link to the node at `position` works, as far as this node knows.
+    pub(super) fn is_in_contact(&self, position: usize) -> bool {
+        match self
+            .at(position)
+            .filter(|neighbour| neighbour.kind.is_open())
+        {
+            Some(neighbour) => neighbour.contact.unreachable_since.is_none(),
+            None => self.probes.replied_at(position).is_some(),
+        }
     }
 
     /// All neighbours, by index.

@@ -20,6 +20,8 @@ pub(crate) struct Reach {
     pub(super) joined: Vec<usize>,
     /// The positions that the receiver should [search](super::search) for.
     pub(super) unreached: Ranges,
+    /// To the node above: the positions that hang below the sender by a backup link.
+    pub(super) adopted: Ranges,
 }
 
 impl Reach {
@@ -43,6 +45,7 @@ impl Reach {
             group: body.optional("group", Fields::count)?.unwrap_or(0) as usize,
             joined: joined.unwrap_or_default(),
             unreached: body.optional("unreached", read_ranges)?.unwrap_or_default(),
+            adopted: body.optional("adopted", read_ranges)?.unwrap_or_default(),
         })
     }
 
@@ -55,6 +58,9 @@ impl Reach {
         }
         if !self.unreached.0.is_empty() {
             self.unreached.write(body.field("unreached"));
+        }
+        if !self.adopted.0.is_empty() {
+            self.adopted.write(body.field("adopted"));
         }
     }
 }
@@ -77,8 +83,24 @@ pub(super) fn to_ranges(is_set: &[bool], limits: &Limits) -> Ranges {
     Ranges(ranges)
 }
 
+/// Like [`to_ranges`], but past the limit it leaves positions out instead of adding some.
+pub(super) fn to_exact_ranges(is_set: &[bool], limits: &Limits) -> Ranges {
+    let mut ranges = to_ranges(is_set, limits);
+    if let Some((first, last)) = ranges.0.last_mut() {
+        let length = is_set[*first as usize..]
+            .iter()
+            .take_while(|it| **it)
+            .count();
+        *last = *first + length as i64 - 1;
+    }
+    ranges
+}
+
 /// Sets the positions in `ranges`.
 pub(super) fn set_all(is_set: &mut [bool], ranges: &Ranges) {
+    if ranges.0.is_empty() {
+        return;
+    }
     for (position, is_set) in (0..).zip(is_set) {
         *is_set |= ranges.contains(position);
     }
@@ -93,6 +115,7 @@ mod tests {
         let is_set = [true, true, false, true, false, true, false];
         let limits = Limits::new(|_| 2);
         assert_eq!(to_ranges(&is_set, &limits).0, [(0, 1), (3, 5)]);
+        assert_eq!(to_exact_ranges(&is_set, &limits).0, [(0, 1), (3, 3)]);
         assert_eq!(to_ranges(&is_set, &Limits::default()).0.len(), 3);
     }
 }

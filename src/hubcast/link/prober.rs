@@ -2,7 +2,7 @@
 //!
 //! A link probes after a [timeout](super::retransmission). A *ping* is a probe that checks whether
 //! a healthy neighbour is still reachable, and a *watch* pings the neighbour whenever it goes
-//! quiet.
+//! quiet. `gossip/detector/mod.rs` explains when and why a node pings.
 
 use super::*;
 
@@ -128,7 +128,7 @@ impl<I: Item> Link<I> {
     }
 
     /// Gives the open ping, if any, a grace period of `extra` beyond the usual round trip.
-    pub(crate) fn allow_for_jitter(&mut self, extra: Duration) {
+    pub(crate) fn extend_ping(&mut self, extra: Duration) {
         if let Some(at) = self.pinged_at() {
             self.congested_until = self.congested_until.max(at + self.loss_delay() + extra);
         }

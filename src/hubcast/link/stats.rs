@@ -39,6 +39,17 @@ impl LinkStats {
         ]
     }
 
+    /// Adds another link's counters to these.
+    pub(crate) fn add(&mut self, other: &LinkStats) {
+        self.sent += other.sent;
+        self.acks += other.acks;
+        self.syncs += other.syncs;
+        self.received += other.received;
+        self.retransmitted += other.retransmitted;
+        self.holes += other.holes;
+        self.duplicates += other.duplicates;
+    }
+
     pub(super) fn count_sent<I>(&mut self, segment: &Segment<I>) {
         if segment.digest {
             self.syncs += 1;

@@ -646,7 +646,7 @@ impl<W: Workload> Running<W> {
     }
 
     fn reply_stats(&mut self, now: Instant, message: &Message<'_>) {
-        let mut stats = Stats::new(self.core.workload.len());
+        let mut stats = Stats::new(self.core.workload.len(), self.gossip.forgotten_stats());
         for (peer, link) in self.gossip.links() {
             stats.add_link(peer, link.stats(), link.unacked());
         }

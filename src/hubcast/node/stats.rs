@@ -14,11 +14,12 @@ pub(super) struct Stats<'a> {
 }
 
 impl<'a> Stats<'a> {
-    pub(super) fn new(items: u64) -> Stats<'a> {
+    /// The totals start with the counters of the `forgotten` links.
+    pub(super) fn new(items: u64, forgotten: &LinkStats) -> Stats<'a> {
         Stats {
             items,
             links: Vec::new(),
-            totals: LinkStats::default().counts(0),
+            totals: forgotten.counts(0),
         }
     }
 

@@ -199,7 +199,7 @@ pub const MECHANISMS: &[Patch] = &[
     },
     Patch {
         name: "before the first sample a loss causes no ping",
-        file: "src/hubcast/gossip/mod.rs",
+        file: "src/hubcast/gossip/detector/mod.rs",
         right: "&& link.has_lost_items() {",
         wrong: "&& link.has_lost_items() && false {",
     },
@@ -247,19 +247,19 @@ pub const MECHANISMS: &[Patch] = &[
     },
     Patch {
         name: "an overdue delta causes no ping",
-        file: "src/hubcast/gossip/mod.rs",
-        right: "if self.pulse.take_overdue(now) {",
-        wrong: "if self.pulse.take_overdue(now) && false {",
+        file: "src/hubcast/gossip/detector/mod.rs",
+        right: "if is_delta_overdue ||",
+        wrong: "if is_delta_overdue && false ||",
     },
     Patch {
         name: "jitter does not extend the timeouts for a parent",
-        file: "src/hubcast/gossip/pulse.rs",
+        file: "src/hubcast/gossip/detector/pulse.rs",
         right: "(self.jitter * 3 + change.min(MAX_LULL)) / 4",
         wrong: "change * 0",
     },
     Patch {
         name: "no yardstick before the first sample",
-        file: "src/hubcast/gossip/yardstick.rs",
+        file: "src/hubcast/gossip/detector/yardstick.rs",
         right: "if link.round_trip().is_measured() ||",
         wrong: "if true || link.round_trip().is_measured() ||",
     },

@@ -26,7 +26,7 @@ pub struct GossipCluster {
     /// The `(src, dest)` pairs whose next message is dropped.
     losses: Vec<(usize, usize)>,
     /// The links that drop every message, in both directions.
-    cuts: Vec<(usize, usize)>,
+    cuts: Rc<BTreeSet<(usize, usize)>>,
     /// How many messages the nodes have sent.
     pub sent: usize,
 }
@@ -37,6 +37,8 @@ struct Member {
     held: BTreeSet<u32>,
     /// When the node's last turn ended.
     last_turn: Instant,
+    /// When its next turn is due.
+    timer: Option<Instant>,
 }
 
 /// A message in flight.
@@ -91,10 +93,14 @@ impl GossipCluster {
 
     fn with_config(nodes: usize, config: Config) -> GossipCluster {
         let ids: Vec<String> = (0..nodes).map(|node| format!("n{node}")).collect();
-        let member = |id: &String| Member {
-            gossip: Gossip::new(&config, Instant::ZERO, id, &ids).unwrap(),
-            held: BTreeSet::new(),
-            last_turn: Instant::ZERO,
+        let member = |id: &String| {
+            let gossip = Gossip::new(&config, Instant::ZERO, id, &ids).unwrap();
+            Member {
+                timer: gossip.poll_timeout(),
+                gossip,
+                held: BTreeSet::new(),
+                last_turn: Instant::ZERO,
+            }
         };
         GossipCluster {
             now: Instant::ZERO,
@@ -103,7 +109,7 @@ impl GossipCluster {
             latency: 100,
             slope: 0,
             losses: Vec::new(),
-            cuts: Vec::new(),
+            cuts: Rc::default(),
             sent: 0,
         }
     }
@@ -134,7 +140,7 @@ impl GossipCluster {
     /// The next event and its time; `None` if the cluster is idle.
     pub fn next_event(&self) -> Option<(Instant, Due)> {
         let timers = self.live().filter_map(|(node, member)| {
-            let at = member.gossip.poll_timeout()?;
+            let at = member.timer?;
             Some((at.max(self.now), Due::Timer(node)))
         });
         let first = self.packets.front();
@@ -186,7 +192,7 @@ impl GossipCluster {
 
     /// Cuts these links, and repairs all others.
     pub fn cut(&mut self, links: &[(usize, usize)]) {
-        self.cuts = links.to_vec();
+        self.cuts = Rc::new(links.iter().copied().collect());
     }
 
     pub fn is_cut(&self, one: usize, other: usize) -> bool {
@@ -220,6 +226,13 @@ impl GossipCluster {
         let mut items = packets.flat_map(|packet| &packet.segment.items);
         live.all(|(_, member)| member.held == first.held)
             && items.all(|item| first.held.contains(item))
+    }
+
+    /// How many links the live nodes have, open or not.
+    pub fn count_links(&self) -> usize {
+        self.live()
+            .map(|(_, member)| member.gossip.links().count())
+            .sum()
     }
 
     /// The items that each live node holds.
@@ -268,6 +281,7 @@ impl GossipCluster {
             gossip,
             held,
             last_turn,
+            timer,
         } = self.member(src);
         *last_turn = now;
         gossip.end_turn(now, &mut no_events());
@@ -286,6 +300,8 @@ impl GossipCluster {
             });
             assert!(packets.len() < 1000, "n{src} should stop sending");
         }
+        *timer = gossip.poll_timeout();
+
         self.sent += packets.len();
         packets.retain(|packet| !self.is_cut(packet.src, packet.dest));
         for packet in packets {

@@ -6,12 +6,14 @@
 //! | `faults` | what a fault costs |
 //! | `graphs` | every choice of working links |
 //! | `model` | every choice of dropped messages, and every moment at which a hub dies |
+//! | `splits` | what a clean split or a flapping hub costs under load |
 //! | `watch` | who watches a node, and for how long |
 
 mod cluster;
 mod faults;
 mod graphs;
 mod model;
+mod splits;
 mod watch;
 
 use std::collections::BTreeSet;

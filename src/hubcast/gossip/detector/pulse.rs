@@ -1,11 +1,11 @@
-//! Pulse: under load, a parent's deltas double as its heartbeat.
+//! Pulse: under load, the deltas from the node above double as its heartbeat.
 //!
 //! A busy hub sends each child a delta every period. When the next one is overdue, the child pings
 //! it, without waiting for an ack timeout. That costs one ping per child when the load stops.
 
 use std::time::Duration;
 
-use super::timetable::Load;
+use crate::gossip::timetable::Load;
 use crate::link::{RoundTrip, Segment};
 use crate::time::Instant;
 
@@ -27,7 +27,7 @@ const JITTER_FACTOR: u32 = 8;
 /// A busy machine may stall for this long, even if the network has shown no jitter so far.
 const STALL: Duration = Duration::from_millis(60);
 
-/// The rate of items from the tree parent, and when its next delta is overdue.
+/// The rate of items from the node above, and when its next delta is overdue.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pulse {
     load: Load,
@@ -40,12 +40,18 @@ pub(super) struct Pulse {
 }
 
 impl Pulse {
-    /// Whether the cluster was busy at the last delta. If so, every node notices a silent parent.
+    /// Whether the cluster was busy at the last delta.
     pub(super) fn is_busy(&self) -> bool {
         self.is_busy
     }
 
-    /// Handles a delta from the parent. `trip` is the round trip to it.
+    /// Expects no more deltas from the last sender. The load and the jitter carry over to the next.
+    pub(super) fn change_sender(&mut self) {
+        self.last = None;
+        self.overdue_at = None;
+    }
+
+    /// Handles a delta from the node above. `trip` is the round trip to it.
     pub(super) fn handle_delta<I>(
         &mut self,
         now: Instant,
@@ -73,21 +79,41 @@ impl Pulse {
                 None => target.saturating_sub(trip.smoothed()).max(target / 2),
             };
             let lull = Duration::from_secs_f64(lull).max(MIN_LULL);
-            now + period + lull + self.jitter * JITTER_FACTOR
+            now + period + lull.max(self.half_of_tail())
         });
     }
 
-    /// How much longer than usual a message from the parent may take. The link itself
+    /// How much longer than usual a message from above may take. The link itself
     /// underestimates this at first, because it gets a sample only for each delta that it sends.
     pub(super) fn allowance(&self) -> Duration {
-        (self.jitter * JITTER_FACTOR).max(STALL * u32::from(self.is_busy))
+        (self.jitter * JITTER_FACTOR).max(self.stall())
+    }
+
+    /// How much longer to wait for a ping's reply than a link with this round trip would. The link
+    /// already allows for the jitter that it has measured itself.
+    pub(super) fn grace(&self, trip: &RoundTrip) -> Duration {
+        if !trip.is_measured() {
+            return self.allowance();
+        }
+        let unseen = self.half_of_tail().saturating_sub(trip.variation());
+        unseen.max(self.stall())
+    }
+
+    /// Half of the delay that jitter can explain. One half passes before a ping and the other after
+    /// it, so that a silent node gets the benefit of the doubt only once.
+    fn half_of_tail(&self) -> Duration {
+        self.jitter * JITTER_FACTOR / 2
+    }
+
+    fn stall(&self) -> Duration {
+        if self.is_busy { STALL } else { Duration::ZERO }
     }
 
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         self.overdue_at
     }
 
-    /// Returns whether the parent should be pinged now.
+    /// Returns whether a delta has just become overdue.
     pub(super) fn take_overdue(&mut self, now: Instant) -> bool {
         self.overdue_at.take_if(|at| *at <= now).is_some()
     }
@@ -125,15 +151,20 @@ mod tests {
     }
 
     #[test]
-    fn uneven_travel_times_extend_the_timeouts() {
+    fn jitter_extends_the_timeouts_once() {
         let mut pulse = Pulse::default();
         receive(&mut pulse, [900, 1000], None);
         receive(&mut pulse, [1900, 2000], None);
         assert_eq!(pulse.allowance(), STALL);
         receive(&mut pulse, [2900, 3100], None);
         assert_eq!(pulse.allowance(), ms(8 * 100 / 4));
-        let overdue_at = Instant::from_millis(3100 + 1500 + 280 + 200);
+        let overdue_at = Instant::from_millis(3100 + 1500 + 280);
         assert_eq!(pulse.poll_timeout(), Some(overdue_at));
+
+        let mut trip = RoundTrip::default();
+        trip.sample(ms(200), false);
+        trip.sample(ms(220), false);
+        assert_eq!(trip.variation() + pulse.grace(&trip), pulse.allowance() / 2);
     }
 
     #[test]

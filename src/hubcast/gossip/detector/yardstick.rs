@@ -7,9 +7,10 @@
 
 use std::time::Duration;
 
-use super::neighbours::Neighbours;
-use super::search;
+use crate::gossip::neighbours::{Neighbours, PARENT};
+use crate::gossip::search;
 use crate::item::Item;
+use crate::link;
 use crate::time::Instant;
 
 /// The pause between two probes. On a slow network they are wasted, so there should be few.
@@ -18,9 +19,15 @@ const PAUSE: Duration = Duration::from_millis(400);
 /// How many nodes to probe at a time once the parent is suspect.
 const SUSPECT_PROBES: usize = 3;
 
+/// An unmeasured round trip may take up to the latency target minus this margin. With the default
+/// target, waiting any longer would leave no room to fail over within 3 s.
+const FAILOVER_MARGIN: Duration = Duration::from_millis(150);
+
 /// The round trip to another node, and the probes that measure it.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Yardstick {
+    /// The latency target.
+    target: Duration,
     /// The longest expected round trip on the link that was measured last.
     round_trip: Option<Duration>,
     /// When the next probe may be sent.
@@ -30,6 +37,35 @@ pub(super) struct Yardstick {
 }
 
 impl Yardstick {
+    pub(super) fn new(target: Duration) -> Yardstick {
+        Yardstick {
+            target,
+            ..Yardstick::default()
+        }
+    }
+
+    /// When to stop waiting for the parent's first ack. The link's own guess is more patient.
+    pub(super) fn ack_overdue_at(&self, neighbours: &Neighbours<impl Item>) -> Option<Instant> {
+        let link = &neighbours.parent()?.link;
+        if link.is_suspect() || link.has_open_request() || link.round_trip().is_measured() {
+            return None;
+        }
+
+        let round_trip = link
+            .loss_delay()
+            .max(self.target.saturating_sub(FAILOVER_MARGIN));
+        Some(link.in_flight_since()? + link::ack_delay(self.target) + round_trip)
+    }
+
+    /// Makes the parent's link time out if that ack is overdue. Call this before its own timers.
+    pub(super) fn expire_overdue_ack(&self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
+        if self.ack_overdue_at(neighbours).is_some_and(|at| at <= now) {
+            let link = &mut neighbours.touch(PARENT).link;
+            link.ping();
+            link.expire_timer(now);
+        }
+    }
+
     pub(super) fn is_measured(&self) -> bool {
         self.round_trip.is_some()
     }
@@ -38,7 +74,7 @@ impl Yardstick {
     pub(super) fn measure(&mut self, round_trip: Duration, neighbours: &mut Neighbours<impl Item>) {
         if self.round_trip.replace(round_trip).is_none() && neighbours.parent().is_some() {
             // A parent that is already suspect now counts as unreachable.
-            neighbours.touch(0);
+            neighbours.touch(PARENT);
         }
     }
 
@@ -93,11 +129,11 @@ impl Yardstick {
             return;
         }
         if self.is_measured() {
-            return neighbours.touch(0).link.handle_silence(now);
+            return neighbours.touch(PARENT).link.handle_silence(now);
         }
         self.probe_at = now + PAUSE;
         // After a whole timeout, a slow network is less likely than a partition.
-        let count = if neighbours[0].link.is_suspect() {
+        let count = if neighbours[PARENT].link.is_suspect() {
             SUSPECT_PROBES
         } else {
             1

@@ -1,0 +1,284 @@
+//! The search: which nodes to probe for a [backup link](super::backup_hub), and when.
+//!
+//! A probe is one small ack that asks for a reply, and is never retransmitted. The reply shows that
+//! the link works both ways, and names the other node's group. The probe also makes that node check
+//! on its own parent, which is how an idle node learns that it is cut off.
+//!
+//! **Stages.** A node with nobody above it first probes the earlier nodes, a few at a time, until
+//! one replies (`stages.rs`).
+//!
+//! **Rounds.** After that, a node probes its *scope* in rounds:
+//!
+//! - A group's first node has everybody in its scope, until it has a bridge to the root's group.
+//! - A hub has its unreachable children in its scope, and their children.
+//! - Every node passes on the part of its scope that it cannot reach either (`unreached`), and that
+//!   is the scope of the nodes below it.
+//!
+//! So every link that leaves a group is tried by somebody, yet if only the hub is dead, the others
+//! look for nobody else. A round also pings silent links, which repairs an `unreached` that was
+//! dropped. Each node is probed less often the longer it has been in the scope, and
+//! the rounds end with the fault.
+//!
+//! **The budget.** After a clean split nobody finds anything, so the search has to be cheap. In a
+//! round, a group's first node probes its whole scope. The other members each probe their share of
+//! it, or two nodes if that is more, so a group sends a few probes per node, not one per pair. A
+//! member takes at most n/3 rounds to get through its scope. In a cluster of n nodes, a lone link
+//! between two members is therefore found within about 2n/3 seconds.
+
+mod stages;
+
+use std::time::Duration;
+
+use super::link_kind::LinkKind;
+use super::neighbours::{Neighbour, Neighbours};
+use crate::item::Item;
+use crate::link::BACKOFF_CAP;
+use crate::time::Instant;
+use stages::Stages;
+
+/// The shortest pause between two rounds.
+const MIN_PAUSE: Duration = Duration::from_secs(2);
+
+/// The longest pause between two probes to the same node.
+const MAX_PAUSE: Duration = Duration::from_secs(60);
+
+/// The pause between probes that have gone on since `since`: a quarter of that time.
+fn pause_after(since: Instant, now: Instant) -> Duration {
+    ((now - since) / 4).clamp(MIN_PAUSE, MAX_PAUSE)
+}
+
+/// A round pings an open link only if it has been silent for at least this long.
+const MIN_SILENCE: Duration = Duration::from_secs(5);
+
+/// The fewest and the most probes that a member may send in a round.
+const MIN_PROBES: usize = 2;
+const MAX_PROBES: usize = 32;
+
+/// The shortest pause before a member probes a silent node again. Its group's first node or the
+/// root notices sooner when a partition heals.
+const MEMBER_PAUSE: Duration = Duration::from_secs(8);
+
+/// A node's part in the search.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    /// It has a way to the root.
+    Connected,
+    /// It has none, but there is a node above it.
+    CutOff,
+    /// It has none, and is the first of its group.
+    First,
+}
+
+/// A node's probes for backup links.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Search {
+    /// Whether to probe each position; empty if there is none to probe.
+    scope: Vec<bool>,
+    stages: Option<Stages>,
+    round_at: Option<Instant>,
+    /// Where the next round starts, counted from this node's position so that members differ.
+    cursor: usize,
+    /// When this node's groups last changed.
+    regrouped_at: Instant,
+    /// When the rounds began.
+    started_at: Option<Instant>,
+    /// The time of the last round; `None` if the node above has changed since.
+    probed_at: Option<Instant>,
+}
+
+impl Search {
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.stages
+            .as_ref()
+            .map(|stages| stages.due_at)
+            .or(self.round_at)
+    }
+
+    pub(super) fn is_in_scope(&self, position: usize) -> bool {
+        self.scope.get(position) == Some(&true)
+    }
+
+    /// Whether a reply at this time is recent enough to base a bridge on. Replies to the early
+    /// stages are not, because their senders are usually searching too.
+    pub(super) fn is_current(&self, replied_at: Instant) -> bool {
+        self.probed_at.is_some_and(|at| at <= replied_at)
+    }
+
+    pub(super) fn is_in_stages(&self) -> bool {
+        self.stages.is_some()
+    }
+
+    /// Whether the node at `position` was probed only to see if it is alive, not as a backup hub.
+    pub(super) fn is_witness(&self, position: usize) -> bool {
+        self.stages
+            .as_ref()
+            .is_some_and(|stages| stages.is_witness(position))
+    }
+
+    /// Records a probe from an earlier node that is cut off too.
+    pub(super) fn handle_offer(&mut self, position: usize) {
+        if let Some(stages) = &mut self.stages {
+            stages.handle_offer(position);
+        }
+    }
+
+    /// Starts the stages, because this node, at position `own`, has lost the one at `lost`.
+    pub(super) fn start_stages(&mut self, now: Instant, own: usize, lost: usize) {
+        self.stages = Some(Stages::new(now, own, lost));
+        self.probed_at = None;
+    }
+
+    /// Ends the stages, because this node has somebody above it.
+    pub(super) fn end_stages(&mut self) {
+        self.stages = None;
+        self.round_at = None;
+        self.probed_at = None;
+    }
+
+    /// Sets the scope, and schedules a round within `delay` if anything is new. Rounds end when the
+    /// scope is empty, unless this node `uses_backup` links.
+    pub(super) fn set_scope(
+        &mut self,
+        now: Instant,
+        scope: Vec<bool>,
+        (has_new_group, uses_backup): (bool, bool),
+        delay: Duration,
+    ) {
+        let is_new = |position: usize| scope[position] && !self.is_in_scope(position);
+        let has_changed = has_new_group || (0..scope.len()).any(is_new);
+        self.scope = scope;
+        if !uses_backup && !self.scope.contains(&true) {
+            *self = Search::default();
+        } else if has_changed || self.round_at.is_none() {
+            self.started_at.get_or_insert(now);
+            if has_new_group {
+                self.regrouped_at = now;
+            }
+            self.round_at = Some(self.round_at.unwrap_or(now + delay).min(now + delay));
+        }
+    }
+
+    /// Sends the probes that are due.
+    pub(super) fn handle_timeout(
+        &mut self,
+        now: Instant,
+        neighbours: &mut Neighbours<impl Item>,
+        role: Role,
+    ) {
+        if self.poll_timeout().is_none_or(|at| at > now) {
+            return;
+        }
+
+        let mut next = now;
+        if let Some(stages) = &mut self.stages {
+            if stages.advance(now, neighbours) {
+                return;
+            }
+            self.stages = None;
+        } else {
+            let pause = pause_after(self.started_at.unwrap_or(now), now);
+            ping_silent_links(now, pause.max(MIN_SILENCE), neighbours);
+            self.probe_round(now, neighbours, role);
+            next = (0..self.scope.len())
+                .filter_map(|position| self.due_at(position, neighbours, role))
+                .fold(now + pause, Instant::min);
+        }
+
+        self.probed_at = Some(now);
+        self.round_at = Some(next.max(now + MIN_PAUSE));
+    }
+
+    /// Probes the nodes that are due, as far as the budget goes.
+    fn probe_round(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>, role: Role) {
+        let nodes = self.scope.len();
+        let own = neighbours.own_position();
+        let due: Vec<usize> = (0..nodes)
+            .map(|step| (own + self.cursor + step) % nodes)
+            .filter(|&position| {
+                self.due_at(position, neighbours, role)
+                    .is_some_and(|at| at <= now)
+            })
+            .take(self.budget(role))
+            .collect();
+
+        for position in due {
+            probe(now, position, neighbours);
+            self.cursor = (position + 1 + nodes - own) % nodes;
+        }
+    }
+
+    /// How many nodes to probe in a round.
+    fn budget(&self, role: Role) -> usize {
+        let missing = self.scope.iter().filter(|it| **it).count();
+        // This node is never in its own scope.
+        let members = self.scope.len() - missing;
+        match role {
+            Role::First => missing,
+            _ => missing.div_ceil(members).clamp(MIN_PROBES, MAX_PROBES),
+        }
+    }
+
+    /// When to probe the node at `position`; `None` if there is no need.
+    fn due_at(
+        &self,
+        position: usize,
+        neighbours: &Neighbours<impl Item>,
+        role: Role,
+    ) -> Option<Instant> {
+        if !self.scope[position] || neighbours.at(position).is_some_and(|n| n.kind.is_open()) {
+            return None;
+        }
+        let Some(sent) = neighbours.probes.sent(position) else {
+            return Some(Instant::ZERO);
+        };
+
+        let has_lost_hub = neighbours
+            .parent_of(position)
+            .is_some_and(|hub| self.scope[hub]);
+        let backoff = pause_after(sent.first, sent.last);
+        let pause = match (neighbours.probes.replied_at(position), role) {
+            // The first node notices quickly if a partition heals while the hub stays down.
+            (None, Role::First) => backoff.min(BACKOFF_CAP),
+            (None, _) => backoff.max(MEMBER_PAUSE),
+            // This node may need a bridge now.
+            (Some(_), Role::First | Role::CutOff) if sent.last < self.regrouped_at => {
+                Duration::ZERO
+            }
+            // A node that has lost its own parent searches for itself, once it knows.
+            (Some(_), Role::Connected) if !has_lost_hub => MAX_PAUSE,
+            (Some(_), _) => backoff,
+        };
+        Some(sent.last + pause)
+    }
+}
+
+/// Pings the open links that have been idle for at least `silence`.
+fn ping_silent_links(now: Instant, silence: Duration, neighbours: &mut Neighbours<impl Item>) {
+    for index in neighbours.indices() {
+        let Neighbour {
+            kind,
+            link,
+            contact,
+            ..
+        } = &neighbours[index];
+        let is_silent = now - contact.heard_at >= silence;
+        if kind.is_open() && link.is_quiet() && is_silent {
+            neighbours.touch(index).link.ping_routinely(now);
+        }
+    }
+}
+
+/// Probes the node at `position`, unless it has an open link to this one. Returns whether it did.
+pub(super) fn probe(now: Instant, position: usize, neighbours: &mut Neighbours<impl Item>) -> bool {
+    let name = neighbours.ids()[position].clone();
+    let Ok(index) = neighbours.find_or_add(&name) else {
+        return false;
+    };
+    if !matches!(neighbours[index].kind, LinkKind::Backup(backup) if !backup.is_open()) {
+        return false;
+    }
+
+    neighbours.probes.record_probe(now, position);
+    neighbours.touch(index).link.request_echo();
+    true
+}

@@ -1,0 +1,66 @@
+//! Mutants that make a split dearer, or the recovery from one slower.
+
+use crate::patched::Patch;
+
+pub const SPLITS: &[Patch] = &[
+    Patch {
+        name: "split: every member probes all it can",
+        file: "src/hubcast/gossip/search/mod.rs",
+        right: ".clamp(MIN_PROBES, MAX_PROBES)",
+        wrong: ".max(MAX_PROBES)",
+    },
+    Patch {
+        name: "split: every probe leaves a link behind",
+        file: "src/hubcast/gossip/neighbours.rs",
+        right: "if neighbour.is_unused(now) {",
+        wrong: "if neighbour.is_unused(now) && false {",
+    },
+    Patch {
+        name: "split: nobody waits for a witness",
+        file: "src/hubcast/gossip/search/stages.rs",
+        right: "if has_witness &&",
+        wrong: "if false && has_witness &&",
+    },
+    Patch {
+        name: "split: a backup hub is not watched",
+        file: "src/hubcast/gossip/detector/mod.rs",
+        right: "self.above = above;",
+        wrong: "self.above = above.filter(|above| *above == PARENT);",
+    },
+    Patch {
+        name: "split: adopted nodes are still searched for",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "&& !adopted[position]",
+        wrong: "",
+    },
+    Patch {
+        name: "split: jitter counts twice",
+        file: "src/hubcast/gossip/detector/pulse.rs",
+        right: ".saturating_sub(trip.variation())",
+        wrong: "",
+    },
+    Patch {
+        name: "split: every flap causes a failover",
+        file: "src/hubcast/gossip/detector/mod.rs",
+        right: "self.flapping_until = now + FLAP_PAUSE;",
+        wrong: "",
+    },
+    Patch {
+        name: "split: a dead leaf sets the pace",
+        file: "src/hubcast/gossip/batches.rs",
+        right: "n.contact.unreachable_since.is_none()",
+        wrong: "n.kind.is_open()",
+    },
+    Patch {
+        name: "split: a resolved conflict lasts until the next census",
+        file: "src/hubcast/cluster/mod.rs",
+        right: "self.outbox.entry(node).or_default().asks = Some(start);",
+        wrong: "let _ = (node, start);",
+    },
+    Patch {
+        name: "split: jitter passes for congestion",
+        file: "src/hubcast/link/window.rs",
+        right: "self.min_bytes = REORDERING_BYTES;",
+        wrong: "",
+    },
+];
