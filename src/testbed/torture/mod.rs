@@ -40,7 +40,10 @@
 //! **Load:** single requests and bursts. Half of the runs test `broadcast`, with dense, sparse,
 //! negative, huge or repeated values. The rest cover the other workloads. Some of those make the
 //! replicated log's state large enough to be sent and stored in parts, and kill voters while the
-//! parts are in flight.
+//! parts are in flight. In most runs of a set, some values are other JSON, of up to 1 MiB.
+//!
+//! **Splits:** during a long, clean split, the messages sent across it must be in proportion to
+//! the nodes.
 //!
 //! **Limits:** about half of the runs shrink a random subset of the node's
 //! [limits](hubcast::limits), so that short runs reach them. The time limits grow accordingly.
@@ -213,6 +216,11 @@ mod tests {
         for seed in 0..runs {
             check(Plan::draw(seed), &mut total);
         }
+        assert!(
+            total[Counter::RunsWithComponents] * 10 >= total[Counter::GossipRuns],
+            "components should be checked in a tenth of the gossip runs:\n{total}"
+        );
+
         // Some limits are rarely reached, so continue with the plans that shrink one of those.
         for plan in (runs..3000).map(Plan::draw) {
             let mut small = plan.small_limits.keys();
@@ -242,6 +250,7 @@ mod tests {
             (Counter::RunsWithStalls, 9),
             (Counter::RunsWithJvmDelays, 9),
             (Counter::RunsWithBandwidth, 23),
+            (Counter::SplitsChecked, 50),
             (Counter::LatenciesCompared, 23),
         ] {
             assert!(

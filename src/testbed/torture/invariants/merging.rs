@@ -266,7 +266,7 @@ impl<W: Merging> MergeChecker<W> {
         let id = state.member().and_then(Member::cluster);
         let before = std::mem::replace(&mut self.clusters[index], id);
         if let Some(before) = before.filter(|before| Some(*before) != id) {
-            if Some(before) != self.stale_id && !self.voters.is_loss_possible {
+            if Some(before) != self.stale_id && !self.voters.may_disagree() {
                 return Err(format!("has left cluster {before}, which a majority holds"));
             }
             self.lose_state(index, false);
@@ -279,8 +279,8 @@ impl<W: Merging> MergeChecker<W> {
             return Ok(true);
         }
         let first = *self.first_id.get_or_insert(id);
-        self.voters.is_loss_possible |= id != first && self.may_form_new_cluster;
-        if id != first && !self.voters.is_loss_possible {
+        self.voters.has_second_cluster |= id != first && self.may_form_new_cluster;
+        if id != first && !self.voters.may_disagree() {
             return Err(format!(
                 "is in cluster {id}, although {first} was committed"
             ));
@@ -381,7 +381,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
         let is_stuck = self.first_id.is_some()
             && component.iter().any(awaits_admission)
             && !is_majority(voters, counts);
-        let is_blocked = (self.voters.is_loss_possible || is_stuck)
+        let is_blocked = (self.voters.may_disagree() || is_stuck)
             && (0..voters).any(|voter| !component.contains(&voter));
         let agrees = |&node: &usize| self.serialised[node] == self.serialised[component[0]];
         !W::IS_REPLICATED || is_blocked || component.iter().all(agrees)
@@ -393,7 +393,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
     fn is_complete(&self, _nodes: &[Box<dyn AnyNode>]) -> bool {
         if !W::IS_REPLICATED {
             true
-        } else if self.voters.is_loss_possible {
+        } else if self.voters.may_disagree() {
             self.voters.find_difference().is_none()
         } else {
             self.serialised[..self.size]
@@ -408,7 +408,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
         if self.is_complete(nodes) {
             return None;
         }
-        if self.voters.is_loss_possible {
+        if self.voters.may_disagree() {
             return self.voters.find_difference();
         }
         if let Some(incomplete) = self.voters.find_incomplete() {

@@ -133,6 +133,9 @@ pub struct Voters {
     /// Whether a committed entry may have been lost because a majority of voters no longer have it.
     /// If so, the voters no longer have to agree.
     pub is_loss_possible: bool,
+    /// Whether a second cluster has formed, with a log of its own. That alone excuses nothing that
+    /// a client can see.
+    pub has_second_cluster: bool,
 }
 
 impl Voters {
@@ -163,7 +166,7 @@ impl Voters {
             self.is_loss_possible |= self.is_unprotected && self.is_any_at_risk();
         }
         self.check_term(index, &log)?;
-        if log.commit != self.logs[&index].commit && !self.is_loss_possible {
+        if log.commit != self.logs[&index].commit && !self.may_disagree() {
             for (at, entry) in (log.start..log.commit).zip(&log.entries) {
                 let first = self.committed.entry(at).or_insert_with(|| entry.clone());
                 if first != entry {
@@ -270,6 +273,11 @@ impl Voters {
         Some((voter, text))
     }
 
+    /// Whether the voters may have committed different entries at the same index.
+    pub fn may_disagree(&self) -> bool {
+        self.is_loss_possible || self.has_second_cluster
+    }
+
     /// Records that a node restarted with an older copy of its journal.
     pub fn handle_old_copy(&mut self, index: usize, restored: VoterLog) {
         (self.has_old_copy, self.is_unprotected) = (true, true);
@@ -323,7 +331,7 @@ impl Voters {
             return Ok(false);
         }
         if let Some(at) = self.owed.remove(&index)
-            && !self.is_loss_possible
+            && !self.may_disagree()
             && !self.has_old_copy
             && !self.stores(index, at, &self.committed[&at])
         {

@@ -107,9 +107,10 @@ impl Plan {
         plan.draw_stalls_and_jvm_delays(&mut Rng::new(seed, "machine"));
         plan.draw_disk_faults(&mut Rng::new(seed, "disks"));
         plan.draw_rolling_restart(&mut Rng::new(seed, "rolling restart"));
-        plan.draw_partial_partition(&mut Rng::new(seed, "graph"));
         plan.draw_small_limits(&mut Rng::new(seed, "limits"));
+        plan.draw_partial_partition(&mut Rng::new(seed, "graph"));
         plan.draw_deaths(&mut Rng::new(seed, "deaths"));
+        plan.draw_late_requests(&mut Rng::new(seed, "late requests"));
         plan.draw_old_copies(&mut Rng::new(seed, "old copies"));
         plan.draw_earlier_journals(&mut Rng::new(seed, "wipes"));
         plan.draw_operations(&mut Rng::new(seed, "operator"));
@@ -245,24 +246,57 @@ impl Plan {
         }
     }
 
-    /// Adds a partial partition to some plans. It lasts until the network heals.
+    /// Adds a partial partition or a clean split to some plans. It lasts until the network heals.
     ///
     /// Most of these then drop nothing else, and go on for so long that each component must
-    /// converge, after one last request that finds the other nodes idle.
+    /// converge after the [last requests](Plan::draw_late_requests).
     fn draw_partial_partition(&mut self, rng: &mut Rng) {
-        let (start, effect) = (self.draw_time(rng), self.draw_graph(rng));
-        if !rng.chance(0.1) || !effect.has_effect() {
+        let start = self.draw_time(rng);
+        let mut effect = self.draw_graph(rng);
+        let chance = if self.has_replicated_log() { 0.1 } else { 0.25 };
+        if !rng.chance(chance) || !effect.has_effect() {
             return;
         }
-        if !self.has_replicated_log() && rng.chance(0.8) {
+
+        if !self.has_replicated_log() && rng.chance(0.9) {
             self.network.loss = 0.0;
-            let (time, node) = (self.heal + MAX_DELAY, self.draw_node(rng));
-            let value = 1 << 20;
-            self.requests.push(Request { time, node, value });
-            self.heal = self.heal + LONG_PARTITION;
+            if rng.chance(0.2) {
+                effect = self.cut_where("halves", |a, b| a % 2 != b % 2);
+            }
+            // Nodes may still die for a few seconds after the last request.
+            let time = self.heal + Duration::from_secs(10);
+            let limit = self.component_sync_limit(time).unwrap_or_default();
+            self.heal = time + limit.max(LONG_PARTITION);
         }
         let end = self.heal;
         self.faults.push(Fault { start, end, effect });
+    }
+
+    /// If a fault outlasts everything else by far, sends one node a few more requests. They find
+    /// the other nodes idle, and must reach the node's whole component all the same.
+    fn draw_late_requests(&mut self, rng: &mut Rng) {
+        let changes = self
+            .faults
+            .iter()
+            .flat_map(|fault| [fault.start, fault.end]);
+        let requests = self.requests.iter().map(|request| request.time);
+        let last = changes
+            .chain(requests)
+            .filter(|time| *time < self.heal)
+            .max();
+        let time = last.unwrap_or_default() + MAX_DELAY;
+        if self
+            .component_sync_limit(time)
+            .is_none_or(|limit| time + limit > self.heal)
+        {
+            return;
+        }
+
+        // In some workloads, not every request writes.
+        let node = self.draw_node(rng);
+        for value in (1 << 20..).take(3) {
+            self.requests.push(Request { time, node, value });
+        }
     }
 
     /// Adds frequent crashes to a quarter of the plans with journals. A faulty recovery only shows

@@ -261,7 +261,7 @@ impl Plan {
             .any(|kill| kill.earlier_epoch.is_some())
     }
 
-    fn hubs(&self) -> usize {
+    pub fn hubs(&self) -> usize {
         self.config
             .hubs
             .unwrap_or_else(|| tree::default_hubs(self.nodes))

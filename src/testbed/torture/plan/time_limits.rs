@@ -49,9 +49,9 @@ const COPIES: u32 = 4;
 /// How long a search for bridges takes after a change at `since`.
 ///
 /// It may be in a pause, which is a quarter of its age. Its news may then start other searches,
-/// which need two rounds for 60 nodes, 2.5 s apart.
-fn search_time(since: Instant) -> Duration {
-    (since - Instant::ZERO) / 4 + Duration::from_secs(10)
+/// which try every link within two thirds of a second per node.
+fn search_time(since: Instant, nodes: usize) -> Duration {
+    (since - Instant::ZERO) / 4 + Duration::from_secs(10.max(nodes as u64 * 2 / 3))
 }
 
 impl Plan {
@@ -167,7 +167,7 @@ impl Plan {
     /// See [`sync_time_without_hub`](Plan::sync_time_without_hub).
     pub fn component_sync_limit(&self, since: Instant) -> Option<Duration> {
         let has_limit = self.network.loss == 0.0 && !self.has_replicated_log();
-        has_limit.then(|| self.sync_time_without_hub() + search_time(since))
+        has_limit.then(|| self.sync_time_without_hub() + search_time(since, self.nodes))
     }
 
     /// How long the survivors have to converge once the network heals, while other nodes are still

@@ -1,5 +1,7 @@
 //! Checks that run after each turn, when connectivity changes, and at the end of a run.
 
+use std::collections::BTreeMap;
+
 use hubcast::cluster::ClusterError;
 use hubcast::event::Event;
 use hubcast::limits::Limit;
@@ -60,10 +62,7 @@ impl Run<'_> {
     /// Checks a node's new events. It must not reject any message from another node.
     fn check_events(&mut self, index: usize) -> Result<(), String> {
         while let Some(event) = self.cluster.poll_event(index) {
-            // A node learns only in its next census round that a conflict is over.
-            let had_conflict = self.statistics[Counter::Conflicts] > 0;
-            let may_reject =
-                || !self.plan.has_large_state || had_conflict || self.has_several_clusters();
+            let may_reject = || !self.plan.has_large_state || self.has_several_clusters();
             match event {
                 Event::Torn(..) => self.statistics[Counter::DamagedJournals] += 1,
                 Event::Raised(..) => self.statistics[Counter::RaisedEpochs] += 1,
@@ -89,24 +88,44 @@ impl Run<'_> {
     }
 
     /// Checks that none of a node's links has received more items than were sent.
-    fn check_links(&self, index: usize) -> Result<(), String> {
+    fn check_links(&mut self, index: usize) -> Result<(), String> {
+        let mut links = BTreeMap::new();
+        for (peer, link) in self.cluster.nodes()[index].links() {
+            links.insert(
+                cluster::index(peer).ok_or("a neighbour is not a node")?,
+                link,
+            );
+        }
+
+        let before = std::mem::replace(&mut self.links[index], links);
+        for &peer in before
+            .keys()
+            .filter(|peer| !self.links[index].contains_key(peer))
+        {
+            // The node has forgotten an unused link, and with it the neighbour's epoch.
+            if before[&peer].epochs.0 == self.epochs[index] {
+                self.seen_epochs.remove(&(index, peer));
+            }
+        }
+
         let own_name = cluster::name(index);
-        let links = self.cluster.nodes()[index].links();
-        for (peer, link) in links.into_iter().filter(|(_, link)| link.received > 0) {
-            let peer_index = cluster::index(peer).ok_or("a neighbour is not a node")?;
+        for (&peer, link) in &self.links[index] {
+            let is_unchanged = before
+                .get(&peer)
+                .is_some_and(|old| (old.epochs, old.received) == (link.epochs, link.received));
+            if link.received == 0 || is_unchanged {
+                continue;
+            }
             // A node that is looking for a backup hub has links that the peer does not know about
             // yet.
-            let Some((_, peer_link)) = self.cluster.nodes()[peer_index]
-                .links()
-                .into_iter()
-                .find(|(name, _)| *name == own_name)
-            else {
+            let peer_links = self.cluster.nodes()[peer].links();
+            let Some((_, peer_link)) = peer_links.iter().find(|(name, _)| *name == own_name) else {
                 continue;
             };
             let is_same_connection = link.epochs == (peer_link.epochs.1, peer_link.epochs.0);
             if is_same_connection && link.received > peer_link.nxt {
                 return Err(format!(
-                    "between n{index} and {peer}, more items were received than sent"
+                    "between n{index} and n{peer}, more items were received than sent"
                 ));
             }
         }
@@ -127,6 +146,8 @@ impl Run<'_> {
     pub(super) fn check_components(&mut self) -> Result<(), String> {
         let now = self.cluster.now();
         let since = std::mem::replace(&mut self.last_change, now);
+        self.check_split_cost(since)?;
+
         let (limit, counter) = if self.is_healed {
             (Some(self.plan.survivors_limit()), Counter::Survivors)
         } else {
@@ -212,6 +233,8 @@ impl Run<'_> {
         let is_jvm = self.plan.network.latency_dist == Distribution::Jvm;
         let links = self.cluster.nodes().iter().flat_map(|node| node.links());
         let statistics = &mut self.statistics;
+        statistics[Counter::RunsWithComponents] = statistics[Counter::Components].min(1);
+        statistics[Counter::GossipRuns] = u64::from(!self.plan.has_replicated_log());
         statistics[Counter::LostValues] = self.invariants.lost_values();
         statistics[Counter::DiskErrors] = self.cluster.disk_errors();
         statistics[Counter::SkippedCompactions] = self.cluster.skipped_compactions();

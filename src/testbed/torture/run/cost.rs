@@ -1,11 +1,13 @@
-//! Cost checks for steady runs: how much a node stores, and how much traffic it needs to catch up.
+//! Cost checks: how much a node stores, and how much it sends during a split and to catch up.
 //!
 //! The state size is computed from the requests, because the nodes' own accounting is under test.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use hubcast::limits::Limit;
 use hubcast::node::AnyNode;
+use hubcast::time::Instant;
 use hubcast::workload::lin_kv::LinKv;
 use hubcast::workload::list_append::TxnListAppend;
 use hubcast::workload::log::Log;
@@ -33,6 +35,16 @@ const JOURNAL_FACTOR: usize = 5;
 /// How many digests a link may carry in each direction while a node catches up.
 const MAX_DIGESTS: usize = 5;
 
+/// A split has to last this long for the search to outweigh the failover.
+const LONG_SPLIT: Duration = Duration::from_secs(60);
+
+/// How many messages a second may run into a clean split, for each node. One is the node's own
+/// search. The rest are the probes between it and its parent, and those of a group's first node.
+const SPLIT_RATE_PER_NODE: f64 = 2.0;
+
+/// The same for each hub, for its round-robin probes.
+const SPLIT_RATE_PER_HUB: f64 = 4.0;
+
 /// Bytes of bulk data sent over a link since the fault ended.
 #[derive(Clone, Copy, Debug, Default)]
 struct BulkBytes {
@@ -56,6 +68,45 @@ fn longest_queue<W: Workload>(node: &dyn AnyNode) -> usize {
 }
 
 impl Run<'_> {
+    /// Checks that a long, clean split in two, which began at `since`, has cost messages in
+    /// proportion to the nodes, not to the pairs of nodes.
+    pub(super) fn check_split_cost(&mut self, since: Instant) -> Result<(), String> {
+        let dropped = self.dropped_at.drain(..).filter(|at| *at >= since).count();
+        let length = self.cluster.now() - since;
+        // Random drops cause failovers of their own, and voters have other reasons to retry.
+        let is_comparable = self.plan.network.loss == 0.0 && !self.plan.has_replicated_log();
+        if length < LONG_SPLIT || !is_comparable || !self.is_split_in_two() {
+            return Ok(());
+        }
+
+        // The side without the root has a backup hub.
+        let hubs = self.plan.hubs() + 1;
+        let rate = SPLIT_RATE_PER_NODE * self.plan.nodes as f64 + SPLIT_RATE_PER_HUB * hubs as f64;
+        let bound = (rate * length.as_secs_f64()) as usize;
+        self.statistics[Counter::SplitsChecked] += 1;
+        if dropped > bound {
+            return Err(format!(
+                "{dropped} messages have run into the split since {since} s; {bound} are allowed"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Whether there are two sides, and exactly the links between them are cut.
+    fn is_split_in_two(&self) -> bool {
+        let nodes = 0..self.plan.nodes;
+        let is_far: Vec<bool> = nodes
+            .clone()
+            .map(|node| self.network.is_cut(0, node))
+            .collect();
+        is_far.contains(&true)
+            && nodes.clone().all(|a| {
+                nodes
+                    .clone()
+                    .all(|b| self.network.is_cut(a, b) == (is_far[a] != is_far[b]))
+            })
+    }
+
     /// Returns an upper bound on the state built so far, and the size of the largest request.
     fn measure_requests(&self) -> (usize, usize) {
         let is_overwritten = matches!(self.plan.config.workload, Name::LinKv | Name::Txn);

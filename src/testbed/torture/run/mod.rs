@@ -6,7 +6,7 @@ use std::rc::Rc;
 use hubcast::cluster::ClusterId;
 use hubcast::json::Json;
 use hubcast::limits::Limits;
-use hubcast::link;
+use hubcast::link::{self, LinkState};
 use hubcast::message::Message;
 use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
@@ -113,6 +113,10 @@ struct Run<'a> {
     /// For each (node, neighbour), the latest neighbour epoch seen by the node's current
     /// incarnation.
     seen_epochs: BTreeMap<(usize, usize), u64>,
+    /// Each node's links after its last turn, by neighbour.
+    links: Vec<BTreeMap<usize, LinkState>>,
+    /// When partitions dropped a message, since the components were last checked.
+    dropped_at: Vec<Instant>,
     is_healed: bool,
     /// When recovery began: the network healed, the dead nodes restarted, or the latest final
     /// requests were sent.
@@ -206,6 +210,8 @@ impl<'a> Run<'a> {
             stale_id: None,
             epochs: vec![plan.config.epoch; plan.nodes],
             seen_epochs: BTreeMap::new(),
+            links: vec![BTreeMap::new(); plan.nodes],
+            dropped_at: Vec::new(),
             is_healed: false,
             recovery_start: plan.recovery_start(),
             last_change: Instant::ZERO,
@@ -407,6 +413,7 @@ impl<'a> Run<'a> {
         let Packet { src, dest, .. } = *packet;
         if self.network.is_cut(src, dest) {
             self.statistics[Counter::Partitioned] += 1;
+            self.dropped_at.push(self.cluster.now());
             return Ok(());
         }
         if self.cluster.is_down(dest) {
