@@ -197,7 +197,7 @@ fn torture<'a>(
             (_, None) => delayed.unwrap_or(finding),
         };
         let verdict = match Verdict::new(finding.symptom, failures) {
-            Verdict::Late if !is_late_again(player, story)? => Verdict::Broken(0),
+            Verdict::Late => confirm_lateness(player, story)?,
             verdict => verdict,
         };
         results.push((verdict, story, finding));
@@ -208,15 +208,26 @@ fn torture<'a>(
     Ok(results.into_iter().min_by_key(|(verdict, ..)| *verdict))
 }
 
-/// Whether the unchanged story ends in an incomplete read again. If not, it was luck and not the
-/// longer silence that made the replays pass, and the first play lost data.
-fn is_late_again(player: &Player<'_>, story: &BuiltIn) -> Result<bool, Failure> {
-    let findings = player.play_all("replay", &vec![story.clone(); count_replays(story)])?;
-    let symptoms: Vec<Symptom> = findings.iter().flatten().map(|it| it.symptom).collect();
+/// Replays a story unchanged, after a longer silence has made it pass. A slow node is late again in
+/// most replays. Otherwise those passes were luck, and the node sometimes loses data.
+fn confirm_lateness(player: &Player<'_>, story: &BuiltIn) -> Result<Verdict, Failure> {
+    let replays = count_replays(story);
+    let findings = player.play_all("replay", &vec![story.clone(); replays])?;
+    let count = |symptom| {
+        findings
+            .iter()
+            .flatten()
+            .filter(|it| it.symptom == symptom)
+            .count()
+    };
 
-    Ok(symptoms.contains(&Symptom::Incomplete)
-        && !symptoms.contains(&Symptom::WrongReply)
-        && !symptoms.contains(&Symptom::Abort))
+    let late = count(Symptom::Incomplete);
+    let broken = count(Symptom::WrongReply) + count(Symptom::Abort);
+    Ok(if broken == 0 && 2 * late > replays {
+        Verdict::Late
+    } else {
+        Verdict::Broken(late + broken)
+    })
 }
 
 /// How many times to replay a failed story: as many as can run in parallel, up to [`MAX_REPLAYS`].
