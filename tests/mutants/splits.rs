@@ -48,7 +48,7 @@ pub const SPLITS: &[Patch] = &[
     Patch {
         name: "split: a dead leaf sets the pace",
         file: "src/hubcast/gossip/batches.rs",
-        right: "n.contact.unreachable_since.is_none()",
+        right: "!is_gone(now, n)",
         wrong: "n.kind.is_open()",
     },
     Patch {

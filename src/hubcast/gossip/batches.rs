@@ -19,6 +19,10 @@ use crate::time::Instant;
 /// It exceeds any latency target, so they count as late.
 pub const WAITED_IF_LATE: u64 = 1 << 32;
 
+/// A neighbour that has been unreachable for this long no longer counts for the schedule. A shorter
+/// outage leaves the schedule alone, so that it still suits the neighbour when that is back.
+const GONE_AFTER: Duration = Duration::from_secs(4);
+
 /// The flush schedules for both batches.
 #[derive(Clone, Debug)]
 pub(super) struct Batches {
@@ -122,10 +126,8 @@ impl Batches {
         let network = || {
             // A neighbour that is gone must not set the pace for the others.
             let open = neighbours.all().iter().filter(|n| n.kind.is_open());
-            let reachable = open
-                .clone()
-                .filter(|n| n.contact.unreachable_since.is_none());
-            Network::of(reachable.map(|n| n.link.round_trip()))
+            let present = open.clone().filter(|n| !is_gone(now, n));
+            Network::of(present.map(|n| n.link.round_trip()))
                 .or_else(|| Network::of(open.map(|n| n.link.round_trip())))
         };
         self.children_schedule.init_network(network);
@@ -161,6 +163,13 @@ impl Batches {
             as_millis(self.children_schedule.waited(now))
         }
     }
+}
+
+fn is_gone<I>(now: Instant, neighbour: &Neighbour<I>) -> bool {
+    neighbour
+        .contact
+        .unreachable_since
+        .is_some_and(|since| now - since >= GONE_AFTER)
 }
 
 /// Allows all links in one direction to send their items.

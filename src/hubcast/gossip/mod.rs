@@ -26,7 +26,7 @@
 //! immediately probes all the others, since the whole network may have healed (`recovery.rs`).
 //!
 //! **Backup hubs** stand in for an unresponsive hub. `init` gives every node the same node list. A
-//! node whose parent stops responding probes the nodes ahead of it in that list (`search.rs`), and
+//! node whose parent stops responding probes the nodes ahead of it in that list (`search/`), and
 //! the first to respond becomes its backup hub. *Bridges* join the resulting groups, so items reach
 //! every node that working links lead to (`backup_hub.rs`). Under load, a node notices a dead hub
 //! as soon as a delta is overdue, and otherwise within about two seconds of sending it an item
@@ -119,7 +119,8 @@ pub struct Delivery {
     pub from: usize,
     /// The neighbour's position in the node list, if this is its first segment since it restarted.
     pub restarted: Option<usize>,
-    /// Likewise, if this is its first segment since this node started.
+    /// Likewise, if this is its first segment since this node started. A node that has only
+    /// exchanged probes with this one is soon forgotten, and then counts as new again.
     pub first_contact: Option<usize>,
     /// How long the oldest item had waited when the neighbour sent it.
     waited: Duration,

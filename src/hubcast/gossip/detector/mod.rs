@@ -22,7 +22,7 @@
 //! same jitter, so the larger estimate counts, not their sum.
 //!
 //! **Flapping.** A failover costs each node a new link and three digests. That is wasted if the
-//! parent is back a moment later, so a node then ignores overdue deltas for a while.
+//! parent is back a moment later, so a node then ignores its overdue deltas for a while.
 //!
 //! **Before the first round-trip sample**, every timeout is a guess, and the node compares its
 //! parent with other nodes (`yardstick.rs`).
@@ -74,7 +74,7 @@ pub(super) struct Detector {
     alerted_at: Option<Instant>,
     /// When this node last gave up on its parent.
     failed_over_at: Instant,
-    /// Overdue deltas are ignored until then.
+    /// The parent's overdue deltas are ignored until then.
     flapping_until: Instant,
     yardstick: Yardstick,
 }
@@ -210,7 +210,8 @@ impl Detector {
         now: Instant,
         neighbours: &mut Neighbours<impl Item>,
     ) -> bool {
-        let is_delta_overdue = self.pulse.take_overdue(now) && now >= self.flapping_until;
+        let is_flapping = self.above == Some(PARENT) && now < self.flapping_until;
+        let is_delta_overdue = self.pulse.take_overdue(now) && !is_flapping;
         let is_flush_overdue = self
             .flush_overdue_at(neighbours)
             .is_some_and(|at| at <= now);

@@ -155,7 +155,7 @@ fn a_dead_distant_leaf_does_not_set_the_pace() {
     // The hub is 140 ms from n1, 180 ms from n2 and 300 ms from n5.
     let mut cluster = GossipCluster::warm(6, 1, 40);
     (3..6).for_each(|node| cluster.kill(node));
-    for item in 0..5 {
+    for item in 0..8 {
         cluster.run(Duration::from_secs(2));
         cluster.broadcast(1, item);
     }
