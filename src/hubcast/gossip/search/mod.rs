@@ -54,6 +54,10 @@ const MIN_SILENCE: Duration = Duration::from_secs(5);
 const MIN_PROBES: usize = 2;
 const MAX_PROBES: usize = 32;
 
+/// A scope of up to this many nodes is probed in one round. Thanks to [`MEMBER_PAUSE`], that is no
+/// more than [`MIN_PROBES`] a round on average.
+const SMALL_SCOPE: usize = 5;
+
 /// The shortest pause before a member probes a silent node again. Its group's first node or the
 /// root notices sooner when a partition heals.
 const MEMBER_PAUSE: Duration = Duration::from_secs(8);
@@ -214,6 +218,7 @@ impl Search {
         let members = self.scope.len() - missing;
         match role {
             Role::First => missing,
+            _ if missing <= SMALL_SCOPE => missing,
             _ => missing.div_ceil(members).clamp(MIN_PROBES, MAX_PROBES),
         }
     }

@@ -75,7 +75,9 @@ impl Run<'_> {
         let length = self.cluster.now() - since;
         // Random drops cause failovers of their own, and voters have other reasons to retry.
         let is_comparable = self.plan.network.loss == 0.0 && !self.plan.has_replicated_log();
-        if length < LONG_SPLIT || !is_comparable || !self.is_split_in_two() {
+        // Past this limit, members take their group for smaller than it is, and probe for it.
+        let is_scope_exact = self.limits.times_reached(Limit::UnreachedRanges) == 0;
+        if length < LONG_SPLIT || !is_comparable || !is_scope_exact || !self.is_split_in_two() {
             return Ok(());
         }
 
