@@ -63,4 +63,16 @@ pub const SPLITS: &[Patch] = &[
         right: "self.min_bytes = REORDERING_BYTES;",
         wrong: "",
     },
+    Patch {
+        name: "split: a probe from the root's group is not followed up",
+        file: "src/hubcast/gossip/backup_hub.rs",
+        right: "(is_offer || is_way_out)",
+        wrong: "(is_offer || is_way_out && false)",
+    },
+    Patch {
+        name: "split: an idle cluster still counts as busy",
+        file: "src/hubcast/gossip/detector/pulse.rs",
+        right: " && now - self.measured_at < LOAD_LIFETIME",
+        wrong: "",
+    },
 ];

@@ -149,13 +149,19 @@ impl BackupHubs {
             neighbours.probes.record_reply(now, position);
         }
 
-        if is_alert && position < own_position && is_cut_off {
-            // If the parent turns out to be down, this node will need the sender.
+        // If the parent turns out to be down, this node will need the sender.
+        let is_offer = is_alert && position < own_position && is_cut_off;
+        if is_offer {
             self.search.handle_offer(position);
             self.update_soon(now);
-            if !neighbours.probes.was_just_probed(now, position) {
-                search::probe(now, position, neighbours);
-            }
+        }
+        // The sender could be a bridge, but this group has not noticed yet that it has left.
+        let is_way_out = is_alert
+            && !is_cut_off
+            && self.role() == Role::CutOff
+            && !self.search.is_in_scope(position);
+        if (is_offer || is_way_out) && !neighbours.probes.was_just_probed(now, position) {
+            search::probe(now, position, neighbours);
         }
 
         if is_alert {

@@ -504,7 +504,7 @@ impl<I: Item> Gossip<I> {
         self.catch_up.update(neighbours);
 
         self.backup_hubs
-            .update(now, neighbours, self.detector.is_busy(), events);
+            .update(now, neighbours, self.detector.is_busy(now), events);
         self.detector.follow(now, self.backup_hubs.above());
         self.watch.update(now, neighbours, &self.suspects);
         neighbours.end_turn();

@@ -101,9 +101,9 @@ impl Detector {
         };
     }
 
-    /// Whether the cluster was busy at the last delta. If so, every node notices a silent hub.
-    pub(super) fn is_busy(&self) -> bool {
-        self.pulse.is_busy()
+    /// Whether the cluster was busy a moment ago. If so, every node notices a silent hub.
+    pub(super) fn is_busy(&self, now: Instant) -> bool {
+        self.pulse.is_busy(now)
     }
 
     /// Watches the neighbour `above` from now on.

@@ -27,11 +27,16 @@ const JITTER_FACTOR: u32 = 8;
 /// A busy machine may stall for this long, even if the network has shown no jitter so far.
 const STALL: Duration = Duration::from_millis(60);
 
+/// After this long without a delta, the load may well have stopped.
+const LOAD_LIFETIME: Duration = Duration::from_secs(30);
+
 /// The rate of items from the node above, and when its next delta is overdue.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pulse {
     load: Load,
+    /// Whether the cluster was busy at the last delta, and when that was.
     is_busy: bool,
+    measured_at: Instant,
     /// When the last delta arrived, and its timestamp.
     last: Option<(Instant, Instant)>,
     /// The mean difference between two deltas' travel times (RFC 3550, 6.4.1).
@@ -40,9 +45,9 @@ pub(super) struct Pulse {
 }
 
 impl Pulse {
-    /// Whether the cluster was busy at the last delta.
-    pub(super) fn is_busy(&self) -> bool {
-        self.is_busy
+    /// Whether the cluster was busy a moment ago.
+    pub(super) fn is_busy(&self, now: Instant) -> bool {
+        self.is_busy && now - self.measured_at < LOAD_LIFETIME
     }
 
     /// Expects no more deltas from the last sender. The load and the jitter carry over to the next.
@@ -61,6 +66,7 @@ impl Pulse {
     ) {
         self.load.add(delta.items.len());
         self.load.update(now);
+        self.measured_at = now;
         let sent = Instant::from_micros(delta.ts.unwrap_or(0));
         if let Some((last_arrived, last_sent)) = self.last.replace((now, sent)) {
             let change = (now - last_arrived + (last_sent - sent)).abs_diff(sent - last_sent);

@@ -77,8 +77,12 @@ fn spreads(
 }
 
 fn check_graphs(nodes: usize, hubs: usize) {
+    check_some_graphs(nodes, hubs, |_| true);
+}
+
+fn check_some_graphs(nodes: usize, hubs: usize, is_selected: impl Fn(&Cuts) -> bool) {
     for (start, is_warm) in starts(nodes, hubs).into_iter().zip([false, true]) {
-        for cuts in all_graphs(nodes) {
+        for cuts in all_graphs(nodes).filter(&is_selected) {
             for source in 0..nodes {
                 let case = format!("{hubs} hubs, warm: {is_warm}, cut: {cuts:?}, from n{source}");
                 let mut cluster = broadcast_with_cuts(&start, &cuts, source);
@@ -164,4 +168,32 @@ fn an_item_reaches_its_component_after_the_graph_changes() {
             }
         }
     }
+}
+
+/// Chains are the slowest graphs, because each node learns of the fault from the one before it.
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn an_item_reaches_the_end_of_every_chain_of_six_nodes() {
+    // Five of the 15 links work, and at most two of any node's five.
+    let is_chain = |cuts: &Cuts| {
+        let count_cuts = |node| {
+            cuts.iter()
+                .filter(|(a, b)| *a == node || *b == node)
+                .count()
+        };
+        cuts.len() == 10 && (0..6).all(|node| count_cuts(node) >= 3)
+    };
+    for hubs in 1..=2 {
+        check_some_graphs(6, hubs, is_chain);
+    }
+}
+
+#[test]
+fn a_probe_from_the_roots_group_is_a_way_out() {
+    // The idle hub n1 has not noticed that its leaf n3 is gone, so n5 does not look for n3.
+    let links = [(0, 3), (3, 5), (1, 5), (2, 5), (4, 5)];
+    let mut cuts = all_graphs(6).last().unwrap();
+    cuts.retain(|link| !links.contains(link));
+    let mut cluster = broadcast_with_cuts(&GossipCluster::warm(6, 2, 0), &cuts, 3);
+    assert!(spreads(&mut cluster, 3, LIMIT, |_, _| ()));
 }
