@@ -168,18 +168,25 @@ fn stale_majority_after_a_resize_stops_every_node() {
 fn a_conflict_ends_soon_after_the_operator_has_resolved_it() {
     let old = run_cluster(Name::LinKv, 1, 5, 2);
     let new = run_cluster(Name::LinKv, 2, 2, 2);
-    let mut network = start(Name::LinKv, 3, &[&new[..], &old[2..]].concat());
-    // The census has just begun a round of eight seconds.
-    network.run(ms(16_000));
-    read(&mut network, 0).assert_contains(r#""code":11"#);
-    network.run(ms(500));
+    // By then, the rounds of the census are eight seconds apart.
+    for wait in [16_000, 17_500] {
+        let mut network = start(Name::LinKv, 3, &[&new[..], &old[2..]].concat());
+        network.run(ms(wait));
+        read(&mut network, 0).assert_contains(r#""code":11"#);
+        network.run(ms(500));
 
-    for node in 2..5 {
-        network.disks[node] = Default::default();
-        network.restart(node);
+        for node in 2..5 {
+            network.disks[node] = Default::default();
+            network.restart(node);
+        }
+        // The first rejection makes n1 ask again.
+        read(&mut network, 1);
+        network.run(ms(200));
+        read(&mut network, 1).assert_lacks(&id(&old[0]).unwrap());
+
+        network.run(ms(4000));
+        assert_reads(&mut network, 2);
     }
-    network.run(ms(4000));
-    assert_reads(&mut network, 2);
 }
 
 #[test]
