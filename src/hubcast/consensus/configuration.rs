@@ -31,8 +31,8 @@ impl Configuration {
     /// The sizes of all configurations that must agree at this commit index.
     pub(super) fn needed(&self, commit: u64) -> impl Iterator<Item = usize> {
         let is_joint = commit <= self.start;
-        let former = self.former.iter().copied().filter(move |_| is_joint);
-        former.chain([self.voters])
+        let former = if is_joint { &self.former[..] } else { &[] };
+        former.iter().copied().chain([self.voters])
     }
 
     pub(super) fn is_valid(&self) -> bool {
@@ -46,12 +46,15 @@ impl Configuration {
 /// How far a cluster of `former` voters can shrink and still include a majority of them.
 pub fn min_voters(former: usize) -> usize {
     let total: usize = (0..former).map(|voter| votes_of(voter, former)).sum();
+
     let mut votes = 0;
-    let is_enough = |voter: &usize| {
-        votes += votes_of(*voter, former);
-        2 * votes > total
-    };
-    (0..former).find(is_enough).map_or(0, |voter| voter + 1)
+    for voter in 0..former {
+        votes += votes_of(voter, former);
+        if 2 * votes > total {
+            return voter + 1;
+        }
+    }
+    0
 }
 
 /// The number of terms in each configuration's range. A power of ten keeps both parts of a term
@@ -71,10 +74,12 @@ pub(super) fn voters_in_term(term: u64) -> Option<usize> {
 /// A term's leader depends on the number of voters, so a term shared by two configurations could
 /// have two leaders and two logs.
 pub(super) fn first_term(term: u64, voters: usize) -> u64 {
-    (term / TERMS + 1..)
-        .find(|number| number % 10 == voters as u64)
-        .expect("the number of voters should be a single digit")
-        * TERMS
+    // The last digit of a range's number is its number of voters.
+    let next_range = term / TERMS + 1;
+    let range = (next_range..)
+        .find(|range| range % 10 == voters as u64)
+        .expect("the number of voters should be a single digit");
+    range * TERMS
 }
 
 /// Microseconds per term in [`term_at`]: a power of two, and shorter than any restart and rejoin.
@@ -84,8 +89,10 @@ const MICROS_PER_TERM: u64 = 1 << 14;
 /// A term in the same configuration as `term`, led by `voter`, and above every term started before
 /// `epoch` (the process's start time in microseconds).
 pub(super) fn term_at(epoch: u64, term: u64, voter: usize, voters: usize) -> u64 {
-    let first = term / TERMS * TERMS;
-    (first + (epoch / MICROS_PER_TERM).min(TERMS / 2)..)
+    let range_start = term / TERMS * TERMS;
+    // Even a clock far in the future leaves half of the range for later elections.
+    let offset = (epoch / MICROS_PER_TERM).min(TERMS / 2);
+    (range_start + offset..)
         .find(|term| term % voters as u64 == voter as u64)
         .expect("each voter should lead one of the next terms")
 }
@@ -97,24 +104,39 @@ pub(super) fn count_jointly(
     replies: impl Iterator<Item = (usize, bool)> + Clone,
 ) -> Tally {
     let current = configurations.last().copied().unwrap_or(0);
-    let count = |&voters: &usize| {
-        let replies = replies.clone().filter(move |(voter, _)| *voter < voters);
-        Tally::new(voters, replies)
-    };
-    let is_complete = count(&current).is_complete()
+    let current_tally = count_among(current, replies.clone());
+
+    // Hearing from every current voter is conclusive only if they include a majority of each former
+    // configuration.
+    let is_complete = current_tally.is_complete()
         && configurations
             .iter()
             .all(|former| min_voters(*former) <= current);
+
     configurations
         .iter()
-        .map(count)
+        .map(|&voters| count_among(voters, replies.clone()))
         .find(|tally| !tally.is_majority())
-        .unwrap_or_else(|| count(&current))
+        .unwrap_or(current_tally)
         .with_complete(is_complete)
 }
 
+/// Tallies the `(voter, is_admitted)` replies that come from the first `voters` voters.
+fn count_among(voters: usize, replies: impl Iterator<Item = (usize, bool)>) -> Tally {
+    Tally::new(voters, replies.filter(|(voter, _)| *voter < voters))
+}
+
+/// What a candidate knows about the log behind a vote.
+#[derive(Clone, Copy)]
+struct VotedLog<'a> {
+    term: Option<u64>,
+    commit: Option<u64>,
+    configuration: &'a Configuration,
+}
+
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
-    /// The sizes of the configurations that the log depends on.
+    /// The sizes of the configurations that the log depends on. There are several only while a
+    /// change of the node list is uncommitted.
     pub(crate) fn lists(&self) -> impl Iterator<Item = usize> {
         self.durable.configuration.needed(self.durable.commit)
     }
@@ -134,24 +156,32 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// one. They come from the newest log, because no other has been committed since.
     pub(super) fn electing_configurations(&self) -> Vec<usize> {
         let current = Configuration::new(self.peers.len());
-        let (log_term, commit) = (self.durable.log_term, Some(self.durable.commit));
-        let own = (log_term, commit, Some(&self.durable.configuration));
-        let votes = self
+        let own = VotedLog {
+            term: self.durable.log_term,
+            commit: Some(self.durable.commit),
+            configuration: &self.durable.configuration,
+        };
+        let logs = self
             .peers
             .iter()
             .filter_map(|peer| {
                 let vote = peer.vote.as_ref()?;
-                Some((vote.log_term, peer.commit, vote.log.configuration.as_ref()))
+                Some(VotedLog {
+                    term: vote.log_term,
+                    commit: peer.commit,
+                    configuration: vote.log.configuration.as_ref().unwrap_or(&current),
+                })
             })
             .chain([own]);
-        let newest = votes.clone().map(|(term, ..)| term).max().flatten();
-        let newest = votes.filter(|(term, ..)| *term == newest);
-        // Only a voter with this log can show that it is committed. Another voter's commit index
-        // may refer to a later log.
-        let commit = newest.clone().filter_map(|(_, commit, _)| commit).max();
+
+        // Only a voter with the newest log can show that it is committed. Another voter's commit
+        // index may refer to a later log.
+        let newest_term = logs.clone().filter_map(|log| log.term).max();
+        let newest = logs.filter(|log| log.term == newest_term);
+        let commit = newest.clone().filter_map(|log| log.commit).max();
+
         let mut needed: Vec<usize> = newest
-            .map(|(_, _, configuration)| configuration.unwrap_or(&current))
-            .flat_map(|configuration| configuration.needed(commit.unwrap_or(0)))
+            .flat_map(|log| log.configuration.needed(commit.unwrap_or(0)))
             .filter(|voters| *voters != current.voters)
             .collect();
         needed.sort();
@@ -163,7 +193,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// After a restart, starts a term in the current configuration if the last term belongs to
     /// another.
     pub(super) fn change_configuration(&mut self) {
-        let (term, voters) = (self.durable.term, self.peers.len());
+        let term = self.durable.term;
+        let voters = self.peers.len();
         let before = voters_in_term(term).unwrap_or(self.durable.configuration.voters);
         if before != voters {
             self.begin_term(first_term(term, voters));

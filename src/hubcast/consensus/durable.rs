@@ -98,55 +98,84 @@ impl<C: Clone, S: Clone> Durable<C, S> {
         self.admitted[voter] == self.incarnations[voter]
     }
 
+    /// The entries from the commit index on.
+    pub(super) fn uncommitted(&self) -> impl Iterator<Item = &Entry<C>> {
+        self.log.range(self.commit, self.log.end())
+    }
+
+    /// Whether a command is among the uncommitted entries.
+    pub(super) fn has_uncommitted(&self, command: &C) -> bool
+    where
+        C: Eq,
+    {
+        self.uncommitted()
+            .any(|entry| matches!(entry, Entry::Command(other) if other == command))
+    }
+
+    /// Makes the change that a record describes, whether it is new or replayed from the journal.
     pub(super) fn apply(&mut self, record: Record<C, S>) {
         match record {
             Record::Incarnation { voter, incarnation } => self.incarnations[voter] = incarnation,
-            Record::MemoryLoss => {
-                let incarnations = std::mem::take(&mut self.incarnations);
-                *self = Durable {
-                    log_term: None,
-                    configuration: Configuration::new(self.configuration.voters),
-                    ..Durable::new(incarnations.len())
-                };
-                self.incarnations = incarnations;
-            }
+            Record::MemoryLoss => self.lose_memory(),
             Record::Term(term) => self.term = term,
-            Record::Log { term, mut part } => {
-                let voters = part.voters();
-                if let Some(configuration) = part.configuration.take() {
-                    self.configuration = configuration;
-                } else if let Some(voters) = voters {
-                    self.configuration = Configuration::new(voters);
-                }
-                if let Some(snapshot) = &part.snapshot {
-                    self.commit = snapshot.index;
-                    self.admitted.clone_from(&snapshot.admitted);
-                }
-                self.log.replace(part);
-                self.term = term;
-                self.log_term = Some(term);
-            }
+            Record::Log { term, part } => self.replace_log(term, part),
             Record::Entries(entries) => self.log.append(entries),
             Record::Commit(commit) => {
                 let entries = self.log.range(self.commit, commit);
                 admit(&mut self.admitted, entries);
                 self.commit = commit;
             }
-            Record::Compaction { index, state } => {
-                let before = self.log.snapshot();
-                let mut admitted = match before {
-                    Some(before) => before.admitted.clone(),
-                    None => vec![0; self.admitted.len()],
-                };
-                let start = before.map_or(0, |before| before.index);
-                admit(&mut admitted, self.log.range(start, index));
-                self.log.compact(Snapshot {
-                    index,
-                    admitted,
-                    state,
-                });
-            }
+            Record::Compaction { index, state } => self.compact(index, state),
         }
+    }
+
+    /// Forgets everything but the incarnations and the number of voters.
+    fn lose_memory(&mut self) {
+        let incarnations = std::mem::take(&mut self.incarnations);
+        *self = Durable {
+            log_term: None,
+            configuration: Configuration::new(self.configuration.voters),
+            ..Durable::new(incarnations.len())
+        };
+        self.incarnations = incarnations;
+    }
+
+    /// Joins `term`, and overwrites the log from the start of `part` on.
+    fn replace_log(&mut self, term: u64, mut part: LogPart<C, S>) {
+        // Old journals record no configuration, but a snapshot reveals the number of voters.
+        let voters = part.voters();
+        if let Some(configuration) = part.configuration.take() {
+            self.configuration = configuration;
+        } else if let Some(voters) = voters {
+            self.configuration = Configuration::new(voters);
+        }
+
+        // A snapshot covers only committed entries.
+        if let Some(snapshot) = &part.snapshot {
+            self.commit = snapshot.index;
+            self.admitted.clone_from(&snapshot.admitted);
+        }
+
+        self.log.replace(part);
+        self.term = term;
+        self.log_term = Some(term);
+    }
+
+    /// Stores `state` as the snapshot of the entries below `index`.
+    fn compact(&mut self, index: u64, state: S) {
+        // `self.admitted` may include later admissions, so start from the previous snapshot.
+        let mut admitted = match self.log.snapshot() {
+            Some(before) => before.admitted.clone(),
+            None => vec![0; self.admitted.len()],
+        };
+        let start = self.log.snapshot_index();
+        admit(&mut admitted, self.log.range(start, index));
+
+        self.log.compact(Snapshot {
+            index,
+            admitted,
+            state,
+        });
     }
 
     /// The records that rebuild this state from scratch, omitting the entries that the snapshot
@@ -160,6 +189,7 @@ impl<C: Clone, S: Clone> Durable<C, S> {
             .filter(|(_, incarnation)| *incarnation > 0)
             .map(|(voter, incarnation)| Record::Incarnation { voter, incarnation })
             .collect();
+
         records.push(match self.log_term {
             None => Record::MemoryLoss,
             Some(term) => {
@@ -173,6 +203,8 @@ impl<C: Clone, S: Clone> Durable<C, S> {
                 Record::Log { term, part }
             }
         });
+
+        // These come last, because the previous record resets the term and supplies the entries.
         records.extend([Record::Term(self.term), Record::Commit(self.commit)]);
         records
     }

@@ -26,18 +26,23 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// After a restart this may skip past `term`, which the voter may have seen and forgotten.
     pub(super) fn begin_term(&mut self, term: u64) {
         if self.may_follow_any_term && self.leader_of(term) != self.own {
-            return self.enter_term(term);
+            self.enter_term(term);
+        } else {
+            self.enter_term(term.max(self.min_term));
         }
-        self.enter_term(term.max(self.min_term));
     }
 
     /// Enters `term` without skipping ahead.
     pub(super) fn enter_term(&mut self, term: u64) {
         self.record(Record::Term(term));
-        let (own, leader) = (self.own, self.leader());
+
+        // The candidate announces the term to everyone, and the others only to the candidate.
+        let leader = self.leader();
         for (voter, peer) in self.peers.iter_mut().enumerate() {
-            peer.begin_term(voter != own && (leader == own || voter == leader));
+            let is_due = voter != self.own && (leader == self.own || voter == leader);
+            peer.begin_term(is_due);
         }
+
         self.election = Election::None;
         self.on_timeout = OnTimeout::Retransmit;
     }
@@ -48,16 +53,19 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// below that, and one extra entry lets the candidate check.
     pub(super) fn handle_vote_request(&mut self, commit: u64) {
         if !self.has_joined() {
-            let start = commit.min(self.durable.commit);
-            let overlap = u64::from(start > self.durable.log.first());
-            self.election = Election::VoteRequested {
-                start: start - overlap,
-            };
+            let mut start = commit.min(self.durable.commit);
+            if start > self.durable.log.first() {
+                start -= 1;
+            }
+            self.election = Election::VoteRequested { start };
         }
+
         let leader = self.leader();
         self.peers[leader].is_due = true;
     }
 
+    /// Keeps a vote until the turn ends and the votes are counted. A vote is unusable if its log
+    /// would leave a gap after this candidate's committed entries.
     pub(super) fn handle_vote(&mut self, from: usize, vote: Vote<C, S>) {
         if self.is_leading() {
             // The vote is late, so its sender needs the log.
@@ -67,6 +75,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
+    /// Counts the votes for this candidate, including its own.
     pub(super) fn count_votes(&self) -> Tally {
         let votes = self
             .peers
@@ -80,40 +89,26 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Becomes the current term's leader if there are enough votes.
     pub(super) fn try_to_lead(&mut self) {
         let tally = self.count_votes();
-        // A voter that has lost its memory may have led this very term. Its old entries could still
-        // be in flight, and would conflict with a second log for the term. If everyone votes,
-        // nobody holds an entry from this term.
-        let is_term_empty = self.durable.is_admitted(self.own) || tally.is_complete();
-        if !tally.is_majority() && !tally.is_complete() || !is_term_empty {
+        if !self.is_elected(tally) {
             return;
         }
+
+        // Note what else the votes say before they are consumed. The last configuration is the
+        // current one.
         let mut former = self.electing_configurations();
         former.pop();
-        let own = Vote {
-            log_term: self.durable.log_term,
-            log: LogPart::empty(self.durable.log.end()),
-            is_admitted: true,
-        };
-        // A log that lacks committed entries comes from a voter that has unknowingly lost its
-        // memory. Committed entries never change, so it cannot win.
-        let commit = self.durable.commit;
         let has_voted: Vec<bool> = self.peers.iter().map(|peer| peer.vote.is_some()).collect();
-        let votes = self
-            .peers
-            .iter_mut()
-            .filter_map(|peer| peer.vote.take())
-            .filter(|vote| vote.log.end() >= commit);
-        // The newest log has all committed entries, and is adopted whole. Term comes before length,
-        // because a long log from an old term may lack committed entries.
-        let mut newest = votes
-            .chain([own])
-            .max_by_key(|vote| (vote.log_term, vote.log.end()))
-            .expect("the votes should include this replica's own");
+
+        let mut newest = self.take_newest_vote();
         if self.is_contradicted_by(&newest.log) {
             // A majority lost entries that are committed here and moved on. Splicing the two logs
             // would create a third that no later check could tell apart from the majority's.
-            return self.lose_memory(self.incarnation_above(self.incarnation()));
+            self.lose_memory(self.incarnation_above(self.incarnation()));
+            return;
         }
+
+        // If the number of voters has changed, the former majorities are needed until the next
+        // entry commits.
         newest.log.configuration = Some(Configuration {
             voters: self.peers.len(),
             start: if former.is_empty() {
@@ -123,16 +118,59 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             },
             former,
         });
+
+        // Having the term's log is what makes a candidate the leader.
         self.adopt_log(self.durable.term, newest.log);
         self.election = if tally.is_complete() {
             Election::Unanimous
         } else {
             Election::None
         };
-        for (voter, has_voted) in has_voted.into_iter().enumerate() {
+        self.announce_log(&has_voted);
+    }
+
+    /// Whether these votes elect this candidate.
+    ///
+    /// A majority is not enough for one that has lost its memory, because it may have led this very
+    /// term. Its old entries could still be in flight, and would conflict with a second log for the
+    /// term. If everyone votes, nobody holds an entry from this term.
+    fn is_elected(&self, tally: Tally) -> bool {
+        tally.is_complete() || (tally.is_majority() && self.is_admitted())
+    }
+
+    /// Consumes the votes, and returns the one with the newest log, which may be this replica's.
+    fn take_newest_vote(&mut self) -> Vote<C, S> {
+        // Adopting an empty part at the end of the log leaves the entries as they are.
+        let own = Vote {
+            log_term: self.durable.log_term,
+            log: LogPart::empty(self.durable.log.end()),
+            is_admitted: true,
+        };
+
+        // A log that lacks committed entries comes from a voter that has unknowingly lost its
+        // memory. Committed entries never change, so it cannot win.
+        let commit = self.durable.commit;
+        let votes = self
+            .peers
+            .iter_mut()
+            .filter_map(|peer| peer.vote.take())
+            .filter(|vote| vote.log.end() >= commit);
+
+        // The newest log has all committed entries, and is adopted whole. Term comes before length,
+        // because a long log from an old term may lack committed entries.
+        votes
+            .chain([own])
+            .max_by_key(|vote| (vote.log_term, vote.log.end()))
+            .expect("the votes should include this replica's own")
+    }
+
+    /// Schedules a new leader's first message to each voter. `has_voted` is indexed by voter.
+    fn announce_log(&mut self, has_voted: &[bool]) {
+        for (voter, &has_voted) in has_voted.iter().enumerate() {
             self.peers[voter].begin_term(voter != self.own);
-            // What we know about this voter may be long out of date, so probe it before sending a
-            // long log.
+
+            // Without its vote, what we know about a voter may be long out of date. Marking it as
+            // silent gets it a probe instead of a long log.
             let may_lack_much = self.peers[voter]
                 .start()
                 .is_some_and(|start| self.is_long(start));
@@ -145,12 +183,15 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Starts the next term that this voter leads. Returns false, and does nothing, if it is
     /// ineligible because it has lost its memory.
     pub(crate) fn stand_for_election(&mut self) -> bool {
-        let is_admitted = self.durable.is_admitted(self.own);
-        if is_admitted {
-            let term = (self.durable.term + 1..).find(|term| self.leader_of(*term) == self.own);
-            self.begin_term(term.expect("each voter should lead one of the next terms"));
+        if !self.is_admitted() {
+            return false;
         }
-        is_admitted
+
+        let term = (self.durable.term + 1..)
+            .find(|term| self.leader_of(*term) == self.own)
+            .expect("each voter should lead one of the next terms");
+        self.begin_term(term);
+        true
     }
 
     /// Returns leadership to the first voter once everyone has caught up.
@@ -168,6 +209,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     pub(crate) fn hand_back_lead(&mut self, end: u64) {
         let is_ready = self.durable.is_admitted(0) && self.peers[0].acked >= Some(end);
         if self.is_leading() && self.own > 0 && is_ready && !self.is_long(self.durable.commit) {
+            // The first voter leads the terms that are multiples of the number of voters.
             let voters = self.peers.len() as u64;
             self.begin_term(self.durable.term + voters - self.own as u64);
         }

@@ -36,24 +36,42 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// must persist a committed ID, because a snapshot replaces the founding entry.
     pub(crate) fn set_founding(&mut self, founding: Founding) {
         self.founding = founding;
-        if self.is_dead(self.uncommitted()) {
-            let (term, has_joined) = (self.durable.term, self.has_joined());
-            let part = LogPart::empty(self.durable.commit);
-            self.record(Record::Log { term: 0, part });
-            // The voter still rejects older terms, and never appends in the dead log's term again.
-            self.begin_term(term + u64::from(has_joined));
-            self.mark_unsent();
+        if self.is_dead(self.durable.uncommitted()) {
+            self.drop_dead_log();
         }
-        let has_history = match founding {
+        if !self.has_history() {
+            self.forget_incarnations();
+        }
+    }
+
+    /// Drops the uncommitted entries, because they propose another cluster ID.
+    fn drop_dead_log(&mut self) {
+        // The voter still rejects older terms, and never appends in the dead log's term again.
+        let next_term = if self.has_joined() {
+            self.durable.term + 1
+        } else {
+            self.durable.term
+        };
+
+        // In term 0, what remains cannot outrank a later log in an election.
+        let part = LogPart::empty(self.durable.commit);
+        self.record(Record::Log { term: 0, part });
+        self.begin_term(next_term);
+        self.mark_unsent();
+    }
+
+    /// Whether the log ties this voter to a cluster. A mere proposal for an ID does not.
+    fn has_history(&self) -> bool {
+        match self.founding {
             Founding::Never => true,
             Founding::Proposing(_) => {
-                let is_command = |entry: &Entry<C>| matches!(entry, Entry::Command(_));
-                self.durable.commit > 0 || self.uncommitted().any(is_command)
+                self.durable.commit > 0
+                    || self
+                        .durable
+                        .uncommitted()
+                        .any(|entry| matches!(entry, Entry::Command(_)))
             }
             Founding::Founded(_) => self.durable.log.end() > 0,
-        };
-        if !has_history {
-            self.forget_incarnations();
         }
     }
 
@@ -74,8 +92,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     where
         C: 'a,
     {
-        let mut proposed = entries.filter_map(Entry::cluster);
-        matches!(self.founding, Founding::Founded(id) if proposed.any(|other| other != id))
+        let Founding::Founded(id) = self.founding else {
+            return false;
+        };
+        entries.filter_map(Entry::cluster).any(|other| other != id)
     }
 
     /// Whether commands are being held back until the cluster has an ID.
@@ -86,14 +106,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Appends a founding entry, unless the cluster has an ID or the log proposes one.
     pub(super) fn append_founding(&mut self) {
         if let Founding::Proposing(id) = self.founding
-            && self.uncommitted().all(|entry| entry.cluster().is_none())
+            && self
+                .durable
+                .uncommitted()
+                .all(|entry| entry.cluster().is_none())
         {
             self.record(Record::Entries(vec![Entry::founding(id)]));
         }
-    }
-
-    fn uncommitted(&self) -> impl Iterator<Item = &Entry<C>> {
-        let log = &self.durable.log;
-        log.range(self.durable.commit, log.end())
     }
 }

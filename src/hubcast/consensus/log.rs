@@ -166,7 +166,11 @@ impl<C: Clone, S: Clone> Log<C, S> {
     /// The log from `start` on. If part of that has been compacted, returns the snapshot and the
     /// entries after it.
     pub(super) fn part(&self, start: u64) -> LogPart<C, S> {
-        let snapshot = self.snapshot.as_ref().filter(|_| start < self.first);
+        let snapshot = if start < self.first {
+            self.snapshot()
+        } else {
+            None
+        };
         let start = snapshot.map_or(start, |snapshot| snapshot.index);
         LogPart {
             snapshot: snapshot.cloned(),
@@ -195,6 +199,9 @@ impl<C: Clone, S: Clone> Log<C, S> {
             self.entries = part.entries.into();
             return;
         }
+
+        // The part may start before the first retained entry, or after it. Skip what has been
+        // compacted in the first case, and keep the entries before the part in the second.
         let dropped = self.first.saturating_sub(part.start);
         let kept = part.start.saturating_sub(self.first);
         self.entries.truncate(kept as usize);

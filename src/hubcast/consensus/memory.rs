@@ -43,9 +43,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// The entry that [identifies](Memory::last) a log with this commit index.
     fn sample(&self, commit: u64) -> Option<&Entry<C>> {
-        let (log, end) = (&self.durable.log, commit.max(1));
-        let is_retained = log.first() < end && end <= log.end();
-        is_retained.then(|| log.range(end - 1, end).next())?
+        let log = &self.durable.log;
+        let index = commit.saturating_sub(1);
+        if index < log.first() || index >= log.end() {
+            return None;
+        }
+        log.range(index, index + 1).next()
     }
 
     /// Whether this replica has evidence that the voter's `memory` is incomplete, or that the
@@ -59,32 +62,54 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let Some(log_term) = self.durable.log_term else {
             return false;
         };
+
         let end = self.durable.log.end();
+        let own_last = self.sample(memory.commit).map(checksum);
+        let differs = own_last.is_some() && memory.last.is_some() && own_last != memory.last;
+
+        // If a later log lacks the voter's committed entries, its leader was elected by voters that
+        // had lost them.
+        let is_replaced =
+            log_term > memory.log_term && memory.commit > 0 && (end < memory.commit || differs);
+
+        // If the voter's log claims one of this leader's terms but the leader never wrote it, it
+        // predates a cluster wipe.
+        let can_check = self.is_authority_on(voter, memory);
+        let is_foreign = (log_term, end) < (memory.log_term, memory.end)
+            || (log_term == memory.log_term && differs);
+
+        self.has_seen_more(voter, memory, log_term) || is_replaced || (can_check && is_foreign)
+    }
+
+    /// Whether the voter is known to have stored or committed more than it remembers. `log_term` is
+    /// the term of this replica's log.
+    fn has_seen_more(&self, voter: usize, memory: &Memory, log_term: u64) -> bool {
         let peer = &self.peers[voter];
-        // A term's leader always has the longest log in that term, which may predate a resize.
+
+        // The term may predate a resize, so its leader follows from the log's configuration.
         let voters = self.durable.configuration.voters;
         let seen_end = match (log_term % voters as u64) as usize {
-            leader if leader == voter => Some(end),
+            // A term's leader always has the longest log in that term.
+            leader if leader == voter => Some(self.durable.log.end()),
             leader if leader == self.own => peer.acked,
             _ => None,
         };
-        let has_seen_more = seen_end
-            .is_some_and(|end| (log_term, end) > (memory.log_term, memory.end))
-            || peer.commit > Some(memory.commit);
-        let own = self.sample(memory.commit).map(checksum);
-        let differs = own.is_some() && memory.last.is_some() && own != memory.last;
-        // If the leader lacks these entries, it was elected by voters that had lost them.
-        let is_replaced =
-            log_term > memory.log_term && memory.commit > 0 && (end < memory.commit || differs);
-        // If the log claims one of this leader's terms but the leader never wrote it, it predates a
-        // cluster wipe. A freshly restarted leader cannot tell, as it may be the stale one.
-        let can_check = self.is_leading()
+
+        seen_end.is_some_and(|end| (log_term, end) > (memory.log_term, memory.end))
+            || peer.commit > Some(memory.commit)
+    }
+
+    /// Whether this replica is the leader, and must have written the log that `memory` describes.
+    ///
+    /// A freshly restarted leader, which has no commit index from the voter yet, cannot tell. Its
+    /// own journal may be the stale one.
+    fn is_authority_on(&self, voter: usize, memory: &Memory) -> bool {
+        let peer = &self.peers[voter];
+        let voters = self.durable.configuration.voters;
+        self.is_leading()
             && peer.commit.is_some()
             && voters_in_term(memory.log_term).is_none_or(|listed| listed == voters)
-            && self.leader_of(memory.log_term) == self.own;
-        let is_foreign = (log_term, end) < (memory.log_term, memory.end)
-            || log_term == memory.log_term && differs;
-        has_seen_more || is_replaced || can_check && is_foreign
+            && self.leader_of(memory.log_term) == self.own
     }
 
     /// Rejoins the cluster after a restart, once a majority has verified this voter's journal.
@@ -101,6 +126,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.min_term = epoch.map_or(0, |epoch| {
             term_at(epoch, self.durable.term, self.own, voters)
         });
+
         if self.leader() == self.own && voters > 1 {
             self.begin_term(self.durable.term + voters as u64);
         }

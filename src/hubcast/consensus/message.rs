@@ -61,11 +61,19 @@ impl<C, S> Body<C, S> {
         let (Body::Vote { log, .. } | Body::Append(log)) = self else {
             return true;
         };
-        let mut snapshot = log.snapshot.iter();
-        let mut admissions = log.entries.iter().filter_map(Entry::admission);
-        snapshot.all(|snapshot| snapshot.admitted.len() == voters)
-            // The admission may date from when the cluster was larger.
-            && admissions.all(|(voter, _)| voter < MAX_VOTERS)
+
+        let is_snapshot_valid = log
+            .snapshot
+            .as_ref()
+            .is_none_or(|snapshot| snapshot.admitted.len() == voters);
+        // An admission may date from when the cluster was larger.
+        let are_admissions_valid = log
+            .entries
+            .iter()
+            .filter_map(Entry::admission)
+            .all(|(voter, _)| voter < MAX_VOTERS);
+        is_snapshot_valid
+            && are_admissions_valid
             && log.configuration.iter().all(Configuration::is_valid)
     }
 

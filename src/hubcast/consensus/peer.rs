@@ -21,7 +21,8 @@ pub(super) struct Peer<C, S> {
     pub commit: Option<u64>,
     /// Its vote for this replica in the current term.
     pub vote: Option<Vote<C, S>>,
-    /// How much of the log it has acknowledged to this leader in the current term.
+    /// How much of the log it has acknowledged to this leader in the current term. `None`, which
+    /// compares below every `Some`, means that it has sent no ack yet.
     pub acked: Option<u64>,
     /// How much of the log has been sent. The entries from `acked` to `sent` are in flight.
     pub sent: u64,
@@ -41,6 +42,7 @@ pub(super) struct Peer<C, S> {
     pub is_receiving: bool,
 }
 
+/// The contents of a [vote](super::Body::Vote), kept until the election is decided.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Vote<C, S> {
     pub log_term: Option<u64>,
@@ -87,7 +89,7 @@ impl<C, S> Peer<C, S> {
         }
     }
 
-    /// Clears the per-term state.
+    /// Clears the per-term state. `is_due` says whether to send the voter a message in this turn.
     pub fn begin_term(&mut self, is_due: bool) {
         self.vote = None;
         self.acked = None;

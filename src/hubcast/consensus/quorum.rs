@@ -32,11 +32,15 @@ pub struct Tally {
 impl Tally {
     /// Tallies the replies, given as `(voter, is_admitted)` pairs.
     pub(super) fn new(voters: usize, replies: impl Iterator<Item = (usize, bool)>) -> Tally {
-        let (mut received, mut replied) = (0, 0);
+        let mut received = 0;
+        let mut replied = 0;
         for (voter, is_admitted) in replies {
             replied += 1;
-            received += usize::from(is_admitted) * votes_of(voter, voters);
+            if is_admitted {
+                received += votes_of(voter, voters);
+            }
         }
+
         Tally {
             received,
             total: (0..voters).map(|voter| votes_of(voter, voters)).sum(),
@@ -74,7 +78,12 @@ impl Tally {
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (received, total, needed) = (self.received, self.total, self.needed());
-        write!(f, "votes: {received} of {total}, {needed} needed")
+        write!(
+            f,
+            "votes: {} of {}, {} needed",
+            self.received,
+            self.total,
+            self.needed()
+        )
     }
 }

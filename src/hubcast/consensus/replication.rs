@@ -13,10 +13,13 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     pub(super) fn adopt_log(&mut self, term: u64, mut part: LogPart<C, S>) {
         let configuration = Configuration::new(self.peers.len());
         part.configuration.get_or_insert(configuration);
+
         // A snapshot of entries that are already committed here adds nothing.
         let commit = self.durable.commit;
         part.snapshot = part.snapshot.filter(|snapshot| snapshot.index > commit);
         if let Some(snapshot) = &part.snapshot {
+            // A snapshot does not list its commands, so only the caller can tell which of the
+            // pending ones it includes.
             self.committed.push_back(Committed::Snapshot {
                 index: snapshot.index,
                 state: snapshot.state.clone(),
@@ -27,16 +30,22 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                     .collect(),
             });
         }
+
         self.record(Record::Log { term, part });
+
         // A vote that is still being delivered is no longer needed.
         let leader = self.leader();
         self.peers[leader].is_receiving = false;
+
         // The new log may be missing this voter's commands.
         self.mark_unsent();
         self.on_timeout = OnTimeout::Retransmit;
     }
 
     /// Handles entries from the leader of `term`.
+    ///
+    /// `commit` is the leader's commit index, and `is_everywhere` says whether all other voters
+    /// store its whole log. Entries that would leave a gap are ignored, and retransmitted later.
     pub(super) fn handle_append(
         &mut self,
         term: u64,
@@ -45,54 +54,75 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         part: LogPart<C, S>,
     ) {
         let is_new_term = self.durable.log_term < Some(term);
+
         // In a new term, only committed entries are certain to match the leader's, so the first
         // message replaces all the others at once. Leftovers from an older log would be mistaken
         // for part of the new one.
-        let held = if is_new_term {
+        let matching_end = if is_new_term {
             self.durable.commit
         } else {
             self.durable.log.end()
         };
-        let has_gap = part.snapshot.is_none() && part.start > held;
+        let has_gap = part.snapshot.is_none() && part.start > matching_end;
         if has_gap {
             return;
         }
+
         if is_new_term && self.is_contradicted_by(&part) {
-            // The others have moved on without these entries, so this voter must too.
+            // The others have moved on without entries that are committed here. This voter can
+            // only follow them by starting afresh.
             self.lose_memory(self.incarnation_above(self.incarnation()));
-            return self.retransmit(self.leader_of(term));
+            self.retransmit(self.leader_of(term));
+            return;
         }
-        let has_entries = !part.entries.is_empty();
-        let end = self.durable.log.end();
-        // A delayed message may refer to a shorter log.
+
+        // Keep monitoring the leader until the log is everywhere. A delayed message may say that
+        // of a shorter log, which does not count.
         let was_watching = self.is_watching;
-        self.is_watching = !(is_everywhere && (is_new_term || part.end() >= end));
+        let is_current = is_new_term || part.end() >= self.durable.log.end();
+        self.is_watching = !(is_everywhere && is_current);
+        let has_stopped_watching = was_watching && !self.is_watching;
+
+        let has_entries = !part.entries.is_empty();
         if is_new_term {
             self.join_term(term);
             self.adopt_log(term, part);
-        } else if part.snapshot.is_some() && part.start > end {
-            self.adopt_log(term, part);
-        } else if part.end() > end {
-            // Within a term the log only grows, so a shorter log means a stale message.
-            let new = part.entries.into_iter().skip((end - part.start) as usize);
-            self.record(Record::Entries(new.collect()));
+        } else {
+            self.store_new_entries(term, part);
         }
+
         let commit = commit.min(self.durable.log.end());
-        let is_update = commit > self.durable.commit;
-        if is_update {
+        let has_new_commit = commit > self.durable.commit;
+        if has_new_commit {
             self.commit(commit);
+        }
+
+        // Progress postpones an election. A voter that is only monitoring needs no more than a
+        // sign of life.
+        if has_new_commit || self.is_only_watching() {
             self.on_timeout = OnTimeout::Retransmit;
         }
-        // A reply shows that the leader is alive, which is all that monitoring needs.
-        if self.is_only_watching() {
-            self.on_timeout = OnTimeout::Retransmit;
-        }
+
         // A message that only advances the commit index or ends the monitoring needs no ack. One
-        // with nothing new is a probe.
-        let is_update = is_update || was_watching && !self.is_watching;
-        if is_new_term || has_entries || !is_update {
+        // with nothing new is a probe, which does.
+        let is_notice = has_new_commit || has_stopped_watching;
+        if is_new_term || has_entries || !is_notice {
             let leader = self.leader();
             self.peers[leader].is_due = true;
+        }
+    }
+
+    /// Stores whatever `part` adds to the log of a term that this voter has already joined. Within
+    /// a term the log only grows, so a part that ends earlier is just stale.
+    fn store_new_entries(&mut self, term: u64, part: LogPart<C, S>) {
+        let end = self.durable.log.end();
+        if part.snapshot.is_some() && part.start > end {
+            // The leader has compacted entries that this voter lacks.
+            self.adopt_log(term, part);
+        } else if part.end() > end {
+            let already_stored = (end - part.start) as usize;
+            let entries = part.entries.into_iter().skip(already_stored).collect();
+            self.record(Record::Entries(entries));
         }
     }
 
@@ -101,6 +131,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     pub(super) fn is_contradicted_by(&self, part: &LogPart<C, S>) -> bool {
         let commit = self.durable.commit;
         let log = &self.durable.log;
+
+        // Compare from the first index that both logs still hold.
         let start = part.start.max(log.first());
         let theirs = part.entries.iter().skip((start - part.start) as usize);
         let own = log.range(start, commit);
@@ -128,10 +160,17 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             peer.sent_commit = commit;
             peer.awaits_commit = true;
         }
-        peer.is_stalled &= peer.acked >= Some(end);
+
+        if peer.acked < Some(end) {
+            peer.is_stalled = false;
+        }
         // Acks can arrive out of order.
-        peer.acked = peer.acked.max(Some(end.min(self.durable.log.end())));
-        peer.awaits_commit |= !commands.is_empty();
+        let stored = end.min(self.durable.log.end());
+        peer.acked = peer.acked.max(Some(stored));
+
+        if !commands.is_empty() {
+            peer.awaits_commit = true;
+        }
         self.append_commands(commands, commit);
     }
 
@@ -143,9 +182,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// which never succeeds while two compactions fit into its round trip.
     fn append_commands(&mut self, commands: Vec<C>, commit: u64) {
         let log = &self.durable.log;
-        if commit < log.first() && !self.may_repeat_commands || self.is_log_full() {
+        let risks_duplicate = commit < log.first() && !self.may_repeat_commands;
+        if risks_duplicate || self.is_log_full() {
             return;
         }
+
         let mut entries: Vec<Entry<C>> = Vec::new();
         for command in commands {
             let entry = Entry::Command(command);
@@ -154,8 +195,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                 entries.push(entry);
             }
         }
+
         if self.awaits_founding() {
-            // Queue the commands along with this leader's own.
+            // No command enters the log before the cluster has an ID, so these wait along with
+            // this leader's own.
             for entry in entries {
                 if let Entry::Command(command) = entry {
                     self.propose(command);
@@ -175,32 +218,46 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// Appends the commands from this leader's clients, and the admissions that are due.
     pub(super) fn append_own(&mut self) {
-        if !self.is_log_full() && !self.awaits_founding() {
-            let commands = self
-                .pending
-                .iter_mut()
-                .filter(|pending| !pending.is_sent)
-                .map(|pending| {
-                    pending.is_sent = true;
-                    pending.command.clone()
-                })
-                .collect();
-            self.append_commands(commands, self.durable.commit);
+        self.append_pending();
+        self.append_admissions();
+        self.append_configuration_change();
+    }
+
+    /// Appends the new commands from this leader's clients, unless commands have to wait.
+    fn append_pending(&mut self) {
+        if self.is_log_full() || self.awaits_founding() {
+            return;
         }
+
+        let mut commands = Vec::new();
+        for pending in &mut self.pending {
+            if !pending.is_sent {
+                pending.is_sent = true;
+                commands.push(pending.command.clone());
+            }
+        }
+        self.append_commands(commands, self.durable.commit);
+    }
+
+    /// Appends an admission for each voter that awaits one, unless it is in the log already.
+    fn append_admissions(&mut self) {
         for voter in 0..self.peers.len() {
             let incarnation = self.durable.incarnations[voter];
             let admission = Entry::Admission { voter, incarnation };
-            let log = &self.durable.log;
             let is_due = self.awaits_admission(voter)
-                && (log.range(self.durable.commit, log.end())).all(|entry| *entry != admission);
+                && self.durable.uncommitted().all(|entry| *entry != admission);
             if is_due {
                 self.record(Record::Entries(vec![admission]));
             }
         }
+    }
+
+    /// Gives a new configuration its first entry, if it has none. The old configurations apply
+    /// until that entry commits.
+    fn append_configuration_change(&mut self) {
         let configuration = &self.durable.configuration;
         if !configuration.former.is_empty() && configuration.start == self.durable.log.end() {
-            // The old configurations apply until an entry commits in the new one, so append a
-            // no-op.
+            // Admitting the leader itself serves as a no-op.
             self.record(Record::Entries(vec![Entry::Admission {
                 voter: self.own,
                 incarnation: self.incarnation(),
@@ -249,29 +306,35 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// Commits the entries that enough voters have stored.
     pub(super) fn advance_commit(&mut self) {
-        let is_enough = |end| {
-            let tally = self.count_acks(end);
-            // Acks from unadmitted voters suffice only if all voters started the term together.
-            // Otherwise one of them may now have a newer log, from a leader that it elected before
-            // losing its memory.
-            let is_unanimous = self.election == Election::Unanimous;
-            let is_decided = tally.is_majority() || is_unanimous && tally.is_complete();
-            is_decided && self.has_second_copy(end)
-        };
-        let ends = (0..self.peers.len())
+        // The commit index can advance to any point that some voter has acknowledged.
+        let decided = (0..self.peers.len())
             .filter_map(|voter| self.acked(voter))
-            .filter(|&end| end > self.durable.commit && is_enough(end));
+            .filter(|&end| end > self.durable.commit && self.can_commit(end));
+
         // This log has every entry committed in earlier terms, so whatever another voter has
         // committed is committed here too.
-        let commits = self
+        let reported = self
             .peers
             .iter()
             .filter_map(|peer| peer.commit)
             .filter(|commit| *commit <= self.durable.log.end());
-        let commit = ends.chain(commits).max().unwrap_or(0);
+
+        let commit = decided.chain(reported).max().unwrap_or(0);
         if commit > self.durable.commit {
             self.commit(commit);
         }
+    }
+
+    /// Whether enough voters store the log up to `end` to commit it.
+    fn can_commit(&self, end: u64) -> bool {
+        let tally = self.count_acks(end);
+
+        // Acks from unadmitted voters suffice only if all voters started the term together.
+        // Otherwise one of them may now have a newer log, from a leader that it elected before
+        // losing its memory.
+        let is_unanimous = self.election == Election::Unanimous;
+        let is_decided = tally.is_majority() || (is_unanimous && tally.is_complete());
+        is_decided && self.has_second_copy(end)
     }
 
     /// Commits all entries below `commit`, and hands their commands to the caller.
@@ -287,6 +350,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                 self.founding = Founding::Founded(id);
             }
         }
+
         self.record(Record::Commit(commit));
     }
 }

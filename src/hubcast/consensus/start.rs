@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use super::durable::{Durable, Record};
 use super::log::{Entry, LogPart, Snapshot};
 use super::peer::Peer;
-use super::turn::Weigher;
+use super::send::Weigher;
 use super::{Committed, Configuration, Election, Founding, MAX_VOTERS, OnTimeout, Replica};
 use crate::limits::Limits;
 
@@ -62,9 +62,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let voter = self.own;
         self.record(Record::Incarnation { voter, incarnation });
         self.record(Record::MemoryLoss);
+
         self.peers.fill(Peer::new());
         self.on_timeout = OnTimeout::Retransmit;
         self.election = Election::None;
+
         // The caller will receive every command again.
         self.committed.clear();
         self.mark_unsent();
@@ -117,13 +119,30 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             replica.durable.apply(record);
         }
         replica.durable.set_voters(voters);
-        let log = &replica.durable.log;
-        let commit = replica.durable.commit;
+        replica.replay_committed();
+
+        // A shrink forgets the incarnations of the removed voters, but not their admissions.
+        for (voter, incarnation) in replica.durable.log.part(0).admissions() {
+            replica.update_incarnation(voter, incarnation);
+        }
+
+        replica.change_configuration();
+
+        // The others may have committed more since then.
+        replica.is_watching = voters > 1;
+        replica
+    }
+
+    /// Queues the snapshot and the committed commands after it, for the caller's state machine.
+    fn replay_committed(&mut self) {
+        let log = &self.durable.log;
+        let commit = self.durable.commit;
         let snapshot = log.snapshot().map(|snapshot| Committed::Snapshot {
             index: snapshot.index,
             state: snapshot.state.clone(),
             unresolved: Vec::new(),
         });
+
         let start = log.snapshot_index();
         let entries = log.range(start, commit).zip(start..);
         let commands = entries.filter_map(|(entry, index)| match entry {
@@ -133,22 +152,17 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             }),
             Entry::Admission { .. } => None,
         });
-        replica.committed = snapshot.into_iter().chain(commands).collect();
-        // A shrink forgets the incarnations of the removed voters, but not their admissions.
-        for (voter, incarnation) in replica.durable.log.part(0).admissions() {
-            replica.update_incarnation(voter, incarnation);
-        }
-        replica.change_configuration();
-        // The others may have committed more since then.
-        replica.is_watching = voters > 1;
-        replica
+
+        self.committed = snapshot.into_iter().chain(commands).collect();
     }
 
+    /// Creates a voter with an empty log. `peer` supplies what it assumes about each other voter.
     fn with_peers(voters: usize, own: usize, peer: fn() -> Peer<C, S>) -> Replica<C, S> {
         assert!(
             own < voters && voters <= MAX_VOTERS,
             "expected at most {MAX_VOTERS} voters, including voter {own}, got {voters}"
         );
+
         Replica {
             own,
             limits: Limits::default(),
