@@ -9,12 +9,18 @@ use crate::item::{Digest, Ranges, read_numbers, write_numbers};
 use crate::json::{self, Json, Object};
 use crate::message::Fields;
 
+/// A node's index and epoch: the start of an [`Origin`].
+type Process = [u64; 2];
+
+/// The first and the last of some consecutive command numbers.
+type NumberRange = (i64, i64);
+
 /// The applied command numbers, by node index and epoch.
 ///
 /// A retried command may be committed twice. Consecutive numbers share a range, so a process takes
 /// about 100 bytes however many commands it sends.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct AppliedCommands(BTreeMap<[u64; 2], IntervalSet>);
+pub struct AppliedCommands(BTreeMap<Process, IntervalSet>);
 
 /// The maximum JSON size of a range and its process, in bytes: five numbers of up to 19 digits.
 const MAX_RANGE: usize = 128;
@@ -33,7 +39,7 @@ impl AppliedCommands {
         }
     }
 
-    fn insert_range(&mut self, process: [u64; 2], (first, last): (i64, i64)) {
+    fn insert_range(&mut self, process: Process, (first, last): NumberRange) {
         self.0.entry(process).or_default().insert_range(first, last);
     }
 
@@ -53,19 +59,21 @@ impl AppliedCommands {
             * MAX_RANGE
     }
 
+    /// Adds the commands in one of the [parts](AppliedCommands::into_parts).
     pub fn add_part(&mut self, part: AppliedCommands) {
         for (process, range) in part.into_ranges() {
             self.insert_range(process, range);
         }
     }
 
-    fn into_ranges(self) -> impl Iterator<Item = ([u64; 2], (i64, i64))> {
+    fn into_ranges(self) -> impl Iterator<Item = (Process, NumberRange)> {
         self.0.into_iter().flat_map(|(process, numbers)| {
             let ranges: Vec<_> = numbers.ranges().collect();
             ranges.into_iter().map(move |range| (process, range))
         })
     }
 
+    /// Splits the commands into parts that each fit in a message.
     pub fn into_parts(self) -> impl Iterator<Item = AppliedCommands> {
         group(self.into_ranges(), |_| MAX_RANGE)
     }
@@ -95,8 +103,8 @@ impl AppliedCommands {
 }
 
 /// Collects ranges of numbers, each with its node's index and epoch.
-impl FromIterator<([u64; 2], (i64, i64))> for AppliedCommands {
-    fn from_iter<I: IntoIterator<Item = ([u64; 2], (i64, i64))>>(ranges: I) -> AppliedCommands {
+impl FromIterator<(Process, NumberRange)> for AppliedCommands {
+    fn from_iter<I: IntoIterator<Item = (Process, NumberRange)>>(ranges: I) -> AppliedCommands {
         let mut commands = AppliedCommands::default();
         for (process, range) in ranges {
             commands.insert_range(process, range);

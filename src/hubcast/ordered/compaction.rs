@@ -42,14 +42,17 @@ impl LogSize {
     /// If a snapshot of `state` is due, resets the counters and returns the snapshot's index.
     pub fn poll_compaction(&mut self, state: &impl Item, limits: &Limits) -> Option<u64> {
         let end = self.unchecked_end.take()?;
+
         let state_bytes = state.weight();
         let excess = self.bytes.saturating_sub(state_bytes);
         let is_due = excess >= state_bytes / 2
             && (limits.is_reached(Limit::CompactionCommands, self.commands)
                 || limits.is_reached(Limit::CompactionBytes, excess));
-        is_due.then(|| {
-            *self = LogSize::of_snapshot(state_bytes);
-            end
-        })
+        if !is_due {
+            return None;
+        }
+
+        *self = LogSize::of_snapshot(state_bytes);
+        Some(end)
     }
 }

@@ -31,6 +31,7 @@ impl ForwardedCommands {
             self.commands
                 .retain(|_, command| now < command.arrived_at + DEFAULT_TIMEOUT);
         }
+
         let command = ForwardedCommand {
             is_retry: packet.checks_route,
             has_left_tree: packet.detour.is_some(),

@@ -12,13 +12,15 @@ impl<M: StateMachine> OrderedCommands<M> {
         let (Some(process), Some(voter)) = (self.process, &mut self.voter) else {
             return;
         };
-        voter.set_founding(match self.adopted {
+
+        let founding = match self.adopted {
             Some(id) => Founding::Founded(id.0),
             None if self.may_found => {
                 Founding::Proposing(ClusterId::proposed_by(process.node, process.epoch).0)
             }
             None => return,
-        });
+        };
+        voter.set_founding(founding);
     }
 }
 
@@ -54,6 +56,7 @@ impl<M: StateMachine> Member for OrderedCommands<M> {
     }
 
     fn lose_memory(&mut self) {
+        // `Voter::new` takes this record, on its own, as the mark of memory loss.
         self.restored.add(&Record::Term(0));
     }
 

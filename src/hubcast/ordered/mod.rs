@@ -13,26 +13,39 @@
 //! entries, while a [`service`](crate::workload::service) replies to one node.
 //!
 //! A snapshot replaces the log once the log has outgrown the state ([`compaction`]).
+//!
+//! | module | job |
+//! |---|---|
+//! | `machine` | what a service implements |
+//! | `requests`, `forwarded` | the clients and non-voters that are waiting for results |
+//! | `packets` | exchanging commands and results with other nodes |
+//! | `turn` | running the voter, and applying what it commits |
+//! | `voter` | driving the replicated log |
+//! | `transport`, `parts`, `wire` | delivering, splitting and encoding packets |
+//! | `origin`, `applied` | identifying commands, so that each is applied once |
+//! | `restored`, `member` | the journal's records, and the cluster's ID |
 
 mod applied;
 mod compaction;
 mod forwarded;
+mod machine;
 mod member;
 mod origin;
+mod packets;
 pub mod parts;
 pub mod requests;
 mod restored;
 #[cfg(test)]
 pub mod test_cluster;
 mod transport;
+mod turn;
 mod voter;
 pub mod wire;
 
 use std::time::Duration;
 
 use crate::cluster::ClusterId;
-use crate::consensus::{self, Committed};
-use crate::item::verbatim::Verbatim;
+use crate::consensus;
 use crate::item::{Effects, Item, NodeInfo};
 use crate::limits::{Limit, Limits};
 use crate::message::{ErrorCode, Message, Refusal};
@@ -40,65 +53,19 @@ use crate::time::Instant;
 pub use applied::AppliedCommands;
 use compaction::LogSize;
 use forwarded::ForwardedCommands;
+pub use machine::StateMachine;
 pub use origin::Origin;
 use origin::{ProcessId, RequestId};
 use requests::{Client, Requests};
 use restored::RestoredRecords;
-use transport::{Arrival, Transport};
+use transport::Transport;
 use voter::Voter;
 
 /// The number of voters, taken from the front of `init`'s node list. In a smaller cluster, every
 /// node votes. Five voters tolerate two failures.
 const VOTERS: usize = consensus::MAX_VOTERS;
 
-/// A deterministic state machine: the same commands in the same order yield the same state and
-/// results. As an [`Item`], it is its own snapshot.
-pub trait StateMachine: Item + Default {
-    /// The input. Two commands are equal if they have the same [`Origin`].
-    type Command: Item + Eq;
-    /// The result of a command.
-    type Output;
-
-    /// The text after the count in an error such as `3 sends are already waiting for offsets`.
-    const WAITING: &'static str;
-
-    /// The byte limit for commands waiting on one node. The replicated log keeps them in memory,
-    /// with a copy on each voter.
-    const WAITING_BYTES: Limit;
-
-    /// Applies a command. Returns `None` if it was applied before.
-    fn apply(&mut self, command: &Self::Command) -> Option<Self::Output>;
-
-    /// The size of a result, in bytes. Small, fixed-size results count as 0.
-    fn output_weight(_output: &Self::Output) -> usize {
-        0
-    }
-
-    /// Checks the state's byte counters, in debug builds.
-    fn assert_invariants(&self) {}
-
-    /// Discards state that exceeds the limits. Called after each command.
-    fn trim(&mut self, _limits: &Limits) {}
-
-    /// Identifies the request behind a command.
-    fn origin(command: &Self::Command) -> Origin;
-
-    /// Whether a command was applied.
-    fn has_applied(&self, command: &Self::Command) -> bool;
-
-    /// Splits the state into parts of about [`Limit::PartBytes`], each a small state in its own
-    /// right.
-    fn into_parts(self) -> Vec<Self>;
-
-    /// Adds the next part. Adding all parts in order to an empty state rebuilds the original.
-    fn add_part(&mut self, part: Self);
-
-    /// The result of an earlier command, if it is still cached.
-    fn recall(&self, _command: &Self::Command) -> Option<Self::Output> {
-        None
-    }
-}
-
+/// A state machine's command type.
 pub type CommandOf<M> = <M as StateMachine>::Command;
 /// A packet that nodes exchange on behalf of a state machine.
 pub type Packet<M> = wire::Packet<CommandOf<M>, M>;
@@ -202,139 +169,25 @@ impl<M: StateMachine> OrderedCommands<M> {
                 text: format!("{count} {} ({waiting_bytes} bytes in total)", M::WAITING),
             });
         }
+
         let number = self.sent;
         self.sent += 1;
         let process = self.process.unwrap_or_default();
         let command = make_command(RequestId { process, number }.into());
+
         // The request stores the client's name, whose length is not otherwise limited.
-        let (now, bytes) = (effects.now, command.weight() + request.src.len());
+        let bytes = command.weight() + request.src.len();
+        let now = effects.now;
         if let Some(voter) = &mut self.voter {
+            // The voter does its own retrying, so the request needs no copy of the command.
             self.requests.insert(now, number, request, bytes, None);
             voter.propose(now, command);
         } else {
-            self.propose([command.clone()], false, effects);
+            self.forward([command.clone()], false, effects);
             self.requests
                 .insert(now, number, request, bytes, Some(command));
         }
         Ok(())
-    }
-
-    /// On a non-voter, forwards commands to a voter.
-    fn propose<I: From<Packet<M>>>(
-        &mut self,
-        commands: impl IntoIterator<Item = M::Command>,
-        is_retry: bool,
-        effects: &mut Effects<'_, I>,
-    ) {
-        for command in commands {
-            let (target, letter) = (self.requests.target, Letter::Propose(command));
-            self.transport.send(effects.now, target, letter, is_retry);
-        }
-        self.flush(effects);
-    }
-
-    /// On a non-voter, retries the overdue commands. The route may be at fault rather than the
-    /// voter, so this also searches for detours.
-    fn retry<I: From<Packet<M>>>(&mut self, effects: &mut Effects<'_, I>) {
-        let failed = self.requests.target;
-        let overdue = self.requests.take_overdue(effects.now);
-        if !overdue.is_empty() || failed != self.requests.target {
-            self.transport.search(effects.now, failed);
-            self.transport.search(effects.now, self.requests.target);
-            self.propose(overdue, true, effects);
-        }
-    }
-
-    /// Hands the transport's packets to the node.
-    fn flush<I: From<Packet<M>>>(&mut self, effects: &mut Effects<'_, I>) {
-        for packet in self.transport.take_outbox() {
-            effects.spread(packet.into());
-        }
-    }
-
-    /// Merges a packet. Returns whether it is new.
-    pub fn merge_packet(&mut self, packet: &Packet<M>) -> bool {
-        self.transport.is_new(packet)
-    }
-
-    /// Handles a new packet. `amend` may change each new command in it.
-    pub fn handle_packet<I: From<Packet<M>>>(
-        &mut self,
-        packet: &Packet<M>,
-        effects: &mut Effects<'_, I>,
-        amend: impl Fn(&mut M::Command),
-    ) {
-        let now = effects.now;
-        match (self.transport.receive(now, packet), &mut self.voter) {
-            (Some(Arrival::Packet(mut packet)), Some(voter)) => {
-                if let Letter::<M>::Propose(command) = &packet.letter {
-                    self.forwarded.insert::<M>(now, M::origin(command), &packet);
-                }
-                packet.letter.commands_mut().iter_mut().for_each(amend);
-                voter.handle_packet(now, &packet);
-            }
-            (Some(Arrival::Progress(peer)), Some(voter)) => voter.handle_transfer(now, peer),
-            (Some(Arrival::Delivered(peer)), Some(voter)) => voter.end_delivery(now, peer),
-            (Some(Arrival::Pong(pong)), Some(voter)) => voter.handle_pong(now, pong),
-            (Some(Arrival::Packet(packet)), None) => {
-                if let Letter::<M>::Answer {
-                    origin,
-                    reply,
-                    leader,
-                } = packet.letter
-                {
-                    self.requests
-                        .handle_reply(RequestId::from(origin).number, leader);
-                    self.reply(origin, &reply, effects);
-                }
-            }
-            (Some(Arrival::Pong(pong)), None)
-                if pong.has_new_route && pong.from == self.requests.target =>
-            {
-                let commands = self.requests.take_retried(now);
-                self.propose(commands, true, effects);
-            }
-            _ => {}
-        }
-        self.flush(effects);
-    }
-
-    /// Sends a command's reply to the local client, or to the node that forwarded the command.
-    pub fn reply<I: From<Packet<M>>>(
-        &mut self,
-        origin: Origin,
-        reply: &Verbatim,
-        effects: &mut Effects<'_, I>,
-    ) {
-        match self.take_client(effects.now, origin) {
-            Some(client) => effects.reply_body(&client.name, &client.msg_id, reply),
-            None => self.reply_to_forwarder(origin, false, || reply.clone(), effects),
-        }
-    }
-
-    /// Replies to the node that forwarded a command, if any. If the result is already on its way
-    /// (`is_in_flight`), replies only if that node has had trouble with the tree.
-    pub fn reply_to_forwarder<I: From<Packet<M>>>(
-        &mut self,
-        origin: Origin,
-        is_in_flight: bool,
-        reply: impl FnOnce() -> Verbatim,
-        effects: &mut Effects<'_, I>,
-    ) {
-        if let Some(command) = self.forwarded.take(origin)
-            && (command.is_retry || command.has_left_tree || !is_in_flight)
-        {
-            let leader = self.leader().unwrap_or(0);
-            let letter = Letter::Answer {
-                origin,
-                reply: reply(),
-                leader,
-            };
-            let node = RequestId::from(origin).process.node;
-            self.transport
-                .send(effects.now, node, letter, command.is_retry);
-            self.flush(effects);
-        }
     }
 
     /// The current term's leader or candidate, if this node knows it.
@@ -348,21 +201,6 @@ impl<M: StateMachine> OrderedCommands<M> {
         if let Some(voter) = &mut self.voter {
             voter.set_caught_up(now, is_caught_up);
         }
-    }
-
-    /// Sends a letter to the other voters, and returns their number.
-    pub fn send_to_voters<I: From<Packet<M>>>(
-        &mut self,
-        letter: &Letter<M>,
-        effects: &mut Effects<'_, I>,
-    ) -> usize {
-        let own = self.process.unwrap_or_default().node;
-        for voter in (0..self.voters).filter(|voter| *voter != own) {
-            self.transport
-                .send(effects.now, voter, letter.clone(), true);
-        }
-        self.flush(effects);
-        self.voters - 1
     }
 
     /// The records restored so far, which the journal reader appends to. `None` once the node has
@@ -383,120 +221,6 @@ impl<M: StateMachine> OrderedCommands<M> {
             .map(I::from)
     }
 
-    /// When [`end_turn`](OrderedCommands::end_turn) is due; `None` if idle.
-    pub fn poll_timeout(&self) -> Option<Instant> {
-        let voter = self.voter.as_ref().and_then(Voter::poll_timeout);
-        let backlog = self.has_backlog.then_some(Instant::ZERO);
-        let timers = [
-            backlog,
-            voter,
-            self.requests.poll_timeout(),
-            self.transport.poll_timeout(),
-        ];
-        timers.into_iter().flatten().min()
-    }
-
-    /// Runs the next due step, and returns the results of newly committed commands. Call this until
-    /// it returns `None`, then call [`expire`](OrderedCommands::expire). If there is a
-    /// [backlog](OrderedCommands::has_backlog), stop instead, and continue once the replies have
-    /// been drained.
-    pub fn end_turn<I>(&mut self, effects: &mut Effects<'_, I>) -> Option<Results<M>>
-    where
-        I: From<Packet<M>> + From<Record<M>>,
-    {
-        let now = effects.now;
-        let Some(voter) = &mut self.voter else {
-            self.retry(effects);
-            return None;
-        };
-        if self.has_backlog {
-            return Some(self.apply_committed(now));
-        }
-        let timers = [voter.poll_timeout(), self.transport.poll_timeout()];
-        timers.into_iter().flatten().find(|at| *at <= now)?;
-        let (records, packets) = voter.end_turn(now);
-        records
-            .into_iter()
-            .flat_map(|record| parts::split_record::<M>(record, &self.limits))
-            .for_each(|record| effects.spread(record.into()));
-        let transport = &mut self.transport;
-        transport.retain_transfers(|to| voter.is_delivering(to), voter.log_end());
-        transport.handle_timeout(now);
-        packets
-            .into_iter()
-            .for_each(|packet| transport.send_packet(now, packet));
-        transport
-            .receivers()
-            .for_each(|to| voter.begin_delivery(to));
-        voter.take_pings().for_each(|to| transport.search(now, to));
-        self.flush(effects);
-        Some(self.apply_committed(now))
-    }
-
-    /// Whether committed commands may remain unapplied because the last batch of results hit
-    /// [`Limit::TurnReplyBytes`].
-    pub fn has_backlog(&self) -> bool {
-        self.has_backlog
-    }
-
-    /// Applies committed commands until the results reach their size limit.
-    fn apply_committed(&mut self, now: Instant) -> Results<M> {
-        let mut results = Vec::new();
-        let Some(voter) = &mut self.voter else {
-            return results;
-        };
-        if voter.take_reset() {
-            (self.machine, self.log_size) = (M::default(), LogSize::default());
-            self.has_new_machine = true;
-        }
-        self.has_backlog = false;
-        let mut reply_bytes = 0;
-        while !self.has_backlog
-            && let Some(committed) = voter.poll_committed()
-        {
-            let (index, command) = match committed {
-                Committed::Command { index, command } => (index, command),
-                Committed::Snapshot {
-                    state, unresolved, ..
-                } => {
-                    (self.machine, self.has_new_machine) = (state, true);
-                    self.log_size = LogSize::of_snapshot(self.machine.weight());
-                    for command in unresolved {
-                        if !self.machine.has_applied(&command) {
-                            voter.propose(now, command);
-                        } else if let Some(output) = self.machine.recall(&command) {
-                            results.push((command, output));
-                        }
-                    }
-                    continue;
-                }
-            };
-            let output = self
-                .machine
-                .apply(&command)
-                .or_else(|| self.machine.recall(&command));
-            let output_bytes = output.as_ref().map_or(0, M::output_weight);
-            self.machine.trim(&self.limits);
-            // Compacting just to speed up replay would drop entries that another voter will need
-            // once it has received its snapshot.
-            let replay_bytes = if self.transport.is_sending(now) {
-                0
-            } else {
-                output_bytes
-            };
-            self.log_size.add(index, command.weight(), replay_bytes);
-            results.extend(output.map(|output| (command, output)));
-            reply_bytes += output_bytes;
-            self.has_backlog = self.limits.is_reached(Limit::TurnReplyBytes, reply_bytes);
-        }
-        if !self.has_backlog
-            && let Some(end) = self.log_size.poll_compaction(&self.machine, &self.limits)
-        {
-            voter.compact(now, end, self.machine.clone());
-        }
-        results
-    }
-
     /// Completes a command's request. Returns the client if it is still waiting on this node.
     pub fn take_client(&mut self, now: Instant, origin: Origin) -> Option<Client> {
         let RequestId { process, number } = origin.into();
@@ -504,38 +228,6 @@ impl<M: StateMachine> OrderedCommands<M> {
             return None;
         }
         self.requests.take(now, number)
-    }
-
-    /// Sends an error to clients that have waited too long. The text is `reason`, which says what
-    /// they were waiting for, followed by what is missing.
-    pub fn expire<I>(&mut self, effects: &mut Effects<'_, I>, reason: &str) {
-        let (voter, target) = (&self.voter, self.requests.target);
-        let count = self.requests.len();
-        self.requests.expire(effects, || {
-            let missing = match voter {
-                Some(voter) => voter.describe_missing(),
-                None => format!("voter {target} has not replied"),
-            };
-            format!("{reason}: {missing}")
-        });
-        // This scans all pending commands, so a healthy voter skips it.
-        if self.abandoned_bytes > 0 || self.requests.len() < count {
-            let pending_bytes = voter.as_ref().map_or(0, Voter::pending_bytes);
-            self.abandoned_bytes = pending_bytes.saturating_sub(self.requests.bytes());
-        }
-        self.assert_invariants();
-    }
-
-    /// Checks the end-of-turn invariants in debug builds.
-    fn assert_invariants(&self) {
-        debug_assert!(
-            !self.has_backlog,
-            "no command should be left unapplied after a turn"
-        );
-        debug_assert!(self.requests.len() <= self.limits.get(Limit::WaitingRequests));
-        debug_assert!(self.abandoned_bytes == 0 || self.has_pending());
-        self.requests.assert_invariants();
-        self.machine.assert_invariants();
     }
 
     /// Whether any command is pending, from a local client or, on a voter, from another node.

@@ -87,10 +87,11 @@ impl<'a, M: StateMachine> Content<'a, M> {
     fn take_parts(self, limits: &Limits) -> impl Iterator<Item = Part<M::Command, M>> + use<M> {
         let is_long = limits.is_exceeded(Limit::PartBytes, self.weight());
         let content = if is_long { self } else { Content::EMPTY };
-        let size = limits.get(Limit::PartBytes);
         let state = content.state.map(mem::take);
         let entries = content.entries.map(mem::take).unwrap_or_default();
         let commands = content.commands.map(mem::take).unwrap_or_default();
+
+        let size = limits.get(Limit::PartBytes);
         let states = state.into_iter().flat_map(M::into_parts).map(Part::State);
         let entries = group_by_size(size, entries, entry_weight).map(Part::Entries);
         let commands = group_by_size(size, commands, Item::weight).map(Part::Commands);
@@ -126,10 +127,15 @@ fn group_by_size<T, G: FromIterator<T>>(
 ) -> impl Iterator<Item = G> {
     let mut elements = elements.into_iter().peekable();
     std::iter::from_fn(move || {
+        // Stop when the elements run out, so that no group is empty.
         elements.peek()?;
+
         let mut total = 0;
         let group = std::iter::from_fn(|| {
-            let element = elements.next_if(|_| total <= size)?;
+            if total > size {
+                return None;
+            }
+            let element = elements.next()?;
             total += weight(&element);
             Some(element)
         });
@@ -142,11 +148,13 @@ pub fn split_record<M: StateMachine>(
     mut record: Record<M>,
     limits: &Limits,
 ) -> impl Iterator<Item = Record<M>> + use<M> {
+    // The parts of a state repeat its index, which is how `add_record` recognises them.
     let index = match &record {
         consensus::Record::Log { part, .. } => part.start,
         consensus::Record::Compaction { index, .. } => *index,
         _ => 0,
     };
+
     let parts = Content::of_record(&mut record)
         .take_parts(limits)
         .filter_map(move |part| match part {
@@ -169,30 +177,37 @@ pub fn add_record<M: StateMachine>(records: &mut Vec<Record<M>>, record: &Record
         part.entries.extend(entries.iter().cloned());
         return;
     }
-    let snapshot = match records.last_mut() {
-        Some(consensus::Record::Log { part, .. }) => part
-            .snapshot
-            .as_mut()
-            .map(|snapshot| (snapshot.index, &mut snapshot.state)),
-        Some(consensus::Record::Compaction { index, state }) => Some((*index, state)),
-        _ => None,
-    };
-    match (snapshot, record) {
-        (Some((at, state)), consensus::Record::Compaction { index, state: part })
-            if at == *index =>
-        {
-            state.add_part(part.clone());
-        }
-        _ => {
-            let mut record = record.clone();
-            if Content::of_record(&mut record).state.is_some() {
-                records
-                    .iter_mut()
-                    .filter_map(|record| Content::of_record(record).state)
-                    .for_each(|state| *state = M::default());
+
+    // A snapshot with the same index as the one just before it is another part of that state.
+    if let consensus::Record::Compaction { index, state: part } = record
+        && let Some(last) = records.last_mut()
+        && let Some(state) = snapshot_at(last, *index)
+    {
+        state.add_part(part.clone());
+        return;
+    }
+
+    let mut record = record.clone();
+    let has_new_state = Content::of_record(&mut record).state.is_some();
+    if has_new_state {
+        for earlier in records.iter_mut() {
+            if let Some(state) = Content::of_record(earlier).state {
+                *state = M::default();
             }
-            records.push(record);
         }
+    }
+    records.push(record);
+}
+
+/// The state in a record, if it is a snapshot of exactly the entries below `end`.
+fn snapshot_at<M: StateMachine>(record: &mut Record<M>, end: u64) -> Option<&mut M> {
+    match record {
+        consensus::Record::Log { part, .. } => match &mut part.snapshot {
+            Some(snapshot) if snapshot.index == end => Some(&mut snapshot.state),
+            _ => None,
+        },
+        consensus::Record::Compaction { index, state } if *index == end => Some(state),
+        _ => None,
     }
 }
 

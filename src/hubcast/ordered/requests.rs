@@ -63,6 +63,7 @@ pub struct Requests<C> {
     bytes: usize,
     /// The voter that commands are sent to.
     pub target: usize,
+    /// How long to wait for a result before retrying with the next voter.
     timeout: Duration,
     /// How long a request may wait before it expires. At most [`MAX_WAIT`].
     deadline: Duration,
@@ -123,7 +124,8 @@ impl<C> Default for Requests<C> {
 }
 
 impl<C: Clone> Requests<C> {
-    /// Adds a request. A non-voter sends its `command` now. `bytes` is the command's weight.
+    /// Adds a request whose command has this `number` and takes `bytes` bytes. A non-voter passes
+    /// the `command` that it has just sent to the target, so that it can be retried.
     pub fn insert(
         &mut self,
         now: Instant,
@@ -136,6 +138,8 @@ impl<C: Clone> Requests<C> {
             name: request.src.to_owned(),
             msg_id: msg_id.to_static(),
         });
+
+        // Count the bytes first, because they lengthen the retry delay.
         self.bytes += bytes;
         let request = Request {
             client,
@@ -160,10 +164,12 @@ impl<C: Clone> Requests<C> {
     /// Sets how long clients wait, given the network's round trip.
     pub fn set_client_timeout(&mut self, timeout: Duration, round_trip: Duration) {
         if timeout < DEFAULT_TIMEOUT {
+            // Use nearly all of a short timeout, even if that leaves no time for an error.
             self.deadline = timeout.saturating_sub(REPLY_MARGIN).min(MAX_WAIT);
             self.is_error_in_time = round_trip <= REPLY_MARGIN;
             self.patience = DEFAULT_TIMEOUT;
         } else {
+            // The request may have spent one latency, or half a round trip, on its way here.
             self.patience = timeout.saturating_sub(round_trip.min(self.max_round_trip) / 2);
             self.deadline = self.patience.saturating_sub(SLOW_MARGIN).min(MAX_WAIT);
             self.is_error_in_time = true;
@@ -193,27 +199,36 @@ impl<C: Clone> Requests<C> {
     }
 
     /// Removes a request whose result has arrived, and returns its client if it is still waiting.
-    ///
-    /// This also samples the latency. For a retried command that is only an upper bound (RFC 6298,
-    /// 3), but the timeout has to grow or no command would ever get a clean sample.
+    /// This also samples the latency.
     pub fn take(&mut self, now: Instant, number: u64) -> Option<Client> {
         let request = self.requests.remove(&number)?;
         self.bytes -= request.bytes;
+
         let time = now - request.created;
         if number < self.expired_below {
             self.max_round_trip = time * 2;
         }
-        if let Some(proposal) = request.proposal {
-            let usual = (time * 2).clamp(MIN_TIMEOUT, MAX_TIMEOUT);
-            let at_least = if proposal.is_retry {
-                self.timeout
-            } else {
-                usual
-            };
-            self.timeout = at_least.max(time * 5 / 4).min(MAX_WAIT);
+        if let Some(proposal) = &request.proposal {
+            self.adapt_timeout(proposal, time);
         }
+
         let is_in_time = number >= self.expired_below && now < request.created + self.patience;
-        request.client.filter(|_| is_in_time)
+        if is_in_time { request.client } else { None }
+    }
+
+    /// Adapts the retry timeout to the `time` that a proposal's result took.
+    ///
+    /// For a retried command that is only an upper bound on the latency (RFC 6298, 3), but the
+    /// timeout has to grow or no command would ever get a clean sample.
+    fn adapt_timeout(&mut self, proposal: &Proposal<C>, time: Duration) {
+        let at_least = if proposal.is_retry {
+            self.timeout
+        } else {
+            (time * 2).clamp(MIN_TIMEOUT, MAX_TIMEOUT)
+        };
+
+        // With a quarter to spare, an equally slow result causes no retry.
+        self.timeout = at_least.max(time * 5 / 4).min(MAX_WAIT);
     }
 
     /// Handles a voter's reply, before the result is [taken](Requests::take). An unexpected reply
@@ -228,17 +243,18 @@ impl<C: Clone> Requests<C> {
     /// Returns the commands to retry now. If the [target](Requests::target) itself failed to reply
     /// to one of them, the next voter becomes the target.
     pub fn take_overdue(&mut self, now: Instant) -> Vec<C> {
-        let is_overdue = |proposal: &Proposal<C>| proposal.retry_at <= now;
-        let mut proposals = self
+        let has_target_failed = self
             .requests
             .values()
-            .filter_map(|request| request.proposal.as_ref());
-        if proposals.any(|proposal| is_overdue(proposal) && proposal.voter == self.target) {
+            .filter_map(|request| request.proposal.as_ref())
+            .any(|proposal| proposal.retry_at <= now && proposal.voter == self.target);
+        if has_target_failed {
             self.target = (self.target + 1) % VOTERS;
             // Any longer timeout applied to the previous voter.
             self.timeout = self.timeout.min(MAX_TIMEOUT);
         }
-        self.retry(now, is_overdue)
+
+        self.retry(now, |proposal| proposal.retry_at <= now)
     }
 
     /// Returns the commands whose last retry may have had no route to the target.
@@ -249,18 +265,19 @@ impl<C: Clone> Requests<C> {
     /// Returns the commands that match `is_due`, and marks them as sent to the target.
     fn retry(&mut self, now: Instant, is_due: impl Fn(&Proposal<C>) -> bool) -> Vec<C> {
         let retry_at = now + self.retry_delay();
-        self.requests
-            .values_mut()
-            .filter(|request| request.created + MAX_WAIT > now)
-            .filter_map(|request| request.proposal.as_mut())
-            .filter(|proposal| is_due(proposal))
-            .map(|proposal| {
+        let mut commands = Vec::new();
+        for request in self.requests.values_mut() {
+            if request.created + MAX_WAIT > now
+                && let Some(proposal) = &mut request.proposal
+                && is_due(proposal)
+            {
                 proposal.voter = self.target;
                 proposal.retry_at = retry_at;
                 proposal.is_retry = true;
-                proposal.command.clone()
-            })
-            .collect()
+                commands.push(proposal.command.clone());
+            }
+        }
+        commands
     }
 
     /// When the next retry or deadline is due; `None` if there are no requests.
@@ -271,6 +288,7 @@ impl<C: Clone> Requests<C> {
             .range(self.expired_below..)
             .next()
             .map(|(_, request)| request.created + self.deadline);
+
         // A voter's requests hold no commands, so the search stops at the first one.
         self.requests
             .values()
@@ -296,9 +314,11 @@ impl<C: Clone> Requests<C> {
             && request.created + self.deadline <= effects.now
         {
             self.expired_below = number + 1;
+
+            // Stay silent if the client may be gone. The last instant still counts, because the
+            // first guess at the round trip makes the patience end exactly at `MAX_WAIT`.
             if let Some(client) = &request.client
                 && self.is_error_in_time
-                // The first guess at the round trip makes the patience end exactly at `MAX_WAIT`.
                 && effects.now <= request.created + self.patience
             {
                 effects.reply_to(&client.name, &client.msg_id, "error", |body| {
@@ -307,8 +327,14 @@ impl<C: Clone> Requests<C> {
                 });
             }
         }
+
+        self.drop_oldest(effects.now);
+    }
+
+    /// Drops the requests that have been kept for [`MAX_WAIT`].
+    fn drop_oldest(&mut self, now: Instant) {
         while let Some((_, first)) = self.requests.first_key_value()
-            && first.created + MAX_WAIT <= effects.now
+            && first.created + MAX_WAIT <= now
         {
             self.bytes -= first.bytes;
             self.requests.pop_first();

@@ -36,24 +36,10 @@ impl<M: StateMachine> RestoredRecords<M> {
     /// is real, and dropping it would shift every index after it.
     fn drop_duplicate_entries(&mut self, node: NodeInfo) {
         let (snapshot, turns) = self.records.split_at_mut(self.in_snapshot);
-        let (mut log, mut commit, mut term) = (None, 0, 0);
-        for record in &*snapshot {
-            match record {
-                consensus::Record::Log { part, .. } => log = Some(part),
-                consensus::Record::Commit(index) => commit = *index,
-                consensus::Record::Term(number) => term = *number,
-                _ => {}
-            }
-        }
-        let Some(log) = log else {
+        let Some(uncommitted) = uncommitted_as_leader(snapshot, node) else {
             return;
         };
-        let voters = log.voters().unwrap_or(node.nodes).clamp(1, VOTERS) as u64;
-        if term % voters != node.index as u64 {
-            return;
-        }
-        let committed = commit.saturating_sub(log.start) as usize;
-        let uncommitted: &[Entry<_>] = log.entries.get(committed..).unwrap_or_default();
+
         for record in turns {
             match record {
                 consensus::Record::Entries(entries) => {
@@ -65,4 +51,32 @@ impl<M: StateMachine> RestoredRecords<M> {
             }
         }
     }
+}
+
+/// The uncommitted entries in a journal's snapshot; `None` unless this node led its term.
+fn uncommitted_as_leader<M: StateMachine>(
+    snapshot: &[Record<M>],
+    node: NodeInfo,
+) -> Option<&[Entry<M::Command>]> {
+    let mut log = None;
+    let mut commit = 0;
+    let mut term = 0;
+    for record in snapshot {
+        match record {
+            consensus::Record::Log { part, .. } => log = Some(part),
+            consensus::Record::Commit(index) => commit = *index,
+            consensus::Record::Term(number) => term = *number,
+            _ => {}
+        }
+    }
+    let log = log?;
+
+    let voters = log.voters().unwrap_or(node.nodes).clamp(1, VOTERS) as u64;
+    let leader = term % voters;
+    if leader != node.index as u64 {
+        return None;
+    }
+
+    let committed = commit.saturating_sub(log.start) as usize;
+    log.entries.get(committed..)
 }

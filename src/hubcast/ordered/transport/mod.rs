@@ -22,7 +22,7 @@ use crate::item::{NodeInfo, Ranges};
 use crate::limits::Limits;
 use crate::time::Instant;
 use routes::{Reach, Routes};
-use transfers::{Incoming, Outgoing};
+use transfers::{Incoming, MessageOf, NO_ROUND, Outgoing, PartOf, TransferId};
 
 /// How many recent packets are remembered to detect duplicates. Older duplicates are harmless.
 const RECENT_PACKETS: usize = 1024;
@@ -42,7 +42,7 @@ struct PacketId {
 pub enum Arrival<M: StateMachine> {
     /// A packet for this node. The parts of a long message have been joined.
     Packet(Box<Packet<M>>),
-    /// An incoming transfer or an outgoing log transfer has made progress.
+    /// An incoming transfer or an outgoing log transfer has made progress. Holds the other node.
     Progress(usize),
     /// A long message has been delivered to the node with this index.
     Delivered(usize),
@@ -69,8 +69,10 @@ pub struct Transport<M: StateMachine> {
     limits: Limits,
     /// The number of this process's last packet or transfer.
     sent: u64,
-    /// The most recent packets, both as a set and in arrival order.
-    seen: (BTreeSet<PacketId>, VecDeque<PacketId>),
+    /// The most recent packets.
+    seen: BTreeSet<PacketId>,
+    /// The same packets, oldest first.
+    seen_order: VecDeque<PacketId>,
     routes: Routes,
     /// The outgoing transfers, by receiver.
     outgoing: BTreeMap<usize, Outgoing<M>>,
@@ -107,17 +109,15 @@ impl<M: StateMachine> Transport<M> {
         if let Some(reach) = self.routes.handle_send(now, to, packet.checks_route) {
             self.ping(now, to, reach);
         }
+
         if let Letter::<M>::Log(message) = &mut packet.letter {
             let parts = parts::split_message::<M>(message, &self.limits);
             if !parts.is_empty() {
-                self.sent += 1;
-                let transfer = Outgoing::new(self.sent, message.clone(), parts);
-                self.outgoing.insert(to, transfer);
-                self.routes.leave_tree(to);
-                self.note_progress(now, to);
-                return self.begin_round(now, to, &Ranges::default());
+                self.begin_transfer(now, to, message.clone(), parts);
+                return;
             }
         }
+
         packet.detour = self.routes.relays(to).map(|relays| Detour {
             next: relays.first().copied().unwrap_or(to),
             relays: relays.to_vec(),
@@ -126,6 +126,23 @@ impl<M: StateMachine> Transport<M> {
         self.sent += 1;
         packet.number = self.sent;
         self.outbox.push(packet);
+    }
+
+    /// Starts sending a long message, in place of any earlier transfer to that node.
+    fn begin_transfer(
+        &mut self,
+        now: Instant,
+        to: usize,
+        message: MessageOf<M>,
+        parts: Vec<PartOf<M>>,
+    ) {
+        self.sent += 1;
+        let transfer = Outgoing::new(self.sent, message, parts);
+        self.outgoing.insert(to, transfer);
+
+        self.routes.leave_tree(to);
+        self.note_progress(now, to);
+        self.begin_round(now, to, &Ranges::default());
     }
 
     /// Pings a node to search for a route, unless it was pinged a moment ago.
@@ -170,6 +187,7 @@ impl<M: StateMachine> Transport<M> {
         let voters = (0..self.node.nodes.min(VOTERS))
             .filter(|voter| is_discovery && ![packet.from, packet.to].contains(voter))
             .filter(|voter| !relays.contains(voter));
+
         for next in std::iter::once(packet.to).chain(voters) {
             let relays = relays.clone();
             self.outbox.push(Packet::<M> {
@@ -183,27 +201,33 @@ impl<M: StateMachine> Transport<M> {
         }
     }
 
-    /// Returns whether a packet is valid and has not arrived before.
+    /// Returns whether a packet is valid and has not arrived before, and remembers it if so.
     pub fn is_new(&mut self, packet: &Packet<M>) -> bool {
-        let mut nodes = packet
+        let names_unknown_node = packet
             .detour
             .iter()
             .flat_map(|detour| detour.relays.iter().chain([&detour.next]))
-            .chain([&packet.from, &packet.to]);
+            .chain([&packet.from, &packet.to])
+            .any(|node| *node >= self.node.nodes);
+        if names_unknown_node {
+            return false;
+        }
+
         let id = PacketId {
             from: packet.from,
             epoch: packet.epoch,
             number: packet.number,
         };
-        let (set, order) = &mut self.seen;
-        if nodes.any(|node| *node >= self.node.nodes) || !set.insert(id) {
+        let is_duplicate = !self.seen.insert(id);
+        if is_duplicate {
             return false;
         }
-        order.push_back(id);
-        if order.len() > RECENT_PACKETS
-            && let Some(oldest) = order.pop_front()
+
+        self.seen_order.push_back(id);
+        if self.seen_order.len() > RECENT_PACKETS
+            && let Some(oldest) = self.seen_order.pop_front()
         {
-            set.remove(&oldest);
+            self.seen.remove(&oldest);
         }
         true
     }
@@ -214,65 +238,109 @@ impl<M: StateMachine> Transport<M> {
             self.relay(packet);
             return None;
         }
+
         let from = packet.from;
         self.routes.handle_arrival(from);
-        let relays = || packet.detour.as_ref().map(|detour| detour.relays.clone());
         match &packet.letter {
-            &Letter::<M>::Ping(sent_at) => {
-                let is_discovery = packet.detour.as_ref()?.is_flood;
-                let pong = Letter::<M>::Pong {
-                    sent_at,
-                    relays: relays()?,
-                    is_busy: now < self.busy_until,
-                };
-                let reach = if is_discovery {
-                    Reach::AllVoters
-                } else {
-                    Reach::Direct
-                };
-                self.send_with_reach(from, pong, reach);
+            // The search for a route.
+            Letter::<M>::Ping(sent_at) => {
+                self.reply_to_ping(now, packet, *sent_at);
                 None
             }
-            &Letter::<M>::Pong {
+            Letter::<M>::Pong {
                 sent_at,
-                relays: ref outbound,
+                relays,
                 is_busy,
-            } if sent_at <= now => {
-                self.routes.handle_pong(now, from, sent_at);
-                let has_new_route = self.routes.set_relays(now, from, outbound.clone());
-                self.send(now, from, Letter::<M>::WayBack(relays()?), false);
-                Some(Arrival::Pong(Pong {
-                    from,
-                    sent_at,
-                    is_busy,
-                    has_new_route,
-                }))
-            }
+            } if *sent_at <= now => self.receive_pong(now, packet, *sent_at, relays, *is_busy),
             Letter::<M>::WayBack(relays) => {
                 self.routes.set_relays(now, from, relays.clone());
                 None
             }
-            &Letter::<M>::Part { transfer, .. } => self.receive_part(now, packet, transfer, 0),
-            &Letter::<M>::End {
+
+            // Transfers of long messages.
+            Letter::<M>::Part { transfer, .. } => {
+                self.receive_part(now, packet, *transfer, NO_ROUND)
+            }
+            Letter::<M>::End {
                 transfer, round, ..
-            } => self.receive_part(now, packet, transfer, round),
-            &Letter::<M>::Receipt {
+            } => self.receive_part(now, packet, *transfer, *round),
+            Letter::<M>::Receipt {
                 epoch,
                 transfer,
                 round,
-                ref have,
-            } if epoch == self.node.epoch => self.receive_receipt(now, from, transfer, round, have),
+                have,
+            } if *epoch == self.node.epoch => {
+                self.receive_receipt(now, from, *transfer, *round, have)
+            }
+
+            // A pong from the future, or a receipt for another epoch, was meant for an earlier run
+            // of this node.
             Letter::<M>::Pong { .. } | Letter::<M>::Receipt { .. } => None,
+
+            // Everything else is for the caller.
             letter => {
-                // A voter sends nothing else during a transfer, so any earlier transfer is over.
-                let is_over = |transfer: &Incoming<M>| transfer.id < (packet.epoch, packet.number);
-                if matches!(letter, Letter::<M>::Log(_))
-                    && self.incoming.get(&from).is_some_and(is_over)
-                {
-                    self.incoming.remove(&from);
+                if matches!(letter, Letter::<M>::Log(_)) {
+                    self.drop_transfer_before(packet);
                 }
                 Some(Arrival::Packet(Box::new(packet.clone())))
             }
+        }
+    }
+
+    /// Sends a pong, directly or through all voters, as the ping travelled.
+    fn reply_to_ping(&mut self, now: Instant, ping: &Packet<M>, sent_at: Instant) {
+        let Some(detour) = &ping.detour else { return };
+
+        let pong = Letter::<M>::Pong {
+            sent_at,
+            relays: detour.relays.clone(),
+            is_busy: now < self.busy_until,
+        };
+        let reach = if detour.is_flood {
+            Reach::AllVoters
+        } else {
+            Reach::Direct
+        };
+        self.send_with_reach(ping.from, pong, reach);
+    }
+
+    /// Handles a pong. Its ping got through via the `outbound` relays, so they become the route.
+    fn receive_pong(
+        &mut self,
+        now: Instant,
+        packet: &Packet<M>,
+        sent_at: Instant,
+        outbound: &[usize],
+        is_busy: bool,
+    ) -> Option<Arrival<M>> {
+        let from = packet.from;
+        self.routes.handle_pong(now, from, sent_at);
+        let has_new_route = self.routes.set_relays(now, from, outbound.to_vec());
+
+        // Links may be one-way, so the other node needs to hear which way its pong got through.
+        let inbound = packet.detour.as_ref()?.relays.clone();
+        self.send(now, from, Letter::<M>::WayBack(inbound), false);
+
+        Some(Arrival::Pong(Pong {
+            from,
+            sent_at,
+            is_busy,
+            has_new_route,
+        }))
+    }
+
+    /// Drops the transfer that a log message's sender began before it. A voter sends no other log
+    /// message during a transfer, so that one is over.
+    fn drop_transfer_before(&mut self, packet: &Packet<M>) {
+        // Packets and transfers take their numbers from the same counter.
+        let position = TransferId {
+            epoch: packet.epoch,
+            number: packet.number,
+        };
+        if let Some(transfer) = self.incoming.get(&packet.from)
+            && transfer.id < position
+        {
+            self.incoming.remove(&packet.from);
         }
     }
 
@@ -284,6 +352,7 @@ impl<M: StateMachine> Transport<M> {
             let relays = [&detour.relays[..], &[own]].concat();
             self.forward(packet, relays, Reach::AllVoters);
         } else {
+            // The next hop is the relay after this node, or the receiver after the last relay.
             let mut remaining = detour.relays.iter().skip_while(|relay| **relay != own);
             let next = remaining.nth(1).copied().unwrap_or(packet.to);
             self.outbox.push(Packet::<M> {
@@ -304,28 +373,37 @@ impl<M: StateMachine> Transport<M> {
         transfer: u64,
         round: u64,
     ) -> Option<Arrival<M>> {
-        let id = (packet.epoch, transfer);
+        // Only a sender's latest transfer is kept. One from another epoch always replaces it.
+        let id = TransferId {
+            epoch: packet.epoch,
+            number: transfer,
+        };
         let incoming = self
             .incoming
             .entry(packet.from)
             .or_insert_with(|| Incoming::new(id));
-        if incoming.id.0 != id.0 || incoming.id < id {
+        if incoming.id.epoch != id.epoch || incoming.id < id {
             *incoming = Incoming::new(id);
         } else if incoming.id != id {
             return None;
         }
+
         let is_new = incoming.add(packet);
-        let (message, receipt) = (incoming.take_message(), incoming.receipt(round));
+        let message = incoming.take_message();
+        let receipt = incoming.receipt(round);
         self.send(now, packet.from, receipt, false);
+
         let Some(message) = message else {
-            // Progress delays an election. But even a voter that cannot lead receives commands, and
-            // one that hears nobody repeats its end marker.
+            // Reporting progress delays an election, so only new parts of a log count. Even a voter
+            // that cannot lead receives commands, and one that hears nobody repeats its end marker.
             if !is_new || transfers::has_commands::<M>(&packet.letter) {
                 return None;
             }
             self.busy_until = now + BUSY_TIME;
             return Some(Arrival::Progress(packet.from));
         };
+
+        // The message is complete. The caller gets it as if it had come in one packet.
         self.busy_until = now;
         Some(Arrival::Packet(Box::new(Packet::<M> {
             from: packet.from,
@@ -334,6 +412,7 @@ impl<M: StateMachine> Transport<M> {
         })))
     }
 
+    /// Handles a receipt for the outgoing transfer `id`. `have` lists the parts that have arrived.
     fn receive_receipt(
         &mut self,
         now: Instant,
@@ -346,13 +425,18 @@ impl<M: StateMachine> Transport<M> {
             .outgoing
             .get_mut(&from)
             .filter(|transfer| transfer.id == id)?;
-        if round > 0 && transfer.is_delivered(have) {
+
+        // Having all parts is not enough: the receiver also needs an end marker, which carries the
+        // rest of the message.
+        if round != NO_ROUND && transfer.is_delivered(have) {
             self.outgoing.remove(&from);
             self.busy_until = now;
             return Some(Arrival::Delivered(from));
         }
+
         let is_round_over = transfer.is_current(round);
-        if transfer.handle_receipt(have) {
+        let has_progressed = transfer.handle_receipt(have);
+        if has_progressed {
             self.note_progress(now, from);
         }
         if is_round_over {
@@ -369,6 +453,7 @@ impl<M: StateMachine> Transport<M> {
         self.routes.pin(now, to);
     }
 
+    /// Sends the next round of a transfer, whose receiver already has the parts in `have`.
     fn begin_round(&mut self, now: Instant, to: usize, have: &Ranges) {
         let Some(transfer) = self.outgoing.get_mut(&to) else {
             return;
@@ -388,8 +473,8 @@ impl<M: StateMachine> Transport<M> {
         !self.outgoing.is_empty() && now < self.busy_until
     }
 
-    /// Abandons the transfers to the nodes for which `is_wanted` returns false. The others will
-    /// acknowledge the log up to `stored`.
+    /// Abandons the transfers to the nodes for which `is_wanted` returns false. Any acks among
+    /// the others are updated to cover the log up to `stored`.
     pub fn retain_transfers(&mut self, is_wanted: impl Fn(usize) -> bool, stored: u64) {
         self.outgoing.retain(|to, _| is_wanted(*to));
         for transfer in self.outgoing.values_mut() {
@@ -405,16 +490,17 @@ impl<M: StateMachine> Transport<M> {
             .min()
     }
 
-    /// Re-requests overdue receipts.
+    /// Retransmits the end markers whose receipts are overdue.
     pub fn handle_timeout(&mut self, now: Instant) {
-        let ends: Vec<_> = self
-            .outgoing
-            .iter_mut()
-            .filter(|(_, transfer)| transfer.retry_at <= now)
-            .map(|(to, transfer)| (*to, transfer.end(now)))
-            .collect();
-        for (to, end) in ends {
-            self.send(now, to, end, true);
+        let mut markers = Vec::new();
+        for (to, transfer) in &mut self.outgoing {
+            if transfer.retry_at <= now {
+                markers.push((*to, transfer.end_marker(now)));
+            }
+        }
+
+        for (to, marker) in markers {
+            self.send(now, to, marker, true);
         }
     }
 }

@@ -53,8 +53,11 @@ struct Route {
     silent_since: Option<Instant>,
     /// The time of the first ping since the last pong.
     searching_since: Option<Instant>,
+    /// The earliest time for the next ping of a search.
     next_ping: Instant,
+    /// The earliest time for the next ping through all voters.
     next_discovery: Instant,
+    /// When to test whether a relayed route can become a direct one.
     next_shortcut: Instant,
     /// A transfer pins the route until this time.
     pinned_until: Instant,
@@ -69,6 +72,7 @@ impl Route {
             .is_some_and(|relays| !relays.is_empty())
     }
 
+    /// Whether a reply that has been awaited `since` then should have arrived by now.
     fn is_overdue(&self, now: Instant, since: Option<Instant>) -> bool {
         since.is_some_and(|since| now >= since + MIN_PING_INTERVAL.max(self.round_trip * 2))
     }
@@ -93,6 +97,8 @@ impl Routes {
                 return self.search(now, to);
             }
         }
+
+        // While packets take relays, an occasional ping tests whether the direct link is back.
         if !route.has_relays() || now < route.next_shortcut {
             return None;
         }
@@ -106,19 +112,25 @@ impl Routes {
         if now < route.next_ping {
             return None;
         }
+
+        // Back off: the longer the search has taken, the longer until the next ping.
         let waited = now - route.searching_since.unwrap_or(now);
         route.next_ping = now + waited.clamp(MIN_PING_INTERVAL, MAX_PING_INTERVAL);
+
+        // Go through all voters if pings get no reply, or if the direct link has already failed.
         let is_overdue = route.is_overdue(now, route.searching_since);
         if (is_overdue || route.has_relays()) && now >= route.next_discovery {
             if is_overdue {
+                // Fall back to the tree until the discovery finds a route.
                 route.relays = None;
             }
             route.searching_since.get_or_insert(now);
             route.next_discovery = now + DISCOVERY_INTERVAL;
             return Some(Reach::AllVoters);
         }
+
+        // On a relayed route, a direct ping is not expected to get through, so no wait starts.
         if !route.has_relays() {
-            // Otherwise this ping is not expected to get through.
             route.searching_since.get_or_insert(now);
         }
         Some(Reach::Direct)
@@ -154,10 +166,17 @@ impl Routes {
         route.next_discovery = route.pinned_until;
     }
 
-    /// Adopts a detour that is known to work. Returns whether the previous route was the tree.
+    /// Adopts a detour that is known to work, unless the route is pinned. Returns whether packets
+    /// leave the tree as a result.
     pub fn set_relays(&mut self, now: Instant, to: usize, relays: Vec<usize>) -> bool {
         let route = self.0.entry(to).or_default();
         route.next_shortcut = now + DISCOVERY_INTERVAL;
-        now >= route.pinned_until && route.relays.replace(relays).is_none()
+        if now < route.pinned_until {
+            return false;
+        }
+
+        let was_on_tree = route.relays.is_none();
+        route.relays = Some(relays);
+        was_on_tree
     }
 }

@@ -45,8 +45,11 @@ const INITIAL_WINDOW: usize = 256 << 10;
 /// A round this fast always lets the window grow, however fast the first one was.
 const QUICK_ROUND: Duration = Duration::from_millis(100);
 
-type PartOf<M> = Part<CommandOf<M>, M>;
-type MessageOf<M> = Message<CommandOf<M>, M>;
+/// The round in a receipt for a part, rather than for an end marker. Real rounds start at 1.
+pub const NO_ROUND: u64 = 0;
+
+pub type PartOf<M> = Part<CommandOf<M>, M>;
+pub type MessageOf<M> = Message<CommandOf<M>, M>;
 
 /// Whether a part or end marker belongs to a command transfer rather than a log transfer.
 pub fn has_commands<M: StateMachine>(letter: &Letter<M>) -> bool {
@@ -68,8 +71,10 @@ pub struct Outgoing<M: StateMachine> {
     parts: Vec<(PartOf<M>, Option<u64>)>,
     /// How many parts the last receipt listed.
     received: i64,
-    /// This round's size in bytes, and how many parts had been received when it began.
-    flight: (usize, i64),
+    /// How many parts had been received when this round began.
+    received_before_round: i64,
+    /// This round's size in bytes.
+    round_bytes: usize,
     round: u64,
     /// When the round began.
     round_start: Instant,
@@ -92,7 +97,8 @@ impl<M: StateMachine> Outgoing<M> {
             message,
             parts: parts.into_iter().map(|part| (part, None)).collect(),
             received: 0,
-            flight: (0, 0),
+            received_before_round: 0,
+            round_bytes: 0,
             round: 0,
             round_start: Instant::ZERO,
             shortest_round: Duration::MAX,
@@ -130,7 +136,10 @@ impl<M: StateMachine> Outgoing<M> {
             .iter()
             .map(|(first, last)| last.saturating_sub(*first).saturating_add(1))
             .fold(0, i64::saturating_add);
-        std::mem::replace(&mut self.received, received) < received
+
+        let has_progressed = received > self.received;
+        self.received = received;
+        has_progressed
     }
 
     /// Whether `round` is the current round, whose receipt starts the next.
@@ -140,20 +149,19 @@ impl<M: StateMachine> Outgoing<M> {
 
     /// Returns the next round's letters, given the parts the receiver already has.
     pub fn begin_round(&mut self, now: Instant, have: &Ranges, limits: &Limits) -> Vec<Letter<M>> {
-        let (transfer, acked) = (self.id, self.round);
-        let (sent, received) = self.flight;
-        if sent > 0 {
-            let elapsed = now - self.round_start;
-            self.shortest_round = self.shortest_round.min(elapsed);
-            if self.received == received {
-                self.window = sent.div_ceil(2);
-            } else if elapsed <= QUICK_ROUND.max(self.shortest_round * 3 / 2) {
-                self.window = self.window.saturating_mul(2);
-            }
-        }
-        (self.round, self.round_start) = (acked + 1, now);
-        let (mut letters, mut bytes) = (Vec::new(), 0);
+        self.adapt_window(now);
+
+        let acked = self.round;
+        self.round += 1;
+        self.round_start = now;
+        self.received_before_round = self.received;
+        self.retry_delay = MIN_RETRY_DELAY;
+
+        let mut letters = Vec::new();
+        let mut bytes = 0;
         for ((part, sent_in), index) in self.parts.iter_mut().zip(0..) {
+            // A part from the round just acknowledged does not count as dropped yet, because the
+            // end marker may have overtaken it.
             let is_needed = sent_in.is_none_or(|round| round < acked) && !have.contains(index);
             if !is_needed {
                 continue;
@@ -161,21 +169,42 @@ impl<M: StateMachine> Outgoing<M> {
             if limits.is_reached(Limit::TransferBytes, bytes) || bytes >= self.window {
                 break;
             }
+
             bytes += part.weight();
             *sent_in = Some(self.round);
             letters.push(Letter::<M>::Part {
-                transfer,
+                transfer: self.id,
                 index: index as u64,
                 part: part.clone(),
             });
         }
-        (self.flight, self.retry_delay) = ((bytes, self.received), MIN_RETRY_DELAY);
-        letters.push(self.end(now));
+        self.round_bytes = bytes;
+
+        letters.push(self.end_marker(now));
         letters
     }
 
+    /// Resizes the window according to the round that has just ended, if that sent any parts.
+    fn adapt_window(&mut self, now: Instant) {
+        let sent = self.round_bytes;
+        if sent == 0 {
+            return;
+        }
+
+        let elapsed = now - self.round_start;
+        self.shortest_round = self.shortest_round.min(elapsed);
+
+        if self.received == self.received_before_round {
+            // Nothing got through, which suggests a full queue along the way.
+            self.window = sent.div_ceil(2);
+        } else if elapsed <= QUICK_ROUND.max(self.shortest_round * 3 / 2) {
+            // The round was barely slower than the fastest, so little data is queueing up.
+            self.window = self.window.saturating_mul(2);
+        }
+    }
+
     /// Returns the round's end marker, and schedules its retransmission.
-    pub fn end(&mut self, now: Instant) -> Letter<M> {
+    pub fn end_marker(&mut self, now: Instant) -> Letter<M> {
         self.retry_at = now + self.retry_delay;
         self.retry_delay = (self.retry_delay * 2).min(MAX_RETRY_DELAY);
         Letter::<M>::End {
@@ -187,11 +216,18 @@ impl<M: StateMachine> Outgoing<M> {
     }
 }
 
+/// Identifies one of a sender's transfers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TransferId {
+    /// The sender's epoch.
+    pub epoch: u64,
+    pub number: u64,
+}
+
 /// The receiver's side of a transfer.
 #[derive(Clone, Debug)]
 pub struct Incoming<M: StateMachine> {
-    /// The sender's epoch, and the transfer's number.
-    pub id: (u64, u64),
+    pub id: TransferId,
     /// The indices of the parts that have arrived.
     have: IntervalSet,
     /// The parts themselves, kept until reassembly.
@@ -202,7 +238,7 @@ pub struct Incoming<M: StateMachine> {
 }
 
 impl<M: StateMachine> Incoming<M> {
-    pub fn new(id: (u64, u64)) -> Incoming<M> {
+    pub fn new(id: TransferId) -> Incoming<M> {
         Incoming {
             id,
             have: IntervalSet::new(),
@@ -214,32 +250,41 @@ impl<M: StateMachine> Incoming<M> {
 
     /// Adds a part or an end marker. Returns whether it is a new part.
     pub fn add(&mut self, packet: &Packet<M>) -> bool {
+        if self.is_complete {
+            return false;
+        }
+
         match &packet.letter {
-            _ if self.is_complete => {}
             Letter::<M>::Part { index, part, .. } => {
                 self.parts.insert(*index, part.clone());
-                return self.have.insert(*index as i64);
+                self.have.insert(*index as i64)
             }
-            Letter::<M>::End { parts, message, .. } => self.end = Some((*parts, message.clone())),
-            _ => {}
+            Letter::<M>::End { parts, message, .. } => {
+                self.end = Some((*parts, message.clone()));
+                false
+            }
+            _ => false,
         }
-        false
     }
 
     /// Returns the whole message, once, when all of it has arrived.
     pub fn take_message(&mut self) -> Option<MessageOf<M>> {
-        let (_, mut message) = self.end.take_if(|(count, _)| self.have.len() == *count)?;
+        let (count, _) = self.end.as_ref()?;
+        if self.have.len() != *count {
+            return None;
+        }
+
+        let (_, mut message) = self.end.take()?;
         parts::join_message::<M>(&mut message, std::mem::take(&mut self.parts).into_values());
         self.is_complete = true;
         Some(message)
     }
 
-    /// Returns the receipt for `round`, or an unsolicited one if `round` is 0.
+    /// Returns the receipt for a round's end marker, or for a part if `round` is [`NO_ROUND`].
     pub fn receipt(&self, round: u64) -> Letter<M> {
-        let (epoch, transfer) = self.id;
         Letter::<M>::Receipt {
-            epoch,
-            transfer,
+            epoch: self.id.epoch,
+            transfer: self.id.number,
             round,
             have: Ranges(self.have.ranges().collect()),
         }

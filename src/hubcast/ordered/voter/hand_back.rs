@@ -22,8 +22,8 @@ const MAX_LAG: u32 = 6;
 pub struct HandBack {
     /// When this voter became the leader.
     leading_since: Option<Instant>,
-    /// A recent end-of-log index, and when it was recorded.
-    mark: Option<(u64, Instant)>,
+    /// How much of the log the first voter has to acknowledge, and when that goal was set.
+    goal: Option<(u64, Instant)>,
 }
 
 impl HandBack {
@@ -36,12 +36,24 @@ impl HandBack {
     ) {
         if !replica.is_leading() || replica.leader() == 0 {
             *self = HandBack::default();
-        } else if now >= *self.leading_since.get_or_insert(now) + MIN_TENURE {
-            self.mark.take_if(|(_, at)| now > *at + timeout * MAX_LAG);
-            let (end, _) = *self
-                .mark
-                .get_or_insert((replica.durable().log.end() + 1, now));
-            replica.hand_back_lead(end);
+            return;
         }
+
+        let leading_since = *self.leading_since.get_or_insert(now);
+        if now < leading_since + MIN_TENURE {
+            return;
+        }
+
+        // A busy log's end keeps moving, so the first voter gets a fixed goal: the next entry. If
+        // it does not acknowledge that in time, it gets a new goal.
+        let end = match self.goal {
+            Some((end, set_at)) if now <= set_at + timeout * MAX_LAG => end,
+            _ => {
+                let end = replica.durable().log.end() + 1;
+                self.goal = Some((end, now));
+                end
+            }
+        };
+        replica.hand_back_lead(end);
     }
 }

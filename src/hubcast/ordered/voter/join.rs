@@ -35,6 +35,7 @@ const JOIN_RETRY_DELAY: Duration = Duration::from_millis(500);
 #[derive(Clone, Debug)]
 pub(super) struct Joining {
     started: Instant,
+    /// When to stop waiting for replies.
     pub until: Instant,
     /// When to ask the silent voters again.
     pub retry_at: Instant,
@@ -48,6 +49,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         if !matches!(self.stage, Stage::New) {
             return;
         }
+
         let is_majority_alone = is_majority(self.voters, [self.node.index].into_iter());
         let wait = if is_majority_alone {
             JOIN_TIME
@@ -60,11 +62,14 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             retry_at: now,
             replied: BTreeMap::new(),
         });
+
+        // Send the first greetings. A sole voter has nobody to wait for, and finishes at once.
         self.continue_joining(now);
         self.finish_joining(now);
     }
 
-    /// Notes that the cluster has committed something, which a blank voter must have forgotten.
+    /// Notes that the cluster has committed something, which a *blank* voter (one with no entries,
+    /// in its first incarnation) must have forgotten.
     pub(super) fn handle_existing_cluster(&mut self) {
         if self.replica().is_none_or(Replica::is_blank) {
             self.recovery = None;
@@ -84,25 +89,37 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         let Stage::Joining(joining) = &mut self.stage else {
             return;
         };
-        *joining.replied.entry(voter).or_default() |= *letter == Letter::hello(true);
+
+        // Only a voter that is joining too sends a plain hello that asks for a reply.
+        let is_joining_too = joining.replied.entry(voter).or_default();
+        if *letter == Letter::hello(true) {
+            *is_joining_too = true;
+        }
+
+        // A letter that came before our greeting says nothing about the round trip.
         if is_first {
             return;
         }
         let time = now - joining.started;
-        if time > JOIN_TIME && self.node.index > 0 && !joining.replied.contains_key(&0) {
+
+        let is_first_leader_silent = self.node.index > 0 && !joining.replied.contains_key(&0);
+        if time > JOIN_TIME && is_first_leader_silent {
             // The first leader is down, so the delay came from finding a backup hub, and an
             // election is needed anyway.
             joining.until = now;
             return;
         }
+
         if *letter == Letter::hello(false) {
-            // The first reply may be the hub's. Replies relayed by it take twice as long.
+            // A reply shows how long the others should take, so shorten the wait. It may be the
+            // hub's, and replies relayed by the hub take twice as long.
             joining.until = joining.until.min(joining.started + JOIN_TIME.max(time * 2));
         }
+
         self.timer.set_round_trip(time);
         if time > JOIN_TIME {
             // The default timeout would depose the first leader before its first message arrives.
-            self.timer.restart(true);
+            self.timer.reset_duration();
         }
     }
 
@@ -116,9 +133,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             return;
         }
         joining.retry_at = now + JOIN_RETRY_DELAY;
-        let silent =
-            |voter: &usize| *voter != self.node.index && !joining.replied.contains_key(voter);
-        let silent: Vec<usize> = (0..self.voters).filter(silent).collect();
+
+        let silent: Vec<usize> = (0..self.voters)
+            .filter(|voter| *voter != self.node.index && !joining.replied.contains_key(voter))
+            .collect();
         for voter in silent {
             self.send(voter, Letter::hello(true));
         }
@@ -139,12 +157,18 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         let mut replica = Replica::new(self.voters, self.node.index, incarnation)
             .for_node(self.limits.clone(), C::weight);
         replica.set_founding(self.founding);
+
+        // Clients are still waiting for the commands that were buffered, or held by an old replica.
         for command in self.pending() {
             replica.propose_with_reserve(command.clone(), self.reserve());
         }
         self.waiting.clear();
+
+        // Messages buffered while joining are handled now. Those buffered during a failed recovery
+        // check were meant for the old incarnation, and are dropped.
         let early = std::mem::take(&mut self.early);
         if let Stage::Joining(joining) = &self.stage {
+            // Unless all the others are just starting too, one may know this voter's first terms.
             let starting = joining.replied.values().filter(|is_joining| **is_joining);
             if incarnation == 0 && starting.count() + 1 < self.voters {
                 replica.assume_new_cluster(self.node.epoch);
@@ -153,6 +177,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 replica.handle_message(voter, message);
             }
         }
+
+        // Announce the new incarnation, which needs a log.
         if incarnation > 0 {
             replica.repeat_messages();
         }

@@ -13,6 +13,7 @@
 //!
 //! | module | job |
 //! |---|---|
+//! | `turn` | handling the inbox, and collecting the replica's output |
 //! | `join` | starting without a journal |
 //! | `recovery` | restarting with a journal |
 //! | `packets` | sending and receiving |
@@ -28,6 +29,7 @@ mod recovery;
 #[cfg(test)]
 mod tests;
 mod timer;
+mod turn;
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -119,21 +121,28 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         if node.index >= voters {
             return None;
         }
+
         let replica = match records[..] {
             [] => None,
             // The mark of a voter that has lost its memory.
             [Record::Term(0)] => Some(Replica::new(voters, node.index, node.epoch)),
             _ => Some(Replica::restore(voters, node.index, records)),
         };
+
+        // The journal may be an old copy, which only other voters can tell.
+        let needs_check = replica.is_some() && voters > 1;
+        let stage = match replica {
+            Some(replica) => Stage::Active(Box::new(replica.for_node(limits.clone(), C::weight))),
+            None => Stage::New,
+        };
+
         Some(Voter {
             node,
             voters,
             founding: Founding::Never,
-            recovery: (replica.is_some() && voters > 1).then(RecoveryCheck::default),
+            recovery: needs_check.then(RecoveryCheck::default),
             needs_reset: false,
-            stage: replica.map_or(Stage::New, |replica| {
-                Stage::Active(Box::new(replica.for_node(limits.clone(), C::weight)))
-            }),
+            stage,
             limits,
             is_caught_up: false,
             has_contact: false,
@@ -171,12 +180,16 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// has lost its memory asks for its admission once it has that and a log.
     pub fn set_caught_up(&mut self, now: Instant, is_caught_up: bool) {
         self.is_caught_up = is_caught_up;
-        if let Stage::Active(replica) = &mut self.stage
-            && is_caught_up
-            && replica.durable().log_term.is_some()
-            && replica.allow_admission(self.node.index, replica.incarnation())
-            && !replica.is_admitted()
-        {
+        let Stage::Active(replica) = &mut self.stage else {
+            return;
+        };
+        if !is_caught_up || replica.durable().log_term.is_none() {
+            return;
+        }
+
+        // The request travels with the next message to the leader, so send one now.
+        let is_news = replica.allow_admission(self.node.index, replica.incarnation());
+        if is_news && !replica.is_admitted() {
             replica.repeat_messages();
             self.end_turn_at(now);
         }
@@ -185,11 +198,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// What the node reports to its operator; `None` until this voter is active.
     pub fn status(&self) -> Option<Status> {
         let replica = self.replica()?;
-        let (durable, is_live) = (
-            replica.durable(),
-            self.cluster().is_some() && !self.is_recovering(),
-        );
+        let durable = replica.durable();
+        let is_live = self.cluster().is_some() && !self.is_recovering();
         let has_joined = is_live && durable.log_term == Some(durable.term);
+
         Some(Status {
             term: durable.term,
             leader: has_joined.then(|| replica.leader()),
@@ -257,6 +269,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Adds a command, unless the pending limit plus `reserve` has been reached.
     fn add_command(&mut self, now: Instant, command: C, reserve: usize) {
         self.join(now);
+
         let waiting = self.waiting.len().saturating_sub(reserve);
         if let Stage::Active(replica) = &mut self.stage {
             let term = replica.durable().term;
@@ -280,10 +293,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Notes that a long message to or from another voter has made progress. Transfers take time,
     /// so a leader that is silent during one should not trigger an election.
     pub fn handle_transfer(&mut self, now: Instant, voter: usize) {
-        if self
+        let involves_leader = self
             .leader()
-            .is_some_and(|leader| leader == voter || leader == self.node.index)
-        {
+            .is_some_and(|leader| leader == voter || leader == self.node.index);
+        if involves_leader {
             self.prevote.handle_transfer(now);
             self.timer.handle_transfer(now);
             self.timer.restart(self.is_leading());
@@ -299,7 +312,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Returns the voters to ping now.
     pub fn take_pings(&mut self) -> impl Iterator<Item = usize> + use<C, S> {
-        let (own, is_due) = (self.node.index, std::mem::take(&mut self.needs_pings));
+        let own = self.node.index;
+        let is_due = std::mem::take(&mut self.needs_pings);
         (0..self.voters).filter(move |voter| is_due && *voter != own)
     }
 
@@ -329,7 +343,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// The index after the last stored entry.
     pub fn log_end(&self) -> u64 {
-        self.replica().map_or(0, |it| it.durable().log.end())
+        self.replica()
+            .map_or(0, |replica| replica.durable().log.end())
     }
 
     /// The current term's leader or candidate; `None` until this voter is active.
@@ -339,78 +354,6 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     fn is_leading(&self) -> bool {
         self.replica().is_some_and(Replica::is_leading)
-    }
-
-    /// Handles all inputs since the last turn, and returns the resulting records and packets.
-    pub fn end_turn(&mut self, now: Instant) -> TurnOutput<C, S> {
-        self.turn_ends_at = None;
-        for input in std::mem::take(&mut self.inbox) {
-            match (input, &mut self.stage) {
-                (Input::Command(command), _) => self.add_command(now, command, self.reserve()),
-                (Input::Packet(packet), _) => self.open_packet(now, *packet),
-                (Input::Snapshot(index, state), Stage::Active(replica)) => {
-                    replica.compact(index, state);
-                }
-                (Input::Snapshot(..), _) => {}
-                (Input::Founding(founding), stage) => {
-                    self.founding = founding;
-                    if let Stage::Active(replica) = stage {
-                        replica.set_founding(founding);
-                    }
-                    if self.cluster().is_some() {
-                        self.handle_existing_cluster();
-                    }
-                }
-            }
-        }
-        self.continue_recovery(now);
-        let is_recovering = self.is_recovering();
-        if self.timer.take_expired(now) {
-            self.continue_joining(now);
-            self.finish_joining(now);
-            if let Stage::Active(replica) = &mut self.stage
-                && !is_recovering
-            {
-                replica.are_commands_delivered = self.timer.awaits_echo(now);
-                self.prevote.update(now, replica);
-                self.needs_pings = self.timer.suspects_leader(replica);
-                let may_begin_term = self.prevote.is_won(now, replica);
-                self.timer.handle_timeout(replica, may_begin_term);
-            }
-        }
-        let mut records = Vec::new();
-        if let Stage::Active(replica) = &mut self.stage {
-            if !is_recovering {
-                let timeout = self.timer.base_timeout();
-                self.timer.retry_stuck_commands(now, replica);
-                self.hand_back.update(now, timeout, replica);
-                replica.end_turn();
-            }
-            let mut messages: Vec<_> = std::iter::from_fn(|| replica.poll_transmit()).collect();
-            let is_costly = |(_, message): &(_, _)| prevote::is_costly_vote(message, &self.limits);
-            if messages.iter().any(is_costly) && replica.stand_for_election() {
-                replica.end_turn();
-                messages = std::iter::from_fn(|| replica.poll_transmit()).collect();
-            }
-            records.extend(std::iter::from_fn(|| replica.poll_record()));
-            self.needs_reset |= records
-                .iter()
-                .any(|record| matches!(record, Record::MemoryLoss));
-            let (leader, is_ready) = (replica.leader(), replica.awaits_admission(self.node.index));
-            for (voter, message) in messages {
-                if is_ready && voter == leader {
-                    self.send(voter, Letter::Admit(message.incarnation));
-                }
-                self.send(voter, Letter::Log(message));
-            }
-        }
-        if let Stage::Active(replica) = &self.stage {
-            self.founding = replica.founding();
-            self.timer.end_measuring(now, replica);
-            self.prevote.update(now, replica);
-        }
-        self.update_timer(now);
-        (records, std::mem::take(&mut self.outbox))
     }
 
     fn update_timer(&mut self, now: Instant) {
@@ -441,11 +384,16 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         self.pending().map(Item::weight).sum()
     }
 
+    /// The uncommitted commands, whether they are still buffered or with the replica.
     fn pending(&self) -> impl Iterator<Item = &C> {
-        let replica = self.replica().into_iter();
-        (self.waiting.iter()).chain(replica.flat_map(Replica::pending_commands))
+        let proposed = self
+            .replica()
+            .into_iter()
+            .flat_map(Replica::pending_commands);
+        self.waiting.iter().chain(proposed)
     }
 
+    /// Returns the next input for the state machine.
     pub fn poll_committed(&mut self) -> Option<Committed<C, S>> {
         match &mut self.stage {
             Stage::Active(replica) => replica.poll_committed(),
@@ -456,7 +404,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// The records that rebuild the state as of the last turn, for compacting the journal. They
     /// supersede all those that [`end_turn`](Voter::end_turn) has returned.
     pub fn records(&self) -> Vec<Record<C, S>> {
-        (self.replica()).map_or(Vec::new(), |replica| replica.durable().records())
+        self.replica()
+            .map_or(Vec::new(), |replica| replica.durable().records())
     }
 
     /// Describes what is blocking a commit, for error messages.
@@ -466,8 +415,12 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             // If the voter has heard from nobody, the leader is not the only one missing.
             Stage::Active(replica) if replica.leader() == self.node.index || !self.has_contact => {
                 let tally = replica.tally();
-                let (received, total, needed) = (tally.received, tally.total, tally.needed());
-                format!("{received} of {total} votes; {needed} are needed")
+                format!(
+                    "{} of {} votes; {} are needed",
+                    tally.received,
+                    tally.total,
+                    tally.needed()
+                )
             }
             Stage::Active(replica) => {
                 format!("the leader, voter {}, has not replied", replica.leader())

@@ -46,6 +46,7 @@ pub fn is_costly_vote<C: Item, S: Item>(message: &Message<C, S>, limits: &Limits
     let Body::Vote { log, .. } = &message.body else {
         return false;
     };
+
     // Every vote starts with an entry that the candidate has.
     let committed = message.commit.saturating_sub(log.start) as usize;
     let lacking = log.entries.iter().take(committed).skip(1).map(entry_weight);
@@ -53,19 +54,34 @@ pub fn is_costly_vote<C: Item, S: Item>(message: &Message<C, S>, limits: &Limits
     limits.is_exceeded(Limit::VoteBytes, state.chain(lacking).sum())
 }
 
+/// How far a replica has come. Any change restarts the wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Progress {
+    term: u64,
+    log_term: Option<u64>,
+    commit: u64,
+}
+
+/// A pong from a voter that could take part in an election.
+#[derive(Clone, Copy, Debug)]
+struct Support {
+    replied_at: Instant,
+    round_trip: Duration,
+}
+
 /// What a voter has learned since it started waiting.
 #[derive(Clone, Debug, Default)]
 pub struct PreVote {
     voters: usize,
     own: usize,
-    /// The term, the log's term and the commit index; `None` if the replica is idle.
-    progress: Option<(u64, Option<u64>, u64)>,
+    /// `None` if the replica is idle.
+    progress: Option<Progress>,
     /// When `progress` last changed.
     since: Instant,
     /// The leader gets the benefit of the doubt until this time.
     held_until: Instant,
-    /// Each voter's last pong time and round trip, counting only pings sent after `since`.
-    round_trips: BTreeMap<usize, (Instant, Duration)>,
+    /// Each voter's last pong, counting only pings sent after `since`.
+    supporters: BTreeMap<usize, Support>,
 }
 
 impl PreVote {
@@ -80,12 +96,18 @@ impl PreVote {
     /// Restarts the wait if the replica has made progress.
     pub fn update<C: Item + Eq, S: Item>(&mut self, now: Instant, replica: &Replica<C, S>) {
         let durable = replica.durable();
-        let progress = replica
-            .awaited()
-            .map(|_| (durable.term, durable.log_term, durable.commit));
-        if std::mem::replace(&mut self.progress, progress) != progress {
-            (self.since, self.held_until) = (now, now);
-            self.round_trips.clear();
+        let is_waiting = replica.awaited().is_some();
+        let progress = is_waiting.then_some(Progress {
+            term: durable.term,
+            log_term: durable.log_term,
+            commit: durable.commit,
+        });
+
+        if self.progress != progress {
+            self.progress = progress;
+            self.since = now;
+            self.held_until = now;
+            self.supporters.clear();
         }
     }
 
@@ -99,6 +121,7 @@ impl PreVote {
         self.held_until = now + PONG_LIFETIME;
     }
 
+    /// Counts a pong as support for an election. One from the leader also buys the leader time.
     pub fn handle_pong<C: Item + Eq, S: Item>(
         &mut self,
         now: Instant,
@@ -108,10 +131,15 @@ impl PreVote {
         if pong.sent_at < self.since || pong.from >= self.voters {
             return;
         }
+
         if !pong.is_busy {
-            self.round_trips
-                .insert(pong.from, (now, now - pong.sent_at));
+            let support = Support {
+                replied_at: now,
+                round_trip: now - pong.sent_at,
+            };
+            self.supporters.insert(pong.from, support);
         }
+
         if pong.from != replica.leader() {
             return;
         }
@@ -122,6 +150,7 @@ impl PreVote {
             // This voter's messages may not have been reaching the leader until now.
             self.held_until = self.held_until.max(now + PONG_LIFETIME);
         } else if durable.log_term == Some(durable.term) {
+            // The leader is elected and alive, but that excuses it only for the grace period.
             let until = (now + PONG_LIFETIME).min(self.since + LEADER_GRACE_PERIOD);
             self.held_until = self.held_until.max(until);
         }
@@ -129,12 +158,16 @@ impl PreVote {
 
     /// Whether the voter may begin a new term at `now`.
     pub fn is_won<C: Item + Eq, S: Item>(&self, now: Instant, replica: &Replica<C, S>) -> bool {
+        // A pong counts if it is recent, and the wait has lasted several times its round trip.
         let replied = self
-            .round_trips
+            .supporters
             .iter()
-            .filter(|(_, (replied_at, _))| now < *replied_at + SUPPORT_LIFETIME)
-            .filter(|(_, (_, round_trip))| self.since + *round_trip * ROUND_TRIPS <= now)
+            .filter(|(_, support)| now < support.replied_at + SUPPORT_LIFETIME)
+            .filter(|(_, support)| self.since + support.round_trip * ROUND_TRIPS <= now)
             .map(|(voter, _)| *voter);
+
+        // As in the election itself, a voter that has lost its memory does not count its own vote,
+        // but all voters together are always enough.
         let has_all = replied.clone().count() + 1 == self.voters;
         let own = replica.is_admitted().then_some(self.own);
         self.held_until <= now && (has_all || is_majority(self.voters, replied.chain(own)))

@@ -46,15 +46,19 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Replies to a hello. If its sender has restarted, the reply says whether its journal is
     /// complete, and echoes a `memory` that is not.
     pub(super) fn reply_to_hello(&mut self, from: usize, memory: Option<&Memory>) {
-        let is_complete = memory.filter(|_| from < self.voters).map(|memory| {
-            // A voter with no log cannot report anything missing.
-            !matches!(&self.stage, Stage::Active(replica)
-                if replica.has_more_than(from, memory, wire::checksum))
-        });
-        let reply = Letter::Hello {
-            asks: false,
-            memory: memory.filter(|_| is_complete == Some(false)).cloned(),
-            is_complete,
+        let reply = match memory {
+            Some(memory) if from < self.voters => {
+                // A voter with no log cannot report anything missing.
+                let is_stale = self
+                    .replica()
+                    .is_some_and(|replica| replica.has_more_than(from, memory, wire::checksum));
+                Letter::Hello {
+                    asks: false,
+                    memory: if is_stale { Some(memory.clone()) } else { None },
+                    is_complete: Some(!is_stale),
+                }
+            }
+            _ => Letter::hello(false),
         };
         self.send(from, reply);
     }
@@ -62,6 +66,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Asks the other voters whether this one's journal is complete.
     fn request_verification(&mut self, now: Instant) {
         let Some(memory) = self.memory() else {
+            // A voter that knows it has lost its memory has nothing to verify.
             self.resume();
             self.recovery = None;
             return;
@@ -69,12 +74,14 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         let Some(recovery) = &mut self.recovery else {
             return;
         };
+
         recovery.ends_at.get_or_insert(now + MAX_CHECK_TIME);
         recovery.retry_delay = (recovery.retry_delay * 2).clamp(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
         recovery.retry_at = now + recovery.retry_delay;
-        let is_asked =
-            |voter: &usize| *voter != self.node.index && !recovery.verified_by.contains(voter);
-        let asked: Vec<usize> = (0..self.voters).filter(is_asked).collect();
+
+        let asked: Vec<usize> = (0..self.voters)
+            .filter(|voter| *voter != self.node.index && !recovery.verified_by.contains(voter))
+            .collect();
         let request = Letter::Hello {
             asks: true,
             memory: Some(memory),
@@ -91,16 +98,20 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Notes that `voter` found nothing missing from the journal.
     pub(super) fn handle_verified(&mut self, voter: usize) {
-        if let Some(recovery) = &mut self.recovery
-            && voter < self.voters
-        {
-            recovery.verified_by.insert(voter);
-            if recovery.verified_by.len() + 1 == self.voters {
-                self.resume();
-                self.recovery = None;
-                if let Stage::Active(replica) = &mut self.stage {
-                    replica.trust_memory();
-                }
+        let Some(recovery) = &mut self.recovery else {
+            return;
+        };
+        if voter >= self.voters {
+            return;
+        }
+        recovery.verified_by.insert(voter);
+
+        // Once all the others have replied, nobody can know of anything that this voter forgot.
+        if recovery.verified_by.len() + 1 == self.voters {
+            self.resume();
+            self.recovery = None;
+            if let Stage::Active(replica) = &mut self.stage {
+                replica.trust_memory();
             }
         }
     }
@@ -112,6 +123,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         };
         let is_over = recovery.ends_at.is_some_and(|at| at <= now);
         let is_due = recovery.retry_at <= now;
+
         let verified_by = recovery
             .verified_by
             .iter()
@@ -133,8 +145,11 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         {
             recovery.has_majority = true;
             recovery.log_term = replica.durable().log_term;
+
+            // A voter that has not replied may know of forgotten terms. The epoch skips them.
             let is_verified = recovery.verified_by.len() + 1 == self.voters;
             replica.resume((!is_verified).then_some(self.node.epoch));
+
             for (voter, message) in self.early.drain(..) {
                 replica.handle_message(voter, message);
             }
@@ -151,8 +166,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Whether the voter has joined a later term than its journal's. A majority may rely on this
     /// log, and no leader relies on the earlier acks any more.
     fn has_later_log(&self) -> bool {
-        matches!((&self.recovery, &self.stage), (Some(recovery), Stage::Active(replica))
-            if recovery.has_majority && replica.durable().log_term > recovery.log_term)
+        let (Some(recovery), Some(replica)) = (&self.recovery, self.replica()) else {
+            return false;
+        };
+        recovery.has_majority && replica.durable().log_term > recovery.log_term
     }
 
     /// Handles a report that the journal was incomplete. This voter continues as if it had no
@@ -164,7 +181,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         let is_outdated = checked.is_some() && checked != self.memory();
         if self.has_later_log() {
             self.handle_verified(voter);
-        } else if !is_outdated && self.recovery.take().is_some() {
+        } else if !is_outdated && self.recovery.is_some() {
+            self.recovery = None;
             self.start(self.node.epoch);
         }
     }

@@ -27,11 +27,30 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_BASE_TIMEOUT: Duration = Duration::from_millis(1600);
 
 /// How long to hold off retransmitting delivered commands after a transfer was last seen. The
-/// leader has them, and they take just as long to come back as entries.
+/// leader has them, and they take just as long to come back as entries: their *echo*.
 const ECHO_TIME: Duration = Duration::from_secs(4);
 
 /// The maximum hold-off: long enough for 2 MB at 100 kB/s.
 const MAX_ECHO_TIME: Duration = Duration::from_secs(20);
+
+/// How many times the wait of a voter that is only monitoring the leader may double.
+const MAX_WATCH_DOUBLINGS: u32 = 4;
+
+/// How far a replica has come. Any change resets the count of timeouts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Progress {
+    term: u64,
+    commit: u64,
+}
+
+/// A command that is being timed, to measure the round trip.
+#[derive(Clone, Debug)]
+struct Measurement<C> {
+    command: C,
+    proposed_at: Instant,
+    /// The term in which it was proposed.
+    term: u64,
+}
 
 /// A timer whose duration adapts to the measured round trip.
 #[derive(Clone, Debug)]
@@ -43,23 +62,25 @@ pub struct Timer<C> {
     /// A little more than the last measured round trip between voters.
     base_timeout: Duration,
     /// The term and the commit index at the last timeout.
-    progress: (u64, u64),
+    progress: Progress,
     /// The number of timeouts since `progress` last changed.
     timeouts: u32,
     /// Only every nth timeout reaches the replica, and never the first; the rest just retransmit.
     /// This doubles with each term the voter starts. Otherwise, on a slow network, every term would
     /// end before the leader could commit.
     election_backoff: u32,
-    /// The command being timed, when it was proposed, and the term at that time.
-    measured: Option<(C, Instant, u64)>,
+    measured: Option<Measurement<C>>,
     /// The oldest pending command, and when it became the oldest or was last retransmitted.
     oldest: Option<(C, Instant)>,
     /// Commands are not retransmitted before this time, because a transfer has delivered them.
     echo_until: Instant,
 }
 
-fn progress<C: Item + Eq, S: Item>(replica: &Replica<C, S>) -> (u64, u64) {
-    (replica.durable().term, replica.durable().commit)
+fn progress<C: Item + Eq, S: Item>(replica: &Replica<C, S>) -> Progress {
+    Progress {
+        term: replica.durable().term,
+        commit: replica.durable().commit,
+    }
 }
 
 impl<C: Item + Eq> Timer<C> {
@@ -68,7 +89,7 @@ impl<C: Item + Eq> Timer<C> {
             expires_at: None,
             timeout: MIN_TIMEOUT,
             base_timeout: MIN_TIMEOUT,
-            progress: (0, 0),
+            progress: Progress::default(),
             timeouts: 0,
             election_backoff: 1,
             measured: None,
@@ -83,7 +104,11 @@ impl<C: Item + Eq> Timer<C> {
 
     /// If the timer has expired, stops it and returns true.
     pub fn take_expired(&mut self, now: Instant) -> bool {
-        self.expires_at.take_if(|at| *at <= now).is_some()
+        let has_expired = self.expires_at.is_some_and(|at| at <= now);
+        if has_expired {
+            self.expires_at = None;
+        }
+        has_expired
     }
 
     pub fn set(&mut self, expires_at: Instant) {
@@ -93,28 +118,38 @@ impl<C: Item + Eq> Timer<C> {
     /// Keeps the timer running while `replica` is waiting for something, and stops it otherwise.
     pub fn update<S: Item>(&mut self, now: Instant, replica: &Replica<C, S>) {
         if replica.awaited().is_none() {
-            (self.expires_at, self.timeout) = (None, self.base_timeout);
-        } else {
-            let time = if replica.is_only_watching() {
-                // The leader's announcement is on its way, and no client is waiting for it. Later,
-                // monitoring costs an occasional probe.
-                (self.timeout * (2 << self.count_timeouts(replica).min(4))).min(MAX_TIMEOUT)
-            } else {
-                self.timeout
-            };
-            // A command must not wait for the long monitoring timeout.
-            let expires_at = self.expires_at.get_or_insert(now + time);
-            *expires_at = (now + time).min(*expires_at);
+            self.expires_at = None;
+            self.timeout = self.base_timeout;
+            return;
         }
+
+        let time = if replica.is_only_watching() {
+            // The leader's announcement is on its way, and no client is waiting for it. Later,
+            // monitoring costs an occasional probe.
+            let doublings = self.count_timeouts(replica).min(MAX_WATCH_DOUBLINGS);
+            (self.timeout * 2 * 2_u32.pow(doublings)).min(MAX_TIMEOUT)
+        } else {
+            self.timeout
+        };
+
+        // A running timer is never postponed, but it is brought forward: a command must not wait
+        // for the long monitoring timeout.
+        let expires_at = self.expires_at.get_or_insert(now + time);
+        *expires_at = (now + time).min(*expires_at);
     }
 
     /// Restarts the wait after a reply. A leader's timer keeps running, for the voters that have
     /// not replied.
     pub fn restart(&mut self, is_leading: bool) {
-        self.timeout = self.base_timeout;
+        self.reset_duration();
         if !is_leading {
             self.expires_at = None;
         }
+    }
+
+    /// Makes the next wait last one base timeout, without affecting a running timer.
+    pub fn reset_duration(&mut self) {
+        self.timeout = self.base_timeout;
     }
 
     /// The number of timeouts since `replica` last made progress.
@@ -137,6 +172,8 @@ impl<C: Item + Eq> Timer<C> {
     pub fn handle_timeout<S: Item>(&mut self, replica: &mut Replica<C, S>, may_begin_term: bool) {
         self.timeouts = self.count_timeouts(replica) + 1;
         self.progress = progress(replica);
+
+        // A leader never gives up, but backs off while a voter stays unreachable.
         if replica.is_leading() {
             replica.handle_timeout();
             if self.timeouts > QUICK_TIMEOUTS {
@@ -144,16 +181,21 @@ impl<C: Item + Eq> Timer<C> {
             }
             return;
         }
+
+        // The first timeout, and those that the backoff skips, bring an election no closer.
         if self.timeouts == 1 || !self.timeouts.is_multiple_of(self.election_backoff) {
             replica.repeat_messages();
             return;
         }
+
         if replica.is_about_to_give_up() && !may_begin_term {
-            // The next timeout tries again.
+            // The pre-vote is not won yet. Leave this timeout uncounted, so the next tries again.
             self.timeouts -= 1;
             replica.repeat_messages();
             return;
         }
+
+        // If this begins a term, give it twice as long as the last, in case the network is slow.
         let term = replica.durable().term;
         replica.handle_timeout();
         let has_begun_term = replica.durable().term > term;
@@ -194,6 +236,7 @@ impl<C: Item + Eq> Timer<C> {
         } else {
             self.base_timeout * 2
         };
+
         match &mut self.oldest {
             Some((command, since)) if Some(&*command) == oldest => {
                 if now >= *since + max_wait && !replica.is_leading() {
@@ -201,8 +244,12 @@ impl<C: Item + Eq> Timer<C> {
                     replica.retry_commands();
                 }
             }
+
+            // The oldest command has changed, so the wait starts again.
             _ => self.oldest = oldest.map(|command| (command.clone(), now)),
         }
+
+        // With nothing pending, there is no echo to wait for.
         if self.oldest.is_none() {
             self.echo_until = Instant::ZERO;
         }
@@ -210,22 +257,33 @@ impl<C: Item + Eq> Timer<C> {
 
     /// Starts timing `command`, unless another is being timed.
     pub fn begin_measuring(&mut self, now: Instant, command: &C, term: u64) {
-        self.measured
-            .get_or_insert_with(|| (command.clone(), now, term));
+        if self.measured.is_none() {
+            self.measured = Some(Measurement {
+                command: command.clone(),
+                proposed_at: now,
+                term,
+            });
+        }
     }
 
     /// Ends the measurement once its command commits. It counts only if the term is unchanged.
     pub fn end_measuring<S: Item>(&mut self, now: Instant, replica: &Replica<C, S>) {
-        let is_committed = |(command, ..): &mut (C, Instant, u64)| {
-            !replica.pending_commands().any(|pending| pending == command)
+        let Some(measured) = &self.measured else {
+            return;
         };
-        if let Some((_, start, term)) = self.measured.take_if(is_committed)
-            && term == replica.durable().term
-        {
+        let is_pending = replica
+            .pending_commands()
+            .any(|pending| *pending == measured.command);
+        if is_pending {
+            return;
+        }
+
+        if measured.term == replica.durable().term {
             // A leader's command takes one round trip, and a follower's takes two.
             let trips = if replica.is_leading() { 1 } else { 2 };
-            self.set_round_trip((now - start) / trips);
+            self.set_round_trip((now - measured.proposed_at) / trips);
         }
+        self.measured = None;
     }
 
     /// Sets the base timeout to a little more than the round-trip `time`.
