@@ -64,20 +64,20 @@ pub const CLUSTERS: &[Patch] = &[
     Patch {
         name: "a voter keeps a log with another cluster ID",
         file: FOUNDING,
-        right: "if self.is_dead(self.uncommitted()) {",
-        wrong: "if self.is_dead(self.uncommitted()) && false {",
+        right: "if self.is_dead(self.durable.uncommitted()) {",
+        wrong: "if self.is_dead(self.durable.uncommitted()) && false {",
     },
     Patch {
         name: "a voter accepts a log with another cluster ID",
-        file: "src/hubcast/consensus/turn.rs",
+        file: "src/hubcast/consensus/receive.rs",
         right: "if self.is_dead(message.body.entries().iter()) {",
         wrong: "if self.is_dead(message.body.entries().iter()) && false {",
     },
     Patch {
         name: "incarnations from another cluster are believed",
         file: FOUNDING,
-        right: "if !has_history {",
-        wrong: "if !has_history && false {",
+        right: "if !self.has_history() {",
+        wrong: "if !self.has_history() && false {",
     },
     Patch {
         name: "a late reply starts another census",

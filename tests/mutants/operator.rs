@@ -5,7 +5,7 @@ use crate::patched::Patch;
 pub const OPERATOR: &[Patch] = &[
     Patch {
         name: "a blank voter counts after hearing the cluster's ID",
-        file: "src/hubcast/ordered/voter/mod.rs",
+        file: "src/hubcast/ordered/voter/turn.rs",
         right: "if self.cluster().is_some() {",
         wrong: "if self.cluster().is_some() && false {",
     },
@@ -18,8 +18,8 @@ pub const OPERATOR: &[Patch] = &[
     Patch {
         name: "a blank voter leads a term that active voters may know",
         file: "src/hubcast/ordered/voter/join.rs",
-        right: "|= *letter == Letter::hello(true);",
-        wrong: "|= true;",
+        right: "if *letter == Letter::hello(true) {",
+        wrong: "if true {",
     },
     Patch {
         name: "only a bare majority gets the founding entry",
@@ -35,7 +35,7 @@ pub const OPERATOR: &[Patch] = &[
     },
     Patch {
         name: "a voter joins the terms of another node list",
-        file: "src/hubcast/consensus/turn.rs",
+        file: "src/hubcast/consensus/receive.rs",
         right: "if self.is_from_other_list(&message) {",
         wrong: "if self.is_from_other_list(&message) && false {",
     },

@@ -31,8 +31,8 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         name: "an overtaken packet is discarded",
         file: TRANSPORT,
-        right: "|| !set.insert(id)",
-        wrong: "|| set.range(id..).any(|seen| seen.from == id.from) || !set.insert(id)",
+        right: "!self.seen.insert(id)",
+        wrong: "self.seen.range(id..).any(|seen| seen.from == id.from) || !self.seen.insert(id)",
     },
     Patch {
         name: "a part is resent as soon as a receipt lacks it",
@@ -54,7 +54,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "a long message is resent while it is in flight",
-        file: "src/hubcast/consensus/turn.rs",
+        file: "src/hubcast/consensus/send.rs",
         right: "self.peers[voter].is_receiving = is_receiving;",
         wrong: "self.peers[voter].is_receiving = is_receiving && false;",
     },
@@ -120,13 +120,13 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "only the timer repeats a long command",
-        file: "src/hubcast/ordered/voter/mod.rs",
+        file: "src/hubcast/ordered/voter/turn.rs",
         right: "self.timer.retry_stuck_commands(now, replica);",
         wrong: "",
     },
     Patch {
         name: "other nodes' commands crowd out a voter's own",
-        file: "src/hubcast/ordered/voter/mod.rs",
+        file: "src/hubcast/ordered/voter/turn.rs",
         right: "command, self.reserve())",
         wrong: "command, 0)",
     },
@@ -150,9 +150,9 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "a candidate that is far behind gets the whole log from every voter",
-        file: "src/hubcast/ordered/voter/mod.rs",
-        right: "&& replica.stand_for_election()",
-        wrong: "&& false",
+        file: "src/hubcast/ordered/voter/turn.rs",
+        right: "replica.stand_for_election()",
+        wrong: "false",
     },
     Patch {
         name: "reads compact the log during a transfer",
@@ -162,7 +162,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         name: "a busy leader never hands the lead back",
-        file: "src/hubcast/ordered/voter/mod.rs",
+        file: "src/hubcast/ordered/voter/turn.rs",
         right: "self.hand_back.update(now, timeout, replica);",
         wrong: "let _ = timeout;",
     },
@@ -199,8 +199,8 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         name: "a receipt without any part pins the route",
         file: TRANSPORT,
-        right: "if transfer.handle_receipt(have) {",
-        wrong: "if transfer.handle_receipt(have) || true {",
+        right: "if has_progressed {",
+        wrong: "if has_progressed || true {",
     },
     Patch {
         name: "commands for a leader without a log delay its replacement",
