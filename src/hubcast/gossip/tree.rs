@@ -71,12 +71,16 @@ pub fn place(nodes: usize, hubs: usize, index: usize) -> Place {
         "there is no node {index} in a cluster of {nodes}"
     );
     let hubs = hubs.clamp(1, nodes);
+
+    // Every node after the hubs is a leaf.
     if index >= hubs {
         return Place {
             parent: Some((index - hubs) % hubs),
             children: Vec::new(),
         };
     }
+
+    // A hub has its share of the leaves. The root also has the other hubs as children.
     let other_hubs = if index == 0 { 1..hubs } else { 1..1 };
     let own_leaves = (hubs + index..nodes).step_by(hubs);
     Place {

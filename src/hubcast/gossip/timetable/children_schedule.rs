@@ -1,4 +1,6 @@
 //! The flush schedule for the children's batch.
+//!
+//! The [parent module](super) explains the terms: period, slot, margin and lazy mode.
 
 use std::time::Duration;
 
@@ -104,22 +106,28 @@ impl ChildrenSchedule {
             return Some(Instant::ZERO);
         }
         let oldest = self.oldest?;
-        // The wait for a slot is bounded by the smoothed round trip, so it can exceed a period.
-        // With jitter, an item that arrives before the slot had a fast trip, which leaves some
-        // slack.
-        let network = self.network.unwrap_or_default();
-        let saved = if network.is_steady() {
-            Duration::ZERO
-        } else {
-            MARGIN
-        };
-        let latest_slot = oldest + self.time_left(network.smoothed * self.round_trips) + saved;
+
+        let latest_slot = oldest + self.longest_wait_for_slot();
         if let Some(slots) = self.slots
             && slots.next <= latest_slot
         {
             return Some(slots.next);
         }
         Some(oldest + self.lazy_period())
+    }
+
+    /// How long an item may wait if that saves an extra flush before a slot. This reckons with the
+    /// smoothed round trip rather than the longest, so it can exceed a period.
+    fn longest_wait_for_slot(&self) -> Duration {
+        let network = self.network.unwrap_or_default();
+
+        // With jitter, an item that arrives before the slot had a fast trip, which leaves slack.
+        let slack = if network.is_steady() {
+            Duration::ZERO
+        } else {
+            MARGIN
+        };
+        self.time_left(network.smoothed * self.round_trips) + slack
     }
 
     /// When the batch's oldest item was created; `None` if it is empty.
@@ -138,20 +146,11 @@ impl ChildrenSchedule {
     pub fn add_item(&mut self, now: Instant, waited: Duration, trip: Duration) {
         self.load.add(1);
         self.first_item_at.get_or_insert(now);
-        // A late item was dropped along the way, and probably others were too. Treat it as younger
-        // than it is, so it waits for them.
-        let is_late = waited > self.target;
-        let waited = if !is_late {
-            waited
-        } else if self.is_out_of_reach() {
-            Duration::ZERO
-        } else {
-            self.lazy_period().mul_f64(LATE_ITEM_AGE)
-        };
-        // If the trip took longer than expected, count the excess as waiting time.
-        let delay = trip.saturating_sub(self.longest_round_trip());
-        let delay = self.lazy_period() - self.lazy_period_after(delay);
-        let created = now - waited - delay;
+
+        // The flush is due one period after the oldest item was created, so backdate the item by
+        // the time that it has used up.
+        let created = now - self.counted_wait(waited) - self.time_lost_in_transit(trip);
+
         if self.oldest.is_none()
             && let Some(slots) = &mut self.slots
         {
@@ -159,6 +158,29 @@ impl ChildrenSchedule {
             slots.skip_to(now);
         }
         self.oldest = Some(self.oldest.map_or(created, |oldest| oldest.min(created)));
+    }
+
+    /// How much of the time that an item has `waited` counts against the period.
+    fn counted_wait(&self, waited: Duration) -> Duration {
+        let is_late = waited > self.target;
+        if !is_late {
+            return waited;
+        }
+
+        // A late item was dropped along the way, and probably others were too. Treat it as younger
+        // than it is, so it waits for them. If no item can be on time, there is no hurry at all.
+        if self.is_out_of_reach() {
+            Duration::ZERO
+        } else {
+            self.lazy_period().mul_f64(LATE_ITEM_AGE)
+        }
+    }
+
+    /// How much sooner to flush an item whose `trip` took longer than expected. That is the excess,
+    /// as far as the minimum period allows.
+    fn time_lost_in_transit(&self, trip: Duration) -> Duration {
+        let excess = trip.saturating_sub(self.longest_round_trip());
+        self.lazy_period() - self.lazy_period_after(excess)
     }
 
     /// Adds an item that the parent already batched, which makes the flush immediate.
@@ -185,24 +207,31 @@ impl ChildrenSchedule {
         self.oldest_sent = self.oldest.take().unwrap_or(now);
         self.is_batched_by_parent = false;
         self.network = network;
+
+        // An extra flush for items that missed their slot does not move the next slot, unless the
+        // network has become too slow for these slots.
         let period = self.slot_period();
-        let is_valid = |slots: &Slots| slots.period <= period + self.slot_margin();
-        if self
-            .slots
-            .filter(is_valid)
-            .is_some_and(|slots| now < slots.next)
-        {
-            // An extra flush for items that missed their slot does not move the next slot, unless
-            // the network has become too slow for these slots.
+        if let Some(slots) = self.slots {
+            let is_extra_flush = now < slots.next;
+            let is_period_valid = slots.period <= period + self.slot_margin();
+            if is_extra_flush && is_period_valid {
+                return;
+            }
+        }
+
+        // A period has ended. The load so far decides the mode of the next.
+        self.load.update(now);
+        if !self.prefers_slots() {
+            self.slots = None;
             return;
         }
-        self.load.update(now);
-        let slot = self.slots.map_or(now, |slots| slots.next);
-        self.slots = self.prefers_slots().then(|| {
-            let mut slots = Slots { next: slot, period };
-            slots.skip_to(now + Duration::from_micros(1));
-            slots
-        });
+
+        // Count from the planned slot, so that a late timer does not shift the following ones. A
+        // slot at exactly `now` is used up by this flush.
+        let next = self.slots.map_or(now, |slots| slots.next);
+        let mut slots = Slots { next, period };
+        slots.skip_to(now + Duration::from_micros(1));
+        self.slots = Some(slots);
     }
 
     /// The announcement for the children at `now`; `None` if they should send immediately.
@@ -233,6 +262,7 @@ impl ChildrenSchedule {
             return None;
         }
         self.is_target_missed = is_missed;
+
         let within = self.target.as_millis() as u64;
         let network = self.longest_round_trip().as_millis() as u64;
         Some(if is_missed {
@@ -261,16 +291,23 @@ impl ChildrenSchedule {
     /// The lazy period for a value whose trip took `delay` longer than expected.
     fn lazy_period_after(&self, delay: Duration) -> Duration {
         if self.is_out_of_reach() {
+            // The value will be late anyway, so at least save messages.
             let share = self.longest_round_trip() / SLOW_NETWORK_DIVISOR;
             return share.clamp(self.target / MIN_PERIOD_DIVISOR, self.target);
         }
+
+        // Before the first sample, assume that the network takes most of the target.
         let Some(network) = self.network else {
             let period = self.target / (UNMEASURED_DIVISOR * self.round_trips);
             return self.time_left(self.target - period);
         };
-        let fast = self.time_left(network.shortest() * self.round_trips);
-        self.time_left((network.longest() + MARGIN) * self.round_trips + delay)
-            .max(fast / MIN_PERIOD_DIVISOR)
+
+        // Wait for as long as a slow trip allows, but do not let jitter or one far child end
+        // batching for everybody.
+        let left_by_slow_trip =
+            self.time_left((network.longest() + MARGIN) * self.round_trips + delay);
+        let left_by_fast_trip = self.time_left(network.shortest() * self.round_trips);
+        left_by_slow_trip.max(left_by_fast_trip / MIN_PERIOD_DIVISOR)
     }
 
     /// The period between two slots.
@@ -296,6 +333,7 @@ impl ChildrenSchedule {
         if self.network.is_none() || period.is_zero() {
             return false;
         }
+
         match self.mode {
             BatchMode::Lazy => false,
             BatchMode::Timetable => true,
@@ -306,14 +344,20 @@ impl ChildrenSchedule {
     /// Whether slots spaced `period` apart cost fewer messages per value than lazy mode. The
     /// [module docs](super) explain the formulas.
     fn are_slots_cheaper(&self, period: Duration) -> bool {
-        let n = f64::from(self.descendants);
-        // With several hubs, a value takes two messages to reach the root.
-        let up = f64::from(self.round_trips);
-        let x = self.load.rate() * self.lazy_period().as_secs_f64();
-        let lazy_cost = up + n / (x + 1.0);
-        let x = self.load.rate() * period.as_secs_f64();
-        let slot_cost = n * (2.0 - (-x / n).exp()) / x;
-        x > 0.0 && slot_cost < lazy_cost
+        let nodes = f64::from(self.descendants);
+
+        // Lazy mode: each value goes up alone, in two messages if there are several hubs. A batch's
+        // first value and those that follow it share one message down to each node.
+        let messages_up = f64::from(self.round_trips);
+        let later_values = self.load.rate() * self.lazy_period().as_secs_f64();
+        let lazy_cost = messages_up + nodes / (later_values + 1.0);
+
+        // Slots: each node costs two messages a period, or only the one down if it has no value.
+        let values = self.load.rate() * period.as_secs_f64();
+        let idle_share = (-values / nodes).exp();
+        let slot_cost = nodes * (2.0 - idle_share) / values;
+
+        values > 0.0 && slot_cost < lazy_cost
     }
 }
 

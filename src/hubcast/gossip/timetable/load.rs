@@ -6,6 +6,7 @@ use crate::time::Instant;
 /// tracks a changing load.
 const DECAY: f64 = 0.75;
 
+/// Counts items and time. Both fade at the same pace, so their ratio is the recent rate.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Load {
     /// The item count, decayed at each update.

@@ -56,9 +56,7 @@
 //! slot. The margin grows with the round-trip variation, and comes out of the period.
 //!
 //! **Missed slots.** A delta that misses its slot must not wait for the next one. By the rule
-//! above, the hub makes an extra flush for it, which costs one more message per child. (Growing the
-//! margin after each miss saved under 4 % of the messages with 150 ms stalls, and nothing
-//! otherwise.)
+//! above, the hub makes an extra flush for it, which costs one more message per child.
 //!
 //! **Jittery networks** have no longest round trip: the longer you measure, the longer it gets. And
 //! one far child would set the pace for all. So the period is at least half of what a fast round

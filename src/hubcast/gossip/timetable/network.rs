@@ -27,18 +27,26 @@ pub struct Network {
 impl Network {
     /// Summarises the links' round trips. Returns `None` if none of them is measured yet.
     pub fn of<'a>(trips: impl Iterator<Item = &'a RoundTrip>) -> Option<Network> {
-        let (mut sum, mut count) = (Network::default(), 0);
+        let mut farthest = Duration::ZERO;
+        let mut trip_sum = Duration::ZERO;
+        let mut variation_sum = Duration::ZERO;
+        let mut count = 0;
         for trip in trips.filter(|trip| trip.is_measured()) {
-            let smoothed = trip.smoothed().saturating_sub(trip.variation() / 4);
-            sum.smoothed = sum.smoothed.max(smoothed);
-            sum.typical += smoothed;
-            sum.variation += trip.variation();
+            let mean_deviation = trip.variation() / 4;
+            let smoothed = trip.smoothed().saturating_sub(mean_deviation);
+            farthest = farthest.max(smoothed);
+            trip_sum += smoothed;
+            variation_sum += trip.variation();
             count += 1;
         }
+
+        if count == 0 {
+            return None;
+        }
         Some(Network {
-            smoothed: sum.smoothed,
-            typical: sum.typical.checked_div(count)?,
-            variation: sum.variation / count,
+            smoothed: farthest,
+            typical: trip_sum / count,
+            variation: variation_sum / count,
         })
     }
 

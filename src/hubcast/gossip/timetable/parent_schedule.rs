@@ -39,18 +39,8 @@ impl ParentSchedule {
         announcement: Option<Announcement>,
         trip: &RoundTrip,
     ) {
-        let usable = announcement.filter(|it| trip.is_measured() && !it.period.is_zero());
-        self.slots = usable.map(|Announcement { mut next, period }| {
-            // The announcement's trip down and the items' trip up add up to one round trip. If the
-            // next flush is sooner than that, aim for a later one.
-            while next < trip.smoothed() {
-                next += period;
-            }
-            Slots {
-                next: now + (next - trip.smoothed()),
-                period,
-            }
-        });
+        self.slots = announcement.and_then(|announcement| plan_slots(now, announcement, trip));
+
         if let Some(batch) = self.batch {
             // The new times may bring the pending flush forward.
             let flush_at = self.next_departure(now, now - batch.oldest);
@@ -75,11 +65,14 @@ impl ParentSchedule {
 
     /// Flushes the batch if it is due, and returns whether it was.
     pub fn depart(&mut self, now: Instant) -> bool {
-        let batch = self.batch.take_if(|batch| batch.flush_at <= now);
-        if let Some(batch) = batch {
-            self.oldest_sent = batch.oldest;
+        match self.batch {
+            Some(batch) if batch.flush_at <= now => {
+                self.oldest_sent = batch.oldest;
+                self.batch = None;
+                true
+            }
+            _ => false,
         }
-        batch.is_some()
     }
 
     /// The age at `now` of the oldest item in the last batch.
@@ -93,6 +86,7 @@ impl ParentSchedule {
         let Some(slots) = &mut self.slots else {
             return now;
         };
+
         let latest = now + slots.period.saturating_sub(waited);
         slots.skip_to(now).min(latest)
     }
@@ -106,6 +100,25 @@ impl ParentSchedule {
             period: slots.period,
         })
     }
+}
+
+/// The times at which to send, so that items reach the parent just when it has asked for them.
+/// Returns `None` if the round trip is unknown or the announcement has no period.
+fn plan_slots(now: Instant, announcement: Announcement, trip: &RoundTrip) -> Option<Slots> {
+    let Announcement { mut next, period } = announcement;
+    if !trip.is_measured() || period.is_zero() {
+        return None;
+    }
+
+    // The announcement's trip down and the items' trip up add up to one round trip. If the next
+    // flush is sooner than that, aim for a later one.
+    while next < trip.smoothed() {
+        next += period;
+    }
+    Some(Slots {
+        next: now + (next - trip.smoothed()),
+        period,
+    })
 }
 
 #[cfg(test)]

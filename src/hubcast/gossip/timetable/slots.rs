@@ -42,7 +42,6 @@ impl Announcement {
 
     /// Converts to a segment's `next` and `every` fields, in whole milliseconds.
     pub fn as_millis(self) -> (u64, u64) {
-        let [next, every] = [self.next, self.period].map(|time| time.as_millis() as u64);
-        (next, every)
+        (self.next.as_millis() as u64, self.period.as_millis() as u64)
     }
 }
