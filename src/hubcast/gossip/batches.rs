@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::link_kind::LinkKind;
 use super::neighbours::{Neighbour, Neighbours};
 use super::timetable::{Announcement, ChildrenSchedule, Network, ParentSchedule};
-use super::{Delivery, as_millis};
+use super::{Delivery, as_millis, is_due};
 use crate::config::{BatchMode, Config};
 use crate::event::{Direction, Event, Events};
 use crate::item::Item;
@@ -41,6 +41,7 @@ impl Batches {
             // This hub's children follow the flush times that its parent announces.
             (BatchMode::Lazy, children)
         };
+
         Batches {
             parent_schedule: ParentSchedule::default(),
             children_schedule: ChildrenSchedule::new(config.within, mode, descendants, children),
@@ -62,6 +63,7 @@ impl Batches {
         } else {
             now
         };
+
         // Backup links give a node a second parent. An item from one parent to the other has been
         // batched already, so it counts as having waited long enough.
         let waited = if is_from_parent {
@@ -69,9 +71,11 @@ impl Batches {
         } else {
             waited
         };
+
         self.parent_schedule.add_item(flush_at, now - waited);
     }
 
+    /// Makes the parent's batch due in this turn.
     pub(super) fn flush_to_parent(&mut self, now: Instant) {
         self.parent_schedule.add_item(now, now);
     }
@@ -120,20 +124,18 @@ impl Batches {
         neighbours: &mut Neighbours<impl Item>,
         events: &mut Events,
     ) {
-        if self.parent_schedule.depart(now) {
+        let is_parent_flushed = self.parent_schedule.depart(now);
+        if is_parent_flushed {
             release(Direction::Hub, neighbours, events);
         }
-        let network = || {
-            // A neighbour that is gone must not set the pace for the others.
-            let open = neighbours.all().iter().filter(|n| n.kind.is_open());
-            let present = open.clone().filter(|n| !is_gone(now, n));
-            Network::of(present.map(|n| n.link.round_trip()))
-                .or_else(|| Network::of(open.map(|n| n.link.round_trip())))
-        };
-        self.children_schedule.init_network(network);
-        let flush_at = self.children_schedule.departs_at();
-        if flush_at.is_some_and(|at| at <= now) {
-            self.children_schedule.depart(now, network());
+
+        // The children's schedule depends on the round trips. Summarising them visits every link,
+        // so after the first sample it is done only once per flush.
+        self.children_schedule
+            .init_network(|| summarise_network(now, neighbours));
+        if is_due(self.children_schedule.departs_at(), now) {
+            self.children_schedule
+                .depart(now, summarise_network(now, neighbours));
             if let Some(event) = self.children_schedule.poll_promise_event() {
                 events.push(event);
             }
@@ -141,14 +143,14 @@ impl Batches {
         }
     }
 
-    /// The `next` field for deltas sent to the children.
-    pub(super) fn announcement(&mut self, now: Instant) -> Option<(u64, u64)> {
-        let announcement = if self.is_root {
+    /// The flush times to announce to the children. The root sets them, and a lower hub derives
+    /// them from its parent's.
+    pub(super) fn announcement(&mut self, now: Instant) -> Option<Announcement> {
+        if self.is_root {
             self.children_schedule.announcement(now)
         } else {
             self.parent_schedule.announcement(now)
-        };
-        announcement.map(Announcement::as_millis)
+        }
     }
 
     /// The `waited` field for a delta sent to `neighbour`, in milliseconds.
@@ -158,11 +160,21 @@ impl Batches {
         } else if neighbour.is_parent {
             as_millis(self.parent_schedule.waited(now))
         } else if neighbour.kind == LinkKind::Tree {
+            // A child forwards these items immediately, so their age does not matter.
             0
         } else {
             as_millis(self.children_schedule.waited(now))
         }
     }
+}
+
+/// Summarises the round trips of the open links. A neighbour that is gone must not set the pace for
+/// the others, so it counts only if none of them is measured.
+fn summarise_network(now: Instant, neighbours: &Neighbours<impl Item>) -> Option<Network> {
+    let open = neighbours.all().iter().filter(|n| n.kind.is_open());
+    let present = open.clone().filter(|n| !is_gone(now, n));
+    Network::of(present.map(|n| n.link.round_trip()))
+        .or_else(|| Network::of(open.map(|n| n.link.round_trip())))
 }
 
 fn is_gone<I>(now: Instant, neighbour: &Neighbour<I>) -> bool {
@@ -175,6 +187,7 @@ fn is_gone<I>(now: Instant, neighbour: &Neighbour<I>) -> bool {
 /// Allows all links in one direction to send their items.
 fn release(direction: Direction, neighbours: &mut Neighbours<impl Item>, events: &mut Events) {
     events.push(Event::Departs(direction));
+
     let is_up = direction == Direction::Hub;
     for index in neighbours.indices() {
         if neighbours[index].is_parent == is_up {

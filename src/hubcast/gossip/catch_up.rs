@@ -15,6 +15,7 @@
 
 use std::time::Duration;
 
+use super::is_due;
 use super::neighbours::Neighbours;
 use crate::event::SyncCause;
 use crate::item::Item;
@@ -78,6 +79,7 @@ impl CatchUp {
         if self.has_caught_up {
             return;
         }
+
         for index in neighbours.tree_indices() {
             let link = &neighbours[index].link;
             if !link.has_contact() && !link.needs_digest() {
@@ -92,6 +94,7 @@ impl CatchUp {
         if self.has_caught_up {
             return;
         }
+
         let source = self.source.map(|source| &neighbours[source].link);
         if source.is_some_and(Link::is_synced) {
             self.finish(neighbours);
@@ -104,6 +107,9 @@ impl CatchUp {
     fn next_source(&self, neighbours: &Neighbours<impl Item>) -> Option<usize> {
         let tree = neighbours.tree();
         let start = self.source.map_or(0, |source| source + 1);
+
+        // Go round the neighbours, starting after the old source. `false` sorts first, so the first
+        // one with contact wins, or else the first of all.
         (0..tree.len())
             .map(|step| (start + step) % tree.len())
             .filter(|&index| tree[index].link.needs_sync())
@@ -130,22 +136,25 @@ impl CatchUp {
     /// If this node has sent items to its parent and has heard nothing back, it pings the parent to
     /// find out quickly whether it was cut off from the start.
     pub(super) fn handle_timeout(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
-        if self.greet_at.take_if(|at| *at <= now).is_none() {
+        if !is_due(self.greet_at, now) {
             return;
         }
+        self.greet_at = None;
+
         for index in neighbours.tree_indices() {
-            let neighbour = &mut neighbours[index];
-            let link = &mut neighbour.link;
+            let neighbour = &neighbours[index];
+            let link = &neighbour.link;
             if link.is_untouched() {
-                link.request_stream_end();
+                // The request carries this node's digest. The reply says where the missing items
+                // end in the neighbour's stream, so this node can tell when it has them all.
+                let neighbour = neighbours.touch(index);
+                neighbour.link.request_stream_end();
                 neighbour.sync_cause = Some(SyncCause::Greeting);
             } else if neighbour.is_parent && !link.has_contact() {
-                link.ping();
-            } else {
-                continue;
+                neighbours.touch(index).link.ping();
             }
-            neighbours.touch(index);
         }
+
         if neighbours.tree().iter().all(|n| !n.link.needs_sync()) {
             // Every link has had traffic and no neighbour has seen an earlier incarnation, so this
             // is a first start and there is nothing to catch up on.
@@ -159,6 +168,8 @@ impl CatchUp {
             return;
         }
         self.has_caught_up = true;
+
+        // Touching the links gets them polled, so they send the digests that they have held back.
         for index in neighbours.indices() {
             let neighbour = neighbours.touch(index);
             if self.source.is_some_and(|source| source != index) && neighbour.link.needs_sync() {

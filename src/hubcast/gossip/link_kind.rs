@@ -1,5 +1,6 @@
 //! Tree links and [backup](super::backup_hub) links.
 
+/// Why two nodes have a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkKind {
     /// An edge of the tree, which is always open.
@@ -17,10 +18,12 @@ impl LinkKind {
         }
     }
 
+    /// Whether this node has asked for the link, to reach its backup hub or as a bridge.
     pub fn is_needed(self) -> bool {
         matches!(self, LinkKind::Backup(backup) if backup.own_need.is_active())
     }
 
+    /// Whether the other end has asked for the link.
     pub fn is_needed_by_peer(self) -> bool {
         matches!(self, LinkKind::Backup(backup) if backup.peer_need.is_active())
     }
@@ -60,17 +63,23 @@ impl Need {
     }
 
     pub fn start(&mut self) {
-        self.0 += u64::from(!self.is_active());
+        if !self.is_active() {
+            self.0 += 1;
+        }
     }
 
     pub fn end(&mut self) {
-        self.0 += u64::from(self.is_active());
+        if self.is_active() {
+            self.0 += 1;
+        }
     }
 
     /// Suspends the neighbour's need until its next segment. After the decrement, the same version
     /// counts as new again.
     pub fn suspend(&mut self) {
-        self.0 -= u64::from(self.is_active());
+        if self.is_active() {
+            self.0 -= 1;
+        }
     }
 
     /// Adopts `version` if it is newer. Returns whether the link is newly needed.

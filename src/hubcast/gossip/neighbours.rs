@@ -55,6 +55,7 @@ pub(super) struct Contact {
     /// What its latest segment said, and when that arrived.
     pub(super) reach: Reach,
     pub(super) heard_at: Instant,
+    /// When its link timed out; `None` while it replies.
     pub(super) unreachable_since: Option<Instant>,
 }
 
@@ -78,13 +79,23 @@ impl<I> Neighbour<I> {
         self.kind.is_open()
     }
 
+    /// Whether it is a child in the tree.
+    pub(super) fn is_child(&self) -> bool {
+        self.kind == LinkKind::Tree && !self.is_parent
+    }
+
     /// Whether it is a child, or needs a backup link to this node.
     pub(super) fn is_below(&self) -> bool {
-        self.kind == LinkKind::Tree && !self.is_parent || self.kind.is_needed_by_peer()
+        self.is_child() || self.kind.is_needed_by_peer()
     }
 }
 
 impl<I: Item> Neighbour<I> {
+    /// Whether its link is open and not suspect.
+    pub(super) fn is_responsive(&self) -> bool {
+        self.kind.is_open() && !self.link.is_suspect()
+    }
+
     /// Whether its link holds nothing that a new one would lack. One that has ever been open must
     /// remember its offsets, and the versions of its needs.
     fn is_unused(&self, now: Instant) -> bool {
@@ -151,8 +162,11 @@ fn find_position(id: &str, ids: &[String]) -> Result<usize, String> {
             ));
         }
     }
-    let position = positions.get(id).copied();
-    position.ok_or_else(|| format!("node_ids must include this node, {id}"))
+
+    positions
+        .get(id)
+        .copied()
+        .ok_or_else(|| format!("node_ids must include this node, {id}"))
 }
 
 impl<I: Item> Neighbours<I> {
@@ -167,9 +181,13 @@ impl<I: Item> Neighbours<I> {
         let hubs = config.hubs.unwrap_or_else(|| tree::default_hubs(ids.len()));
         let place = tree::place(ids.len(), hubs, own_position);
         let ack_delay = link::ack_delay(config.within);
-        let (mut list, mut index) = (Vec::new(), BTreeMap::new());
+
+        // The parent comes first, which gives it the index `PARENT`.
+        let mut list = Vec::new();
+        let mut index = BTreeMap::new();
         for position in place.parent.into_iter().chain(place.children) {
-            let (id, is_parent) = (&ids[position], Some(position) == place.parent);
+            let id = &ids[position];
+            let is_parent = Some(position) == place.parent;
             let link = Link::new(config.epoch, ack_delay).with_limits(limits.clone());
             index.insert(id.clone(), list.len());
             list.push(Neighbour::new(
@@ -180,6 +198,7 @@ impl<I: Item> Neighbours<I> {
                 link,
             ));
         }
+
         Ok(Neighbours {
             index,
             in_tree: list.len(),
@@ -205,14 +224,17 @@ impl<I: Item> Neighbours<I> {
             return Ok(index);
         }
         let position = self.position(name).ok_or("not a peer in this cluster")?;
+
+        // The new link takes this node's epoch from an existing one. That link's round trip is also
+        // the best estimate before the first sample.
         let first = self
             .list
             .first()
             .ok_or("this node has no neighbours in the tree")?;
-        let mut link =
-            Link::new(first.link.epochs().0, self.ack_delay).with_limits(self.limits.clone());
-        // The round trip to another neighbour is the best estimate before the first sample.
+        let (own_epoch, _) = first.link.epochs();
+        let mut link = Link::new(own_epoch, self.ack_delay).with_limits(self.limits.clone());
         link.set_round_trip_estimate(first.link.round_trip());
+
         let index = self.list.len();
         self.index.insert(name.to_owned(), index);
         let is_parent = position < self.own_position;
@@ -234,7 +256,9 @@ impl<I: Item> Neighbours<I> {
             .list
             .iter()
             .rposition(|n| n.kind.is_open() || n.timer.is_some());
-        for neighbour in self.list.split_off(last_active.map_or(0, |last| last + 1)) {
+        let movable = self.list.split_off(last_active.map_or(0, |last| last + 1));
+
+        for neighbour in movable {
             if neighbour.is_unused(now) {
                 self.index.remove(&neighbour.id);
                 self.forgotten_stats.add(neighbour.link.stats());
@@ -243,6 +267,8 @@ impl<I: Item> Neighbours<I> {
                 self.list.push(neighbour);
             }
         }
+
+        // A search may have added a link to every node. Give that memory back.
         self.list.shrink_to(2 * self.list.len());
     }
 
@@ -252,12 +278,11 @@ impl<I: Item> Neighbours<I> {
 
     /// Whether the link to the node at `position` works, as far as this node knows.
     pub(super) fn is_in_contact(&self, position: usize) -> bool {
-        match self
-            .at(position)
-            .filter(|neighbour| neighbour.kind.is_open())
-        {
-            Some(neighbour) => neighbour.contact.unreachable_since.is_none(),
-            None => self.probes.replied_at(position).is_some(),
+        match self.at(position) {
+            Some(neighbour) if neighbour.kind.is_open() => {
+                neighbour.contact.unreachable_since.is_none()
+            }
+            _ => self.probes.replied_at(position).is_some(),
         }
     }
 
@@ -295,7 +320,10 @@ impl<I: Item> Neighbours<I> {
 
     /// How many children this node has in the tree.
     pub(super) fn children(&self) -> usize {
-        self.in_tree - usize::from(self.parent().is_some())
+        match self.parent() {
+            Some(_) => self.in_tree - 1,
+            None => self.in_tree,
+        }
     }
 
     /// The names of all nodes, by position.
@@ -331,19 +359,25 @@ impl<I: Item> Neighbours<I> {
     /// The next hop towards `node`: the node itself, its parent, or this node's parent or backup
     /// hub. Suspects are skipped.
     pub(super) fn next_hop(&self, node: usize) -> Option<usize> {
-        let is_usable =
-            |neighbour: &Neighbour<I>| neighbour.kind.is_open() && !neighbour.link.is_suspect();
-        let direct = self
-            .list
+        self.list
             .iter()
-            .position(|n| n.position == node && is_usable(n));
-        let up = || self.list.iter().position(|n| n.is_parent && is_usable(n));
-        direct.or_else(|| self.child_towards(node)).or_else(up)
+            .position(|n| n.position == node && n.is_responsive())
+            .or_else(|| self.child_towards(node))
+            .or_else(|| {
+                self.list
+                    .iter()
+                    .position(|n| n.is_parent && n.is_responsive())
+            })
     }
 
     /// The child on the path to `node`, unless it is suspect.
     pub(super) fn child_towards(&self, node: usize) -> Option<usize> {
-        let hub = (node < self.ids.len()).then(|| self.parent_of(node))?;
+        if node >= self.ids.len() {
+            return None;
+        }
+
+        // The tree has two levels, so that child is the node itself or the node's hub.
+        let hub = self.parent_of(node);
         self.tree().iter().position(|n| {
             let leads_there = n.position == node || Some(n.position) == hub;
             leads_there && !n.is_parent && !n.link.is_suspect()
@@ -370,11 +404,14 @@ impl<I: Item> Neighbours<I> {
 
     /// Fires the link timers that have expired at `now`, and touches their neighbours.
     pub(super) fn handle_timeouts(&mut self, now: Instant) {
-        while let Some(&(_, index)) = self.timers.first().filter(|(at, _)| *at <= now) {
+        while let Some(&(at, index)) = self.timers.first()
+            && at <= now
+        {
             self.touched.insert(index);
             self.list[index].timer = None;
             self.timers.pop_first();
         }
+
         for &index in &self.touched {
             self.list[index].link.handle_timeout(now);
         }
@@ -409,13 +446,20 @@ impl<I: Item> Neighbours<I> {
     /// Records that a link has sent all its segments, and updates its timer.
     pub(super) fn finish_polling(&mut self, index: usize) {
         self.to_poll.remove(&index);
+
         let neighbour = &mut self.list[index];
-        let at = neighbour.link.poll_timeout();
-        if neighbour.timer != at {
-            let was = std::mem::replace(&mut neighbour.timer, at);
-            was.map(|was| self.timers.remove(&(was, index)));
-            self.timers.extend(at.map(|at| (at, index)));
+        let timer = neighbour.link.poll_timeout();
+        if neighbour.timer == timer {
+            return;
         }
+
+        if let Some(old) = neighbour.timer {
+            self.timers.remove(&(old, index));
+        }
+        if let Some(new) = timer {
+            self.timers.insert((new, index));
+        }
+        neighbour.timer = timer;
     }
 
     /// When the first link timer expires.

@@ -10,6 +10,10 @@ use crate::time::Instant;
 /// How long a reply shows that a link works, so that it can be opened without another probe.
 const REPLY_LIFETIME: Duration = Duration::from_secs(1);
 
+/// A node's last reply stops counting after this many unanswered probes. One dropped probe should
+/// not send all the nodes below to look for it.
+const MAX_UNANSWERED: u32 = 2;
+
 /// When a node was probed, since it last entered the search's scope.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sent {
@@ -53,8 +57,7 @@ impl Probes {
             unanswered: 0,
         });
 
-        // One dropped probe should not send all the nodes below to look for it.
-        if sent.unanswered >= 2 {
+        if sent.unanswered >= MAX_UNANSWERED {
             self.replies.remove(&position);
         }
         sent.last = now;

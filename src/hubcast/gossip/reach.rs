@@ -11,10 +11,13 @@ use crate::json::{self, Object};
 use crate::limits::{Limit, Limits};
 use crate::message::Fields;
 
+/// The root's group. A group is named after its first node's position.
+pub(super) const ROOT_GROUP: usize = 0;
+
 /// A node's [group](super::backup_hub), and who is still missing from it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Reach {
-    /// The position of the group's first node; 0 is the root's group.
+    /// The position of the group's first node.
     pub(super) group: usize,
     /// The other groups that this node or one above it has a bridge to.
     pub(super) joined: Vec<usize>,
@@ -31,7 +34,7 @@ impl Reach {
     }
 
     pub(super) fn includes_root(&self) -> bool {
-        self.includes(0)
+        self.includes(ROOT_GROUP)
     }
 
     /// Reads the fields from a segment's body.
@@ -39,8 +42,7 @@ impl Reach {
         let joined = body.optional("joined", |body, name| {
             body.list(name, "a position", |json| Some(json.as_count()? as usize))
         })?;
-        let read_ranges =
-            |body: Fields<'_>, name: &str| body.read(name, Ranges::WHAT, Ranges::read);
+
         Ok(Reach {
             group: body.optional("group", Fields::count)?.unwrap_or(0) as usize,
             joined: joined.unwrap_or_default(),
@@ -49,8 +51,9 @@ impl Reach {
         })
     }
 
+    /// Appends the fields to a segment's body, leaving out those with default values.
     pub(crate) fn write(&self, body: &mut Object<'_>) {
-        if self.group != 0 {
+        if self.group != ROOT_GROUP {
             body.count("group", self.group);
         }
         if !self.joined.is_empty() {
@@ -63,6 +66,10 @@ impl Reach {
             self.adopted.write(body.field("adopted"));
         }
     }
+}
+
+fn read_ranges(body: Fields<'_>, name: &str) -> Result<Ranges, String> {
+    body.read(name, Ranges::WHAT, Ranges::read)
 }
 
 /// The positions that are set, as ranges. Past the limit, the last range takes in all the rest,
@@ -86,6 +93,8 @@ pub(super) fn to_ranges(is_set: &[bool], limits: &Limits) -> Ranges {
 /// Like [`to_ranges`], but past the limit it leaves positions out instead of adding some.
 pub(super) fn to_exact_ranges(is_set: &[bool], limits: &Limits) -> Ranges {
     let mut ranges = to_ranges(is_set, limits);
+
+    // Only the last range can include positions that are not set. End it before the first of them.
     if let Some((first, last)) = ranges.0.last_mut() {
         let length = is_set[*first as usize..]
             .iter()
@@ -101,8 +110,11 @@ pub(super) fn set_all(is_set: &mut [bool], ranges: &Ranges) {
     if ranges.0.is_empty() {
         return;
     }
+
     for (position, is_set) in (0..).zip(is_set) {
-        *is_set |= ranges.contains(position);
+        if ranges.contains(position) {
+            *is_set = true;
+        }
     }
 }
 

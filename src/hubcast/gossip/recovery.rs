@@ -13,8 +13,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::as_millis;
-use super::neighbours::Neighbours;
+use super::neighbours::{Neighbour, Neighbours};
+use super::{as_millis, is_due};
 use crate::event::{Awaited, Event, Events};
 use crate::item::Item;
 use crate::link::{self, ResendCause};
@@ -68,20 +68,14 @@ impl Suspects {
     ) {
         for &index in neighbours.touched() {
             let neighbour = &neighbours[index];
-            let link = &neighbour.link;
-            if !link.is_suspect() || !self.indices.insert(index) {
+            if !neighbour.link.is_suspect() || self.indices.contains(&index) {
                 continue;
             }
+
+            self.indices.insert(index);
             self.changed_at = now;
             if neighbours.is_in_tree(index) {
-                let awaited = if link.needs_sync() {
-                    Awaited::Digest
-                } else {
-                    Awaited::Ack
-                };
-                let time = as_millis(now - link.unanswered_since().unwrap_or(now));
-                events.push(Event::NoAnswer(neighbour.id.clone(), awaited, time));
-                events.push(Event::Suspect(neighbour.id.clone(), link.unacked()));
+                log_suspect(now, neighbour, events);
             }
         }
     }
@@ -119,23 +113,45 @@ impl Suspects {
 
     /// Probes the next suspect if a probe is due at `now`.
     pub(super) fn handle_timeout(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
-        if self.probe_at.take_if(|at| *at <= now).is_none() {
+        if !is_due(self.probe_at, now) {
             return;
         }
-        // A probe restarts its link's timer, and a parent or a routine ping may need that timer to
-        // expire once more. Until then, the round robin skips the link.
-        let needs_probe = |index: &&usize| {
-            let neighbour = &neighbours[**index];
-            neighbour.contact.unreachable_since.is_some()
-                || !neighbour.is_parent && neighbour.link.has_timed_out(true)
-        };
-        let mut suspects = self.indices.iter().filter(needs_probe);
-        let first = suspects.clone().next();
-        let next = suspects.find(|index| **index >= self.next);
-        if let Some(&index) = next.or(first) {
+        self.probe_at = None;
+
+        // Start at the cursor, and wrap around.
+        let suspect = self
+            .indices
+            .range(self.next..)
+            .chain(self.indices.range(..self.next))
+            .find(|&&index| may_probe(&neighbours[index]));
+        if let Some(&index) = suspect {
             let link = &mut neighbours.touch(index).link;
             link.probe_if_suspect(now, ResendCause::RoundRobin);
             self.next = index + 1;
         }
     }
+}
+
+/// Whether the round robin includes a suspect.
+///
+/// A probe restarts its link's timer. A parent, or a neighbour that got a routine ping, may count
+/// as unreachable only after that timer has expired once more. Until then, it is skipped.
+fn may_probe(suspect: &Neighbour<impl Item>) -> bool {
+    let is_timeout_reliable = true;
+    suspect.contact.unreachable_since.is_some()
+        || (!suspect.is_parent && suspect.link.has_timed_out(is_timeout_reliable))
+}
+
+/// Logs a new suspect, with what it has failed to send and for how long.
+fn log_suspect(now: Instant, suspect: &Neighbour<impl Item>, events: &mut Events) {
+    let link = &suspect.link;
+    let awaited = if link.needs_sync() {
+        Awaited::Digest
+    } else {
+        Awaited::Ack
+    };
+    let silence = as_millis(now - link.unanswered_since().unwrap_or(now));
+
+    events.push(Event::NoAnswer(suspect.id.clone(), awaited, silence));
+    events.push(Event::Suspect(suspect.id.clone(), link.unacked()));
 }

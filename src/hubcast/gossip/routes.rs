@@ -1,10 +1,15 @@
 //! Routing for items that do not simply go to all nodes, such as consensus packets and log entries.
 
-use super::*;
+use super::neighbours::Neighbour;
+use super::{Delivery, Gossip};
+use crate::item::{Item, Route};
 use crate::limits::Limit;
 use crate::link;
+use crate::time::Instant;
 
 impl<I> Neighbour<I> {
+    /// Whether this neighbour gets a copy of the items on `route`. An item for a single node is not
+    /// copied, but [forwarded](Gossip::forward).
     #[allow(deprecated)]
     pub(super) fn is_on_route(&self, route: Route) -> bool {
         match route {
@@ -18,7 +23,7 @@ impl<I> Neighbour<I> {
 }
 
 impl<I: Item> Gossip<I> {
-    /// Sends an item to the neighbours on `route`.
+    /// Sends an item along a `route` other than [`Route::All`].
     #[allow(deprecated)]
     pub(super) fn spread_to_some(
         &mut self,
@@ -28,26 +33,48 @@ impl<I: Item> Gossip<I> {
         delivery: Option<Delivery>,
     ) {
         let from = delivery.map(|delivery| delivery.from);
-        let child_on_path = match route {
-            Route::To(node) => return self.forward(now, item, node, from),
+        match route {
+            Route::To(node) => self.forward(now, item, node, from),
             // If such an item arrives from a child or a backup hub, this node's parent did not
             // supply it and may be missing it too.
             Route::Down(_) if from.is_some_and(|from| !self.is_parent(from)) => {
-                return self.spread_to_all(now, item, delivery);
+                self.spread_to_all(now, item, delivery);
             }
-            Route::First(node) | Route::Down(node) => self.neighbours.child_towards(node),
-            _ => None,
-        };
+            Route::First(node) | Route::Down(node) => {
+                let child_on_path = self.neighbours.child_towards(node);
+                self.enqueue_on_route(now, item, route, delivery, child_on_path);
+            }
+            _ => self.enqueue_on_route(now, item, route, delivery, None),
+        }
+    }
+
+    /// Queues an item for the neighbours on `route`, and schedules its flush. `child_on_path` leads
+    /// to the node that is waiting for the item, so it gets the item immediately.
+    #[allow(deprecated)]
+    fn enqueue_on_route(
+        &mut self,
+        now: Instant,
+        item: &I,
+        route: Route,
+        delivery: Option<Delivery>,
+        child_on_path: Option<usize>,
+    ) {
         let is_from_parent = self.is_from_parent(delivery);
         let mut first_child = None;
         for index in self.neighbours.indices() {
-            if !self.neighbours[index].is_on_route(route) || !self.enqueue(index, item, delivery) {
+            if !self.neighbours[index].is_on_route(route) {
                 continue;
             }
+            let is_queued = self.enqueue(index, item, delivery);
+            if !is_queued {
+                continue;
+            }
+
             if route == Route::Up {
                 let waited = delivery.unwrap_or_default().waited;
+                let may_wait = false;
                 self.batches
-                    .add_for_parent(now, waited, false, is_from_parent);
+                    .add_for_parent(now, waited, may_wait, is_from_parent);
             } else if self.neighbours[index].is_parent {
                 self.batch_for_parent(now, index, delivery);
             } else if child_on_path == Some(index) {
@@ -56,6 +83,8 @@ impl<I: Item> Gossip<I> {
                 first_child.get_or_insert(index);
             }
         }
+
+        // The other children share one batch, so the item is added to it only once.
         if let Some(child) = first_child {
             // The parent does not batch items that are on their way to the node that needs them
             // first.
@@ -67,31 +96,44 @@ impl<I: Item> Gossip<I> {
     /// Immediately sends an item one hop towards `node`. Drops it if there is no route; the sender
     /// retries anything that matters.
     fn forward(&mut self, now: Instant, item: &I, node: usize, from: Option<usize>) {
-        let next = self
-            .neighbours
-            .next_hop(node)
-            .filter(|next| Some(*next) != from);
-        let Some(next) = next.filter(|_| node != self.neighbours.own_position()) else {
+        let Some(next) = self.neighbours.next_hop(node) else {
             return;
         };
-        let neighbour = &mut self.neighbours[next];
-        if neighbour.link.push(item.clone()) {
-            neighbour.link.release();
-            if item.checks_route() {
-                // An unreachable neighbour is soon replaced by a backup hub.
-                neighbour.link.ping();
-            }
-            if neighbour.is_parent {
-                self.batches.flush_to_parent(now);
-            }
-            self.neighbours.touch(next);
-        } else {
-            let (delayed, limits) = (&mut neighbour.delayed, &self.limits);
-            if !limits.is_reached(Limit::DelayedItems, delayed.len())
-                && !limits.is_reached(Limit::DelayedBytes, delayed.iter().map(link::size).sum())
-            {
-                delayed.push(item.clone());
-            }
+        let has_arrived = node == self.neighbours.own_position();
+        let would_turn_back = Some(next) == from;
+        if has_arrived || would_turn_back {
+            return;
+        }
+
+        let is_queued = self.neighbours[next].link.push(item.clone());
+        if !is_queued {
+            self.delay_until_digest(next, item);
+            return;
+        }
+
+        let neighbour = self.neighbours.touch(next);
+        neighbour.link.release();
+        if item.checks_route() {
+            // The sender doubts that the route works. A ping finds out within a round trip, and an
+            // unreachable neighbour is soon replaced by a backup hub.
+            neighbour.link.ping();
+        }
+
+        // The items that were waiting for the parent go out with this one, which ends their batch.
+        if neighbour.is_parent {
+            self.batches.flush_to_parent(now);
+        }
+    }
+
+    /// Sets an item aside for a link that takes none until the neighbour's digest arrives. Drops it
+    /// if too much is waiting already.
+    fn delay_until_digest(&mut self, index: usize, item: &I) {
+        let limits = &self.limits;
+        let delayed = &mut self.neighbours[index].delayed;
+        let is_full = limits.is_reached(Limit::DelayedItems, delayed.len())
+            || limits.is_reached(Limit::DelayedBytes, delayed.iter().map(link::size).sum());
+        if !is_full {
+            delayed.push(item.clone());
         }
     }
 

@@ -17,16 +17,15 @@
 
 use std::collections::BTreeSet;
 
-use super::neighbours::{Neighbour, Neighbours};
+use super::neighbours::Neighbours;
 use super::recovery::Suspects;
 use crate::item::Item;
 use crate::time::Instant;
 
 /// The maximum number of guards. Each costs one ack when the load stops.
 ///
-/// In 21 000 random runs with dead hubs and dropped messages, 32 diverged with one guard, 4 with
-/// two, and none with three. In another 41 000 runs with three guards, 3 diverged: the messages to
-/// every guard were dropped, and the hub died before retransmitting.
+/// One is not enough, because the request to watch can be dropped too. The watch fails only if the
+/// messages to every guard are dropped, and the hub dies before retransmitting.
 const MAX_GUARDS: usize = 3;
 
 /// Which neighbours watch this node, and why.
@@ -85,66 +84,91 @@ impl Watch {
         neighbours: &mut Neighbours<impl Item>,
         suspects: &Suspects,
     ) {
-        let mut has_lost_guard = false;
+        // Only the links that were touched in this turn can have changed.
         for &index in neighbours.touched() {
-            let neighbour = &neighbours[index];
-            let is_suspect = neighbour.link.is_suspect();
-            // An unresponsive earlier node gets its items from others, or when it recovers. But
-            // until a hub replaces its parent, its children may hold the only other copies, so they
-            // keep watching.
-            let is_parent_of_hub = neighbours.is_in_tree(index) && neighbours.children() > 0;
-            let is_unreachable_parent = neighbour.is_parent && is_suspect && !is_parent_of_hub;
-            let is_ignored = !neighbour.kind.is_open() || is_unreachable_parent;
-            // This node may be the neighbour's only watcher, so it needs guards itself. Backup
-            // links are excluded, or two nodes would watch each other forever.
-            let is_watching = neighbours.is_in_tree(index) && neighbour.link.is_watching();
-            if is_ignored || neighbour.link.is_settled() && !is_watching {
-                self.unsettled.remove(&index);
-            } else {
+            if is_unsettled(neighbours, index) {
                 self.unsettled.insert(index);
+            } else {
+                self.unsettled.remove(&index);
             }
-            if !neighbour.kind.is_open() {
-                // Closing a link ends the watch at both ends.
+
+            // Closing a link ends the watch at both ends.
+            if !neighbours[index].kind.is_open() {
                 self.watching.remove(&index);
             }
-            let can_watch = neighbour.kind.is_open() && !is_suspect;
-            if !can_watch && self.guards.remove(&index) {
-                has_lost_guard = true;
-            } else if can_watch {
+        }
+
+        self.update_guards(neighbours);
+        self.notify_watchers(now, neighbours, suspects);
+    }
+
+    /// Makes sure that the guards are still the first responsive neighbours.
+    fn update_guards(&mut self, neighbours: &Neighbours<impl Item>) {
+        for &index in neighbours.touched() {
+            if neighbours[index].is_responsive() {
+                // A neighbour that has recovered takes the place of a later guard.
                 self.guards.insert(index);
                 if self.guards.len() > MAX_GUARDS {
                     self.guards.pop_last();
                 }
+            } else if self.guards.contains(&index) {
+                // Its replacement may be any neighbour, touched or not.
+                self.guards = choose_guards(neighbours);
+                return;
             }
         }
+    }
 
-        if has_lost_guard {
-            self.guards = choose_guards(neighbours);
-        }
-
-        // Normally the next segment starts, continues or ends the watch. If there may be none for a
-        // while, send an ack instead.
+    /// Schedules an ack for each neighbour that must start or stop watching. Normally the next
+    /// delta tells it, but there may be none for a while.
+    fn notify_watchers(
+        &self,
+        now: Instant,
+        neighbours: &mut Neighbours<impl Item>,
+        suspects: &Suspects,
+    ) {
+        // A healthy neighbour settles soon, so only a suspect is worth an ack to start a watch.
         let is_stalled = !self.unsettled.is_disjoint(suspects.indices());
-        let asked = self.guards.union(&self.watching).copied();
-        let needs_update = |index: &usize| {
-            if self.watching.contains(index) {
-                !self.needs_watch(*index, false)
+        let is_standalone_ack = false;
+
+        for &index in self.guards.union(&self.watching) {
+            let needs_update = if self.watching.contains(&index) {
+                !self.needs_watch(index, is_standalone_ack)
             } else {
-                is_stalled && self.needs_watch(*index, false)
+                is_stalled && self.needs_watch(index, is_standalone_ack)
+            };
+            if needs_update {
+                neighbours.touch(index).link.ack_soon(now);
             }
-        };
-        for index in asked.filter(needs_update).collect::<Vec<_>>() {
-            neighbours.touch(index).link.ack_soon(now);
         }
     }
 }
 
+/// Whether a neighbour still depends on this node, so that this node's death must be noticed.
+fn is_unsettled(neighbours: &Neighbours<impl Item>, index: usize) -> bool {
+    let neighbour = &neighbours[index];
+    if !neighbour.kind.is_open() {
+        return false;
+    }
+
+    // An unresponsive parent gets its items from others, or when it recovers. But until a hub
+    // replaces its parent, its children may hold the only other copies, so they keep watching.
+    let is_parent_of_hub = neighbours.is_in_tree(index) && neighbours.children() > 0;
+    if neighbour.is_parent && neighbour.link.is_suspect() && !is_parent_of_hub {
+        return false;
+    }
+
+    // This node may be the neighbour's only watcher, so it needs guards itself. Backup links are
+    // excluded, or two nodes would watch each other forever.
+    let is_watching = neighbours.is_in_tree(index) && neighbour.link.is_watching();
+    is_watching || !neighbour.link.is_settled()
+}
+
 /// Chooses the guards: the first responsive neighbours.
 fn choose_guards(neighbours: &Neighbours<impl Item>) -> BTreeSet<usize> {
-    let can_watch = |n: &Neighbour<_>| n.kind.is_open() && !n.link.is_suspect();
     neighbours
         .indices()
-        .filter(|&index| can_watch(&neighbours[index]))
+        .filter(|&index| neighbours[index].is_responsive())
         .take(MAX_GUARDS)
         .collect()
 }

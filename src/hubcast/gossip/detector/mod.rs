@@ -32,6 +32,7 @@ mod yardstick;
 
 use std::time::Duration;
 
+use super::is_due;
 use super::neighbours::{Neighbours, PARENT};
 use crate::item::Item;
 use crate::link::{self, Segment};
@@ -112,6 +113,7 @@ impl Detector {
             return;
         }
 
+        // A parent that is back soon after a failover is flapping.
         if self.above == Some(PARENT) {
             self.failed_over_at = now;
         } else if above == Some(PARENT) && now - self.failed_over_at < BRIEF_OUTAGE {
@@ -152,17 +154,20 @@ impl Detector {
 
         let link = &mut neighbours[from].link;
         if !link.round_trip().is_measured() && link.has_lost_items() {
-            // It can send, but may be receiving nothing. Without a ping, only the timeout would
-            // reveal that, and it is still a guess.
+            // The node above can send, but may be receiving nothing. Without a ping, only the
+            // timeout would reveal that, and before the first sample that is a long guess.
             link.ping();
         }
 
-        // A delta implies a flush, and a clear `watch` flag means that no other node is behind.
+        // This node's items are safe once the node above has acknowledged and forwarded them. There
+        // are three signs of the latter: a delta, which implies a flush; a clear `watch` flag,
+        // which means that no other node is behind; or being alive a whole latency target later.
         let is_delta = !segment.items.is_empty();
         let had_time = self
             .handed_over_at
             .is_some_and(|at| now >= at + self.target);
-        if link.unacked() == 0 && (is_delta || !segment.watch || had_time) {
+        let has_forwarded = is_delta || !segment.watch || had_time;
+        if link.unacked() == 0 && has_forwarded {
             self.handed_over_at = None;
         }
 
@@ -183,6 +188,8 @@ impl Detector {
             return;
         };
 
+        // An urgent ping gives up after one round trip, while a routine one is patient. A routine
+        // doubt needs neither if the link is busy, as its own timer will then notice a fault.
         let is_alert = doubt == Doubt::Alert;
         if is_alert && self.alerted_at.is_none_or(|at| now - at >= ALERT_PAUSE) {
             self.alerted_at = Some(now);
@@ -210,24 +217,30 @@ impl Detector {
         now: Instant,
         neighbours: &mut Neighbours<impl Item>,
     ) -> bool {
+        // Decide on a ping before the links' timers change what is outstanding.
         let is_flapping = self.above == Some(PARENT) && now < self.flapping_until;
-        let is_delta_overdue = self.pulse.take_overdue(now) && !is_flapping;
-        let is_flush_overdue = self
-            .flush_overdue_at(neighbours)
-            .is_some_and(|at| at <= now);
+        let has_missed_delta = self.pulse.take_overdue(now);
+        let is_delta_overdue = has_missed_delta && !is_flapping;
+        let is_flush_overdue = is_due(self.flush_overdue_at(neighbours), now);
+
         self.yardstick.expire_overdue_ack(now, neighbours);
         if let Some(above) = self.above {
             if is_delta_overdue || is_flush_overdue {
                 neighbours.touch(above).link.ping();
             }
+
+            // Whatever caused a ping, its reply may be late by jitter that only the pulse has seen.
             let link = &mut neighbours[above].link;
             link.extend_ping(self.pulse.grace(link.round_trip()));
         }
 
+        // Each link times out by its own round trip. If the parent's link has no sample yet, the
+        // yardstick goes by other nodes instead.
         let allowance = self.pulse.allowance();
         neighbours.handle_timeouts(now);
         self.yardstick.handle_timeout(now, neighbours, allowance);
 
+        // If the parent turns out to be back, the yardstick's timer resumes, perhaps in the past.
         let has_changed = neighbours.note_unreachable(now, self.yardstick.is_measured());
         self.yardstick.skip_missed_probe(now, neighbours, allowance);
         has_changed
@@ -241,6 +254,7 @@ impl Detector {
             // The link's own timer is running.
             return None;
         }
+
         Some(self.handed_over_at? + link::ack_delay(self.target))
     }
 }

@@ -2,10 +2,14 @@
 //!
 //! A busy hub sends each child a delta every period. When the next one is overdue, the child pings
 //! it, without waiting for an ack timeout. That costs one ping per child when the load stops.
+//!
+//! Two things can delay a healthy hub's delta: a *lull*, in which no items happen to arrive, and
+//! *jitter*, the variation in a message's travel time.
 
 use std::time::Duration;
 
-use crate::gossip::timetable::Load;
+use crate::gossip::is_due;
+use crate::gossip::timetable::{Announcement, Load};
 use crate::link::{RoundTrip, Segment};
 use crate::time::Instant;
 
@@ -30,6 +34,13 @@ const STALL: Duration = Duration::from_millis(60);
 /// After this long without a delta, the load may well have stopped.
 const LOAD_LIFETIME: Duration = Duration::from_secs(30);
 
+/// When a delta was sent, by the sender's clock, and when it arrived, by this node's.
+#[derive(Clone, Copy, Debug)]
+struct Transit {
+    sent_at: Instant,
+    arrived_at: Instant,
+}
+
 /// The rate of items from the node above, and when its next delta is overdue.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pulse {
@@ -37,8 +48,8 @@ pub(super) struct Pulse {
     /// Whether the cluster was busy at the last delta, and when that was.
     is_busy: bool,
     measured_at: Instant,
-    /// When the last delta arrived, and its timestamp.
-    last: Option<(Instant, Instant)>,
+    /// The last delta from the current sender.
+    last: Option<Transit>,
     /// The mean difference between two deltas' travel times (RFC 3550, 6.4.1).
     jitter: Duration,
     overdue_at: Option<Instant>,
@@ -56,7 +67,8 @@ impl Pulse {
         self.overdue_at = None;
     }
 
-    /// Handles a delta from the node above. `trip` is the round trip to it.
+    /// Handles a delta from the node above. `trip` is the round trip to it, and `target` is the
+    /// latency target.
     pub(super) fn handle_delta<I>(
         &mut self,
         now: Instant,
@@ -67,26 +79,42 @@ impl Pulse {
         self.load.add(delta.items.len());
         self.load.update(now);
         self.measured_at = now;
-        let sent = Instant::from_micros(delta.ts.unwrap_or(0));
-        if let Some((last_arrived, last_sent)) = self.last.replace((now, sent)) {
-            let change = (now - last_arrived + (last_sent - sent)).abs_diff(sent - last_sent);
+        self.measure_jitter(Transit {
+            sent_at: Instant::from_micros(delta.ts.unwrap_or(0)),
+            arrived_at: now,
+        });
+
+        // The lighter the load, the longer a lull can last by chance, until silence says nothing.
+        let lull_seconds = MISSED_ITEMS / self.load.rate();
+        self.is_busy = lull_seconds <= MAX_LULL.as_secs_f64();
+        if !self.is_busy || !trip.is_measured() {
+            self.overdue_at = None;
+            return;
+        }
+
+        // The next delta is overdue once it is later than a lull or jitter would explain.
+        let announcement = delta.next.map(Announcement::from_millis);
+        let expected_at = now + time_to_next_delta(announcement, trip.smoothed(), target);
+        let lull = Duration::from_secs_f64(lull_seconds).max(MIN_LULL);
+        self.overdue_at = Some(expected_at + lull.max(self.half_of_tail()));
+    }
+
+    /// Updates the jitter from a new delta. Without jitter, two deltas arrive as far apart as they
+    /// were sent, so the two nodes' clocks need not agree.
+    fn measure_jitter(&mut self, delta: Transit) {
+        if let Some(last) = self.last {
+            let arrived_apart = delta.arrived_at - last.arrived_at;
+            let change = if delta.sent_at >= last.sent_at {
+                arrived_apart.abs_diff(delta.sent_at - last.sent_at)
+            } else {
+                // The last delta overtook this one.
+                arrived_apart + (last.sent_at - delta.sent_at)
+            };
+
+            // This is a moving average. The cap keeps one outlier from dominating it.
             self.jitter = (self.jitter * 3 + change.min(MAX_LULL)) / 4;
         }
-        let lull = MISSED_ITEMS / self.load.rate();
-        self.is_busy = lull <= MAX_LULL.as_secs_f64();
-        self.overdue_at = (self.is_busy && trip.is_measured()).then(|| {
-            let period = match delta.next {
-                // No child can make a slot that is this close, so it may pass without a delta.
-                Some((next, every)) if Duration::from_millis(next) < trip.smoothed() => {
-                    Duration::from_millis(next.saturating_add(every))
-                }
-                Some((next, _)) => Duration::from_millis(next),
-                None if trip.smoothed() > target => target,
-                None => target.saturating_sub(trip.smoothed()).max(target / 2),
-            };
-            let lull = Duration::from_secs_f64(lull).max(MIN_LULL);
-            now + period + lull.max(self.half_of_tail())
-        });
+        self.last = Some(delta);
     }
 
     /// How much longer than usual a message from above may take. The link itself
@@ -101,6 +129,7 @@ impl Pulse {
         if !trip.is_measured() {
             return self.allowance();
         }
+
         let unseen = self.half_of_tail().saturating_sub(trip.variation());
         unseen.max(self.stall())
     }
@@ -111,6 +140,7 @@ impl Pulse {
         self.jitter * JITTER_FACTOR / 2
     }
 
+    /// The allowance for a machine that stalls, which applies only under load.
     fn stall(&self) -> Duration {
         if self.is_busy { STALL } else { Duration::ZERO }
     }
@@ -119,9 +149,31 @@ impl Pulse {
         self.overdue_at
     }
 
-    /// Returns whether a delta has just become overdue.
+    /// Returns whether a delta has just become overdue. Each one is reported only once.
     pub(super) fn take_overdue(&mut self, now: Instant) -> bool {
-        self.overdue_at.take_if(|at| *at <= now).is_some()
+        let is_overdue = is_due(self.overdue_at, now);
+        if is_overdue {
+            self.overdue_at = None;
+        }
+        is_overdue
+    }
+}
+
+/// How long after a delta with this `announcement` a busy hub sends the next one.
+fn time_to_next_delta(
+    announcement: Option<Announcement>,
+    round_trip: Duration,
+    target: Duration,
+) -> Duration {
+    match announcement {
+        // No child can make a slot that is this close, so it may pass without a delta.
+        Some(Announcement { next, period }) if next < round_trip => next + period,
+        Some(Announcement { next, .. }) => next,
+        // A hub that cannot meet the target batches for up to the whole of it.
+        None if round_trip > target => target,
+        // Otherwise it batches for what the network leaves of the target. Its other links may be
+        // faster than this one, so allow for at least half.
+        None => target.saturating_sub(round_trip).max(target / 2),
     }
 }
 

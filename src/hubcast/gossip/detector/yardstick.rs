@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use crate::gossip::neighbours::{Neighbours, PARENT};
-use crate::gossip::search;
+use crate::gossip::{is_due, search};
 use crate::item::Item;
 use crate::link;
 use crate::time::Instant;
@@ -59,20 +59,24 @@ impl Yardstick {
 
     /// Makes the parent's link time out if that ack is overdue. Call this before its own timers.
     pub(super) fn expire_overdue_ack(&self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
-        if self.ack_overdue_at(neighbours).is_some_and(|at| at <= now) {
+        if is_due(self.ack_overdue_at(neighbours), now) {
             let link = &mut neighbours.touch(PARENT).link;
             link.ping();
             link.expire_timer(now);
         }
     }
 
+    /// Whether any link has a round-trip sample.
     pub(super) fn is_measured(&self) -> bool {
         self.round_trip.is_some()
     }
 
     /// Records a sample from any link.
     pub(super) fn measure(&mut self, round_trip: Duration, neighbours: &mut Neighbours<impl Item>) {
-        if self.round_trip.replace(round_trip).is_none() && neighbours.parent().is_some() {
+        let is_first_sample = self.round_trip.is_none();
+        self.round_trip = Some(round_trip);
+
+        if is_first_sample && neighbours.parent().is_some() {
             // A parent that is already suspect now counts as unreachable.
             neighbours.touch(PARENT);
         }
@@ -85,19 +89,25 @@ impl Yardstick {
         neighbours: &Neighbours<impl Item>,
         jitter: Duration,
     ) -> Option<Instant> {
+        // No yardstick is needed once the parent has been measured, or given up on.
         let parent = neighbours.parent()?;
         let link = &parent.link;
         if link.round_trip().is_measured() || parent.contact.unreachable_since.is_some() {
             return None;
         }
-        match self.round_trip {
-            Some(round_trip) => Some(link.pinged_at()? + link.loss_delay().max(round_trip * 3 / 2)),
-            None if link.is_suspect() => Some(self.probe_at),
-            None => Some(
-                self.probe_at
-                    .max(link.pinged_at()? + link.loss_delay() + jitter),
-            ),
+
+        // Another node has replied. The parent gets half as long again as that one took.
+        if let Some(round_trip) = self.round_trip {
+            let patience = link.loss_delay().max(round_trip * 3 / 2);
+            return Some(link.pinged_at()? + patience);
         }
+
+        // Nobody has replied. Probe others if the parent has timed out, or is late with a reply.
+        if link.is_suspect() {
+            return Some(self.probe_at);
+        }
+        let reply_due_at = link.pinged_at()? + link.loss_delay() + jitter;
+        Some(self.probe_at.max(reply_due_at))
     }
 
     /// Reschedules a probe that became overdue while the parent counted as unreachable.
@@ -107,40 +117,60 @@ impl Yardstick {
         neighbours: &Neighbours<impl Item>,
         jitter: Duration,
     ) {
-        if self
-            .poll_timeout(neighbours, jitter)
-            .is_some_and(|at| at <= now)
-        {
+        if is_due(self.poll_timeout(neighbours, jitter), now) {
             self.probe_at = now + PAUSE;
         }
     }
 
-    /// Does what is due. Call this after handling the link's own timers.
+    /// Gives up on the parent's reply or probes other nodes, if that is due. Call this after
+    /// handling the link's own timers.
     pub(super) fn handle_timeout(
         &mut self,
         now: Instant,
         neighbours: &mut Neighbours<impl Item>,
         jitter: Duration,
     ) {
-        if self
-            .poll_timeout(neighbours, jitter)
-            .is_none_or(|at| at > now)
-        {
+        if !is_due(self.poll_timeout(neighbours, jitter), now) {
             return;
         }
+
+        // Another node has replied faster, so the network is not to blame.
         if self.is_measured() {
-            return neighbours.touch(PARENT).link.handle_silence(now);
+            neighbours.touch(PARENT).link.handle_silence(now);
+            return;
         }
-        self.probe_at = now + PAUSE;
+
         // After a whole timeout, a slow network is less likely than a partition.
         let count = if neighbours[PARENT].link.is_suspect() {
             SUSPECT_PROBES
         } else {
             1
         };
+        self.probe_next_nodes(now, count, neighbours);
+        self.probe_at = now + PAUSE;
+    }
+
+    /// Probes up to `count` nodes, going round the node list from where the last call stopped.
+    fn probe_next_nodes(
+        &mut self,
+        now: Instant,
+        count: usize,
+        neighbours: &mut Neighbours<impl Item>,
+    ) {
         let nodes = neighbours.ids().len();
-        let positions = (self.position + 1..nodes).chain(0..=self.position);
-        let probed = positions.filter(|position| search::probe(now, *position, neighbours));
-        self.position = probed.take(count).last().unwrap_or(0);
+        let mut probed = 0;
+        let mut last_probed = 0;
+
+        for position in (self.position + 1..nodes).chain(0..=self.position) {
+            let is_sent = search::probe(now, position, neighbours);
+            if is_sent {
+                probed += 1;
+                last_probed = position;
+            }
+            if probed == count {
+                break;
+            }
+        }
+        self.position = last_probed;
     }
 }

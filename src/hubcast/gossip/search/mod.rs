@@ -29,8 +29,9 @@ mod stages;
 
 use std::time::Duration;
 
-use super::link_kind::LinkKind;
 use super::neighbours::{Neighbour, Neighbours};
+use super::probes::Sent;
+use super::{expire_by, is_due};
 use crate::item::Item;
 use crate::link::BACKOFF_CAP;
 use crate::time::Instant;
@@ -73,12 +74,25 @@ pub(super) enum Role {
     First,
 }
 
+/// What decides, besides the scope, whether and when the next round runs.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Situation {
+    /// Whether this node's group has just changed, or the groups that it is joined to.
+    pub(super) has_new_group: bool,
+    /// Whether this node has a backup hub, or is outside the root's group.
+    pub(super) uses_backup: bool,
+    /// How long a round may wait after a change.
+    pub(super) delay: Duration,
+}
+
 /// A node's probes for backup links.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Search {
     /// Whether to probe each position; empty if there is none to probe.
     scope: Vec<bool>,
+    /// The stages, while they run. Rounds wait until they are over.
     stages: Option<Stages>,
+    /// When the next round is due; `None` if there is no search.
     round_at: Option<Instant>,
     /// Where the next round starts, counted from this node's position so that members differ.
     cursor: usize,
@@ -139,69 +153,87 @@ impl Search {
         self.probed_at = None;
     }
 
-    /// Sets the scope, and schedules a round within `delay` if anything is new. Rounds end when the
-    /// scope is empty, unless this node `uses_backup` links.
-    pub(super) fn set_scope(
-        &mut self,
-        now: Instant,
-        scope: Vec<bool>,
-        (has_new_group, uses_backup): (bool, bool),
-        delay: Duration,
-    ) {
-        let is_new = |position: usize| scope[position] && !self.is_in_scope(position);
-        let has_changed = has_new_group || (0..scope.len()).any(is_new);
-        self.scope = scope;
-        if !uses_backup && !self.scope.contains(&true) {
+    /// Sets the scope, which has a flag for each position. Starts, hastens or ends the rounds to
+    /// match.
+    pub(super) fn set_scope(&mut self, now: Instant, scope: Vec<bool>, situation: Situation) {
+        // With nobody missing and the tree in use again, the fault is over.
+        if !situation.uses_backup && !scope.contains(&true) {
             *self = Search::default();
-        } else if has_changed || self.round_at.is_none() {
+            return;
+        }
+
+        let has_grown =
+            (0..scope.len()).any(|position| scope[position] && !self.is_in_scope(position));
+        self.scope = scope;
+        if situation.has_new_group {
+            self.regrouped_at = now;
+        }
+
+        // Rounds become rare as a fault ages, so a new fault must not wait for the next one.
+        if has_grown || situation.has_new_group || self.round_at.is_none() {
             self.started_at.get_or_insert(now);
-            if has_new_group {
-                self.regrouped_at = now;
-            }
-            self.round_at = Some(self.round_at.unwrap_or(now + delay).min(now + delay));
+            expire_by(&mut self.round_at, now + situation.delay);
         }
     }
 
-    /// Sends the probes that are due.
+    /// Runs the next stage or round, if it is due.
     pub(super) fn handle_timeout(
         &mut self,
         now: Instant,
         neighbours: &mut Neighbours<impl Item>,
         role: Role,
     ) {
-        if self.poll_timeout().is_none_or(|at| at > now) {
+        if !is_due(self.poll_timeout(), now) {
             return;
         }
 
-        let mut next = now;
         if let Some(stages) = &mut self.stages {
-            if stages.advance(now, neighbours) {
-                return;
+            let has_more_stages = stages.advance(now, neighbours);
+            if !has_more_stages {
+                self.switch_to_rounds(now);
             }
-            self.stages = None;
         } else {
-            let pause = pause_after(self.started_at.unwrap_or(now), now);
-            ping_silent_links(now, pause.max(MIN_SILENCE), neighbours);
-            self.probe_round(now, neighbours, role);
-            next = (0..self.scope.len())
-                .filter_map(|position| self.due_at(position, neighbours, role))
-                .fold(now + pause, Instant::min);
+            self.run_round(now, neighbours, role);
         }
+    }
 
+    /// Ends stages that have found no backup hub. They probed every node, so they count as a round.
+    fn switch_to_rounds(&mut self, now: Instant) {
+        self.stages = None;
         self.probed_at = Some(now);
-        self.round_at = Some(next.max(now + MIN_PAUSE));
+        self.round_at = Some(now + MIN_PAUSE);
+    }
+
+    /// Sends one round of pings and probes, and schedules the next.
+    fn run_round(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>, role: Role) {
+        let pause = pause_after(self.started_at.unwrap_or(now), now);
+        ping_silent_links(now, pause.max(MIN_SILENCE), neighbours);
+        self.probe_due_nodes(now, neighbours, role);
+        self.probed_at = Some(now);
+
+        // The next round follows after the pause, or sooner if a probe is due. The probes that the
+        // budget has held back are due already, so only `MIN_PAUSE` spaces them out.
+        let next_due_at = (0..self.scope.len())
+            .filter_map(|position| self.due_at(position, neighbours, role))
+            .fold(now + pause, Instant::min);
+        self.round_at = Some(next_due_at.max(now + MIN_PAUSE));
     }
 
     /// Probes the nodes that are due, as far as the budget goes.
-    fn probe_round(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>, role: Role) {
+    fn probe_due_nodes(
+        &mut self,
+        now: Instant,
+        neighbours: &mut Neighbours<impl Item>,
+        role: Role,
+    ) {
         let nodes = self.scope.len();
         let own = neighbours.own_position();
+
+        // Go round the node list from where the last round stopped, so that every node has its
+        // turn.
         let due: Vec<usize> = (0..nodes)
             .map(|step| (own + self.cursor + step) % nodes)
-            .filter(|&position| {
-                self.due_at(position, neighbours, role)
-                    .is_some_and(|at| at <= now)
-            })
+            .filter(|&position| is_due(self.due_at(position, neighbours, role), now))
             .take(self.budget(role))
             .collect();
 
@@ -214,8 +246,9 @@ impl Search {
     /// How many nodes to probe in a round.
     fn budget(&self, role: Role) -> usize {
         let missing = self.scope.iter().filter(|it| **it).count();
-        // This node is never in its own scope.
+        // The rest share the work. There is at least one, as this node is never in its own scope.
         let members = self.scope.len() - missing;
+
         match role {
             Role::First => missing,
             _ if missing <= SMALL_SCOPE => missing,
@@ -230,30 +263,51 @@ impl Search {
         neighbours: &Neighbours<impl Item>,
         role: Role,
     ) -> Option<Instant> {
-        if !self.scope[position] || neighbours.at(position).is_some_and(|n| n.kind.is_open()) {
+        if !self.scope[position] {
             return None;
         }
-        let Some(sent) = neighbours.probes.sent(position) else {
-            return Some(Instant::ZERO);
-        };
+        // An open link notices faults by itself.
+        if neighbours.at(position).is_some_and(|n| n.kind.is_open()) {
+            return None;
+        }
 
-        let has_lost_hub = neighbours
-            .parent_of(position)
-            .is_some_and(|hub| self.scope[hub]);
+        match neighbours.probes.sent(position) {
+            Some(sent) => Some(sent.last + self.pause_for(position, sent, neighbours, role)),
+            // The first probe is due at once.
+            None => Some(Instant::ZERO),
+        }
+    }
+
+    /// How long to wait before probing the node at `position` again, given the probes `sent` to it.
+    fn pause_for(
+        &self,
+        position: usize,
+        sent: Sent,
+        neighbours: &Neighbours<impl Item>,
+        role: Role,
+    ) -> Duration {
         let backoff = pause_after(sent.first, sent.last);
-        let pause = match (neighbours.probes.replied_at(position), role) {
-            // The first node notices quickly if a partition heals while the hub stays down.
-            (None, Role::First) => backoff.min(BACKOFF_CAP),
-            (None, _) => backoff.max(MEMBER_PAUSE),
-            // This node may need a bridge now.
-            (Some(_), Role::First | Role::CutOff) if sent.last < self.regrouped_at => {
-                Duration::ZERO
-            }
-            // A node that has lost its own parent searches for itself, once it knows.
-            (Some(_), Role::Connected) if !has_lost_hub => MAX_PAUSE,
-            (Some(_), _) => backoff,
-        };
-        Some(sent.last + pause)
+
+        // A silent node is probed to see whether it is back. The group's first node does so often,
+        // to notice quickly if a partition heals while the hub stays down.
+        if neighbours.probes.replied_at(position).is_none() {
+            return match role {
+                Role::First => backoff.min(BACKOFF_CAP),
+                Role::Connected | Role::CutOff => backoff.max(MEMBER_PAUSE),
+            };
+        }
+
+        // A node that replies is probed only to keep both ends up to date on their groups.
+        let is_its_parent_missing = neighbours
+            .parent_of(position)
+            .is_some_and(|parent| self.scope[parent]);
+        match role {
+            // This node's groups have changed since the last probe, so it may need a bridge now.
+            Role::First | Role::CutOff if sent.last < self.regrouped_at => Duration::ZERO,
+            // Only the link to its parent is broken. It knows that by now, and searches for itself.
+            Role::Connected if !is_its_parent_missing => MAX_PAUSE,
+            _ => backoff,
+        }
     }
 }
 
@@ -277,9 +331,10 @@ fn ping_silent_links(now: Instant, silence: Duration, neighbours: &mut Neighbour
 pub(super) fn probe(now: Instant, position: usize, neighbours: &mut Neighbours<impl Item>) -> bool {
     let name = neighbours.ids()[position].clone();
     let Ok(index) = neighbours.find_or_add(&name) else {
+        // The position is this node's own.
         return false;
     };
-    if !matches!(neighbours[index].kind, LinkKind::Backup(backup) if !backup.is_open()) {
+    if neighbours[index].kind.is_open() {
         return false;
     }
 

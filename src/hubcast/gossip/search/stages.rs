@@ -59,12 +59,15 @@ impl Stages {
         let own = neighbours.own_position();
         let round_trip = neighbours[PARENT].link.loss_delay();
 
+        // A witness's reply shows that an earlier node is alive, and that its group will find this
+        // node. Waiting for that is cheaper than probing on.
         let has_witness = self
             .witnesses
             .clone()
             .any(|position| neighbours.probes.has_just_replied(now, position));
         if has_witness && !self.has_waited {
-            // That is enough for the first node's remaining stages, and for its probe.
+            // The stages double in size, so the group's first node needs about log2(own) of them.
+            // Two more round trips leave time for its last stage, which probes this node.
             self.due_at = now + round_trip * (own.ilog2() + 2);
             self.has_waited = true;
             return true;
@@ -76,13 +79,11 @@ impl Stages {
             stage.end = stage.end.min(self.witnesses.start);
         }
         if (FRONT..own).contains(&stage.start) && !self.has_waited {
-            let start = own.saturating_sub(stage.start / FRONT).max(stage.end);
-            for position in start..self.witnesses.start {
-                probe(now, position, neighbours);
-            }
-            self.witnesses.start = start;
+            // The front of the list is silent, and there are earlier nodes left to try.
+            self.probe_witnesses(now, &stage, neighbours);
         }
 
+        // Give the probed nodes one round trip to reply.
         self.next = stage.end;
         self.due_at = now + round_trip;
         for position in stage {
@@ -91,13 +92,37 @@ impl Stages {
         self.next < neighbours.ids().len()
     }
 
-    /// The positions to probe next. A stage is not spent on a node that is known to be silent.
+    /// Probes backwards from this node: one witness for every [`FRONT`] nodes before `stage`,
+    /// leaving out those that the stage itself will probe.
+    fn probe_witnesses(
+        &mut self,
+        now: Instant,
+        stage: &Range<usize>,
+        neighbours: &mut Neighbours<impl Item>,
+    ) {
+        let count = stage.start / FRONT;
+        let start = neighbours
+            .own_position()
+            .saturating_sub(count)
+            .max(stage.end);
+
+        for position in start..self.witnesses.start {
+            probe(now, position, neighbours);
+        }
+        self.witnesses.start = start;
+    }
+
+    /// The positions to probe next.
     fn next_stage(&self, neighbours: &Neighbours<impl Item>) -> Range<usize> {
         let own = neighbours.own_position();
         let silent = [neighbours[PARENT].position, self.lost];
-        match (self.next..own).find(|position| !silent.contains(position)) {
-            Some(first) => self.next..own.min((self.next * 2).max(first + 1)),
-            None => self.next..neighbours.ids().len(),
-        }
+        let Some(candidate) = (self.next..own).find(|position| !silent.contains(position)) else {
+            // No earlier node is left, so the last stage probes all the later ones.
+            return self.next..neighbours.ids().len();
+        };
+
+        // Double the probed part of the list, but spend no stage only on nodes known to be silent.
+        let end = (self.next * 2).max(candidate + 1);
+        self.next..end.min(own)
     }
 }

@@ -19,6 +19,8 @@ mod watch;
 use std::collections::BTreeSet;
 
 use super::*;
+use crate::item::Route;
+use crate::link::Segment;
 
 /// An item that spreads only downwards.
 #[derive(Clone, Debug, PartialEq)]
