@@ -5,13 +5,13 @@ use crate::patched::Patch;
 pub const GROUPS: &[Patch] = &[
     Patch {
         name: "two backup hubs use each other forever",
-        file: "src/hubcast/gossip/backup_hub.rs",
+        file: "src/hubcast/gossip/backup_hub/choice.rs",
         right: "is_earlier && (neighbour.kind.is_open()",
         wrong: "(is_earlier || true) && (neighbour.kind.is_open()",
     },
     Patch {
         name: "a backup hub stays in use forever",
-        file: "src/hubcast/gossip/backup_hub.rs",
+        file: "src/hubcast/gossip/backup_hub/links.rs",
         right: "if needed.contains(&index) != neighbours[index].kind.is_needed() {",
         wrong: "if needed.contains(&index) && !neighbours[index].kind.is_needed() {",
     },
@@ -23,19 +23,19 @@ pub const GROUPS: &[Patch] = &[
     },
     Patch {
         name: "no bridges",
-        file: "src/hubcast/gossip/backup_hub.rs",
+        file: "src/hubcast/gossip/backup_hub/choice.rs",
         right: "let is_useful = other.group < reach.group || other.includes_root();",
         wrong: "let is_useful = false;",
     },
     Patch {
         name: "bridges lead only to the root's group",
-        file: "src/hubcast/gossip/backup_hub.rs",
+        file: "src/hubcast/gossip/backup_hub/choice.rs",
         right: "let is_useful = other.group < reach.group || other.includes_root();",
         wrong: "let is_useful = other.group == 0;",
     },
     Patch {
         name: "a node opens a bridge to everybody who replies",
-        file: "src/hubcast/gossip/backup_hub.rs",
+        file: "src/hubcast/gossip/backup_hub/choice.rs",
         right: "let is_new = !reach.includes_root() && !reach.includes(other.group);",
         wrong: "let is_new = reach.group != 0;",
     },
@@ -48,8 +48,8 @@ pub const GROUPS: &[Patch] = &[
     Patch {
         name: "a slot that no child can make must have a delta",
         file: "src/hubcast/gossip/detector/pulse.rs",
-        right: "next.saturating_add(every)",
-        wrong: "next.saturating_add(every * 0)",
+        right: "=> next + period,",
+        wrong: "=> next + period * 0,",
     },
     Patch {
         name: "every round starts with the same nodes",
@@ -59,27 +59,27 @@ pub const GROUPS: &[Patch] = &[
     },
     Patch {
         name: "members probe the nodes that their group has reached",
-        file: "src/hubcast/gossip/backup_hub.rs",
-        right: "&& !adopted[position] && !neighbours.is_in_contact(position)",
+        file: "src/hubcast/gossip/backup_hub/scope.rs",
+        right: "&& !is_adopted[position] && !neighbours.is_in_contact(position)",
         wrong: "",
     },
     Patch {
         name: "a lost hub's leaves are not looked for",
-        file: "src/hubcast/gossip/backup_hub.rs",
+        file: "src/hubcast/gossip/backup_hub/scope.rs",
         right: "is_lost[leaf] = true;",
         wrong: "let _ = leaf;",
     },
     Patch {
         name: "the root does not hear whom the other hubs have lost",
-        file: "src/hubcast/gossip/backup_hub.rs",
+        file: "src/hubcast/gossip/backup_hub/news.rs",
         right: "LinkKind::Tree => self.lost.clone(),",
         wrong: "LinkKind::Tree => Ranges::default(),",
     },
     Patch {
         name: "a ping from below does not go on upwards",
-        file: "src/hubcast/gossip/backup_hub.rs",
-        right: "(is_probe && is_below)",
-        wrong: "(is_probe && is_below && false)",
+        file: "src/hubcast/gossip/backup_hub/receive.rs",
+        right: "Some(Doubt::Routine)",
+        wrong: "None",
     },
     Patch {
         name: "rounds do not ping silent links",
@@ -90,14 +90,14 @@ pub const GROUPS: &[Patch] = &[
     Patch {
         name: "a search outlasts its fault",
         file: "src/hubcast/gossip/search/mod.rs",
-        right: "if !uses_backup && !self.scope.contains(&true) {",
-        wrong: "if !uses_backup && self.round_at.is_none() && !self.scope.contains(&true) {",
+        right: "if !situation.uses_backup &&",
+        wrong: "if !situation.uses_backup && self.round_at.is_none() &&",
     },
     Patch {
         name: "items held up by a failover wait for a whole period",
-        file: "src/hubcast/gossip/mod.rs",
-        right: "std::mem::take(&mut neighbour.has_missing_items) || is_resent",
-        wrong: "is_resent",
+        file: "src/hubcast/gossip/transmit.rs",
+        right: "neighbour.has_missing_items || is_retransmission",
+        wrong: "is_retransmission",
     },
     Patch {
         name: "any timeout before the first sample causes a failover",

@@ -29,8 +29,8 @@ pub const SPLITS: &[Patch] = &[
     },
     Patch {
         name: "split: adopted nodes are still searched for",
-        file: "src/hubcast/gossip/backup_hub.rs",
-        right: "&& !adopted[position]",
+        file: "src/hubcast/gossip/backup_hub/scope.rs",
+        right: "&& !is_adopted[position]",
         wrong: "",
     },
     Patch {
@@ -65,7 +65,7 @@ pub const SPLITS: &[Patch] = &[
     },
     Patch {
         name: "split: a probe from the root's group is not followed up",
-        file: "src/hubcast/gossip/backup_hub.rs",
+        file: "src/hubcast/gossip/backup_hub/receive.rs",
         right: "(is_offer || is_way_out)",
         wrong: "(is_offer || is_way_out && false)",
     },

@@ -32,8 +32,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         name: "no slots",
         file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: "self.slots = self.prefers_slots().then(",
-        wrong: "self.slots = (self.prefers_slots() && false).then(",
+        right: "if !self.prefers_slots() {",
+        wrong: "if !self.prefers_slots() || true {",
     },
     Patch {
         name: "items that miss their slot wait for the next one",
@@ -44,30 +44,30 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         name: "a slow trip does not count as waiting time",
         file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: "let created = now - waited - delay;",
-        wrong: "let created = now - waited - delay * 0;",
+        right: "self.time_lost_in_transit(trip);",
+        wrong: "self.time_lost_in_transit(trip) * 0;",
     },
     Patch {
         name: "items that are early for a slot do not wait for it",
         file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: "oldest + self.time_left(network.smoothed * self.round_trips) + saved;",
-        wrong: "{ let _ = saved; oldest + self.lazy_period() };",
+        right: "oldest + self.longest_wait_for_slot();",
+        wrong: "oldest + self.lazy_period();",
     },
     Patch {
         name: "the worst link's variation counts for all links",
         file: "src/hubcast/gossip/timetable/network.rs",
-        right: "sum.variation += trip.variation();",
-        wrong: "sum.variation = trip.variation().max(sum.variation / count.max(1)) * (count + 1);",
+        right: "variation_sum += trip.variation();",
+        wrong: "variation_sum = trip.variation().max(variation_sum / u32::max(count, 1)) * (count + 1);",
     },
     Patch {
         name: "no part of the promise is reserved for batching",
         file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: ".max(fast / MIN_PERIOD_DIVISOR)",
-        wrong: ".max(fast * 0)",
+        right: "left_by_fast_trip / MIN_PERIOD_DIVISOR",
+        wrong: "left_by_fast_trip * 0",
     },
     Patch {
         name: "the first item does not sample the round trip",
-        file: "src/hubcast/gossip/mod.rs",
+        file: "src/hubcast/gossip/spread.rs",
         right: "self.neighbours.touch(first_child).link.elicit_ack();",
         wrong: "let _ = first_child;",
     },
@@ -176,8 +176,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         name: "no round-robin probes",
         file: "src/hubcast/gossip/recovery.rs",
-        right: "if self.probe_at.take_if(|at| *at <= now).is_none() {",
-        wrong: "if self.probe_at.take_if(|at| *at <= now).is_none() || true {",
+        right: "if let Some(&index) = suspect {",
+        wrong: "if let Some(&index) = suspect.filter(|_| false) {",
     },
     Patch {
         name: "no flow control",
@@ -188,7 +188,7 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         name: "no greetings",
         file: "src/hubcast/gossip/catch_up.rs",
-        right: "if self.greet_at.take_if(|at| *at <= now).is_none() {",
+        right: "if !is_due(self.greet_at, now) {",
         wrong: "if self.greet_at.take_if(|at| *at <= now).is_none() || true {",
     },
     Patch {
@@ -211,7 +211,7 @@ pub const MECHANISMS: &[Patch] = &[
     },
     Patch {
         name: "a restarted node catches up with all nodes at once",
-        file: "src/hubcast/gossip/mod.rs",
+        file: "src/hubcast/gossip/transmit.rs",
         right: "LinkKind::Tree => self.catch_up.may_sync_with(index),",
         wrong: "LinkKind::Tree => true,",
     },
@@ -223,25 +223,25 @@ pub const MECHANISMS: &[Patch] = &[
     },
     Patch {
         name: "a restarted node requests only its source's digest",
-        file: "src/hubcast/gossip/mod.rs",
+        file: "src/hubcast/gossip/receive.rs",
         right: "if had_earlier_incarnation {",
         wrong: "if had_earlier_incarnation && false {",
     },
     Patch {
         name: "no backup hubs",
-        file: "src/hubcast/gossip/backup_hub.rs",
+        file: "src/hubcast/gossip/backup_hub/choice.rs",
         right: "let above = if parent.contact.unreachable_since.is_some() {",
         wrong: "let above = if parent.contact.unreachable_since.is_some() && false {",
     },
     Patch {
         name: "a probe does not make a node check its parent",
-        file: "src/hubcast/gossip/backup_hub.rs",
-        right: "let mut is_alert = is_probe && !was_open && !is_reply;",
-        wrong: "let mut is_alert = false && is_reply;",
+        file: "src/hubcast/gossip/backup_hub/receive.rs",
+        right: "let is_search_probe = is_probe &&",
+        wrong: "let is_search_probe = false &&",
     },
     Patch {
         name: "a hub does not name its lost children",
-        file: "src/hubcast/gossip/backup_hub.rs",
+        file: "src/hubcast/gossip/backup_hub/scope.rs",
         right: "is_lost[child.position] = true;",
         wrong: "",
     },
@@ -271,7 +271,7 @@ pub const MECHANISMS: &[Patch] = &[
     },
     Patch {
         name: "a backup hub does not probe the hub in its turn",
-        file: "src/hubcast/gossip/mod.rs",
+        file: "src/hubcast/gossip/transmit.rs",
         right: "|| self.backup_hubs.is_acting_hub()",
         wrong: "|| self.backup_hubs.is_acting_hub() && false",
     },
