@@ -53,53 +53,48 @@ fn draw_effective(draw: impl FnMut() -> FaultEffect) -> FaultEffect {
         .expect("an endless iterator should not run out")
 }
 
+/// Draws the nodes' settings, except for the workload.
+fn draw_config(nodes: usize, rng: &mut Rng) -> Config {
+    let has_defaults = rng.chance(0.3);
+    let mut config = Config {
+        // The journals are in memory, so the directory is never created.
+        data_dir: rng.chance(0.5).then(|| "memory".into()),
+        epoch: FIRST_EPOCH,
+        log: Level::Warn,
+        ..Config::default()
+    };
+
+    if !has_defaults {
+        config.within = draw_ms(rng, 0, 2000);
+        let modes = [BatchMode::Cheaper, BatchMode::Lazy, BatchMode::Timetable];
+        config.pace = modes[rng.below(3) as usize];
+        let has_hubs = rng.chance(0.5);
+        config.hubs = has_hubs.then(|| 1 + rng.below(nodes as u64) as usize);
+    }
+    config
+}
+
 impl Plan {
     /// Draws a plan for `workload`, or for a random workload if `None`.
     pub fn draw_for(workload: Option<Name>, seed: u64) -> Plan {
         let rng = &mut Rng::new(seed, "torture");
-        let nodes = 1 + rng.below(MAX_NODES) as usize;
-        let has_defaults = rng.chance(0.3);
-        let mut config = Config {
-            // The journals are in memory, so the directory is never created.
-            data_dir: rng.chance(0.5).then(|| "memory".into()),
-            epoch: FIRST_EPOCH,
-            log: Level::Warn,
-            ..Config::default()
-        };
-        if !has_defaults {
-            config.within = draw_ms(rng, 0, 2000);
-            let modes = [BatchMode::Cheaper, BatchMode::Lazy, BatchMode::Timetable];
-            config.pace = modes[rng.below(3) as usize];
-            let has_hubs = rng.chance(0.5);
-            config.hubs = has_hubs.then(|| 1 + rng.below(nodes as u64) as usize);
-        }
-        let heal = Instant::ZERO + draw_ms(rng, 2000, 20_000);
-        let mut plan = Plan {
-            seed,
-            nodes,
-            config,
-            min_compaction_length: 1 << rng.below(12),
-            network: NetworkConfig {
-                latency: draw_ms(rng, 0, 300),
-                latency_dist: Distribution::ALL[rng.below(3) as usize],
-                loss: draw_chance(rng, 0.2),
-                duplicate: draw_chance(rng, 0.2),
-                service: Duration::ZERO,
-            },
-            reorder: draw_chance(rng, 0.2),
-            heal,
-            ..Plan::default()
-        };
-        if plan.draw_steady(workload, &mut Rng::new(seed, "steady")) {
+        let mut plan = Plan::draw_cluster(seed, rng);
+
+        // Two kinds of plan stay simple, so that they can be held to tighter time limits.
+        let is_steady = plan.draw_steady(workload, &mut Rng::new(seed, "steady"));
+        if is_steady {
             return plan;
         }
         if rng.chance(0.1) && workload.is_none() {
             plan.make_simple_partition(rng);
             return plan;
         }
+
         plan.draw_workload(workload, &mut Rng::new(seed, "workload"));
         plan.draw_small_cluster(&mut Rng::new(seed, "voters"));
         plan.draw_requests(rng);
+
+        // The order matters: later steps alter the faults and requests of earlier ones.
         plan.draw_faults(rng);
         plan.draw_crashes(&mut Rng::new(seed, "crashes"));
         plan.draw_large_state(&mut Rng::new(seed, "large state"));
@@ -116,6 +111,30 @@ impl Plan {
         plan.draw_operations(&mut Rng::new(seed, "operator"));
         plan.draw_substitutes(&mut Rng::new(seed, "substitutes"));
         plan
+    }
+
+    /// Draws the nodes and the network, with no requests or faults yet.
+    fn draw_cluster(seed: u64, rng: &mut Rng) -> Plan {
+        let nodes = 1 + rng.below(MAX_NODES) as usize;
+        let config = draw_config(nodes, rng);
+        let heal = Instant::ZERO + draw_ms(rng, 2000, 20_000);
+
+        Plan {
+            seed,
+            nodes,
+            config,
+            min_compaction_length: 1 << rng.below(12),
+            network: NetworkConfig {
+                latency: draw_ms(rng, 0, 300),
+                latency_dist: Distribution::ALL[rng.below(3) as usize],
+                loss: draw_chance(rng, 0.2),
+                duplicate: draw_chance(rng, 0.2),
+                service: Duration::ZERO,
+            },
+            reorder: draw_chance(rng, 0.2),
+            heal,
+            ..Plan::default()
+        }
     }
 
     /// Turns the plan into one with a [simple partition](Plan::is_simple_partition).
@@ -464,30 +483,29 @@ impl Plan {
         if self.nodes < 3 || !rng.chance(0.35) {
             return;
         }
+
         // Enough time to flush the last value and for the hub to get the last acks.
         let pause = self.config.within + link::ack_delay(self.config.within);
         self.heal = self.heal.max(last.time + pause);
-        let (hubs, nodes) = (self.hubs() as u64, self.nodes as u64);
+
         let mut deaths = BTreeMap::new();
-        for _ in 0..[1, 1, 1, 2, 2, 3][rng.below(6) as usize] {
-            let node = match rng.below(10) {
-                0..4 => 0,
-                4..6 => rng.below(hubs) as usize,
-                6..8 => rng.below(nodes.min(hubs + 3)) as usize,
-                8 => last.node,
-                _ => self.draw_node(rng),
-            };
+        let attempts = [1, 1, 1, 2, 2, 3][rng.below(6) as usize];
+        for _ in 0..attempts {
+            let node = self.draw_death_victim(last.node, rng);
             let start = if rng.chance(0.8) {
                 last.time + pause.mul_f64(rng.fraction())
             } else {
                 self.draw_time(rng)
             };
             deaths.insert(node, start);
+
+            // The survivors must be able to make progress, and have someone to agree with.
             let is_alive = |node: &usize| !deaths.contains_key(node);
             if (0..self.nodes).filter(is_alive).count() < 2 || !self.has_majority(is_alive) {
                 deaths.remove(&node);
             }
         }
+
         let end = self.heal + self.survivors_limit();
         for (node, start) in deaths {
             let kill = Kill {
@@ -496,6 +514,19 @@ impl Plan {
                 ..Kill::default()
             };
             self.add_kill(start, end, kill);
+        }
+    }
+
+    /// Draws a node to die. `last_asked` is the node that receives the last request.
+    fn draw_death_victim(&self, last_asked: usize, rng: &mut Rng) -> usize {
+        let hubs = self.hubs() as u64;
+        let hubs_and_successors = (hubs + 3).min(self.nodes as u64);
+        match rng.below(10) {
+            0..4 => 0,
+            4..6 => rng.below(hubs) as usize,
+            6..8 => rng.below(hubs_and_successors) as usize,
+            8 => last_asked,
+            _ => self.draw_node(rng),
         }
     }
 

@@ -9,6 +9,15 @@ use super::draw::draw_ms;
 use super::{Fault, Kill, Plan, is_majority};
 use crate::support::rng::Rng;
 
+/// Makes a kill's nodes restart from copies of their journals, taken one after another by `start`.
+fn draw_copies(kill: &mut Kill, start: Instant, rng: &mut Rng) {
+    let mut time = Instant::from_micros(rng.below(start.as_micros().max(1)));
+    for &node in &kill.nodes {
+        kill.copies.insert(node, time);
+        time = (time + draw_ms(rng, 0, 500)).min(start);
+    }
+}
+
 impl Plan {
     /// Draws a plan that wipes or replaces journals or resizes the cluster, trying a sequence of
     /// seeds from `seed` until one fits. For a workload without the replicated log, any plan fits
@@ -38,52 +47,62 @@ impl Plan {
         if !self.has_replicated_log() || !self.has_journals() || !rng.chance(0.5) {
             return;
         }
+
         // An old copy brings back messages whose offsets have been reused. Non-voters keep the
         // first message that reaches them, so they may diverge.
         let has_deaths = self.faults.iter().any(|fault| fault.end > self.heal);
         if has_deaths && self.config.workload == Name::Kafka {
             return;
         }
+
         // With an old copy and a clock that was set back, a node could reuse an epoch.
         for kill in self.kills_mut() {
             kill.earlier_epoch = None;
         }
-        let voters = self.nodes.min(MAX_VOTERS);
+
         for _ in 0..1 + rng.below(3) {
             let start = self.draw_time(rng);
             let end = start + draw_ms(rng, 1, 4000);
-            if end > self.heal {
-                continue;
+            if end <= self.heal {
+                self.draw_operator_error(start, end, rng);
             }
-            let victim = rng.below(voters as u64) as usize;
-            let mut kill = Kill {
-                nodes: vec![victim],
-                crash_after: None,
-                ..self.draw_kill(rng)
-            };
-            let kind = rng.below(5);
-            if kind == 4 {
+        }
+    }
+
+    /// Stops some nodes from `start` to `end`, and replaces or deletes journals meanwhile.
+    fn draw_operator_error(&mut self, start: Instant, end: Instant, rng: &mut Rng) {
+        let voters = self.nodes.min(MAX_VOTERS);
+        let victim = rng.below(voters as u64) as usize;
+        let mut kill = Kill {
+            nodes: vec![victim],
+            crash_after: None,
+            ..self.draw_kill(rng)
+        };
+
+        match rng.below(5) {
+            // The victim, some voters or all nodes restart from copies.
+            0 | 1 => draw_copies(&mut kill, start, rng),
+            2 => {
+                kill.nodes = (0..voters).filter(|_| rng.chance(0.5)).collect();
+                draw_copies(&mut kill, start, rng);
+            }
+            3 => {
+                kill.nodes = (0..self.nodes).collect();
+                draw_copies(&mut kill, start, rng);
+            }
+            // All nodes stop, and only the victim loses its journal.
+            _ => {
                 let lost = Kill {
                     is_journal_lost: true,
                     ..kill.clone()
                 };
                 self.add_kill(start, end, lost);
+                kill.nodes = (0..self.nodes).collect();
             }
-            match kind {
-                0 | 1 => {}
-                2 => kill.nodes = (0..voters).filter(|_| rng.chance(0.5)).collect(),
-                _ => kill.nodes = (0..self.nodes).collect(),
-            }
-            if kind < 4 {
-                let mut time = Instant::from_micros(rng.below(start.as_micros().max(1)));
-                for &node in &kill.nodes {
-                    kill.copies.insert(node, time);
-                    time = (time + draw_ms(rng, 0, 500)).min(start);
-                }
-            }
-            if !kill.nodes.is_empty() {
-                self.add_kill(start, end, kill);
-            }
+        }
+
+        if !kill.nodes.is_empty() {
+            self.add_kill(start, end, kill);
         }
     }
 
@@ -151,7 +170,8 @@ impl Plan {
         rng: &mut Rng,
     ) {
         for kill in self.kills_mut() {
-            (kill.is_journal_lost, kill.earlier_epoch) = (false, None);
+            kill.is_journal_lost = false;
+            kill.earlier_epoch = None;
             kill.copies.clear();
         }
         // Some copies are taken right after the earlier cluster starts, before the nodes know its

@@ -134,6 +134,7 @@ impl Plan {
             2
         };
         let bytes = requests * REQUEST_BYTES;
+
         // Small byte limits with large count limits expose queues that only count items.
         let chances = [(0.2, 0.2), (0.5, 0.5), (1.0, 1.0), (0.0, 1.0), (0.3, 1.0)];
         let (count_chance, byte_chance) = chances[rng.below(chances.len() as u64) as usize];
@@ -144,6 +145,7 @@ impl Plan {
                 count_chance
             }
         };
+
         self.draw_limits(shrink_chance, |limit| match limit {
             // A digest packs several keys into the space of one request.
             Limit::DigestBytes => REQUEST_BYTES / 4,
@@ -155,9 +157,18 @@ impl Plan {
         if let Some(count) = self.small_limits.get_mut(&Limit::EarlyMessages) {
             *count = 1;
         }
-        // A receiver acknowledges a full segment at once, and anything less after a delay. So a
-        // window must hold several segments, as the default one does.
+
+        self.fit_segments_in_windows();
+        self.fit_part_in_queue();
+    }
+
+    /// Makes each small window hold at least four segments.
+    ///
+    /// A receiver acknowledges a full segment at once, and anything less after a delay. So a
+    /// window must hold several segments, as the default one does.
+    fn fit_segments_in_windows(&mut self) {
         for (window, value) in self.small_limits.clone() {
+            // The two limits are paired by name. Any other limit finds no partner.
             let name = format!("{window:?}").replace("Window", "Segment");
             let is_segment = |limit: &&Limit| **limit != window && format!("{limit:?}") == name;
             if let Some(&segment) = Limit::ALL.iter().find(is_segment) {
@@ -166,7 +177,10 @@ impl Plan {
                 self.small_limits.insert(segment, value);
             }
         }
-        // The queue must fit one transfer part, which may end with the largest request.
+    }
+
+    /// Makes the queue fit one part of a state transfer, which may end with the largest request.
+    fn fit_part_in_queue(&mut self) {
         let largest = self.streams.iter().map(|stream| stream.call.bytes()).max();
         let part = self.limit(Limit::PartBytes) + 2 * (largest.unwrap_or(0) + REQUEST_BYTES);
         if self.has_replicated_log() && self.limit(Limit::QueueBytes) < part {

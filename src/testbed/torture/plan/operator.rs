@@ -107,13 +107,17 @@ impl Plan {
             2 | 3 => *sizes.end(),
             _ => sizes.start() + rng.below(sizes.clone().count() as u64) as usize,
         };
+
         let mut size = draw_size(rng);
         self.first_nodes = Some(size);
+
         let mut time = Instant::ZERO;
         loop {
             time = time + draw_ms(rng, 1000, 8000);
-            let sizes = std::iter::repeat_with(|| draw_size(rng));
-            size = { sizes }.find(|other| *other != size).unwrap_or(size);
+            size = std::iter::repeat_with(|| draw_size(rng))
+                .find(|other| *other != size)
+                .unwrap_or(size);
+
             let is_rolling = rng.chance(0.67);
             let mut outages = vec![[time; 2]; self.nodes];
             let mut waiting: Vec<usize> = (0..self.nodes).collect();
@@ -124,6 +128,7 @@ impl Plan {
                     time = outages[node][1] + draw_ms(rng, 0, 4000);
                 }
             }
+
             let resize = Resize {
                 nodes: size,
                 outages,

@@ -26,6 +26,8 @@ fn smaller_plans(plan: &Plan) -> Vec<Plan> {
             plans.push(smaller);
         }
     };
+
+    // Remove a half, a quarter or an eighth of the requests.
     for part in [2, 4, 8] {
         let length = plan.requests.len().div_ceil(part);
         for start in (0..plan.requests.len()).step_by(length.max(1)) {
@@ -33,6 +35,8 @@ fn smaller_plans(plan: &Plan) -> Vec<Plan> {
             add(&|plan| drop(plan.requests.drain(start..end)));
         }
     }
+
+    // Remove one event.
     for fault in 0..plan.faults.len() {
         add(&|plan| drop(plan.faults.remove(fault)));
     }
@@ -42,11 +46,15 @@ fn smaller_plans(plan: &Plan) -> Vec<Plan> {
     for resize in 0..plan.resizes.len() {
         add(&|plan| drop(plan.resizes.remove(resize)));
     }
+
+    // Remove nodes, unless resizes depend on their number.
     for nodes in [2, plan.nodes / 2, plan.nodes.saturating_sub(1)] {
         if (1..plan.nodes).contains(&nodes) && plan.first_nodes.is_none() {
             add(&|plan| keep_nodes(plan, nodes));
         }
     }
+
+    // Switch off one source of trouble.
     add(&|plan| plan.network.loss = 0.0);
     add(&|plan| plan.network.duplicate = 0.0);
     add(&|plan| plan.reorder = 0.0);
@@ -58,6 +66,7 @@ fn smaller_plans(plan: &Plan) -> Vec<Plan> {
     for limit in plan.small_limits.keys() {
         add(&|plan| plan.small_limits.retain(|other, _| other != limit));
     }
+
     // Keep the stream that goes to all nodes: a node with no requests cannot notice a fault.
     for (index, stream) in plan.streams.iter().enumerate() {
         if stream.node.is_some() {

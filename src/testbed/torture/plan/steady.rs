@@ -46,6 +46,16 @@ enum Focus {
     Overload,
 }
 
+/// The phases of a steady run, as in the module's diagram.
+struct Timeline {
+    /// The time between two of the main stream's requests to the same node.
+    gap: Duration,
+    window: Duration,
+    warmed_up: Instant,
+    fault_start: Instant,
+    fault_end: Instant,
+}
+
 fn pick<T: Copy>(rng: &mut Rng, choices: &[T]) -> T {
     choices[rng.below(choices.len() as u64) as usize]
 }
@@ -114,30 +124,31 @@ impl Plan {
 
     /// Draws the streams and the fault.
     fn draw_steady_load(&mut self, focus: Focus, rng: &mut Rng) {
-        let gap = Duration::from_secs(1) + self.max_latency() * 4;
-        let window = gap * WINDOW_REQUESTS;
-        let warmed_up = self.warm_up_end();
-        let start = warmed_up + window;
         let is_long = focus == Focus::CatchUp || rng.chance(0.7);
-        let end = if is_long {
-            start + self.settle_time() + window
-        } else {
-            start + Duration::from_millis(100 + rng.below(3000))
-        };
+        let timeline = self.draw_timeline(is_long, rng);
         if let Some(effect) = self.draw_steady_fault(focus, is_long, rng) {
-            self.faults.push(Fault { start, end, effect });
+            self.faults.push(Fault {
+                start: timeline.fault_start,
+                end: timeline.fault_end,
+                effect,
+            });
         }
+
         let size = match (focus, self.config.workload) {
             (Focus::CatchUp, _) => 10,
             (Focus::Overload, Name::LinKv | Name::Txn) => pick(rng, &[10, 2000, 8000]),
             _ => pick(rng, &[10, 10, 500]),
         };
         if focus == Focus::CatchUp {
-            let bulk_start = pick(rng, &[warmed_up, start + self.settle_time()]);
-            self.draw_bulk(bulk_start, window / 2, end, rng);
+            // The large state is written either before the fault or during it.
+            let settled = timeline.fault_start + self.settle_time();
+            let bulk_start = pick(rng, &[timeline.warmed_up, settled]);
+            self.draw_bulk(bulk_start, timeline.window / 2, timeline.fault_end, rng);
         }
-        let last = end + self.settle_time() + window;
-        self.heal = last + CLIENT_TIMEOUT;
+
+        // Only now is the bandwidth known, on which the time to settle depends.
+        let load_end = timeline.fault_end + self.settle_time() + timeline.window;
+        self.heal = load_end + CLIENT_TIMEOUT;
 
         // An extreme delta can max out a counter, which then rejects ordinary deltas too.
         let write = if self.is_counter() {
@@ -145,14 +156,57 @@ impl Plan {
         } else {
             Call::Write(size)
         };
+        self.add_main_stream(timeline.gap, load_end, write);
+        if focus != Focus::CatchUp {
+            self.draw_extra_streams(focus, &timeline, load_end, write, rng);
+        }
+        if !self.is_counter() {
+            self.draw_checked_requests(load_end, rng);
+        }
+    }
+
+    /// Draws the phases. A long fault lasts until the nodes have settled, and a window more.
+    fn draw_timeline(&self, is_long: bool, rng: &mut Rng) -> Timeline {
+        let gap = Duration::from_secs(1) + self.max_latency() * 4;
+        let window = gap * WINDOW_REQUESTS;
+        let warmed_up = self.warm_up_end();
+
+        let fault_start = warmed_up + window;
+        let fault_end = if is_long {
+            fault_start + self.settle_time() + window
+        } else {
+            fault_start + Duration::from_millis(100 + rng.below(3000))
+        };
+        Timeline {
+            gap,
+            window,
+            warmed_up,
+            fault_start,
+            fault_end,
+        }
+    }
+
+    /// Adds the stream that sends each node a `write` every `gap`.
+    fn add_main_stream(&mut self, gap: Duration, load_end: Instant, write: Call) {
         let interval = gap / self.nodes as u32;
         self.streams.push(Stream {
             start: Instant::ZERO,
             interval,
-            count: (last - Instant::ZERO).div_duration_f64(interval) as u32,
+            count: (load_end - Instant::ZERO).div_duration_f64(interval) as u32,
             node: None,
             call: write,
         });
+    }
+
+    /// Draws short streams that each go to a single node.
+    fn draw_extra_streams(
+        &mut self,
+        focus: Focus,
+        timeline: &Timeline,
+        load_end: Instant,
+        write: Call,
+        rng: &mut Rng,
+    ) {
         let nodes = self.nodes;
         let mut add = |rng: &mut Rng, start, interval, count, call| {
             // The last node is the most likely to be a non-voter.
@@ -166,33 +220,44 @@ impl Plan {
                 call,
             });
         };
+
         // Each request is sent before the previous reply can arrive. With jitter they
         // are even closer together, so many overtake each other.
         let has_jitter = self.network.latency_dist != Distribution::Constant;
-        let overlap = self.network.latency.min(window / 100) / if has_jitter { 4 } else { 1 };
-        if focus != Focus::CatchUp && (rng.chance(0.6) || has_jitter) {
-            add(rng, warmed_up, overlap, 90, write);
+        let spacing = self.network.latency.min(timeline.window / 100);
+        let overlap = if has_jitter { spacing / 4 } else { spacing };
+        if rng.chance(0.6) || has_jitter {
+            add(rng, timeline.warmed_up, overlap, 90, write);
         }
-        if focus != Focus::CatchUp && rng.chance(0.5) {
-            add(rng, Instant::ZERO, gap / 2, 2 * WINDOW_REQUESTS, Call::Edge);
+
+        if rng.chance(0.5) {
+            let interval = timeline.gap / 2;
+            add(
+                rng,
+                Instant::ZERO,
+                interval,
+                2 * WINDOW_REQUESTS,
+                Call::Edge,
+            );
         }
+
         if focus == Focus::Overload {
-            let during = start + (end - start) / 2;
-            add(rng, during, overlap, 100, write);
+            let mid_fault = timeline.fault_start + (timeline.fault_end - timeline.fault_start) / 2;
+            add(rng, mid_fault, overlap, 100, write);
             if rng.chance(0.5) {
-                add(rng, warmed_up, Duration::ZERO, 100, Call::Read);
+                add(rng, timeline.warmed_up, Duration::ZERO, 100, Call::Read);
             }
             if matches!(self.config.workload, Name::Txn | Name::TxnListAppend) && rng.chance(0.15) {
-                add(rng, last, Duration::ZERO, 1, Call::HugeRead);
+                add(rng, load_end, Duration::ZERO, 1, Call::HugeRead);
             }
         }
-        if self.is_counter() {
-            return;
-        }
-        // The workload's own clients take part too, so that its checker has a history.
+    }
+
+    /// Lets the workload's own clients take part too, so that its checker has a history.
+    fn draw_checked_requests(&mut self, load_end: Instant, rng: &mut Rng) {
         for value in 0..30 {
-            let (time, node) = (rng.below(last.as_micros()), rng.below(nodes as u64));
-            let (time, node) = (Instant::from_micros(time), node as usize);
+            let time = Instant::from_micros(rng.below(load_end.as_micros()));
+            let node = rng.below(self.nodes as u64) as usize;
             self.requests.push(Request { time, node, value });
         }
         self.requests.sort_by_key(|request| request.time);

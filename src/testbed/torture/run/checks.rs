@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use hubcast::cluster::ClusterError;
 use hubcast::event::Event;
 use hubcast::limits::Limit;
+use hubcast::link::LinkState;
 use hubcast::time::Instant;
 
 use super::Run;
@@ -87,14 +88,12 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Checks that none of a node's links has received more items than were sent.
+    /// Records the state of a node's links, and checks those that have changed.
     fn check_links(&mut self, index: usize) -> Result<(), String> {
         let mut links = BTreeMap::new();
         for (peer, link) in self.cluster.nodes()[index].links() {
-            links.insert(
-                cluster::index(peer).ok_or("a neighbour is not a node")?,
-                link,
-            );
+            let peer = cluster::index(peer).ok_or("a neighbour is not a node")?;
+            links.insert(peer, link);
         }
 
         let before = std::mem::replace(&mut self.links[index], links);
@@ -108,6 +107,16 @@ impl Run<'_> {
             }
         }
 
+        self.check_received_counts(index, &before)
+    }
+
+    /// Checks that none of a node's links has received more items than were sent.
+    /// `before` holds the links as they were after its previous turn.
+    fn check_received_counts(
+        &self,
+        index: usize,
+        before: &BTreeMap<usize, LinkState>,
+    ) -> Result<(), String> {
         let own_name = cluster::name(index);
         for (&peer, link) in &self.links[index] {
             let is_unchanged = before
@@ -116,12 +125,15 @@ impl Run<'_> {
             if link.received == 0 || is_unchanged {
                 continue;
             }
+
             // A node that is looking for a backup hub has links that the peer does not know about
             // yet.
             let peer_links = self.cluster.nodes()[peer].links();
             let Some((_, peer_link)) = peer_links.iter().find(|(name, _)| *name == own_name) else {
                 continue;
             };
+
+            // The counts are only comparable if both ends agree on both epochs.
             let is_same_connection = link.epochs == (peer_link.epochs.1, peer_link.epochs.0);
             if is_same_connection && link.received > peer_link.nxt {
                 return Err(format!(

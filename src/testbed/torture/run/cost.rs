@@ -17,7 +17,7 @@ use hubcast::workload::{Name, Workload};
 use super::Run;
 use super::traffic::{KEY_FILLER, VALUE_FILLER};
 use crate::sim::nodes::cluster::downcast;
-use crate::torture::plan::{Call, REQUEST_BYTES};
+use crate::torture::plan::{Call, Fault, REQUEST_BYTES, Stream};
 use crate::torture::statistics::Counter;
 
 /// How many copies of the state a node may hold: a snapshot, a log up to twice that size, and the
@@ -184,26 +184,24 @@ impl Run<'_> {
         if self.cluster.now() < fault.end {
             return Ok(());
         }
-        let count = |filler| line.iter().filter(|&&byte| byte == filler).count();
-        let carried = self.catch_up.0.entry((src, dest)).or_default();
-        carried.values += count(VALUE_FILLER);
-        carried.keys += count(KEY_FILLER);
-        self.statistics[Counter::CatchUpBytes] += (count(VALUE_FILLER) + count(KEY_FILLER)) as u64;
 
-        // A snapshot, or the reply to a register hash, contains the whole state no matter how
-        // little is missing. Only `kafka` digests say what a node already has.
-        let is_kafka = plan.config.workload == Name::Kafka;
-        let has_lost_state = fault
-            .kill()
-            .is_some_and(|kill| kill.is_journal_lost || !plan.has_journals());
-        let has_everything = is_kafka
-            && !has_lost_state
-            && bulk.start < fault.start
-            && self.limits.times_reached(Limit::DigestBytes) == 0;
+        let values = line.iter().filter(|&&byte| byte == VALUE_FILLER).count();
+        let keys = line.iter().filter(|&&byte| byte == KEY_FILLER).count();
+        self.statistics[Counter::CatchUpBytes] += (values + keys) as u64;
+
         let state = plan.bulk_bytes();
-        let missing = if has_everything { 0 } else { state };
+        let missing = if self.needs_bulk_transfer(bulk, fault) {
+            state
+        } else {
+            0
+        };
         // A `kafka` voter gets each message as a command, and again with its offset.
-        let copies = 1 + usize::from(is_kafka);
+        let is_kafka = plan.config.workload == Name::Kafka;
+        let copies = if is_kafka { 2 } else { 1 };
+
+        let carried = self.catch_up.0.entry((src, dest)).or_default();
+        carried.values += values;
+        carried.keys += keys;
         for (what, bytes, bound) in [
             ("values", carried.values, missing * copies * 3 / 2),
             ("keys", carried.keys, missing * 3 / 2 + state * MAX_DIGESTS),
@@ -216,5 +214,19 @@ impl Run<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Whether the node that returns from `fault` may have to be sent all that `bulk` wrote.
+    ///
+    /// A snapshot, or the reply to a register hash, contains the whole state no matter how little
+    /// is missing. Only `kafka` digests say what a node already has.
+    fn needs_bulk_transfer(&self, bulk: &Stream, fault: &Fault) -> bool {
+        let has_lost_state = fault
+            .kill()
+            .is_some_and(|kill| kill.is_journal_lost || !self.plan.has_journals());
+        let has_missed_writes = bulk.start >= fault.start;
+        let has_exact_digests = self.plan.config.workload == Name::Kafka
+            && self.limits.times_reached(Limit::DigestBytes) == 0;
+        has_lost_state || has_missed_writes || !has_exact_digests
     }
 }

@@ -82,6 +82,29 @@ enum Planned {
     Heal,
 }
 
+/// The deadlines of one recovery. The nodes must first converge, and then go quiet.
+struct Recovery {
+    converge_by: Instant,
+    converged_at: Option<Instant>,
+    /// Follows from `converged_at`, and is cached because it is slow to compute.
+    quiet_by: Option<Instant>,
+}
+
+impl Recovery {
+    fn new(converge_by: Instant) -> Recovery {
+        Recovery {
+            converge_by,
+            converged_at: None,
+            quiet_by: None,
+        }
+    }
+
+    /// Whether the nodes should have converged before `time`, and have not.
+    fn is_overdue(&self, time: Instant) -> bool {
+        self.converged_at.is_none() && time > self.converge_by
+    }
+}
+
 struct Run<'a> {
     plan: &'a Plan,
     cluster: Cluster<Planned>,
@@ -153,44 +176,65 @@ pub fn run_and_catch_panics(plan: &Plan) -> Result<Statistics, String> {
     std::panic::catch_unwind(|| run(plan)).unwrap_or_else(|_| Err("a panic; see stderr".into()))
 }
 
+/// Creates the nodes, and starts the first `size`. The rest stay down until a resize lists them.
+fn start_cluster(plan: &Plan, size: usize, limits: Limits) -> Cluster<Planned> {
+    let mut cluster = Cluster::with_limits(plan.nodes, &plan.config, limits);
+    cluster.set_compaction(plan.min_compaction_length, plan.compaction_room);
+
+    for node in 0..size {
+        cluster.init_with_list(node, size);
+    }
+    for node in size..plan.nodes {
+        cluster.kill(node, 0);
+    }
+
+    cluster.set_stalls([plan.max_stall, plan.mean_stall_gap], plan.seed);
+    cluster
+}
+
+/// Schedules everything that the plan fixes in advance.
+fn schedule_plan(plan: &Plan, cluster: &mut Cluster<Planned>) {
+    // A burst lands in the node's pipe all at once.
+    let bursts = plan
+        .requests
+        .chunk_by(|a, b| (a.time, a.node) == (b.time, b.node));
+    for burst in bursts {
+        let values = burst.iter().map(|request| request.value).collect();
+        cluster.schedule(burst[0].time, Planned::Requests(burst[0].node, values));
+    }
+
+    for stream in &plan.streams {
+        let requests: Vec<_> = stream.requests(plan.nodes).collect();
+        for batch in requests.chunk_by(PartialEq::eq) {
+            let (time, node) = batch[0];
+            cluster.schedule(time, Planned::Calls(node, stream.call, batch.len()));
+        }
+    }
+
+    for (index, fault) in plan.faults.iter().enumerate() {
+        cluster.schedule(fault.start, Planned::BeginFault(index));
+        cluster.schedule(fault.end, Planned::EndFault(index));
+        for (&node, &time) in fault.kill().into_iter().flat_map(|kill| &kill.copies) {
+            cluster.schedule(time, Planned::CopyJournal(node, time));
+        }
+    }
+    for (index, resize) in plan.resizes.iter().enumerate() {
+        cluster.schedule(resize.start(), Planned::BeginResize(index));
+    }
+    cluster.schedule(plan.heal, Planned::Heal);
+
+    if plan.has_large_state {
+        cluster.schedule(Instant::ZERO, Planned::LargeState);
+    }
+}
+
 impl<'a> Run<'a> {
     fn new(plan: &'a Plan) -> Run<'a> {
         let limits = plan.create_limits();
-        let mut cluster = Cluster::with_limits(plan.nodes, &plan.config, limits.clone());
-        cluster.set_compaction(plan.min_compaction_length, plan.compaction_room);
         let size = plan.first_nodes.unwrap_or(plan.nodes);
-        (0..size).for_each(|node| cluster.init_with_list(node, size));
-        (size..plan.nodes).for_each(|node| cluster.kill(node, 0));
-        cluster.set_stalls([plan.max_stall, plan.mean_stall_gap], plan.seed);
-        // A burst lands in the node's pipe all at once.
-        let bursts = plan
-            .requests
-            .chunk_by(|a, b| (a.time, a.node) == (b.time, b.node));
-        for burst in bursts {
-            let values = burst.iter().map(|request| request.value).collect();
-            cluster.schedule(burst[0].time, Planned::Requests(burst[0].node, values));
-        }
-        for stream in &plan.streams {
-            let requests: Vec<_> = stream.requests(plan.nodes).collect();
-            for batch in requests.chunk_by(PartialEq::eq) {
-                let (time, node) = batch[0];
-                cluster.schedule(time, Planned::Calls(node, stream.call, batch.len()));
-            }
-        }
-        for (index, fault) in plan.faults.iter().enumerate() {
-            cluster.schedule(fault.start, Planned::BeginFault(index));
-            cluster.schedule(fault.end, Planned::EndFault(index));
-            for (&node, &time) in fault.kill().into_iter().flat_map(|kill| &kill.copies) {
-                cluster.schedule(time, Planned::CopyJournal(node, time));
-            }
-        }
-        for (index, resize) in plan.resizes.iter().enumerate() {
-            cluster.schedule(resize.start(), Planned::BeginResize(index));
-        }
-        cluster.schedule(plan.heal, Planned::Heal);
-        if plan.has_large_state {
-            cluster.schedule(Instant::ZERO, Planned::LargeState);
-        }
+        let mut cluster = start_cluster(plan, size, limits.clone());
+        schedule_plan(plan, &mut cluster);
+
         Run {
             plan,
             cluster,
@@ -226,65 +270,115 @@ impl<'a> Run<'a> {
         }
     }
 
+    /// Takes steps until the cluster is quiet and nothing is left to do.
+    ///
+    /// The nodes have to recover several times: from the faults, from each rolling restart, and
+    /// from each round of final requests.
     fn run_to_end(&mut self) -> Result<(), String> {
-        let mut limit = self.recovery_start + self.plan.recovery_limit();
-        // When the nodes converged.
-        let mut complete = None;
-        // The deadline for going quiet, cached because it is slow to compute.
-        let mut quiet_limit = None;
+        let mut recovery = Recovery::new(self.recovery_start + self.plan.recovery_limit());
         let audit_interval = (self.plan.heal - Instant::ZERO) / AUDITS;
         let mut next_audit = Instant::ZERO;
+
         for _ in 0..MAX_STEPS {
             let due = self.cluster.due();
-            let is_overdue = |due| complete.is_none() && due > limit;
-            if self.plan.is_steady() && due.is_none_or(|due| due >= next_audit || is_overdue(due)) {
+
+            // A steady run only notices convergence in an audit, so one precedes any verdict.
+            let is_audit_due = due.is_none_or(|due| due >= next_audit || recovery.is_overdue(due));
+            if self.plan.is_steady() && is_audit_due {
                 self.audit()?;
                 next_audit = due.unwrap_or(self.cluster.now()) + audit_interval;
-                if self.is_healed && self.is_complete() {
-                    complete.get_or_insert(self.cluster.now());
+                if self.is_healed {
+                    self.note_convergence(&mut recovery);
                 }
             }
+
+            // With no event or timer left, the cluster is quiet and this recovery is over.
             let Some(next) = due else {
-                if self.clients.time_out()? && self.is_complete() {
-                    complete.get_or_insert(self.cluster.now());
-                }
-                self.check_quiet(complete)?;
-                if !self.begin_next_restart() && !self.begin_final_round()? {
+                self.end_recovery(&mut recovery)?;
+                let has_begun = self.begin_next_recovery()?;
+                if !has_begun {
                     return self.check_end();
                 }
-                limit = self.recovery_start + self.plan.recovery_limit();
-                (complete, quiet_limit) = (None, None);
+                recovery = Recovery::new(self.recovery_start + self.plan.recovery_limit());
                 continue;
             };
-            match complete {
-                None if next > limit && self.resolve_conflict()? => {
-                    limit = self.cluster.now() + self.plan.recovery_limit();
-                    continue;
-                }
-                None if next > limit => {
-                    let time = self.plan.recovery_limit().as_secs_f64();
-                    let reason = self.describe_incomplete();
-                    return Err(format!("after {time:.1} s without faults {reason}"));
-                }
-                // Voters that have all lost their journals may form a second cluster later on.
-                Some(_) if self.has_several_clusters() => (complete, quiet_limit) = (None, None),
-                Some(at)
-                    if next > *quiet_limit.get_or_insert_with(|| self.plan.quiet_limit(at)) =>
-                {
-                    return Err(self.describe_activity(next));
-                }
-                _ => {}
+
+            if recovery.is_overdue(next) {
+                self.handle_overdue(&mut recovery)?;
+                continue;
             }
+            self.check_quiet_deadline(&mut recovery, next)?;
+
             self.take_step()?;
-            if self.is_healed && complete.is_none() && !self.plan.is_steady() && self.is_complete()
-            {
-                complete = Some(self.cluster.now());
+            if self.is_healed && !self.plan.is_steady() {
+                self.note_convergence(&mut recovery);
             }
         }
+
         Err(format!(
             "the cluster is not quiet after {MAX_STEPS} steps: messages keep triggering more \
              messages"
         ))
+    }
+
+    /// Records the time if the nodes have just converged.
+    fn note_convergence(&self, recovery: &mut Recovery) {
+        if recovery.converged_at.is_none() && self.is_complete() {
+            recovery.converged_at = Some(self.cluster.now());
+        }
+    }
+
+    /// Checks a cluster that has gone quiet. Clients that are still waiting give up first.
+    fn end_recovery(&mut self, recovery: &mut Recovery) -> Result<(), String> {
+        let has_timed_out = self.clients.time_out()?;
+        if has_timed_out {
+            self.note_convergence(recovery);
+        }
+        self.check_quiet(recovery.converged_at)
+    }
+
+    /// Begins a rolling restart or else a round of final requests. Returns false if none is left.
+    fn begin_next_recovery(&mut self) -> Result<bool, String> {
+        let is_restarting = self.begin_next_restart();
+        if is_restarting {
+            return Ok(true);
+        }
+        self.begin_final_round()
+    }
+
+    /// Fails a run that has not converged in time, unless the nodes were rightly waiting for an
+    /// operator. In that case the operator acts, and they get a new deadline.
+    fn handle_overdue(&mut self, recovery: &mut Recovery) -> Result<(), String> {
+        let has_resolved_conflict = self.resolve_conflict()?;
+        if !has_resolved_conflict {
+            let time = self.plan.recovery_limit().as_secs_f64();
+            let reason = self.describe_incomplete();
+            return Err(format!("after {time:.1} s without faults {reason}"));
+        }
+
+        recovery.converge_by = self.cluster.now() + self.plan.recovery_limit();
+        Ok(())
+    }
+
+    /// Checks that a step at `next` does not come too long after the nodes converged.
+    fn check_quiet_deadline(&self, recovery: &mut Recovery, next: Instant) -> Result<(), String> {
+        let Some(converged_at) = recovery.converged_at else {
+            return Ok(());
+        };
+
+        // Voters that have all lost their journals may form a second cluster later on.
+        if self.has_several_clusters() {
+            *recovery = Recovery::new(recovery.converge_by);
+            return Ok(());
+        }
+
+        let quiet_by = *recovery
+            .quiet_by
+            .get_or_insert_with(|| self.plan.quiet_limit(converged_at));
+        if next > quiet_by {
+            return Err(self.describe_activity(next));
+        }
+        Ok(())
     }
 
     fn take_step(&mut self) -> Result<(), String> {
@@ -319,56 +413,56 @@ impl<'a> Run<'a> {
 
     fn handle_event(&mut self, event: Planned) -> Result<(), String> {
         match event {
-            Planned::Requests(node, values) => self.send_requests(node, &values),
-            Planned::Calls(node, call, count) => self.send_calls(node, call, count),
+            Planned::Requests(node, values) => self.send_requests(node, &values)?,
+            Planned::Calls(node, call, count) => self.send_calls(node, call, count)?,
             Planned::LargeState => {
                 let lines = large_state::requests(self.plan.config.workload);
-                self.deliver_lines(0, &lines)
+                self.deliver_lines(0, &lines)?;
             }
-            Planned::FollowUp(node, line) => self.deliver_lines(node, &[line]),
-            Planned::Deliver(packet) => self.deliver(&packet),
+            Planned::FollowUp(node, line) => self.deliver_lines(node, &[line])?,
+            Planned::Deliver(packet) => self.deliver(&packet)?,
+
+            // Before connectivity changes, check what the nodes have achieved with it.
             Planned::BeginFault(index) => {
                 self.audit()?;
                 self.check_components()?;
                 self.begin_fault(index);
-                Ok(())
             }
             Planned::EndFault(index) => {
                 self.audit()?;
                 self.check_components()?;
-                self.end_fault(index)
+                self.end_fault(index)?;
             }
+            Planned::Heal => self.heal()?,
+
             Planned::CopyJournal(node, time) => {
                 let copy = self
                     .cluster
                     .copy_journal(node, self.plan.seed ^ node as u64);
                 self.copies.insert((node, time), copy);
-                Ok(())
             }
-            Planned::EndRestart(index) => self.end_restart(index),
-            Planned::BeginResize(index) => {
-                self.begin_resize(index);
-                Ok(())
-            }
-            Planned::Stop(node) => {
-                self.stop(node);
-                Ok(())
-            }
-            Planned::Relist(node) => self.relist(node),
-            Planned::Heal => {
-                if self.plan.is_steady() {
-                    let progress = Progress {
-                        plan: self.plan,
-                        exchanges: &self.traffic.exchanges,
-                        terms: &self.terms,
-                    };
-                    progress.check(&mut self.statistics)?;
-                }
-                self.check_components()?;
-                self.is_healed = true;
-                Ok(())
-            }
+            Planned::EndRestart(index) => self.end_restart(index)?,
+            Planned::BeginResize(index) => self.begin_resize(index),
+            Planned::Stop(node) => self.stop(node),
+            Planned::Relist(node) => self.relist(node)?,
         }
+        Ok(())
+    }
+
+    /// Checks how the nodes have done so far, and makes the network reliable.
+    fn heal(&mut self) -> Result<(), String> {
+        if self.plan.is_steady() {
+            let progress = Progress {
+                plan: self.plan,
+                exchanges: &self.traffic.exchanges,
+                terms: &self.terms,
+            };
+            progress.check(&mut self.statistics)?;
+        }
+        self.check_components()?;
+
+        self.is_healed = true;
+        Ok(())
     }
 
     /// Sends requests with these values to a node, unless it is down.
@@ -494,17 +588,14 @@ impl<'a> Run<'a> {
                 line.len()
             ));
         }
+
         let json = Json::parse(line).map_err(|error| error.to_string())?;
         let message = Message::read(&json)?;
         if message.is_reply {
-            let now = self.cluster.now();
-            if !self.traffic.handle_reply(now, &message)?
-                && let Some(line) = self.clients.handle_reply(now, message.body)?
-            {
-                self.cluster.schedule(now, Planned::FollowUp(src, line));
-            }
+            self.handle_reply(src, &message)?;
             return Ok(None);
         }
+
         let items: Vec<Json<'static>> = json
             .get("body")
             .and_then(|body| body.get("values"))
@@ -513,11 +604,8 @@ impl<'a> Run<'a> {
             .iter()
             .map(Json::to_static)
             .collect();
-        let parts = items.iter().filter(|item| item.get("index").is_some());
-        self.statistics[Counter::Parts] += parts.count() as u64;
-        for term in items.iter().filter_map(|item| item.get("term")?.as_count()) {
-            self.terms.entry(term).or_insert(self.cluster.now());
-        }
+        self.record_parts_and_terms(&items);
+
         let epochs = match message.body.text("type")? {
             "direct" | "census" => None,
             _ => Some((message.body.count("epoch")?, message.body.count("peer")?)),
@@ -529,5 +617,30 @@ impl<'a> Run<'a> {
             line: line.into(),
             items: items.into(),
         }))
+    }
+
+    /// Passes a reply from `src` to its client, which may follow up with another request.
+    fn handle_reply(&mut self, src: usize, reply: &Message<'_>) -> Result<(), String> {
+        let now = self.cluster.now();
+        let is_for_stream = self.traffic.handle_reply(now, reply)?;
+        if is_for_stream {
+            return Ok(());
+        }
+
+        let follow_up = self.clients.handle_reply(now, reply.body)?;
+        if let Some(line) = follow_up {
+            self.cluster.schedule(now, Planned::FollowUp(src, line));
+        }
+        Ok(())
+    }
+
+    /// Counts the parts of state transfers among `items`, and notes when each term first appears.
+    fn record_parts_and_terms(&mut self, items: &[Json<'_>]) {
+        let parts = items.iter().filter(|item| item.get("index").is_some());
+        self.statistics[Counter::Parts] += parts.count() as u64;
+
+        for term in items.iter().filter_map(|item| item.get("term")?.as_count()) {
+            self.terms.entry(term).or_insert(self.cluster.now());
+        }
     }
 }

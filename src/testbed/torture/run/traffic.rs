@@ -142,9 +142,14 @@ fn write_txn(
     );
 }
 
-fn write_call(workload: Name, number: usize, call: Call, body: &mut Object<'_>) {
-    let filled = |filler: u8, length| char::from(filler).to_string().repeat(length);
-    let (key, value) = match call {
+/// A string of `length` copies of `filler`.
+fn filled(filler: u8, length: usize) -> String {
+    char::from(filler).to_string().repeat(length)
+}
+
+/// The key that client `number` uses for a call, and the value that it writes, if any.
+fn key_and_value(number: usize, call: Call) -> (String, Option<String>) {
+    match call {
         Call::Read => ("hot".into(), None),
         Call::Write(bytes) => ("hot".into(), Some(filled(b'x', bytes))),
         Call::HugeRead => ("huge".into(), Some(filled(b'x', call.bytes()))),
@@ -152,9 +157,15 @@ fn write_call(workload: Name, number: usize, call: Call, body: &mut Object<'_>) 
             let value = filled(VALUE_FILLER, call.bytes());
             (format!("bulk {number}"), Some(value))
         }
-    };
+    }
+}
+
+/// Writes a call by client `number` as a request of this workload.
+fn write_call(workload: Name, number: usize, call: Call, body: &mut Object<'_>) {
+    let (key, value) = key_and_value(number, call);
     match (workload, call, value.map(text)) {
         (_, Call::BulkKeys(keys), _) => {
+            // The two numbers that make a key unique take up eight bytes.
             let prefix = filled(KEY_FILLER, BULK_KEY_BYTES - 8);
             body.word("type", "commit_offsets");
             body.object("offsets", |offsets| {
@@ -176,14 +187,17 @@ fn write_call(workload: Name, number: usize, call: Call, body: &mut Object<'_>) 
         (Name::Txn | Name::TxnListAppend, _, value) => {
             let reads = match call {
                 Call::HugeRead => HUGE_READS,
-                _ => usize::from(value.is_none()),
+                _ if value.is_none() => 1,
+                _ => 0,
             };
             write_txn(workload, &text(key), value, reads, body);
         }
         (Name::LinKv, _, value) => {
             body.word("type", if value.is_some() { "write" } else { "read" });
             body.text("key", &key);
-            value.inspect(|value| body.value("value", value));
+            if let Some(value) = value {
+                body.value("value", &value);
+            }
         }
         // Counter increments are always sent as `Call::Edge`.
         _ => body.word("type", "read"),
