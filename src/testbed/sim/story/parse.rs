@@ -1,0 +1,378 @@
+//! Parses a story, line by line.
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use hubcast::time::Instant;
+use hubcast::workload::Name;
+
+use super::state::State;
+use super::words::{Words, parse_number};
+use super::{MAX_NODES, Story};
+use crate::support::terminal::strip_controls;
+
+/// The latest time at which a step may run, in milliseconds.
+///
+/// A hub that probes a dead node sends four messages a second, so a transcript of more than ten
+/// minutes would be useless.
+const MAX_TIME: u64 = 600_000;
+
+/// The words that begin a setting.
+const SETTINGS: [&str; 7] = [
+    "workload", "nodes", "latency", "within", "seed", "journal", "warm",
+];
+
+/// An error in a line of a story.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BadLine {
+    /// The line number, starting at 1.
+    line: usize,
+    /// What is wrong, and the expected syntax.
+    reason: String,
+}
+
+impl fmt::Display for BadLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "line {}: {}", self.line, self.reason)
+    }
+}
+
+impl FromStr for Story {
+    type Err = BadLine;
+
+    fn from_str(text: &str) -> Result<Story, BadLine> {
+        let text = &*strip_controls(text);
+        let mut story = Story::with_defaults(text);
+        let mut state = State::new();
+
+        for (line, text) in (1..).zip(text.lines()) {
+            let bad = |reason| BadLine { line, reason };
+            story.read_line(text, &mut state).map_err(bad)?;
+            story.workload = state.workloads[0];
+            story.check_workload().map_err(bad)?;
+        }
+
+        // Settings alone make a valid story, in which nothing happens.
+        if story.actions.is_empty() && !state.has_settings {
+            return Err(BadLine {
+                line: text.lines().count().max(1),
+                reason: "the story has no events; add one, such as: 0 broadcast n1 11".into(),
+            });
+        }
+        Ok(story)
+    }
+}
+
+impl Story {
+    /// The story before any line of `text` has been read.
+    fn with_defaults(text: &str) -> Story {
+        Story {
+            workload: Name::Broadcast,
+            nodes: 5,
+            seed: None,
+            latency: Duration::from_millis(100),
+            within: Duration::from_millis(400),
+            has_journals: false,
+            is_warm: false,
+            expects_all: false,
+            actions: Vec::new(),
+            text: text.into(),
+        }
+    }
+
+    /// Checks that the workload supports `expect all` and `warm`, if the story uses them.
+    fn check_workload(&self) -> Result<(), String> {
+        if self.expects_all && self.workload == Name::Txn {
+            let reason = "'expect all' works with broadcast, send and add, but not with txn";
+            return Err(reason.into());
+        }
+        if self.is_warm && !matches!(self.workload, Name::Broadcast | Name::Kafka) {
+            return Err("'warm' only works with broadcast or send".into());
+        }
+        Ok(())
+    }
+
+    /// Reads an expectation, a step, a setting or an empty line. The first word tells which.
+    fn read_line(&mut self, text: &str, state: &mut State) -> Result<(), String> {
+        let text = strip_comment(text).trim();
+        // Phones and word processors capitalise the start of a line.
+        let lowercase = text.to_ascii_lowercase();
+        let mut words = Words::new(&lowercase, self.nodes);
+
+        match words.word() {
+            "" => Ok(()),
+            "expect" => self.read_expectation(&mut words),
+            time if time.starts_with(|c: char| c.is_ascii_digit()) => {
+                self.read_step(time, &mut words, text, state)
+            }
+            name => self.read_setting(name, &mut words, state),
+        }
+    }
+
+    fn read_expectation(&mut self, words: &mut Words<'_>) -> Result<(), String> {
+        let what = words.word();
+        if what != "all" {
+            return Err(format!(
+                "unknown expectation '{what}'; only 'expect all' is supported"
+            ));
+        }
+
+        self.expects_all = true;
+        words.end()
+    }
+
+    /// Reads a step whose first word is `time`. `line` is the whole line, in its original case.
+    fn read_step(
+        &mut self,
+        time: &str,
+        words: &mut Words<'_>,
+        line: &str,
+        state: &mut State,
+    ) -> Result<(), String> {
+        let at = Instant::from_millis(parse_number("a time in ms", time, 0, MAX_TIME)?);
+        if let Some((before, _)) = self.actions.last()
+            && *before > at
+        {
+            let before = before.as_micros() / 1000;
+            return Err(format!(
+                "events must be in chronological order, but {time} ms follows {before} ms"
+            ));
+        }
+        if state.is_over {
+            return Err("no event may follow 'end'".into());
+        }
+
+        let action = words.action(line)?;
+        words.end()?;
+
+        state.apply(&action, self.nodes)?;
+        self.actions.push((at, action));
+        Ok(())
+    }
+
+    fn read_setting(
+        &mut self,
+        name: &str,
+        words: &mut Words<'_>,
+        state: &mut State,
+    ) -> Result<(), String> {
+        if !SETTINGS.contains(&name) {
+            return Err(format!(
+                "'{name}' is neither a time in ms nor a setting (workload, nodes, latency, \
+                 within, seed, journal or warm). An event begins with its time, such as: \
+                 0 broadcast n1 11"
+            ));
+        }
+        if !self.actions.is_empty() {
+            return Err(format!("'{name}' must come before the first event"));
+        }
+
+        let ms = Duration::from_millis;
+        match name {
+            "workload" => state.workloads = vec![words.workload()?],
+            "nodes" => self.nodes = words.number("nodes", 1, MAX_NODES as u64)? as usize,
+            "seed" => self.seed = Some(words.number("seed", 0, u64::MAX)?),
+            "latency" => self.latency = ms(words.number("latency (in ms)", 0, 2_000)?),
+            "within" => self.within = ms(words.number("within (in ms)", 0, 10_000)?),
+            "journal" => self.has_journals = true,
+            _ => self.is_warm = true,
+        }
+        state.has_settings = true;
+        words.end()
+    }
+}
+
+/// Strips a line's comment. In a `say` step, `#` only starts a comment if followed by whitespace or
+/// the end of the line, so `#3b` is kept.
+fn strip_comment(line: &str) -> &str {
+    let event = line.split_whitespace().nth(1);
+    let is_say = event.is_some_and(|word| word.eq_ignore_ascii_case("say"))
+        && !line.trim_start().starts_with('#');
+
+    for (at, _) in line.match_indices('#') {
+        let begins_word = line[at + 1..].starts_with(|c: char| !c.is_whitespace());
+        if !is_say || !begins_word {
+            return &line[..at];
+        }
+    }
+    line
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::story::Action;
+    use crate::test_text::Text;
+
+    fn actions(story: &Story) -> Vec<Action> {
+        story.actions.iter().map(|step| step.1.clone()).collect()
+    }
+
+    #[test]
+    fn parses_settings_comments_and_steps() {
+        let text = "# A story.\nnodes 3\n latency 50 # fast\nwithin 200\njournal\nwarm\n\n\
+            0 broadcast n1 -11\n0 lose n0 n2\n20 cut n2\n20 cut n1 n0\n30 heal\n\
+            40 kill n2\n50 start n2 # again\n60 say  Hear, hear!\n70 end";
+        let story: Story = text.parse().unwrap();
+        assert!(story.nodes == 3 && story.has_journals && story.is_warm);
+        assert_eq!(story.latency, Duration::from_millis(50));
+        assert_eq!(story.within, Duration::from_millis(200));
+        let expected = [
+            Action::Broadcast(1, -11),
+            Action::Lose(0, 2, 1),
+            Action::Isolate(2),
+            Action::Cut(1, 0),
+            Action::Heal,
+            Action::Kill(2),
+            Action::Start(2),
+            Action::Say("Hear, hear!".into()),
+            Action::End,
+        ];
+        assert_eq!(actions(&story), expected);
+        assert_eq!(story.actions[6].0, Instant::from_millis(50));
+    }
+
+    #[test]
+    fn accepts_capital_letters_and_tabs() {
+        let text = "Nodes\t3\n0 Broadcast\tN1  11\n5 SAY We say Hello.\nExpect all";
+        let story: Story = text.parse().unwrap();
+        assert!(story.nodes == 3 && story.expects_all);
+        let caption = Action::Say("We say Hello.".into());
+        assert_eq!(actions(&story), [Action::Broadcast(1, 11), caption]);
+    }
+
+    #[test]
+    fn steps_and_expect_all_are_optional() {
+        let story: Story = "nodes 3".parse().unwrap();
+        assert!(story.actions.is_empty() && !story.expects_all);
+        let story: Story = "0 broadcast n1 11\nexpect all".parse().unwrap();
+        assert!(story.actions.len() == 1 && story.expects_all);
+    }
+
+    #[test]
+    fn the_workload_is_inferred_unless_it_is_set() {
+        for (text, workload) in [
+            ("nodes 3", Name::Broadcast),
+            ("0 read n1", Name::Broadcast),
+            ("0 read n1\n1 send n1 11", Name::Kafka),
+            ("0 add n1 1", Name::GCounter),
+            ("0 add n1 1\n1 add n1 -1", Name::PnCounter),
+            ("0 txn n1 r 1 w 1 6", Name::Txn),
+            ("workload pn-counter\n0 add n1 1", Name::PnCounter),
+        ] {
+            let story: Story = text
+                .parse()
+                .unwrap_or_else(|error| panic!("{text:?} should parse: {error}"));
+            assert_eq!(story.workload, workload, "for the story {text:?}");
+        }
+    }
+
+    #[test]
+    fn cuts_and_heals_links_individually() {
+        let text = "nodes 3\n0 cut n1 n2 both\n0 cut n0\n1 heal n2 n1\n2 heal n0\n3 lose n0 n1 2";
+        let story: Story = text.parse().unwrap();
+        let directions = |index: usize| story.actions[index].1.directions(3);
+        assert_eq!(directions(0), [(1, 2), (2, 1)]);
+        assert_eq!(directions(1), [(0, 1), (0, 2), (1, 0), (2, 0)]);
+        assert_eq!(directions(2), directions(0));
+        assert_eq!(directions(3), directions(1));
+    }
+
+    #[test]
+    fn errors_name_the_line_and_the_expected_syntax() {
+        for (text, message) in [
+            (
+                "\n0 broadcast n5 1",
+                "line 2: expected a node from n0 to n4, not 'n5'",
+            ),
+            (
+                "0 broadcast n1",
+                "a value must be an integer, not ''; for example: broadcast n1 11",
+            ),
+            (
+                "0 shout n1",
+                "unknown event 'shout'; expected broadcast, send, add, read, commit, committed, txn",
+            ),
+            ("0", "unknown event ''; expected"),
+            ("soon heal", "'soon' is neither a time in ms nor a setting"),
+            (
+                "1.5 heal",
+                "a time in ms must be an integer from 0 to 600000, not '1.5'",
+            ),
+            (
+                "9 cut n1\n8 heal",
+                "line 2: events must be in chronological order, but 8 ms follows 9 ms",
+            ),
+            ("0 cut n1 n1", "n1 cannot send to itself"),
+            ("0 cut n1 n2 n3", "unexpected 'n3'; comments begin with #"),
+            ("0 heal", "nothing is cut"),
+            (
+                "0 broadcast n1 11\n1 send n1 12",
+                "line 2: a story cannot mix workloads: this event is for kafka, but the lines above are \
+                 for broadcast",
+            ),
+            (
+                "workload g-counter\n0 add n1 -1",
+                "this event is for pn-counter, but the lines above are for g-counter",
+            ),
+            (
+                "0 txn n1 r 1\n1 read n1",
+                "this event is for broadcast, kafka, g-counter or pn-counter",
+            ),
+            ("0 txn n1 w 1", "reads ('r KEY') and writes ('w KEY VALUE')"),
+            ("0 txn n1", "txn n1 r 1 w 1 6"),
+            (
+                "workload echo",
+                "a story's workload must be broadcast, kafka, g-counter, pn-counter or \
+                 txn-rw-register, not 'echo'",
+            ),
+            ("0 start n1", "n1 is already running: kill n1 first"),
+            ("0 kill n1\n1 kill n1", "n1 is already down"),
+            ("0 end\n1 heal", "no event may follow 'end'"),
+            ("0 say # nothing", "'say' needs a caption"),
+            ("nodes 0", "nodes must be an integer from 1 to 25, not '0'"),
+            (
+                "latency",
+                "latency (in ms) must be an integer from 0 to 2000, not ''",
+            ),
+            (
+                "0 say x\njournal",
+                "line 2: 'journal' must come before the first event",
+            ),
+            ("", "line 1: the story has no events"),
+            ("# none", "line 1: the story has no events"),
+            (
+                "0 cut n1 n2\n0 heal n1 n3",
+                "line 2: nothing is cut between n1 and n3",
+            ),
+            (
+                "0 cut n1 n2 both\n0 heal n2\n0 heal n1",
+                "line 3: nothing is cut at n1",
+            ),
+            (
+                "0 lose n1 n2 0",
+                "the message number must be an integer from 1 to 10000, not '0'",
+            ),
+            ("expect peace", "unknown expectation 'peace'"),
+            (
+                "expect all\n0 txn n1 r 1",
+                "line 2: 'expect all' works with broadcast, send and add",
+            ),
+        ] {
+            let expectation = format!("{text:?} should be rejected");
+            let error = text.parse::<Story>().expect_err(&expectation).to_string();
+            error.assert_contains(message);
+        }
+    }
+
+    #[test]
+    fn say_keeps_an_inner_hash_and_strips_control_codes() {
+        let text = "#0 say no\n0 say \x1b[2JChallenge #3b # comment\n1 say b #\n2 end#comment";
+        let story: Story = text.parse().unwrap();
+        let say = |text: &str| Action::Say(text.into());
+        let expected = [say("Challenge #3b"), say("b"), Action::End];
+        assert_eq!(actions(&story), expected);
+        assert!(!story.text.contains('\x1b'));
+    }
+}
