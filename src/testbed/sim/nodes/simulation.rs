@@ -19,8 +19,10 @@ use hubcast::event::Event;
 /// A cluster driven by the engine's event queue.
 #[derive(Debug)]
 pub struct Simulation {
+    /// The engine keeps its events to itself, so the cluster's event type has no values.
     pub cluster: Cluster<Infallible>,
     names: Vec<String>,
+    /// One log per node, or none if the run has no directory.
     logs: Vec<NodeLog>,
     /// When the current run began, on the cluster's clock.
     pub began: Duration,
@@ -53,12 +55,15 @@ impl Simulation {
     ///
     /// [`Failure`] if a log cannot be created.
     pub fn begin_run(&mut self, dir: Option<&Path>) -> Result<(), Failure> {
-        self.logs = self
-            .names
-            .iter()
-            .filter_map(|name| Some(NodeLog::open(dir?, name)))
-            .collect::<std::io::Result<_>>()
-            .map_err(Failure::cannot_write)?;
+        let mut logs = Vec::new();
+        if let Some(dir) = dir {
+            for name in &self.names {
+                let log = NodeLog::open(dir, name).map_err(Failure::cannot_write)?;
+                logs.push(log);
+            }
+        }
+        self.logs = logs;
+
         self.began = self.cluster.now() - Instant::ZERO;
         Ok(())
     }
@@ -67,15 +72,20 @@ impl Simulation {
     pub fn take_events(&mut self, node: usize) -> Result<Vec<Event>, Failure> {
         let now = self.now();
         let events: Vec<Event> = std::iter::from_fn(|| self.cluster.poll_event(node)).collect();
-        if let Some(log) = self.logs.get_mut(node) {
-            let error = self.cluster.poll_cluster_error(node);
-            let notices = std::iter::from_fn(|| self.cluster.poll_notice(node));
-            let lines = (events.iter().map(Event::to_string))
-                .chain(notices.map(|notice| notice.to_string()));
-            for line in lines.chain(error.map(|error| error.to_string())) {
-                log.write(now, format!("{line}\n").as_bytes(), true)
-                    .map_err(Failure::cannot_write)?;
-            }
+        let Some(log) = self.logs.get_mut(node) else {
+            return Ok(events);
+        };
+
+        let error = self.cluster.poll_cluster_error(node);
+        let notices = std::iter::from_fn(|| self.cluster.poll_notice(node));
+        let lines = events
+            .iter()
+            .map(Event::to_string)
+            .chain(notices.map(|notice| notice.to_string()))
+            .chain(error.map(|error| error.to_string()));
+        for line in lines {
+            log.write(now, format!("{line}\n").as_bytes(), true)
+                .map_err(Failure::cannot_write)?;
         }
         Ok(events)
     }
@@ -95,10 +105,12 @@ impl Simulation {
 
     /// Advances the clock to the next step or to `until`, whichever comes first.
     pub fn next(&mut self, until: Instant) -> Option<Next<Infallible>> {
+        // Convert from the run's clock to the cluster's.
         let until = until + self.began;
         if self.cluster.due().is_some_and(|due| due <= until) {
             return self.cluster.next();
         }
+
         self.cluster.advance_clock(until);
         None
     }
@@ -110,14 +122,17 @@ impl Host for Simulation {
     }
 
     fn send(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
-        self.deliver(node, line).map(drop)
+        self.deliver(node, line)?;
+        Ok(())
     }
 
     fn wait(&mut self, until: Instant) -> Result<Option<(usize, Vec<u8>)>, Failure> {
         while let Some(step) = self.next(until) {
             match step {
                 Next::Sent(node, line) => return Ok(Some((node, line))),
-                Next::Timer(node) => drop(self.take_events(node)?),
+                Next::Timer(node) => {
+                    self.take_events(node)?;
+                }
                 Next::Event(never) => match never {},
             }
         }
@@ -129,7 +144,7 @@ impl Host for Simulation {
     }
 
     fn kill(&mut self, node: usize) -> Result<(), Failure> {
-        // Everything is synced between turns, so the random number has no effect.
+        // The 0 seeds which unsynced data survives. Between turns there is none.
         self.cluster.kill(node, 0);
         Ok(())
     }
@@ -146,7 +161,8 @@ impl Host for Simulation {
 
     fn resume(&mut self, node: usize) -> Result<(), Failure> {
         self.cluster.resume(node);
-        self.take_events(node).map(drop)
+        self.take_events(node)?;
+        Ok(())
     }
 
     fn exit_report(&mut self, _node: usize, _owes_reply: bool) -> String {

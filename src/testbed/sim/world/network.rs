@@ -87,6 +87,19 @@ impl Distribution {
     }
 }
 
+/// Turns a random `fraction`, at least 0 and below 1, into a [JVM](Distribution::Jvm) delay.
+fn jvm_delay(fraction: f64) -> Duration {
+    // The highest fractions give long, exponential delays, and the others short, uniform ones.
+    // Each branch stretches its share of the fractions back to the range from 0 to 1.
+    let rest = 1.0 - fraction;
+    let delay = if rest < JVM_LONG_SHARE {
+        JVM_MAX_SHORT_DELAY + JVM_MEAN_LONG_DELAY.mul_f64(-(rest / JVM_LONG_SHARE).ln())
+    } else {
+        JVM_MAX_SHORT_DELAY.mul_f64(fraction / (1.0 - JVM_LONG_SHARE))
+    };
+    delay.min(JVM_MAX)
+}
+
 /// By default, each message is delivered once, without delay.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct NetworkConfig {
@@ -109,6 +122,7 @@ pub struct Network {
     rng: Rng,
     /// The number of active cuts per (destination, source). Partitions may overlap.
     cuts: Vec<u8>,
+    /// When each node's inbox will have handled all the messages queued so far.
     inbox_free_at: Vec<Instant>,
 }
 
@@ -128,9 +142,13 @@ impl Network {
         if self.rng.chance(self.config.loss) {
             return [None, None];
         }
+
         let first = self.draw_delay();
-        let is_duplicated = self.rng.chance(self.config.duplicate);
-        [Some(first), is_duplicated.then(|| self.draw_delay())]
+        if self.rng.chance(self.config.duplicate) {
+            [Some(first), Some(self.draw_delay())]
+        } else {
+            [Some(first), None]
+        }
     }
 
     /// Queues a message that reaches `dest` at `now`, and returns when it will be delivered.
@@ -139,6 +157,7 @@ impl Network {
         if self.config.service.is_zero() {
             return None;
         }
+
         let turn = now.max(self.inbox_free_at[dest]);
         self.inbox_free_at[dest] = turn + self.config.service;
         Some(turn)
@@ -151,15 +170,7 @@ impl Network {
             Distribution::Uniform => self.config.latency.mul_f64(2.0 * fraction),
             // Inverse transform sampling; 1 - fraction is never 0.
             Distribution::Exponential => self.config.latency.mul_f64(-(1.0 - fraction).ln()),
-            Distribution::Jvm => {
-                let rest = 1.0 - fraction;
-                let extra_delay = if rest < JVM_LONG_SHARE {
-                    JVM_MAX_SHORT_DELAY + JVM_MEAN_LONG_DELAY.mul_f64(-(rest / JVM_LONG_SHARE).ln())
-                } else {
-                    JVM_MAX_SHORT_DELAY.mul_f64(fraction / (1.0 - JVM_LONG_SHARE))
-                };
-                self.config.latency + extra_delay.min(JVM_MAX)
-            }
+            Distribution::Jvm => self.config.latency + jvm_delay(fraction),
         }
     }
 

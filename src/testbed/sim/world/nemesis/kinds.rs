@@ -77,6 +77,7 @@ impl Kind {
     pub fn directions(self, nodes: usize, rng: &mut Rng) -> Vec<(usize, usize)> {
         let mut order: Vec<usize> = (0..nodes).collect();
         rng.shuffle(&mut order);
+
         match self {
             Kind::One => split(&order, 1),
             Kind::MinorityThird => split(&order, nodes.saturating_sub(1) / 3),
@@ -86,38 +87,53 @@ impl Kind {
             Kind::FromHub => (1..nodes).map(|other| (0, other)).collect(),
             Kind::ToHub => (1..nodes).map(|other| (other, 0)).collect(),
             Kind::OneWay => crossing(&order, nodes / 2).collect(),
-            Kind::MajoritiesRing => {
-                // The nodes form a ring. Each hears from a majority made up of itself and its
-                // nearest neighbours on both sides.
-                let majority = nodes / 2 + 1;
-                let before = majority / 2;
-                let mut directions = Vec::new();
-                for (here, &dest) in order.iter().enumerate() {
-                    for step in majority..nodes {
-                        let there = (here + nodes - before + step) % nodes;
-                        directions.push((order[there], dest));
-                    }
-                }
-                directions
-            }
+            Kind::MajoritiesRing => majorities_ring(&order),
         }
     }
+}
+
+/// The directions to cut so that each node in `ring` hears only from a majority made up of itself
+/// and its nearest neighbours on both sides.
+fn majorities_ring(ring: &[usize]) -> Vec<(usize, usize)> {
+    let nodes = ring.len();
+    let majority = nodes / 2 + 1;
+
+    let mut directions = Vec::new();
+    for (position, &dest) in ring.iter().enumerate() {
+        // Going round the ring from here, the first `majority` nodes are heard. Adding a full lap
+        // keeps the index from going negative.
+        let first_heard = position + nodes - majority / 2;
+        for step in majority..nodes {
+            let src = ring[(first_heard + step) % nodes];
+            directions.push((src, dest));
+        }
+    }
+    directions
 }
 
 /// Whether cutting these directions (source, destination) leaves some node unable to reach another,
 /// even through other nodes. A `majorities-ring` cuts links, but separates no nodes.
 pub fn separates_nodes(nodes: usize, cut: &[(usize, usize)]) -> bool {
     let cut: BTreeSet<_> = cut.iter().copied().collect();
-    let first_reaches_all = |is_cut: &dyn Fn(usize, usize) -> bool| {
-        let mut unreached: Vec<usize> = (1..nodes).collect();
-        let mut frontier = vec![0];
-        while let Some(node) = frontier.pop() {
-            frontier.extend(unreached.extract_if(.., |other| !is_cut(node, *other)));
-        }
-        unreached.is_empty()
-    };
-    !first_reaches_all(&|src, dest| cut.contains(&(src, dest)))
-        || !first_reaches_all(&|dest, src| cut.contains(&(src, dest)))
+
+    // If the first node reaches all others and they all reach it, any two can talk through it.
+    let reaches_all = first_reaches_all(nodes, |from, to| cut.contains(&(from, to)));
+    if !reaches_all {
+        return true;
+    }
+    let is_reached_by_all = first_reaches_all(nodes, |from, to| cut.contains(&(to, from)));
+    !is_reached_by_all
+}
+
+/// Whether there is a path from the first node to every other, with no hop that `is_cut`.
+fn first_reaches_all(nodes: usize, is_cut: impl Fn(usize, usize) -> bool) -> bool {
+    let mut unreached: Vec<usize> = (1..nodes).collect();
+    let mut frontier = vec![0];
+    while let Some(node) = frontier.pop() {
+        let newly_reached = unreached.extract_if(.., |other| !is_cut(node, *other));
+        frontier.extend(newly_reached);
+    }
+    unreached.is_empty()
 }
 
 /// The links from the first `count` nodes in `order` to the rest.
@@ -182,13 +198,16 @@ impl Victims {
         if !matches!(self, Victims::Hub | Victims::FirstThree) {
             rng.shuffle(&mut order);
         }
-        order.truncate(match self {
+
+        let count = match self {
             Victims::One | Victims::Hub => 1,
             Victims::FirstThree => 3,
             Victims::Minority => (nodes.saturating_sub(1) / 3).max(1),
             Victims::Majority => nodes / 2 + 1,
             Victims::All => nodes,
-        });
+        };
+        order.truncate(count);
+
         order.sort_unstable();
         order
     }

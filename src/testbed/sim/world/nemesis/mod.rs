@@ -27,6 +27,7 @@ use std::time::Duration;
 use crate::support::rng::Rng;
 pub use kinds::{Kind, Victims, separates_nodes};
 
+/// What a fault does. Its *kind* ([`Kind`] or [`Victims`]) says which nodes it hits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FaultType {
     Partition,
@@ -57,6 +58,7 @@ impl FaultType {
     }
 }
 
+/// A fault that begins, with its kind and the directions or nodes that it hits.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FaultStart {
     /// Messages in these directions are dropped.
@@ -82,6 +84,7 @@ impl FaultStart {
     }
 }
 
+/// One entry of the fault schedule. At most one fault of each type is active at a time.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FaultStep {
     Begin(FaultStart),
@@ -107,14 +110,17 @@ impl<T: Copy + PartialEq> ShuffledValues<T> {
     }
 
     fn draw(&mut self, rng: &mut Rng) -> T {
+        // A single value has to repeat.
         if let [only] = self.all[..] {
             return only;
         }
+
         loop {
             if self.upcoming.is_empty() {
                 self.upcoming.clone_from(&self.all);
                 rng.shuffle(&mut self.upcoming);
             }
+
             match self.upcoming.pop() {
                 Some(value) if self.last != Some(value) => {
                     self.last = Some(value);
@@ -142,7 +148,7 @@ pub struct Nemesis {
     pauses: ShuffledValues<Victims>,
     /// The active faults, oldest first.
     active: Vec<FaultType>,
-    /// Scheduled pauses, used before any random ones.
+    /// Scheduled times between steps, used before any random ones.
     planned_pauses: VecDeque<Duration>,
 }
 
@@ -150,15 +156,18 @@ impl Nemesis {
     /// `types` must not be empty if any steps are drawn. `kind` restricts all faults to one kind,
     /// which every type must [support](FaultType::kinds).
     pub fn new(types: &[FaultType], kind: Option<&str>, interval: Duration, seed: u64) -> Nemesis {
-        let index = |names: &[&str]| names.iter().position(|name| Some(*name) == kind);
-        let kinds = match index(&FaultType::Partition.kinds()) {
+        let kinds = match Kind::ALL.iter().position(|each| Some(each.name()) == kind) {
             Some(index) => &Kind::ALL[index..=index],
             None => &Kind::ALL[..Kind::RANDOM_KINDS],
         };
-        let victims = match index(&FaultType::Kill.kinds()) {
+        let victims = match Victims::ALL
+            .iter()
+            .position(|each| Some(each.name()) == kind)
+        {
             Some(index) => &Victims::ALL[index..=index],
             None => &Victims::ALL[..Victims::RANDOM_KINDS],
         };
+
         Nemesis {
             interval,
             rng: Rng::new(seed, "nemesis"),
@@ -191,14 +200,17 @@ impl Nemesis {
     pub fn with_decisive_partitions(mut self, nodes: usize, load: Duration) -> Nemesis {
         let first = load.mul_f64(0.3 + 0.05 * self.rng.fraction());
         let last = Duration::from_secs_f64(3.0 + self.rng.fraction()).min(load / 5);
-        // The last partition heals when the load ends.
-        self.planned_pauses = [first, load - first - last, load].into();
+        let healthy = load - first - last;
+        // The third pause outlasts the load, so the last partition heals when the load ends.
+        self.planned_pauses = [first, healthy, load].into();
+
         // With fewer than four nodes, a minority third is empty.
         let last_kind = if nodes >= 4 && self.rng.chance(0.5) {
             Kind::MinorityThird
         } else {
             Kind::One
         };
+        // Kinds are drawn from the back.
         self.partitions.upcoming = vec![last_kind, Kind::Majority];
         self
     }
@@ -210,7 +222,10 @@ impl Nemesis {
         nodes: usize,
         load: Duration,
     ) -> impl Iterator<Item = Range<Duration>> {
-        let (mut now, mut start) = (Duration::ZERO, None);
+        let mut now = Duration::ZERO;
+        // When the current partition began, if it separates nodes.
+        let mut start = None;
+
         std::iter::from_fn(move || {
             while now < load {
                 // Draw in the same order as a real run.
@@ -220,12 +235,16 @@ impl Nemesis {
                     FaultStep::Begin(FaultStart::Partition(_, cut)) => {
                         start = separates_nodes(nodes, &cut).then_some(due);
                     }
-                    FaultStep::End(FaultType::Partition) if start.is_some() => {
-                        return start.take().map(|start| start..due);
+                    FaultStep::End(FaultType::Partition) => {
+                        if let Some(start) = start.take() {
+                            return Some(start..due);
+                        }
                     }
                     _ => {}
                 }
             }
+
+            // A partition that is still active ends with the load.
             start.take().map(|start| start..load)
         })
     }
@@ -244,13 +263,21 @@ impl Nemesis {
             1 => self.types.all.len() > 1 && self.rng.chance(OVERLAP_CHANCE),
             _ => false,
         };
-        if !is_start && let Some(fault_type) = self.end_oldest() {
-            return FaultStep::End(fault_type);
+        if !is_start {
+            let oldest = self.active.remove(0);
+            return FaultStep::End(oldest);
         }
+
+        // No type is drawn twice in a row, so overlapping faults differ in type.
         let fault_type = self.types.draw(&mut self.rng);
         self.active.push(fault_type);
+        FaultStep::Begin(self.draw_fault(fault_type, nodes))
+    }
+
+    /// Draws a fault's kind, and then the directions or nodes that it hits.
+    fn draw_fault(&mut self, fault_type: FaultType, nodes: usize) -> FaultStart {
         let rng = &mut self.rng;
-        FaultStep::Begin(match fault_type {
+        match fault_type {
             FaultType::Partition => {
                 let kind = self.partitions.draw(rng);
                 FaultStart::Partition(kind, kind.directions(nodes, rng))
@@ -263,12 +290,15 @@ impl Nemesis {
                 let victims = self.pauses.draw(rng);
                 FaultStart::Pause(victims, victims.draw(nodes, rng))
             }
-        })
+        }
     }
 
     /// Ends the oldest active fault, if any.
     pub fn end_oldest(&mut self) -> Option<FaultType> {
-        (!self.active.is_empty()).then(|| self.active.remove(0))
+        if self.active.is_empty() {
+            return None;
+        }
+        Some(self.active.remove(0))
     }
 
     /// Whether no fault is active.
