@@ -57,6 +57,7 @@ use crate::workloads::{
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Set {
+    /// The history of each value that a client has sent.
     elements: BTreeMap<i64, Element>,
     /// The final reads, as (operation, node, values).
     final_reads: Vec<FinalRead<IntervalSet>>,
@@ -66,10 +67,12 @@ pub struct Set {
 }
 
 impl Set {
+    /// Records that a client has sent a value.
     pub fn begin_broadcast(&mut self, operation: OperationId, value: i64) {
         self.elements.entry(value).or_default().sent = operation;
     }
 
+    /// Records an acknowledgement, which makes the value known unless a read already has.
     pub fn handle_broadcast_ok(&mut self, now: Mark, value: i64) {
         let element = self.elements.entry(value).or_default();
         element.known.get_or_insert((now, element.sent));
@@ -83,9 +86,11 @@ impl Set {
 
     /// Records a final read. The caller must also pass it to [`Set::handle_read`].
     pub fn handle_final_read(&mut self, read: OperationId, node: &str, values: &[i64]) {
-        let returned = values.iter().copied().collect();
-        let (id, node) = (read, node.to_owned());
-        self.final_reads.push(FinalRead { id, node, returned });
+        self.final_reads.push(FinalRead {
+            id: read,
+            node: node.to_owned(),
+            returned: values.iter().copied().collect(),
+        });
     }
 
     /// Reports a non-integer element in a read. It may be a value in the wrong format, such as "0"
@@ -111,13 +116,15 @@ impl Set {
     /// Reports only the first element in this format per node. The rest are probably the same bug.
     #[track_caller]
     fn report_format(&mut self, node: &str, element: &Json<'_>, description: &'static str) {
-        if self.wrong_formats.insert((node.to_owned(), description)) {
+        let is_first = self.wrong_formats.insert((node.to_owned(), description));
+        if is_first {
             let element = clip(&element.to_string());
             self.problems
                 .add_unusable_reply(format!("{node} returned {description}, such as {element}"));
         }
     }
 
+    /// Records, for every value sent so far, whether this read returned it.
     pub fn handle_read(
         &mut self,
         [begun, replied]: [Mark; 2],
@@ -126,6 +133,34 @@ impl Set {
     ) {
         let read = OperationId { begun, client };
         values.sort();
+        self.report_duplicates(node, &values);
+        values.dedup();
+
+        // Both sides are sorted, so one pass finds every value.
+        let mut values = values.into_iter().peekable();
+        for (&value, element) in self.elements.iter_mut() {
+            while let Some(other) = values.next_if(|&returned| returned < value) {
+                add_unknown(&mut self.problems, node, other);
+            }
+
+            // Replies can overtake each other, so `max` keeps the read that started last.
+            let is_present = values.next_if_eq(&value).is_some();
+            if is_present {
+                element.known.get_or_insert((replied, read));
+                element.last_present = element.last_present.max(Some(begun));
+            } else {
+                element.last_absent = element.last_absent.max(Some(read));
+            }
+        }
+
+        // What remains is above every value that was sent.
+        for other in values {
+            add_unknown(&mut self.problems, node, other);
+        }
+    }
+
+    /// Reports the values that a read returned more than once. `values` must be sorted.
+    fn report_duplicates(&mut self, node: &str, values: &[i64]) {
         for duplicates in values
             .chunk_by(i64::eq)
             .filter(|duplicates| duplicates.len() > 1)
@@ -137,25 +172,9 @@ impl Set {
             );
             self.problems.add_stricter(text);
         }
-        values.dedup();
-        // Both sides are sorted, so one pass finds every value.
-        let mut values = values.into_iter().peekable();
-        for (&value, element) in self.elements.iter_mut() {
-            while let Some(other) = values.next_if(|&returned| returned < value) {
-                add_unknown(&mut self.problems, node, other);
-            }
-            if values.next_if_eq(&value).is_some() {
-                element.known.get_or_insert((replied, read));
-                element.last_present = element.last_present.max(Some(begun));
-            } else {
-                element.last_absent = element.last_absent.max(Some(read));
-            }
-        }
-        for other in values {
-            add_unknown(&mut self.problems, node, other);
-        }
     }
 
+    /// Sorts the values into stable, lost and never read, and lists all problems.
     pub fn verdict(&self) -> Verdict {
         let readers = self.final_reads.iter().map(|read| read.node.clone());
         let mut verdict = Verdict {
@@ -164,11 +183,37 @@ impl Set {
             final_readers: Some(readers.collect()),
             ..Verdict::default()
         };
+
         let mut problems = Problems::default();
         let mut lost = BTreeSet::new();
         for read in &self.final_reads {
             lost.extend(self.check_final_read(read, &mut problems));
         }
+        self.check_rejected_values(&mut problems);
+
+        for (&value, element) in &self.elements {
+            match (element.fate(), element.known) {
+                (Fate::Stable, Some((known, _))) => verdict.stable.push(StableItem {
+                    value,
+                    known: known.time,
+                    latency: element.latency(),
+                }),
+                (Fate::Lost, _) => {
+                    lost.insert(value);
+                }
+                _ => verdict.never_read += 1,
+            }
+        }
+
+        // Lost values lead the list of problems.
+        self.report_lost(lost, &mut verdict);
+        verdict.problems.append(&problems);
+        verdict.problems.append(&self.problems);
+        verdict
+    }
+
+    /// Reports values that were read although their broadcast definitely failed.
+    fn check_rejected_values(&self, problems: &mut Problems) {
         for (&value, element) in &self.elements {
             if let (Some(code), Some(_)) = (element.rejected, element.last_present) {
                 let text = format!(
@@ -177,45 +222,39 @@ impl Set {
                 );
                 problems.add_stricter(text);
             }
-            match (element.fate(), element.known) {
-                (Fate::Stable, Some((known, _))) => verdict.stable.push(StableItem {
-                    value,
-                    known: known.time,
-                    latency: element.latency(),
-                }),
-                (Fate::Lost, _) => lost.extend([value]),
-                _ => verdict.never_read += 1,
-            }
         }
+    }
+
+    /// Adds the lost values to the verdict: a summary, and then each one in ascending order.
+    fn report_lost(&self, lost: BTreeSet<i64>, verdict: &mut Verdict) {
         // A value missing from any final read never reached all nodes.
         verdict.stable.retain(|item| !lost.contains(&item.value));
+
+        // Maelstrom looks only at the very last read, which may be one that has them all.
         verdict.may_pass_maelstrom = !lost.is_empty()
             && self
                 .final_reads
                 .iter()
                 .any(|read| lost.iter().all(|&value| read.returned.contains(value)));
+
         verdict.lost = lost.into_iter().collect();
         if !verdict.lost.is_empty() {
             verdict.problems.add(self.describe_loss(&verdict.lost));
         }
-        // Report lost values in ascending order.
         let lost = verdict
             .lost
             .iter()
             .map(|value| self.build_contradiction(*value, None, format!("value {value} was lost")));
         verdict.problems.add_contradictions(lost);
-        verdict.problems.append(&problems);
-        verdict.problems.append(&self.problems);
-        verdict
     }
 
     /// Summarises the lost values in one sentence.
     fn describe_loss(&self, lost: &[i64]) -> String {
         let count = lost.len();
-        let values = if lost
+        let are_all_acknowledged = lost
             .iter()
-            .all(|value| self.elements[value].is_acknowledged)
-        {
+            .all(|value| self.elements[value].is_acknowledged);
+        let values = if are_all_acknowledged {
             let all = self.elements.values().filter(|each| each.is_acknowledged);
             format!("{count} of {}", plural(all.count(), "acknowledged value"))
         } else {
@@ -233,6 +272,7 @@ impl Set {
             .filter(|&(&value, element)| element.known.is_some() && !returned.contains(value))
             .map(|(&value, _)| value)
             .collect();
+
         if let [first, ..] = missing[..] {
             let text = format!(
                 "{node} is missing {} that {} acknowledged or seen: {}",
@@ -259,6 +299,7 @@ impl Set {
     }
 }
 
+/// Reports that a read returned a value that no client sent.
 fn add_unknown(problems: &mut Problems, node: &str, value: impl std::fmt::Display) {
     let text = format!("a read at {node} returned {value}, which no client sent");
     problems.add_anomaly(Rule::Stricter, AnomalyKind::UnknownValue, text);

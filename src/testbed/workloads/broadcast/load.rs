@@ -36,8 +36,8 @@ pub const G_SET: Protocol = Protocol {
     value: "element",
     values: "value",
     profile: Profile {
-        // Maelstrom's client lacks `with-errors`, so errors and timeouts leave the outcome unknown,
-        // even for a read.
+        // Maelstrom's client ignores error codes (it lacks `with-errors`), so errors and timeouts
+        // leave the outcome unknown, even for a read.
         has_definite_errors: false,
         ..Profile::new(&[(Kind::Add, &[]), (Kind::Read, &["value"])])
     },
@@ -47,6 +47,7 @@ pub const G_SET: Protocol = Protocol {
 #[derive(Debug)]
 pub struct SetLoad {
     protocol: &'static Protocol,
+    /// The next value to add.
     next: i64,
     /// The acknowledged values.
     accepted: Vec<i64>,
@@ -86,6 +87,32 @@ impl SetLoad {
     fn elements<'a>(&self, body: &'a Json<'a>) -> Option<&'a [Json<'a>]> {
         elements(body.get(self.protocol.values)?)
     }
+
+    /// Passes a read's reply to the checker. Fails if it has no list of values.
+    fn handle_read_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
+        let Some(elements) = self.elements(body) else {
+            let name = self.protocol.values;
+            return Err(format!("replied to a read without a {name} list"));
+        };
+
+        // Clients only send integers, so anything else is reported separately.
+        let mut values = Vec::new();
+        for element in elements {
+            match element.as_int() {
+                Some(value) => values.push(value),
+                None => self.checker.handle_other_element(&operation.node, element),
+            }
+        }
+
+        if operation.is_final {
+            let read = operation.operation_id();
+            self.checker
+                .handle_final_read(read, &operation.node, &values);
+        }
+        let reader = (operation.client, operation.node.as_str());
+        self.checker.handle_read(operation.marks(), reader, values);
+        Ok(())
+    }
 }
 
 impl Load for SetLoad {
@@ -97,6 +124,7 @@ impl Load for SetLoad {
         if !rng.chance(0.5) {
             return self.read();
         }
+
         let value = self.next;
         self.next += 1;
         self.add(value)
@@ -114,6 +142,7 @@ impl Load for SetLoad {
     }
 
     fn final_operation(&mut self, _client: usize, count: usize) -> Option<Operation> {
+        // Each client reads once.
         (count == 0).then(|| self.read())
     }
 
@@ -125,26 +154,13 @@ impl Load for SetLoad {
     }
 
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
-        if operation.kind == self.protocol.add {
-            self.checker
-                .handle_broadcast_ok(operation.ended, operation.id);
-            self.accepted.push(operation.id);
-            return Ok(());
+        if operation.kind != self.protocol.add {
+            return self.handle_read_ok(operation, body);
         }
-        let (Some(elements), Some(values)) = (self.elements(body), self.shown_values(body)) else {
-            let name = self.protocol.values;
-            return Err(format!("replied to a read without a {name} list"));
-        };
-        for other in elements.iter().filter(|element| element.as_int().is_none()) {
-            self.checker.handle_other_element(&operation.node, other);
-        }
-        if operation.is_final {
-            let read = operation.operation_id();
-            self.checker
-                .handle_final_read(read, &operation.node, &values);
-        }
-        let reader = (operation.client, operation.node.as_str());
-        self.checker.handle_read(operation.marks(), reader, values);
+
+        self.checker
+            .handle_broadcast_ok(operation.ended, operation.id);
+        self.accepted.push(operation.id);
         Ok(())
     }
 
@@ -156,8 +172,8 @@ impl Load for SetLoad {
 
     fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
         // The integers are recorded elsewhere. Keep one non-integer, or the read might look empty.
-        let mut elements = self.elements(body).unwrap_or_default().iter();
-        if let Some(other) = elements.find(|element| element.as_int().is_none()) {
+        let elements = self.elements(body).unwrap_or_default();
+        if let Some(other) = elements.iter().find(|element| element.as_int().is_none()) {
             line.value("other", other);
         }
     }
@@ -210,13 +226,16 @@ impl Recovery for SetLoad {
     fn has_required(&self, body: &Json<'_>) -> Option<bool> {
         let mut values = self.shown_values(body)?;
         values.sort();
+
         // Both sides are sorted, so one pass finds every required value.
         let mut returned = values.into_iter();
-        Some(
-            self.required
-                .iter()
-                .all(|value| returned.by_ref().any(|seen| seen == *value)),
-        )
+        for required in &self.required {
+            let is_returned = returned.any(|value| value == *required);
+            if !is_returned {
+                return Some(false);
+            }
+        }
+        Some(true)
     }
 }
 

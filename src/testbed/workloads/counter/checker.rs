@@ -117,30 +117,14 @@ impl Counter {
         let mut problems = Problems::default();
         let maelstrom = self.possible_sums(&[&self.open, &self.rejected]);
         let strict = self.possible_sums(&[&self.open]);
+
         // Sort by node, because reply order can vary between runs with the same seed.
         let mut reads: Vec<_> = self.final_reads.iter().collect();
         reads.sort_by_key(|read| (read.node.len(), &read.node));
-        for each in &reads {
-            let (read, node, value) = (&each.id, &each.node, &each.returned);
-            let has_value = |&(first, last): &(i64, i64)| (first..=last).contains(value);
-            let returned = format!("{node}'s final read returned {value}, but");
-            if !maelstrom.iter().any(has_value) {
-                let sums = format_sums(self.sum, &maelstrom);
-                // The sum does not reveal which addition is missing or duplicated.
-                problems.add_about(Contradiction {
-                    item: None,
-                    kind: AnomalyKind::WrongSum,
-                    operations: vec![*read],
-                    text: format!("{returned} the acknowledged increments add up to {sums}"),
-                });
-            } else if !strict.iter().any(has_value) {
-                let sums = format_sums(self.sum, &strict);
-                problems.add_stricter(format!(
-                    "{returned} without the increments that failed with a definite error, the sum \
-                     is {sums}"
-                ));
-            }
+        for read in &reads {
+            self.check_final_read(read, &maelstrom, &strict, &mut problems);
         }
+
         for pair in reads.windows(2) {
             if let [one, other] = pair
                 && one.returned != other.returned
@@ -155,6 +139,7 @@ impl Counter {
             problems.add_stricter("no node replied to its final read".into());
         }
         problems.append(&self.problems);
+
         let readers = self.final_reads.iter().map(|read| read.node.clone());
         Verdict {
             final_readers: Some(readers.collect()),
@@ -164,6 +149,41 @@ impl Counter {
                 ranges: maelstrom,
             }),
             ..problems.verdict()
+        }
+    }
+
+    /// Checks a final read against the ranges of sums that Maelstrom allows, and then against the
+    /// `strict` ones, in which rejected additions do not count.
+    fn check_final_read(
+        &self,
+        read: &FinalRead<i64>,
+        maelstrom: &[(i64, i64)],
+        strict: &[(i64, i64)],
+        problems: &mut Problems,
+    ) {
+        let FinalRead {
+            id,
+            node,
+            returned: value,
+        } = read;
+        let has_value = |&(first, last): &(i64, i64)| (first..=last).contains(value);
+        let returned = format!("{node}'s final read returned {value}, but");
+
+        if !maelstrom.iter().any(has_value) {
+            let sums = format_sums(self.sum, maelstrom);
+            // The sum does not reveal which addition is missing or duplicated.
+            problems.add_about(Contradiction {
+                item: None,
+                kind: AnomalyKind::WrongSum,
+                operations: vec![*id],
+                text: format!("{returned} the acknowledged increments add up to {sums}"),
+            });
+        } else if !strict.iter().any(has_value) {
+            let sums = format_sums(self.sum, strict);
+            problems.add_stricter(format!(
+                "{returned} without the increments that failed with a definite error, the sum \
+                 is {sums}"
+            ));
         }
     }
 }

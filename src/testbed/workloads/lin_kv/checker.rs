@@ -114,13 +114,6 @@ impl Registers {
     }
 
     pub fn verdict(&self) -> Verdict {
-        let mut keys: BTreeMap<i64, Vec<&Record>> = BTreeMap::new();
-        for record in self.records.iter().filter(|record| record.span().is_some()) {
-            keys.entry(record.key).or_default().push(record);
-        }
-        // Check short histories first, because a long one may use up the budget.
-        let mut keys: Vec<(i64, Vec<&Record>)> = keys.into_iter().collect();
-        keys.sort_by_key(|(_, records)| records.len());
         let mut verdict = self.problems.verdict();
         if !self.has_checked_read && self.nulls > 0 {
             let nulls = self.nulls;
@@ -129,32 +122,9 @@ impl Registers {
                  value"
             ));
         }
-        let (mut steps, mut explanation_steps) = if self.is_limited {
-            (REPLAY_STEPS, REPLAY_STEPS)
-        } else {
-            (MAX_STEPS, MAX_EXPLANATION_STEPS)
-        };
-        let mut undecided: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
-        for (key, records) in &keys {
-            if verdict.linearizability_violations.len() == MAX_NAMED && !self.is_limited {
-                let note =
-                    format!("{MAX_NAMED} keys are not linearizable, so checking stopped early");
-                verdict.notes.push(note);
-                break;
-            }
-            let spans: Vec<Span> = records.iter().filter_map(|record| record.span()).collect();
-            match search(&spans, &[None], &mut steps) {
-                SearchResult::Order => {}
-                SearchResult::NoOrder { last } => {
-                    let steps = &mut explanation_steps;
-                    let violation = explain(*key, records, &spans, last, steps);
-                    verdict.linearizability_violations.push(violation);
-                }
-                SearchResult::GaveUp(limit) => {
-                    undecided.entry(limit.text()).or_default().push(*key)
-                }
-            }
-        }
+
+        self.search_keys(&mut verdict);
+
         verdict
             .linearizability_violations
             .sort_by_key(|violation| violation.key);
@@ -166,6 +136,56 @@ impl Registers {
                 text: violation.summary(),
             });
         }
+        verdict
+    }
+
+    /// Each key with the operations that may have happened to it. Short histories come first,
+    /// because a long one may use up the budget.
+    fn histories(&self) -> Vec<(i64, Vec<&Record>)> {
+        let mut keys: BTreeMap<i64, Vec<&Record>> = BTreeMap::new();
+        for record in self.records.iter().filter(|record| record.span().is_some()) {
+            keys.entry(record.key).or_default().push(record);
+        }
+
+        let mut keys: Vec<(i64, Vec<&Record>)> = keys.into_iter().collect();
+        keys.sort_by_key(|(_, records)| records.len());
+        keys
+    }
+
+    /// The steps allowed for work that normally gets `full` steps.
+    fn budget(&self, full: u64) -> u64 {
+        if self.is_limited { REPLAY_STEPS } else { full }
+    }
+
+    /// Searches each key's history for a valid order. Adds the violations to `verdict`, and the
+    /// keys for which the search gave up.
+    fn search_keys(&self, verdict: &mut Verdict) {
+        let mut steps = self.budget(MAX_STEPS);
+        let mut explanation_steps = self.budget(MAX_EXPLANATION_STEPS);
+        // Grouped by the limit that the search reached.
+        let mut undecided: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
+
+        for (key, records) in &self.histories() {
+            if verdict.linearizability_violations.len() == MAX_NAMED && !self.is_limited {
+                let note =
+                    format!("{MAX_NAMED} keys are not linearizable, so checking stopped early");
+                verdict.notes.push(note);
+                break;
+            }
+
+            let spans: Vec<Span> = records.iter().filter_map(|record| record.span()).collect();
+            match search(&spans, &[None], &mut steps) {
+                SearchResult::Order => {}
+                SearchResult::NoOrder { last } => {
+                    let violation = explain(*key, records, &spans, last, &mut explanation_steps);
+                    verdict.linearizability_violations.push(violation);
+                }
+                SearchResult::GaveUp(limit) => {
+                    undecided.entry(limit.text()).or_default().push(*key)
+                }
+            }
+        }
+
         for (limit, mut keys) in undecided {
             keys.sort_unstable();
             let keys = name_some(&keys);
@@ -173,7 +193,6 @@ impl Registers {
                 "the linearizability check gave up on key {keys}: it needs {limit}"
             ));
         }
-        verdict
     }
 }
 

@@ -156,50 +156,9 @@ impl Part {
 
 /// Finds the shortest suffix with no valid order, then makes as much of it optional as possible.
 fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
-    let end = spans[last].ended;
-    // The operations that start before `last` ends, in start order.
-    let whole: Vec<usize> = (0..spans.len())
-        .filter(|&index| Some(spans[index].begun) < end)
-        .collect();
-    // The last `count` operations, plus those still open when the first of them starts.
-    let newest = |count: usize| {
-        let is_from_start = count >= whole.len();
-        let start = if is_from_start {
-            0
-        } else {
-            spans[whole[whole.len() - count]].begun
-        };
-        let mut part = Part {
-            spans: whole
-                .iter()
-                .map(|&index| (index, spans[index]))
-                .filter(|(_, span)| span.ended.is_none_or(|ended| ended >= start))
-                .collect(),
-            is_from_start,
-        };
-        for position in (0..part.spans.len()).rev() {
-            let span = part.spans[position].1;
-            if span.begun < start || span.ended > end {
-                part.make_optional(position);
-            }
-        }
-        part
-    };
-    let mut count = 1;
-    while count < whole.len() && newest(count).may_be_linearizable(steps) {
-        count *= 2;
-    }
-    // With half as many operations, the part is either empty or can be ordered.
-    let (mut low, mut high) = (count / 2, count.min(whole.len()));
-    while low + 1 < high {
-        let middle = (low + high) / 2;
-        if newest(middle).may_be_linearizable(steps) {
-            low = middle;
-        } else {
-            high = middle;
-        }
-    }
-    let mut part = newest(high);
+    let mut part = shortest_suffix(spans, last, steps);
+
+    // Go backwards, because making a read optional removes it and shifts what follows.
     for position in (0..part.spans.len()).rev() {
         let (index, span) = part.spans[position];
         if index != last && span.ended.is_some() {
@@ -208,6 +167,63 @@ fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
             if !rest.may_be_linearizable(steps) {
                 part = rest;
             }
+        }
+    }
+    part
+}
+
+/// Finds the fewest operations leading up to the end of `last` that have no valid order.
+fn shortest_suffix(spans: &[Span], last: usize, steps: &mut u64) -> Part {
+    let end = spans[last].ended;
+    // The operations that start before `last` ends, in start order.
+    let whole: Vec<usize> = (0..spans.len())
+        .filter(|&index| Some(spans[index].begun) < end)
+        .collect();
+    let newest = |count| suffix(spans, &whole, count, end);
+
+    // Double the length until there is no order.
+    let mut count = 1;
+    while count < whole.len() && newest(count).may_be_linearizable(steps) {
+        count *= 2;
+    }
+
+    // Then bisect. With half as many operations, the part is either empty or can be ordered.
+    let mut low = count / 2;
+    let mut high = count.min(whole.len());
+    while low + 1 < high {
+        let middle = (low + high) / 2;
+        if newest(middle).may_be_linearizable(steps) {
+            low = middle;
+        } else {
+            high = middle;
+        }
+    }
+    newest(high)
+}
+
+/// The last `count` operations of `whole`, plus those still open when the first of them starts.
+/// `whole` holds indices into `spans`, and the history is cut off at `end`.
+fn suffix(spans: &[Span], whole: &[usize], count: usize, end: Option<u64>) -> Part {
+    let is_from_start = count >= whole.len();
+    let start = if is_from_start {
+        0
+    } else {
+        spans[whole[whole.len() - count]].begun
+    };
+    let mut part = Part {
+        spans: whole
+            .iter()
+            .map(|&index| (index, spans[index]))
+            .filter(|(_, span)| span.ended.is_none_or(|ended| ended >= start))
+            .collect(),
+        is_from_start,
+    };
+
+    // An operation that sticks out at either end may have taken effect outside this part.
+    for position in (0..part.spans.len()).rev() {
+        let span = part.spans[position].1;
+        if span.begun < start || span.ended > end {
+            part.make_optional(position);
         }
     }
     part

@@ -165,6 +165,17 @@ struct OpenOperation {
     used: Flags,
 }
 
+impl OpenOperation {
+    fn is_write(&self) -> bool {
+        matches!(self.action, Action::Write(_))
+    }
+
+    /// Both of its flags. Once it is linearized and has ended, they no longer matter.
+    fn flags(&self) -> Flags {
+        self.pending.with(self.used)
+    }
+}
+
 /// The non-redundant configurations, grouped by value.
 #[derive(Debug, Default)]
 struct Frontier {
@@ -201,6 +212,26 @@ impl Frontier {
             let value = *value;
             all.iter().map(move |&flags| Configuration { value, flags })
         })
+    }
+}
+
+/// A breadth-first search for the ways to linearize an operation that has ended.
+#[derive(Default)]
+struct Exploration {
+    /// The configurations in which the operation has its place.
+    done: Frontier,
+    /// The configurations that have been queued.
+    seen: Frontier,
+    queue: VecDeque<Configuration>,
+}
+
+impl Exploration {
+    /// Queues a configuration, unless an earlier one makes it redundant.
+    fn enqueue(&mut self, configuration: Configuration, steps: &mut u64) {
+        let is_new = self.seen.add(configuration, steps);
+        if is_new {
+            self.queue.push_back(configuration);
+        }
     }
 }
 
@@ -289,68 +320,84 @@ impl Search<'_> {
 
     /// Keeps only the configurations in which the operation can be linearized by now.
     fn handle_end(&mut self, index: usize) -> Result<(), SearchResult> {
-        let is_same = |open: &OpenOperation| open.operation == index;
         let position = self
             .open
             .iter()
-            .position(is_same)
+            .position(|open| open.operation == index)
             .expect("an operation should begin before it ends");
         let ended = self.open[position];
-        let is_write = matches!(ended.action, Action::Write(_));
-        let pending_others = self
-            .open
-            .iter()
-            .filter(|open| !matches!(open.action, Action::Write(_)))
-            .fold(Flags::default(), |flags, open| flags.with(open.pending));
-        // Once the operation is linearized and has ended, its flags no longer matter.
-        let own_flags = ended.pending.with(ended.used);
-        let (mut done, mut seen) = (Frontier::default(), Frontier::default());
-        let mut queue = VecDeque::new();
-        for configuration in self.configurations.iter() {
-            let is_pending = configuration.flags.intersects(ended.pending);
-            if !is_pending {
-                done.add(configuration.without(own_flags), self.steps);
-            }
-            // A settled write may still take effect, until it ends.
-            let may_be_used = is_write && !configuration.flags.intersects(ended.used);
-            if (is_pending || may_be_used) && seen.add(configuration, self.steps) {
-                queue.push_back(configuration);
-            }
-        }
-        while let Some(configuration) = queue.pop_front() {
-            // Ordering other operations before this write only helps if one of them is pending.
-            let is_last = is_write && !configuration.flags.intersects(pending_others);
-            let next = self.successors(&configuration);
-            *self.steps = self
-                .steps
-                .saturating_sub((1 + next.len() * self.open.len()) as u64);
-            for (operation, next) in next {
-                let is_in_order = if ended.action.is_read_only() {
-                    !next.flags.intersects(ended.pending)
-                } else {
-                    operation == index
-                };
-                if is_in_order {
-                    done.add(next.without(own_flags), self.steps);
-                } else if !is_last && seen.add(next, self.steps) {
-                    queue.push_back(next);
-                }
-            }
-            if *self.steps == 0 {
-                return Err(SearchResult::GaveUp(Limit::Steps));
-            }
-            if done.count + seen.count > MAX_CONFIGURATIONS {
-                return Err(SearchResult::GaveUp(Limit::Configurations));
-            }
-        }
+
+        let done = self.linearize(&ended).map_err(SearchResult::GaveUp)?;
         if done.count == 0 {
             return Err(SearchResult::NoOrder { last: index });
         }
         self.configurations = done;
+
         self.open.remove(position);
+        let own_flags = ended.flags();
         self.free_flags
             .extend((0..MAX_FLAGS).filter(|&flag| own_flags.intersects(Flags::one(flag))));
         Ok(())
+    }
+
+    /// Finds the configurations in which `ended` already has its place, and those to explore.
+    fn begin_exploration(&mut self, ended: &OpenOperation) -> Exploration {
+        let mut exploration = Exploration::default();
+        for configuration in self.configurations.iter() {
+            let is_pending = configuration.flags.intersects(ended.pending);
+            if !is_pending {
+                let placed = configuration.without(ended.flags());
+                exploration.done.add(placed, self.steps);
+            }
+
+            // A settled write may still take effect, until it ends.
+            let may_be_used = ended.is_write() && !configuration.flags.intersects(ended.used);
+            if is_pending || may_be_used {
+                exploration.enqueue(configuration, self.steps);
+            }
+        }
+        exploration
+    }
+
+    /// Applies open operations until `ended` has its place. Returns the resulting configurations.
+    fn linearize(&mut self, ended: &OpenOperation) -> Result<Frontier, Limit> {
+        let pending_others = self
+            .open
+            .iter()
+            .filter(|open| !open.is_write())
+            .fold(Flags::default(), |flags, open| flags.with(open.pending));
+
+        let mut exploration = self.begin_exploration(ended);
+        while let Some(configuration) = exploration.queue.pop_front() {
+            // Ordering other operations before this write only helps if one of them is pending.
+            let is_last = ended.is_write() && !configuration.flags.intersects(pending_others);
+            let successors = self.successors(&configuration);
+            let cost = 1 + successors.len() * self.open.len();
+            *self.steps = self.steps.saturating_sub(cost as u64);
+
+            for (operation, next) in successors {
+                // A read is never applied: it gets its place when the register takes its value.
+                let is_in_order = if ended.action.is_read_only() {
+                    !next.flags.intersects(ended.pending)
+                } else {
+                    operation == ended.operation
+                };
+                if is_in_order {
+                    let placed = next.without(ended.flags());
+                    exploration.done.add(placed, self.steps);
+                } else if !is_last {
+                    exploration.enqueue(next, self.steps);
+                }
+            }
+
+            if *self.steps == 0 {
+                return Err(Limit::Steps);
+            }
+            if exploration.done.count + exploration.seen.count > MAX_CONFIGURATIONS {
+                return Err(Limit::Configurations);
+            }
+        }
+        Ok(exploration.done)
     }
 
     /// The configurations reached by applying one more open operation, each with that operation's

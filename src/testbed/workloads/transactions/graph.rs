@@ -11,48 +11,95 @@ use std::collections::{BTreeMap, VecDeque};
 /// This is Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972). It uses an
 /// explicit stack, because recursion would overflow on a chain of a hundred thousand transactions.
 pub fn components(edges: &[Vec<usize>]) -> Vec<Vec<usize>> {
-    const UNSEEN: usize = usize::MAX;
-    // Each node's discovery index, and the lowest index that it can reach back to.
-    let (mut seen, mut low) = (vec![UNSEEN; edges.len()], vec![UNSEEN; edges.len()]);
-    let mut open = vec![false; edges.len()];
-    let (mut count, mut stack, mut found) = (0, Vec::new(), Vec::new());
+    let mut search = Tarjan {
+        edges,
+        discovered: vec![UNSEEN; edges.len()],
+        low: vec![UNSEEN; edges.len()],
+        is_on_stack: vec![false; edges.len()],
+        ..Tarjan::default()
+    };
     for root in 0..edges.len() {
+        if search.discovered[root] == UNSEEN {
+            search.explore(root);
+        }
+    }
+
+    search.components.sort();
+    search.components
+}
+
+/// The discovery index of a node that the search has not reached.
+const UNSEEN: usize = usize::MAX;
+
+/// The state of the depth-first search in [`components`].
+#[derive(Default)]
+struct Tarjan<'a> {
+    edges: &'a [Vec<usize>],
+    /// Each node's discovery index: how many nodes were reached before it.
+    discovered: Vec<usize>,
+    next_index: usize,
+    /// The lowest discovery index that each node is known to reach back to.
+    low: Vec<usize>,
+    /// The discovered nodes whose component is not complete yet.
+    stack: Vec<usize>,
+    is_on_stack: Vec<bool>,
+    components: Vec<Vec<usize>>,
+}
+
+impl Tarjan<'_> {
+    /// Finds the components among the unseen nodes that `root` reaches.
+    fn explore(&mut self, root: usize) {
         // The path from the root, with the number of edges followed so far from each node.
-        let mut path = match seen[root] {
-            UNSEEN => vec![(root, 0)],
-            _ => continue,
-        };
+        let mut path = vec![(root, 0)];
         while let Some((node, followed)) = path.pop() {
             if followed == 0 {
-                (seen[node], low[node], open[node]) = (count, count, true);
-                count += 1;
-                stack.push(node);
+                self.discover(node);
             }
-            if let Some(&next) = edges[node].get(followed) {
+
+            if let Some(&next) = self.edges[node].get(followed) {
                 path.push((node, followed + 1));
-                if seen[next] == UNSEEN {
+                if self.discovered[next] == UNSEEN {
                     path.push((next, 0));
-                } else if open[next] {
-                    low[node] = low[node].min(seen[next]);
+                } else if self.is_on_stack[next] {
+                    self.low[node] = self.low[node].min(self.discovered[next]);
                 }
                 continue;
             }
+
+            // No edge is left. Whatever the node reaches, its parent reaches too.
             if let Some(&(parent, _)) = path.last() {
-                low[parent] = low[parent].min(low[node]);
+                self.low[parent] = self.low[parent].min(self.low[node]);
             }
-            if low[node] == seen[node] {
-                let first = stack.iter().rposition(|&other| other == node).unwrap_or(0);
-                let mut component = stack.split_off(first);
-                for &member in &component {
-                    open[member] = false;
-                }
-                component.sort_unstable();
-                found.extend((component.len() > 1).then_some(component));
+
+            // A node with no way back to an earlier one is the first of its component.
+            if self.low[node] == self.discovered[node] {
+                self.pop_component(node);
             }
         }
     }
-    found.sort();
-    found
+
+    fn discover(&mut self, node: usize) {
+        self.discovered[node] = self.next_index;
+        self.low[node] = self.next_index;
+        self.next_index += 1;
+
+        self.stack.push(node);
+        self.is_on_stack[node] = true;
+    }
+
+    /// Takes `first` and everything above it off the stack, as one component.
+    fn pop_component(&mut self, first: usize) {
+        let position = self.stack.iter().rposition(|&node| node == first);
+        let mut component = self.stack.split_off(position.unwrap_or(0));
+        for &member in &component {
+            self.is_on_stack[member] = false;
+        }
+
+        if component.len() > 1 {
+            component.sort_unstable();
+            self.components.push(component);
+        }
+    }
 }
 
 /// The shortest cycle through a component's first node. It starts at that node and has no repeats.

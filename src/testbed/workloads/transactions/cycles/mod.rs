@@ -96,6 +96,17 @@ struct Rule {
 }
 
 impl Rule {
+    /// Whether `models` forbid these cycles, and no search for a broader rule finds them anyway.
+    fn needs_search(self, models: Consistency) -> bool {
+        let Rule { cycle, order } = self;
+        let is_covered = match (cycle, order) {
+            (_, Order::Session) => models.forbids(cycle, Order::RealTime),
+            (Cycle::ReadSkew, _) => models.forbids(Cycle::LongFork, order),
+            _ => false,
+        };
+        models.forbids(cycle, order) && !is_covered
+    }
+
     fn allows(self, kind: Kind) -> bool {
         match kind {
             Kind::WriteWrite => true,
@@ -179,6 +190,7 @@ impl<R: Copy> Dependencies<R> {
         anomalies: &mut Anomalies,
         history: &impl Describe<R>,
     ) -> bool {
+        // If even the broadest rule finds no cycle, no other will.
         let everything = Rule {
             cycle: Cycle::WriteSkew,
             order: Order::RealTime,
@@ -187,34 +199,9 @@ impl<R: Copy> Dependencies<R> {
         if self.components(everything).is_empty() {
             return is_complete;
         }
+
         let mut search = Search::new(self);
-        let mut is_reported = vec![false; self.edges.len()];
-        let mut found: Vec<Vec<Hop<R>>> = Vec::new();
-        for order in Order::ALL {
-            for cycle in Cycle::ALL {
-                // Skip cycles that the search for a broader rule will find anyway.
-                let is_covered = match (cycle, order) {
-                    (_, Order::Session) => models.forbids(cycle, Order::RealTime),
-                    (Cycle::ReadSkew, _) => models.forbids(Cycle::LongFork, order),
-                    _ => false,
-                };
-                if !models.forbids(cycle, order) || is_covered {
-                    continue;
-                }
-                let rule = Rule { cycle, order };
-                for component in self.components(rule) {
-                    if component.iter().any(|state| is_reported[state / 2]) {
-                        continue;
-                    }
-                    if let Some(steps) = search.shortest_cycle(rule, &component) {
-                        found.push(steps);
-                        component
-                            .iter()
-                            .for_each(|state| is_reported[state / 2] = true);
-                    }
-                }
-            }
-        }
+        let mut found = search.forbidden_cycles(models);
         found.sort_by_key(Vec::len);
         for steps in found {
             let (cycle, order) = classify(&steps);
@@ -261,6 +248,7 @@ impl<R: Copy> Dependencies<R> {
     }
 }
 
+/// The search for short cycles. Its tables are indexed by [`State`], and cleared after each use.
 struct Search<'a, R> {
     graph: &'a Dependencies<R>,
     /// Whether each state is in the current component.
@@ -286,49 +274,103 @@ impl<'a, R: Copy> Search<'a, R> {
         }
     }
 
+    /// Finds a cycle in each component, rule by rule. A component is skipped if it shares a
+    /// transaction with one that already has its cycle.
+    fn forbidden_cycles(&mut self, models: Consistency) -> Vec<Vec<Hop<R>>> {
+        let mut is_reported = vec![false; self.graph.edges.len()];
+        let mut found: Vec<Vec<Hop<R>>> = Vec::new();
+        for order in Order::ALL {
+            for cycle in Cycle::ALL {
+                let rule = Rule { cycle, order };
+                if !rule.needs_search(models) {
+                    continue;
+                }
+
+                for component in self.graph.components(rule) {
+                    if component.iter().any(|state| is_reported[state / 2]) {
+                        continue;
+                    }
+                    if let Some(steps) = self.shortest_cycle(rule, &component) {
+                        found.push(steps);
+                        for state in component {
+                            is_reported[state / 2] = true;
+                        }
+                    }
+                }
+            }
+        }
+        found
+    }
+
     /// Returns the shortest cycle found, or `None` if there is none or the budget ran out first.
     fn shortest_cycle(&mut self, rule: Rule, component: &[State]) -> Option<Vec<Hop<R>>> {
         self.end = component.last()? / 2 + 1;
 
         let is_skew = rule.cycle == Cycle::ReadSkew;
-        let mut starts: Vec<(Reverse<usize>, State)> = Vec::new();
         for &state in component {
-            // A read skew search can visit both of a transaction's states.
-            let first = if is_skew { state / 2 * 2 } else { state };
-            self.is_member[first..=first + usize::from(is_skew)].fill(true);
-            let edges = self.graph.edges[state / 2]
-                .iter()
-                .filter(|edge| match rule.cycle {
-                    // A read skew has exactly one rw edge, so start the search there.
-                    Cycle::ReadSkew => edge.kind == Kind::ReadWrite,
-                    _ => edge.to < state / 2 && rule.allows(edge.kind),
-                });
-            // Every cycle has an edge back to an earlier transaction. Start with the longest such
-            // edge, since it illustrates the problem best.
-            let back = edges.map(|edge| (state / 2).saturating_sub(edge.to)).max();
-            starts.extend(back.map(|back| (Reverse(back), first)));
+            if is_skew {
+                // A read skew search can visit both of a transaction's states.
+                self.is_member[state / 2 * 2] = true;
+                self.is_member[state / 2 * 2 + 1] = true;
+            } else {
+                self.is_member[state] = true;
+            }
         }
-        starts.sort_unstable();
-        starts.dedup();
+
         let mut best: Option<Vec<Hop<R>>> = None;
-        for (_, start) in starts {
+        for (_, start) in self.starts(rule, component) {
+            // No cycle has fewer than two steps.
             let is_short = best.as_ref().is_some_and(|best| best.len() == 2);
             if is_short || best.is_some() && self.steps_left == 0 {
                 break;
             }
+            // Only for a read skew may the component hold no cycle, so only that search gives up.
             if is_skew && self.steps_left == 0 {
                 self.is_complete = false;
                 break;
             }
-            let target = start + usize::from(is_skew);
+
+            // A read skew returns to its start having followed an rw edge, so in the other state.
+            let target = if is_skew { start + 1 } else { start };
             let max = best.as_ref().map_or(usize::MAX, |best| best.len() - 1);
             best = self.shortest_path(rule, start, target, max).or(best);
         }
+
         for &state in component {
             self.is_member[state / 2 * 2] = false;
             self.is_member[state / 2 * 2 + 1] = false;
         }
         best
+    }
+
+    /// The states to search from, each with how many transactions its longest edge goes back.
+    ///
+    /// Every cycle has an edge back to an earlier transaction. The longest such edge comes first,
+    /// since it illustrates the problem best.
+    fn starts(&self, rule: Rule, component: &[State]) -> Vec<(Reverse<usize>, State)> {
+        let is_skew = rule.cycle == Cycle::ReadSkew;
+        let mut starts = Vec::new();
+        for &state in component {
+            let txn = state / 2;
+            let back = self.graph.edges[txn]
+                .iter()
+                .filter(|edge| match rule.cycle {
+                    // A read skew has exactly one rw edge, so start the search there.
+                    Cycle::ReadSkew => edge.kind == Kind::ReadWrite,
+                    _ => edge.to < txn && rule.allows(edge.kind),
+                })
+                .map(|edge| txn.saturating_sub(edge.to))
+                .max();
+
+            if let Some(back) = back {
+                let start = if is_skew { 2 * txn } else { state };
+                starts.push((Reverse(back), start));
+            }
+        }
+
+        starts.sort_unstable();
+        starts.dedup();
+        starts
     }
 
     /// The shortest path between two states of the component, if it has at most `max` steps.
@@ -344,23 +386,18 @@ impl<'a, R: Copy> Search<'a, R> {
         // Indexed by state parity. Every transaction from this number up has already been reached
         // via a real-time edge.
         let mut later = [self.end; 2];
+
+        // The search is breadth-first, so the first path to reach the target is a shortest one.
         while let Some((state, length)) = queue.pop_front() {
             if length == max || self.reached[target].is_some() {
                 break;
             }
+
             let edges = &self.graph.edges[state / 2];
-            let next = self.graph.next[state / 2].filter(|_| rule.allows(Kind::RealTime));
-            let layer = rule.follow(state, Kind::RealTime, 0).unwrap_or(0);
-            let (first, end) = (next.unwrap_or(self.end), later[layer]);
-            later[layer] = end.min(first);
-            let real_time = (first..end).map(|to| Edge {
-                to,
-                kind: Kind::RealTime,
-                reason: None,
-            });
-            self.steps_left = self
-                .steps_left
-                .saturating_sub(edges.len() + end.saturating_sub(first));
+            let real_time = self.take_real_time_edges(rule, state, &mut later);
+            let cost = edges.len() + real_time.len();
+            self.steps_left = self.steps_left.saturating_sub(cost);
+
             for edge in edges.iter().copied().chain(real_time) {
                 let Some(to) = rule.follow(state, edge.kind, edge.to) else {
                     continue;
@@ -372,18 +409,56 @@ impl<'a, R: Copy> Search<'a, R> {
                 }
             }
         }
+
+        let path = self.trace_back(start, target);
+        for state in touched {
+            self.reached[state] = None;
+        }
+        path
+    }
+
+    /// The real-time edges from `state` to transactions that no such edge has reached yet.
+    /// Lowers `later` to cover them.
+    fn take_real_time_edges(
+        &self,
+        rule: Rule,
+        state: State,
+        later: &mut [usize; 2],
+    ) -> impl ExactSizeIterator<Item = Edge<R>> + use<R> {
+        let first = match self.graph.next[state / 2] {
+            Some(next) if rule.allows(Kind::RealTime) => next,
+            _ => self.end,
+        };
+
+        // Transaction 0 has the states 0 and 1, so an edge to it yields just the parity.
+        let parity = rule.follow(state, Kind::RealTime, 0).unwrap_or(0);
+        let end = later[parity];
+        later[parity] = end.min(first);
+
+        (first..end).map(|to| Edge {
+            to,
+            kind: Kind::RealTime,
+            reason: None,
+        })
+    }
+
+    /// The path by which the search got from `start` to `target`, if it did.
+    fn trace_back(&self, start: State, target: State) -> Option<Vec<Hop<R>>> {
         let mut path = Vec::new();
         let mut at = target;
         while let Some((before, edge)) = self.reached[at] {
-            let (from, to) = (before / 2, at / 2);
-            path.push(Hop { from, to, edge });
+            path.push(Hop {
+                from: before / 2,
+                to: at / 2,
+                edge,
+            });
             at = before;
             if at == start {
                 break;
             }
         }
+
         path.reverse();
-        touched.iter().for_each(|&state| self.reached[state] = None);
         (!path.is_empty()).then_some(path)
     }
 }
@@ -418,8 +493,23 @@ fn describe<R: Copy>(steps: &[Hop<R>], history: &impl Describe<R>) -> Anomaly {
     let last = (0..steps.len()).max_by_key(back).unwrap_or(0);
     let mut steps = steps.to_vec();
     steps.rotate_left(last + 1);
+
+    let txns: Vec<usize> = steps.iter().map(|hop| hop.from).collect();
+    Anomaly {
+        steps: txns
+            .iter()
+            .map(|txn| format!(". T{txn} was {}", history.txn(*txn)))
+            .collect(),
+        txns,
+        text: explain_steps(&steps, history),
+    }
+}
+
+/// Joins a cycle's steps into a sentence, in which the last one contradicts the others.
+fn explain_steps<R: Copy>(steps: &[Hop<R>], history: &impl Describe<R>) -> String {
+    let is_long = steps.len() > MAX_EXPLAINED;
     let mut text = String::new();
-    if steps.len() > MAX_EXPLAINED {
+    if is_long {
         let names = steps
             .iter()
             .map(|hop| format!("T{}", hop.from))
@@ -427,13 +517,16 @@ fn describe<R: Copy>(steps: &[Hop<R>], history: &impl Describe<R>) -> Anomaly {
             .join(", ");
         text = format!("{names} took effect in this order");
     }
+
     for (index, &Hop { from, to, edge }) in steps.iter().enumerate() {
-        if index + 1 < steps.len() && steps.len() > MAX_EXPLAINED {
+        let is_last = index + 1 == steps.len();
+        if is_long && !is_last {
             continue;
         }
+
         text += match index {
             0 => "",
-            _ if index + 1 == steps.len() => ", but ",
+            _ if is_last => ", but ",
             _ => ", ",
         };
         text += &match edge.reason {
@@ -447,15 +540,8 @@ fn describe<R: Copy>(steps: &[Hop<R>], history: &impl Describe<R>) -> Anomaly {
             None => format!("T{from} ended before T{to} began"),
         };
     }
-    let txns: Vec<usize> = steps.iter().map(|hop| hop.from).collect();
-    Anomaly {
-        steps: txns
-            .iter()
-            .map(|txn| format!(". T{txn} was {}", history.txn(*txn)))
-            .collect(),
-        txns,
-        text,
-    }
+
+    text
 }
 
 #[cfg(test)]

@@ -24,6 +24,9 @@ pub enum Reason {
     ReadBefore(i64, i64),
 }
 
+/// The transactions that read each list, by its key and last element (`None` if it was empty).
+type Readers = BTreeMap<(i64, Option<i64>), Vec<usize>>;
+
 /// The history, plus the indexes that the rules need.
 pub struct Analysis<'a> {
     history: &'a Lists,
@@ -177,35 +180,61 @@ impl<'a> Analysis<'a> {
             Some(Span { client, ended })
         });
         let mut dependencies = Dependencies::new(&spans.collect::<Vec<_>>());
-        // The transactions that read each list, keyed by the list's last element.
-        let mut readers: BTreeMap<(i64, Option<i64>), Vec<usize>> = BTreeMap::new();
+        let readers = self.add_read_dependencies(&mut dependencies);
+        self.add_append_dependencies(&readers, &mut dependencies);
+
+        // Elle cannot analyse a history without dependencies.
+        let models = history.models;
+        let is_done = |txn: &Txn| matches!(txn.outcome, ListTxnState::Done { .. });
+        let has_done = history.txns.iter().any(is_done) && !history.has_other_keys;
+        if has_done && dependencies.is_empty(models.order()) {
+            report_empty_graph(&mut self.problems);
+        }
+
+        dependencies.report_cycles(models, &mut self.anomalies, history)
+    }
+
+    /// Orders each read after the append of its last element. Returns who read what.
+    fn add_read_dependencies(&self, dependencies: &mut Dependencies<Reason>) -> Readers {
+        let mut readers = Readers::new();
         for (number, key, version) in self.reads() {
-            let last = history.versions.last(version);
+            let last = self.history.versions.last(version);
             let readers = readers.entry((key, last)).or_default();
             if readers.last() != Some(&number) {
                 readers.push(number);
             }
+
             if let Some(element) = last
                 && let Some(writer) = self.writer(key, element)
             {
                 dependencies.add(writer, number, Kind::WriteRead, Reason::Read(key, element));
             }
         }
+        readers
+    }
+
+    /// Orders each append after the previous one, and after the reads of the list that it extended.
+    fn add_append_dependencies(&self, readers: &Readers, dependencies: &mut Dependencies<Reason>) {
         // Each element's predecessor in its key's longest list.
         let mut before: BTreeMap<(i64, i64), Option<i64>> = BTreeMap::new();
         let mut newest: BTreeMap<i64, i64> = BTreeMap::new();
         for (&key, &longest) in &self.longest {
             let mut last = None;
-            for element in history.versions.elements(Some(longest)) {
+            for element in self.history.versions.elements(Some(longest)) {
                 before.entry((key, element)).or_insert(last);
                 last = Some(element);
             }
-            newest.extend(last.map(|last| (key, last)));
+            if let Some(last) = last {
+                newest.insert(key, last);
+            }
         }
+
         for &(key, element) in self.writers.keys() {
             let Some(writer) = self.writer(key, element) else {
                 continue;
             };
+
+            // An element that is not in the longest list came after all that are.
             let seen = before.get(&(key, element)).copied();
             let last = seen.unwrap_or_else(|| newest.get(&key).copied());
             if let Some(last) = last
@@ -217,18 +246,12 @@ impl<'a> Analysis<'a> {
                 };
                 dependencies.add(other, writer, Kind::WriteWrite, reason);
             }
+
             for &reader in readers.get(&(key, last)).into_iter().flatten() {
                 let reason = Reason::ReadBefore(key, element);
                 dependencies.add(reader, writer, Kind::ReadWrite, reason);
             }
         }
-        let models = history.models;
-        let is_done = |txn: &Txn| matches!(txn.outcome, ListTxnState::Done { .. });
-        let has_done = history.txns.iter().any(is_done) && !history.has_other_keys;
-        if has_done && dependencies.is_empty(models.order()) {
-            report_empty_graph(&mut self.problems);
-        }
-        dependencies.report_cycles(models, &mut self.anomalies, history)
     }
 
     /// Reports lost updates: two transactions read the same version, and both appended to it.

@@ -193,24 +193,18 @@ impl Checker for Lists {
 }
 
 impl Lists {
+    /// Checks the `steps` of a reply on their own, and stores them for the final analysis.
     fn handle_txn_ok(&mut self, node: &str, number: usize, steps: &[ListOp]) {
         let requested = self.requested.remove(&number).unwrap_or_default();
-        let is_same = |(requested, done): (&ListOp, &ListOp)| match (requested, done) {
-            (ListOp::Read(key, _), ListOp::Read(returned, _) | ListOp::Other(returned)) => {
-                key == returned
-            }
-            (requested, done) => requested == done,
-        };
-        let steps_match =
-            steps.len() == requested.len() && requested.iter().zip(steps).all(is_same);
-        if !steps_match && !self.has_other_keys {
+        if !are_same_steps(&requested, steps) && !self.has_other_keys {
             self.problems.add_stricter(format!(
                 "{node} replied to T{number}, {}, with different steps: {}",
                 format_steps(&requested),
                 format_steps(steps)
             ));
         }
-        // Maelstrom takes a read that comes back as an append for one, and has no objection.
+
+        // If a read comes back as an append, Maelstrom has no objection, so skip such steps.
         let is_changed = |(at, step): &(usize, &ListOp)| {
             matches!(
                 (requested.get(*at), step),
@@ -219,6 +213,7 @@ impl Lists {
         };
         let checked = steps.iter().enumerate().filter(|each| !is_changed(each));
         self.check_reply(node, number, checked.map(|(_, step)| step));
+
         let mut stored = Vec::with_capacity(steps.len());
         for step in steps {
             stored.push(match step {
@@ -245,6 +240,20 @@ impl Lists {
             }
         }
     }
+}
+
+/// Whether a reply repeats the requested steps. Only the values of reads may differ.
+fn are_same_steps(requested: &[ListOp], replied: &[ListOp]) -> bool {
+    if requested.len() != replied.len() {
+        return false;
+    }
+
+    requested.iter().zip(replied).all(|pair| match pair {
+        (ListOp::Read(key, _), ListOp::Read(returned, _) | ListOp::Other(returned)) => {
+            key == returned
+        }
+        (requested, done) => requested == done,
+    })
 }
 
 impl Describe<Reason> for Lists {

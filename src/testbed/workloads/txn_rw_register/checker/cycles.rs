@@ -128,6 +128,26 @@ impl HistoryAnalysis<'_> {
         if early.is_empty() {
             return;
         }
+
+        let on_cycles = self.txns_on_cycles(dependencies);
+        for (number, key, value) in early {
+            if !on_cycles.contains(&number) || reported.contains(&number) {
+                continue;
+            }
+
+            reported.insert(number);
+            let kind = AnomalyKind::Cycle(Cycle::CircularFlow, Order::Any);
+            let text = format!(
+                "{}: T{number} read {value} from key {key} before it wrote that value",
+                kind.label()
+            );
+            self.add_contradiction(kind, &[number], text);
+        }
+    }
+
+    /// The transactions that lie on a cycle of `dependencies` and *rw* edges. An rw edge leads from
+    /// a version's reader to a transaction that overwrote it.
+    fn txns_on_cycles(&self, dependencies: &Edges) -> BTreeSet<usize> {
         let overwriters = self.overwriters(|number| self.txns[number].done().is_some());
         let edges = self
             .reads
@@ -142,18 +162,9 @@ impl HistoryAnalysis<'_> {
             })
             .filter(|(from, to)| from != to)
             .chain(dependencies.keys().copied());
+
         let components = graph::components(&successors(self.txns.len(), edges));
-        let on_cycles: BTreeSet<usize> = components.into_iter().flatten().collect();
-        for (number, key, value) in early {
-            if on_cycles.contains(&number) && reported.insert(number) {
-                let kind = AnomalyKind::Cycle(Cycle::CircularFlow, Order::Any);
-                let text = format!(
-                    "{}: T{number} read {value} from key {key} before it wrote that value",
-                    kind.label()
-                );
-                self.add_contradiction(kind, &[number], text);
-            }
-        }
+        components.into_iter().flatten().collect()
     }
 }
 

@@ -326,28 +326,39 @@ struct HistoryAnalysis<'a> {
     verdict: Verdict,
 }
 
+/// Maps each (key, value) to the transaction that wrote it.
+fn index_writers(txns: &[Txn]) -> BTreeMap<(i64, i64), usize> {
+    let mut writer = BTreeMap::new();
+    for (number, txn) in txns.iter().enumerate() {
+        for step in &txn.steps {
+            if let RegisterOp::Write(key, Some(value)) = *step {
+                writer.insert((key, value), number);
+            }
+        }
+    }
+    writer
+}
+
 impl<'a> HistoryAnalysis<'a> {
     fn new(history: &'a Registers) -> HistoryAnalysis<'a> {
         let txns = &history.txns;
-        let mut writer = BTreeMap::new();
-        for (number, txn) in txns.iter().enumerate() {
-            for step in &txn.steps {
-                if let RegisterOp::Write(key, Some(value)) = *step {
-                    writer.insert((key, value), number);
-                }
-            }
-        }
+        let writer = index_writers(txns);
         let reads: Vec<_> = txns
             .iter()
             .map(|txn| txn.done().map(|_| txn.reads()).unwrap_or_default())
             .collect();
+
+        // A transaction without a reply has committed too, if one of its values was read.
         let mut committed: Vec<bool> = txns.iter().map(|txn| txn.done().is_some()).collect();
         for (&key, value) in reads.iter().flatten() {
-            let from = value.and_then(|value| writer.get(&(key, value)));
-            if let Some(&from) = from.filter(|&&from| txns[from].outcome == TxnState::Open) {
+            if let Some(value) = *value
+                && let Some(&from) = writer.get(&(key, value))
+                && txns[from].outcome == TxnState::Open
+            {
                 committed[from] = true;
             }
         }
+
         let mut analysis = HistoryAnalysis {
             model: history.model,
             is_read_committed: history.model.forbids_dirty_reads(),

@@ -6,64 +6,89 @@ use crate::workloads::AnomalyKind;
 
 use super::{HistoryAnalysis, RegisterOp, Reply, TxnState, format_value};
 
-impl HistoryAnalysis<'_> {
+/// A key's value as a transaction's earlier steps have shown it.
+#[derive(Clone, Copy)]
+enum Known {
+    /// Its last write.
+    Written(Option<i64>),
+    /// Its first read, if it has not written the key.
+    Read(Option<i64>),
+}
+
+impl<'a> HistoryAnalysis<'a> {
     /// Reports reads that contradict their own transaction's steps, or return a forbidden value.
     pub(super) fn check_reads(&mut self) {
         for (number, txn) in self.txns.iter().enumerate() {
             let Some(Reply { node, .. }) = txn.done() else {
                 continue;
             };
-            // Each key's value as this transaction sees it, and whether the transaction wrote it.
-            let mut known: BTreeMap<i64, (Option<i64>, bool)> = BTreeMap::new();
+
+            let mut known: BTreeMap<i64, Known> = BTreeMap::new();
             for step in &txn.steps {
-                let (key, value) = match *step {
+                match *step {
                     RegisterOp::Write(key, value) => {
-                        known.insert(key, (value, true));
-                        continue;
+                        known.insert(key, Known::Written(value));
+                    }
+                    RegisterOp::Read(key, value) => {
+                        let before = known.get(&key).copied();
+                        known.entry(key).or_insert(Known::Read(value));
+                        self.check_read(number, node, key, value, before);
                     }
                     RegisterOp::Other(key) => {
                         self.problems.add_stricter(format!(
                             "T{number} at {node} has a value for key {key} that is not an integer"
                         ));
-                        continue;
                     }
-                    RegisterOp::Read(key, value) => (key, value),
-                };
-                let before = known.get(&key).copied();
-                known.entry(key).or_insert((value, false));
-                if before.is_some_and(|(before, _)| before == value) {
-                    continue;
-                }
-                let anomaly = value.and_then(|value| self.anomaly(number, key, value));
-                if let Some((kind, writer, text)) = anomaly {
-                    let text = format!("T{number} at {node} {text}");
-                    self.add_contradiction(kind, &[number, writer], text);
-                }
-                let (txn, returned) = (format!("T{number} at {node}"), format_value(value));
-                let writer = value.map(|value| self.writer.get(&(key, value)));
-                match (before, writer) {
-                    (Some((before, true)), _) => self.problems.add_stricter(format!(
-                        "{txn} wrote {} to key {key} and then read {returned} from it",
-                        format_value(before)
-                    )),
-                    (Some((before, false)), _) if self.is_read_committed => {
-                        self.problems.add_stricter(format!(
-                            "{txn} read key {key} twice with no write in between, but got {} and \
-                             then {returned}",
-                            format_value(before)
-                        ));
-                    }
-                    (None, Some(None)) => self.problems.add_stricter(format!(
-                        "{txn} read {returned} from key {key}, which no transaction wrote"
-                    )),
-                    (None, Some(Some(&writer))) if writer == number => {
-                        self.problems.add_stricter(format!(
-                            "{txn} read {returned} from key {key}, which it wrote only later"
-                        ));
-                    }
-                    _ => {}
                 }
             }
+        }
+    }
+
+    /// Checks one read by transaction `number`. `before` is what it already knew about the key.
+    fn check_read(
+        &mut self,
+        number: usize,
+        node: &str,
+        key: i64,
+        value: Option<i64>,
+        before: Option<Known>,
+    ) {
+        if let Some(Known::Written(known) | Known::Read(known)) = before
+            && known == value
+        {
+            return;
+        }
+
+        let txn = format!("T{number} at {node}");
+        let anomaly = value.and_then(|value| self.anomaly(number, key, value));
+        if let Some((kind, writer, text)) = anomaly {
+            self.add_contradiction(kind, &[number, writer], format!("{txn} {text}"));
+        }
+
+        // The remaining rules are stricter than Maelstrom's.
+        let returned = format_value(value);
+        let writer = value.map(|value| self.writer.get(&(key, value)));
+        match (before, writer) {
+            (Some(Known::Written(before)), _) => self.problems.add_stricter(format!(
+                "{txn} wrote {} to key {key} and then read {returned} from it",
+                format_value(before)
+            )),
+            (Some(Known::Read(before)), _) if self.is_read_committed => {
+                self.problems.add_stricter(format!(
+                    "{txn} read key {key} twice with no write in between, but got {} and then \
+                     {returned}",
+                    format_value(before)
+                ));
+            }
+            (None, Some(None)) => self.problems.add_stricter(format!(
+                "{txn} read {returned} from key {key}, which no transaction wrote"
+            )),
+            (None, Some(Some(&writer))) if writer == number => {
+                self.problems.add_stricter(format!(
+                    "{txn} read {returned} from key {key}, which it wrote only later"
+                ));
+            }
+            _ => {}
         }
     }
 
@@ -90,37 +115,18 @@ impl HistoryAnalysis<'_> {
 
     /// Reports final reads that disagree, and any lost writes they reveal.
     pub(super) fn check_final_reads(&mut self) {
-        let mut first: BTreeMap<i64, (&str, Option<i64>)> = BTreeMap::new();
-        let mut disputed = BTreeSet::new();
-        for (txn, reads) in self.txns.iter().zip(&self.reads) {
-            let Some(Reply {
-                node,
-                is_final: true,
-                ..
-            }) = txn.done()
-            else {
-                continue;
-            };
-            for (&key, &value) in reads {
-                let (other, first_value) = *first.entry(key).or_insert((node, value));
-                if first_value != value {
-                    disputed.insert(key);
-                    self.final_problems.add_stricter(format!(
-                        "final reads of key {key} differ: {other} returned {}, {node} returned {}",
-                        format_value(first_value),
-                        format_value(value)
-                    ));
-                }
-            }
-        }
-        first.retain(|key, _| !disputed.contains(key));
-        self.last = first
+        let agreed = self.compare_final_reads();
+        self.last = agreed
             .iter()
             .map(|(&key, &(_, value))| (key, value))
             .collect();
+
         for (number, writes) in self.writes.iter().enumerate() {
-            for (&key, &value) in writes.iter().filter(|_| self.committed[number]) {
-                let Some(last) = first.get(&key).map(|(_, last)| *last) else {
+            if !self.committed[number] {
+                continue;
+            }
+            for (&key, &value) in writes {
+                let Some(&(_, last)) = agreed.get(&key) else {
                     continue;
                 };
                 match last {
@@ -138,10 +144,43 @@ impl HistoryAnalysis<'_> {
                     }
                     Some(_) => continue,
                 }
+
                 // The final reads did not return the newest version.
                 self.last.remove(&key);
             }
         }
+    }
+
+    /// Reports final reads that differ from the first one of their key. Returns the keys on which
+    /// all agree, each with the first node that read it, and its value.
+    fn compare_final_reads(&mut self) -> BTreeMap<i64, (&'a str, Option<i64>)> {
+        let mut first: BTreeMap<i64, (&str, Option<i64>)> = BTreeMap::new();
+        let mut disputed = BTreeSet::new();
+        for (txn, reads) in self.txns.iter().zip(&self.reads) {
+            let Some(Reply {
+                node,
+                is_final: true,
+                ..
+            }) = txn.done()
+            else {
+                continue;
+            };
+
+            for (&key, &value) in reads {
+                let (other, first_value) = *first.entry(key).or_insert((node, value));
+                if first_value != value {
+                    disputed.insert(key);
+                    self.final_problems.add_stricter(format!(
+                        "final reads of key {key} differ: {other} returned {}, {node} returned {}",
+                        format_value(first_value),
+                        format_value(value)
+                    ));
+                }
+            }
+        }
+
+        first.retain(|key, _| !disputed.contains(key));
+        first
     }
 
     /// Reports a write that was read and appears in two replies, which crashes Elle. No two
