@@ -92,7 +92,8 @@ struct Link {
 impl Link {
     /// The unacknowledged values, or as many of them as fill a delta.
     fn next_values(&self) -> &[Value] {
-        let (mut end, mut bytes) = (self.acked, 0);
+        let mut end = self.acked;
+        let mut bytes = 0;
         while end < self.stream.len() && bytes < FULL_DELTA {
             bytes += self.stream[end].length();
             end += 1;
@@ -140,7 +141,8 @@ impl Star {
         message: &Message<'_>,
         out: &mut Vec<u8>,
     ) -> Result<(), Refusal> {
-        let (src, kind, body) = (message.src, message.kind()?, message.body);
+        let Message { src, body, .. } = *message;
+        let kind = message.kind()?;
         if self.id.is_empty() && kind != "init" {
             return Err(ErrorCode::TemporarilyUnavailable.because("init must come first"));
         }
@@ -276,9 +278,11 @@ impl Star {
 
     /// Returns when the next message is due, or `None` if there is nothing to send.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        let links = self.links.iter();
-        let times = links.flat_map(|link| [link.send_at, link.ack_at]);
-        times.flatten().min()
+        self.links
+            .iter()
+            .flat_map(|link| [link.send_at, link.ack_at])
+            .flatten()
+            .min()
     }
 }
 
@@ -287,8 +291,10 @@ impl Star {
 ///
 /// In other languages, `select` with a timeout can wait for both.
 fn main() -> io::Result<()> {
-    let (mut star, mut out) = (Star::default(), Vec::new());
-    let (mut input, mut log) = (Input::stdin()?, LogOutput::stderr()?);
+    let mut star = Star::default();
+    let mut out = Vec::new();
+    let mut input = Input::stdin()?;
+    let mut log = LogOutput::stderr()?;
     let output = stdio::unbuffered(io::stdout())?;
 
     // Our `Instant` counts from node startup, so tests can simulate time.

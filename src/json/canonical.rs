@@ -19,6 +19,7 @@ impl<'a> Json<'a> {
             },
             Json::Array(elements) => Json::Array(elements.iter().map(Json::to_canonical).collect()),
             Json::Object(members) => {
+                // If a name is repeated, the last one wins, as in `Json::get`.
                 let mut sorted = BTreeMap::new();
                 for (name, value) in members {
                     sorted.insert(name.clone(), value.to_canonical());

@@ -6,8 +6,8 @@ pub const MAX_DEPTH: usize = 128;
 
 /// The maximum number of values (numbers, strings, arrays, ...) in one document.
 ///
-/// Each takes 32 bytes, and a small array or object about twice that. On the worst inputs tested, a
-/// node peaked at 104 MiB, or 200 MiB for an `echo`, which is copied once. A `read_ok` with this
+/// Each takes 32 bytes, and a small array or object about twice that. The worst known inputs cost a
+/// node about 100 MiB, or twice that for an `echo`, which is copied once. A `read_ok` with this
 /// many integers roughly fills a line.
 pub const MAX_VALUES: usize = 2 << 20;
 

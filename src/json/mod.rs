@@ -50,6 +50,8 @@ pub enum Json<'a> {
 impl<'a> Json<'a> {
     /// The last member called `name`, if this is an object that has one.
     pub fn get(&self, name: &str) -> Option<&Json<'a>> {
+        // Search from the end. A slice pattern, unlike an iterator, needs no calls in an
+        // unoptimised build.
         let mut members = self.as_object()?;
         while let [earlier @ .., (key, value)] = members {
             if key == name {

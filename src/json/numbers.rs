@@ -6,6 +6,9 @@ use std::borrow::Cow;
 use super::parser::Parser;
 use super::{Json, JsonError, list};
 
+/// Any integer of up to this many digits fits in an `i64`.
+const MAX_SAFE_DIGITS: usize = 18;
+
 impl<'a> Parser<'a> {
     /// Parses at least one digit. Returns the number modulo 2^64.
     fn parse_digits(&mut self) -> Result<u64, JsonError> {
@@ -15,15 +18,18 @@ impl<'a> Parser<'a> {
             number = number.wrapping_mul(10).wrapping_add((digit - b'0') as u64);
             self.position += 1;
         }
+
         if self.position == start {
             return Err(self.error("a digit"));
         }
         Ok(number)
     }
 
+    /// Parses a number: an optional minus, digits, an optional fraction and an optional exponent.
     pub fn parse_number(&mut self) -> Result<Json<'a>, JsonError> {
         let start = self.position;
         let is_negative = self.skip(b'-');
+
         let first = self.position;
         let magnitude = self.parse_digits()?;
         let digits = self.position - first;
@@ -31,37 +37,57 @@ impl<'a> Parser<'a> {
             self.position = first + 1;
             return Err(self.error("no digit after a leading zero"));
         }
-        if self.skip(b'.') {
-            self.parse_digits()?;
-        }
-        if self.skip(b'e') || self.skip(b'E') {
-            let _ = self.skip(b'+') || self.skip(b'-');
-            self.parse_digits()?;
-        }
-        // Any integer of up to 18 digits fits in an `i64`.
-        if self.position == first + digits && digits <= 18 {
+
+        let integer_end = self.position;
+        self.skip_fraction_and_exponent()?;
+        let is_integer = self.position == integer_end;
+
+        // Most numbers are short integers, whose value is known by now.
+        if is_integer && digits <= MAX_SAFE_DIGITS {
             let int = magnitude as i64;
             return Ok(Json::Int(if is_negative { -int } else { int }));
         }
+
         // `parse` rejects fractions, exponents and integers that overflow.
         let text = &self.text[start..self.position];
-        let int = text.parse().map(Json::Int);
-        Ok(int.unwrap_or(Json::Number(Cow::Borrowed(text))))
+        match text.parse() {
+            Ok(int) => Ok(Json::Int(int)),
+            Err(_) => Ok(Json::Number(Cow::Borrowed(text))),
+        }
+    }
+
+    /// Consumes the `.5` and the `e-3` of `1.5e-3`. Either may be absent.
+    #[inline(always)]
+    fn skip_fraction_and_exponent(&mut self) -> Result<(), JsonError> {
+        if self.skip(b'.') {
+            self.parse_digits()?;
+        }
+
+        if matches!(self.peek(), Some(b'e' | b'E')) {
+            self.position += 1;
+            if matches!(self.peek(), Some(b'+' | b'-')) {
+                self.position += 1;
+            }
+            self.parse_digits()?;
+        }
+        Ok(())
     }
 }
 
 /// Appends `int` in decimal.
 ///
-/// A `read` reply may hold a million integers, so this writes eight digits at a time, which is more
-/// than twice as fast as one by one. Without inlining, call overhead would be 7% of the time to
-/// write such a reply.
+/// A `read` reply may hold a million integers, so this writes eight digits at a time, and is
+/// inlined into the loop that calls it.
 #[inline(always)]
 pub fn encode_int(int: i64, out: &mut Vec<u8>) {
     if int < 0 {
         out.push(b'-');
     }
+
+    // Up to 19 digits make up to three groups. Only the first drops its leading zeros.
     let magnitude = int.unsigned_abs();
-    let (high, low) = (magnitude / EIGHT_DIGITS, magnitude % EIGHT_DIGITS);
+    let high = magnitude / EIGHT_DIGITS;
+    let low = magnitude % EIGHT_DIGITS;
     if high == 0 {
         encode_leading_digits(low, out);
     } else if high < EIGHT_DIGITS {
@@ -77,7 +103,7 @@ pub fn encode_int(int: i64, out: &mut Vec<u8>) {
 /// The smallest nine-digit number.
 const EIGHT_DIGITS: u64 = 100_000_000;
 
-/// `0000` to `9999`, in 40 kB. A two-digit table makes formatting almost 50% slower.
+/// `0000` to `9999`, in 40 kB. Looking digits up saves a division for each.
 static FOUR_DIGITS: [[u8; 4]; 10_000] = {
     let mut digits = [[b'0'; 4]; 10_000];
     let mut number = 0;
@@ -100,15 +126,24 @@ fn eight_digits(number: u64) -> [u8; 8] {
 
 /// Appends `number`, which is below [`EIGHT_DIGITS`], without leading zeros.
 ///
-/// The digits form a `u64` with the first in its lowest byte, so a shift removes the zeros. All
-/// eight bytes are copied at once, and the excess is truncated.
+/// This is `extend_from_slice(&digits[zeros..])`, but with the eight digits held in a `u64`. That
+/// needs no loop to count the zeros, and no call to copy a varying number of bytes.
 fn encode_leading_digits(number: u64, out: &mut Vec<u8>) {
+    const ALL_ZEROS: u64 = u64::from_le_bytes(*b"00000000");
+    const LAST_DIGIT: u64 = u64::from_le_bytes([0, 0, 0, 0, 0, 0, 0, 1]);
+
+    // For 42 this is "00000042", with the first digit in the lowest byte.
     let text = u64::from_le_bytes(eight_digits(number));
-    let non_zero_digits = text ^ u64::from_le_bytes(*b"00000000");
-    // Always keep the last digit, so that 0 is written.
-    let zeros = (non_zero_digits | 1 << 56).trailing_zeros() / 8;
+
+    // XOR clears each byte that is a '0', so each leading zero becomes eight low zero bits. The
+    // last digit never counts, so that 0 is written.
+    let significant = (text ^ ALL_ZEROS) | LAST_DIGIT;
+    let zeros = significant.trailing_zeros() / u8::BITS;
+
+    // Shift the zeros out, which leaves "42" and six unused bytes. Append all, and drop the unused.
+    let shifted = text >> (zeros * u8::BITS);
     let end = out.len() + 8 - zeros as usize;
-    out.extend_from_slice(&(text >> (8 * zeros)).to_le_bytes());
+    out.extend_from_slice(&shifted.to_le_bytes());
     out.truncate(end);
 }
 

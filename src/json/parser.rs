@@ -43,6 +43,7 @@ impl<'a> Json<'a> {
             at: error.valid_up_to(),
             expected: UTF_8,
         })?;
+
         let mut parser = Parser {
             text,
             position: 0,
@@ -51,6 +52,7 @@ impl<'a> Json<'a> {
         parser.skip_whitespace();
         let value = parser.parse_value(0)?;
         parser.skip_whitespace();
+
         if parser.position < text.len() {
             return Err(parser.error(END_OF_LINE));
         }
@@ -139,6 +141,7 @@ impl<'a> Parser<'a> {
         is_next
     }
 
+    /// An error at the current position.
     pub fn error(&self, expected: &'static str) -> JsonError {
         JsonError {
             at: self.position,
@@ -158,6 +161,8 @@ impl<'a> Parser<'a> {
         self.limits
             .count_value()
             .map_err(|expected| self.error(expected))?;
+
+        // The first byte decides the type, so the parser never has to backtrack.
         match self.peek() {
             Some(b'{') => {
                 let members = self.parse_list(depth, b'}', "',' or '}'", Parser::parse_member)?;
@@ -176,6 +181,7 @@ impl<'a> Parser<'a> {
         }
     }
 
+    /// Consumes `word`, and returns the `value` that it stands for.
     fn parse_literal(
         &mut self,
         word: &'static str,
@@ -200,14 +206,18 @@ impl<'a> Parser<'a> {
         self.limits
             .check_depth(depth)
             .map_err(|expected| self.error(expected))?;
+
+        // Step over the opening bracket. An empty list needs no allocation.
         self.position += 1;
         self.skip_whitespace();
         if self.skip(close) {
             return Ok(Vec::new());
         }
+
         let mut list = self.limits.allocate_list();
         loop {
             list.push(parse_one(self, depth + 1)?);
+
             self.skip_whitespace();
             if self.skip(close) {
                 return Ok(list);
@@ -219,15 +229,18 @@ impl<'a> Parser<'a> {
         }
     }
 
+    /// Parses one `"name": value` of an object.
     fn parse_member(&mut self, depth: usize) -> Result<(Cow<'a, str>, Json<'a>), JsonError> {
         if self.peek() != Some(b'"') {
             return Err(self.error("a quoted key"));
         }
         let name = self.parse_string()?;
+
         self.skip_whitespace();
         if !self.skip(b':') {
             return Err(self.error("':'"));
         }
+
         self.skip_whitespace();
         Ok((name, self.parse_value(depth)?))
     }

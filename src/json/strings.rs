@@ -4,17 +4,29 @@
 //! change the client's data.
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use super::JsonError;
 use super::parser::{Parser, SURROGATE_PAIR};
 
+/// The bytes below this are control characters, which a string must escape.
+const FIRST_PRINTABLE: u8 = b' ';
+
+/// UTF-16 writes a character above U+FFFF as two units, a *surrogate pair*. These start one.
+const HIGH_SURROGATES: Range<u16> = 0xd800..0xdc00;
+
 impl<'a> Parser<'a> {
+    /// Parses a string, starting at its opening quote.
     pub fn parse_string(&mut self) -> Result<Cow<'a, str>, JsonError> {
         self.position += 1;
+
+        // A string without escapes needs no copy.
         let plain = self.parse_plain_text()?;
         if self.skip(b'"') {
             return Ok(Cow::Borrowed(plain));
         }
+
+        // Otherwise escapes and plain text alternate up to the closing quote.
         let mut text = plain.to_owned();
         while !self.skip(b'"') {
             text.push(self.parse_escape()?);
@@ -31,10 +43,11 @@ impl<'a> Parser<'a> {
         while let Some(byte) = self.peek()
             && byte != b'"'
             && byte != b'\\'
-            && byte >= 0x20
+            && byte >= FIRST_PRINTABLE
         {
             self.position += 1;
         }
+
         match self.peek() {
             Some(b'"' | b'\\') => Ok(&self.text[start..self.position]),
             Some(_) => Err(self.error("an escape instead of a control character")),
@@ -42,9 +55,11 @@ impl<'a> Parser<'a> {
         }
     }
 
+    /// Parses an escape, starting at its backslash.
     fn parse_escape(&mut self) -> Result<char, JsonError> {
         let at = self.position;
         self.position += 1;
+
         let character = match self.peek() {
             Some(b'u') => {
                 return self
@@ -66,10 +81,11 @@ impl<'a> Parser<'a> {
     /// Parses `uXXXX`, or a surrogate pair `uXXXX\uXXXX` (RFC 8259, section 7).
     fn parse_unicode_escape(&mut self) -> Result<char, &'static str> {
         let mut units = vec![self.parse_hex4()?];
-        if (0xd800..0xdc00).contains(&units[0]) && self.text[self.position..].starts_with("\\u") {
+        if HIGH_SURROGATES.contains(&units[0]) && self.text[self.position..].starts_with("\\u") {
             self.position += 1;
             units.push(self.parse_hex4()?);
         }
+
         char::decode_utf16(units)
             .next()
             .and_then(Result::ok)
@@ -83,6 +99,7 @@ impl<'a> Parser<'a> {
             .get(self.position + 1..self.position + 5)
             .unwrap_or("?");
         self.position += 5;
+
         // `from_str_radix` alone would accept a sign.
         let number = if digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
             u16::from_str_radix(digits, 16).ok()
@@ -93,11 +110,11 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// The length of `text` as a JSON string, in bytes.
+/// The length of `text` as a JSON string, in bytes, including its two quotes.
 pub fn string_length(text: &str) -> usize {
     let length = |byte| match byte {
         b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 2,
-        0..0x20 => 6,
+        0..FIRST_PRINTABLE => 6, // As in \u001f.
         _ => 1,
     };
     2 + text.bytes().map(length).sum::<usize>()
@@ -106,10 +123,12 @@ pub fn string_length(text: &str) -> usize {
 /// Appends `text` as a JSON string. Only quotes, backslashes and control characters are escaped.
 pub fn encode_str(text: &str, out: &mut Vec<u8>) {
     out.push(b'"');
+
+    // Copy the text between two escapes in one piece.
     let mut rest = text.as_bytes();
     while let Some(at) = rest
         .iter()
-        .position(|&byte| byte < 0x20 || byte == b'"' || byte == b'\\')
+        .position(|&byte| byte < FIRST_PRINTABLE || byte == b'"' || byte == b'\\')
     {
         out.extend_from_slice(&rest[..at]);
         match rest[at] {
@@ -122,6 +141,7 @@ pub fn encode_str(text: &str, out: &mut Vec<u8>) {
         }
         rest = &rest[at + 1..];
     }
+
     out.extend_from_slice(rest);
     out.push(b'"');
 }

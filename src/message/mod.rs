@@ -52,6 +52,7 @@ impl<'a> Message<'a> {
         if !matches!(line, Json::Object(_)) {
             return Err("a message must be an object with src, dest and body".into());
         }
+
         let envelope = Fields(line);
         let body = envelope.object("body")?;
         Ok(Message {
@@ -181,6 +182,7 @@ impl<'a> Fields<'a> {
     ) -> Result<Vec<T>, String> {
         let array = format_args!("an array in which each element is {expected}");
         let elements = self.read(name, array, Json::as_array)?;
+
         let mut list = Vec::with_capacity(elements.len());
         for element in elements {
             let Some(element) = read_element(element) else {
@@ -205,7 +207,10 @@ impl<'a> Fields<'a> {
         name: &str,
         read: impl FnOnce(Self, &str) -> Result<T, String>,
     ) -> Result<Option<T>, String> {
-        self.get(name).map(|_| read(self, name)).transpose()
+        match self.get(name) {
+            Some(_) => read(self, name).map(Some),
+            None => Ok(None),
+        }
     }
 
     /// An optional boolean; false if it is absent.

@@ -66,6 +66,7 @@ pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 pub fn likely_cause(line: &[u8], error: &JsonError) -> Option<&'static str> {
     let rest = line.get(error.at..).unwrap_or_default();
     let text = line.trim_ascii();
+
     if line.contains(&0) {
         return Some("it contains NUL bytes and may be UTF-16; messages must be UTF-8");
     }
@@ -78,6 +79,9 @@ pub fn likely_cause(line: &[u8], error: &JsonError) -> Option<&'static str> {
     if rest.starts_with("\u{201c}".as_bytes()) || rest.starts_with("\u{201d}".as_bytes()) {
         return Some("it uses curly quotes; JSON requires straight quotes");
     }
+
+    // Pretty-printed JSON arrives in pieces: a first line that ends too early, and then lines that
+    // start in the middle of an object.
     let is_fragment = match text.first() {
         Some(b'{' | b'[') => error.at >= line.trim_ascii_end().len(),
         first => matches!(first, Some(b'}' | b']' | b'"')),

@@ -41,7 +41,10 @@ impl Value {
     pub fn length(&self) -> usize {
         match self {
             Value::Int(0) => 1,
-            Value::Int(int) => usize::from(*int < 0) + int.unsigned_abs().ilog10() as usize + 1,
+            Value::Int(int) => {
+                let digits = int.unsigned_abs().ilog10() as usize + 1;
+                if *int < 0 { digits + "-".len() } else { digits }
+            }
             Value::Other(text) => text.len(),
         }
     }

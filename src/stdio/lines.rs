@@ -41,15 +41,21 @@ impl Lines {
     ///
     /// Errors from `source`. No input is lost.
     pub fn read_from(&mut self, source: &mut impl Read) -> io::Result<usize> {
+        // Forget the lines that have been returned.
         self.buffer.drain(..self.taken);
         self.searched -= self.taken;
         self.taken = 0;
+
+        // Read straight into the buffer, then give back the space that stayed empty.
         let filled = self.buffer.len();
         self.buffer.resize(filled + READ_SIZE, 0);
         let result = source.read(&mut self.buffer[filled..]);
         let read = *result.as_ref().unwrap_or(&0);
         self.buffer.truncate(filled + read);
-        if matches!(result, Ok(0)) && (self.is_dropping || filled > 0) {
+
+        let is_end = matches!(result, Ok(0));
+        let has_partial_line = self.is_dropping || filled > 0;
+        if is_end && has_partial_line {
             self.buffer.push(b'\n');
         }
         result
@@ -60,18 +66,25 @@ impl Lines {
         // This searches many bytes at a time, and cannot fail on a slice.
         let skipped = (&self.buffer[self.searched..]).skip_until(b'\n').ok()?;
         self.searched += skipped;
-        if skipped == 0 || self.buffer[self.searched - 1] != b'\n' {
+
+        let has_newline = skipped > 0 && self.buffer[self.searched - 1] == b'\n';
+        if !has_newline {
+            // Discard an overlong line as it arrives, so that it cannot exhaust memory.
             if self.is_dropping || self.buffer.len() - self.taken > MAX_LINE {
                 self.is_dropping = true;
                 self.taken = self.buffer.len();
             }
             return None;
         }
-        let (start, end) = (self.taken, self.searched - 1);
+
+        let start = self.taken;
+        let end = self.searched - 1;
         self.taken = self.searched;
-        if std::mem::take(&mut self.is_dropping) || end - start > MAX_LINE {
+        if self.is_dropping || end - start > MAX_LINE {
+            self.is_dropping = false;
             return Some(Line::TooLong);
         }
+
         let line = &self.buffer[start..end];
         Some(Line::Complete(line.strip_suffix(b"\r").unwrap_or(line)))
     }

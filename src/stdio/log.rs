@@ -55,11 +55,12 @@ impl LogOutput {
     /// Adds a record, which is one or more whole lines. If the queue is full and stderr has no
     /// room, the record is dropped and counted.
     pub fn push(&mut self, text: &str) {
-        let fits = |log: &LogOutput| log.queue.len() + text.len() < MAX_LOG;
-        if !fits(self) || self.dropped > 0 {
+        if !self.has_room_for(text) || self.dropped > 0 {
             self.flush(Duration::ZERO);
         }
-        if self.dropped == 0 && fits(self) {
+
+        // After one drop, keep dropping until it is reported, so that the report marks the gap.
+        if self.dropped == 0 && self.has_room_for(text) {
             self.queue.extend(text.as_bytes());
             self.queue.push_back(b'\n');
         } else {
@@ -67,25 +68,35 @@ impl LogOutput {
         }
     }
 
+    fn has_room_for(&self, text: &str) -> bool {
+        self.queue.len() + text.len() < MAX_LOG
+    }
+
     /// Writes as much as stderr accepts, waiting at most `timeout` in total. If stderr is
     /// unwritable, the records are dropped.
     pub fn flush(&mut self, timeout: Duration) {
         let started = Instant::now();
         while !self.is_empty() {
+            // The records from before the gap are out, so now report how many were dropped.
             if self.queue.is_empty() {
                 let dropped = std::mem::take(&mut self.dropped);
                 let line = format!("level=warn event=dropped records={dropped}\n");
                 self.queue.extend(line.as_bytes());
             }
+
             let remaining = timeout.saturating_sub(started.elapsed());
             let has_room = wait_until_ready([(self.file.as_fd(), POLLOUT)], Some(remaining));
             if matches!(has_room, Ok([false])) {
                 return;
             }
+
+            // The queue is a ring buffer. If it wraps around, a later pass writes the second part.
             let (bytes, _) = self.queue.as_slices();
             let bytes = &bytes[..bytes.len().min(MAX_WRITE_SIZE)];
             match has_room.and_then(|_| self.file.write(bytes)) {
-                Ok(written) => drop(self.queue.drain(..written)),
+                Ok(written) => {
+                    self.queue.drain(..written);
+                }
                 // Interrupted by a signal, or another process filled the pipe. The next flush
                 // resumes.
                 Err(error) if is_temporary(&error) => return,

@@ -67,6 +67,8 @@ impl Input {
         timeout: Option<Duration>,
         log: &mut LogOutput,
     ) -> io::Result<Arrival> {
+        // Watch stderr only if there is something to write. It nearly always has room, which would
+        // end the wait at once.
         let stdin = (self.file.as_fd(), POLLIN);
         let has_input = if log.is_empty() {
             wait_until_ready([stdin], timeout)?[0]
@@ -81,6 +83,7 @@ impl Input {
         if !has_input {
             return Ok(Arrival::Nothing);
         }
+
         match self.lines.read_from(&mut self.file) {
             Ok(0) => Ok(Arrival::End),
             Ok(_) => Ok(Arrival::Bytes),
