@@ -120,19 +120,9 @@ pub fn parse_args(args: &[String]) -> Result<Command, UsageError> {
             Some((option, value)) => (option, Some(value)),
             None => (arg.as_str(), None),
         };
-        let mut value = || match given.or_else(|| args.next().map(String::as_str)) {
-            None => Err(UsageError(format!("{option} needs a value; {SEE_HELP}"))),
-            // An unset shell variable expands to an empty string, or to nothing if unquoted.
-            Some("") => Err(UsageError(format!(
-                "{option} needs a value, but got an empty string; is a shell variable unset?"
-            ))),
-            Some(next) if given.is_none() && option_names().any(|name| name == next) => {
-                Err(UsageError(format!(
-                    "{option} needs a value, but is followed by {next}; is a shell variable unset?"
-                )))
-            }
-            Some(value) => Ok(value),
-        };
+
+        // Only an option that takes a value may consume the next argument.
+        let mut value = || take_value(option, given, &mut args);
         match option {
             "--help" | "-h" => return Ok(Command::Help),
             "--version" | "-V" => return Ok(Command::Version),
@@ -150,25 +140,51 @@ pub fn parse_args(args: &[String]) -> Result<Command, UsageError> {
                 config.hubs = Some(parse_integer(option, value()?, 1, MAX_HUBS as u64)? as usize);
             }
             "--workload" | "-w" => config.workload = parse_choice(option, value()?, &Name::ALL)?,
-            "--data-dir" => match value()? {
-                // This would create a directory named `~`, which is dangerous to delete.
-                dir if dir == "~" || dir.starts_with("~/") => {
-                    return Err(UsageError(format!(
-                        "the shell did not expand the ~ in {option} '{dir}'; use $HOME"
-                    )));
-                }
-                dir => config.data_dir = Some(PathBuf::from(dir)),
-            },
+            "--data-dir" => config.data_dir = Some(parse_directory(option, value()?)?),
             "--log" => config.log = parse_choice(option, value()?, &Level::ALL)?,
-            _ => {
-                return Err(UsageError(match find_similar(option, option_names()) {
-                    Some(similar) => format!("unknown option '{option}'; did you mean {similar}?"),
-                    None => format!("unknown option '{option}'; {SEE_HELP}"),
-                }));
-            }
+            _ => return Err(unknown_option(option)),
         }
     }
     Ok(Command::Run(config))
+}
+
+/// Returns the value of `option`: the one `given` after `=`, or else the next of `args`.
+fn take_value<'a>(
+    option: &str,
+    given: Option<&'a str>,
+    args: &mut impl Iterator<Item = &'a String>,
+) -> Result<&'a str, UsageError> {
+    let value = given.or_else(|| args.next().map(String::as_str));
+    match value {
+        None => Err(UsageError(format!("{option} needs a value; {SEE_HELP}"))),
+        // An unset shell variable expands to an empty string, or to nothing if unquoted.
+        Some("") => Err(UsageError(format!(
+            "{option} needs a value, but got an empty string; is a shell variable unset?"
+        ))),
+        Some(next) if given.is_none() && option_names().any(|name| name == next) => {
+            Err(UsageError(format!(
+                "{option} needs a value, but is followed by {next}; is a shell variable unset?"
+            )))
+        }
+        Some(value) => Ok(value),
+    }
+}
+
+fn parse_directory(option: &str, dir: &str) -> Result<PathBuf, UsageError> {
+    // This would create a directory named `~`, which is dangerous to delete.
+    if dir == "~" || dir.starts_with("~/") {
+        return Err(UsageError(format!(
+            "the shell did not expand the ~ in {option} '{dir}'; use $HOME"
+        )));
+    }
+    Ok(PathBuf::from(dir))
+}
+
+fn unknown_option(option: &str) -> UsageError {
+    UsageError(match find_similar(option, option_names()) {
+        Some(similar) => format!("unknown option '{option}'; did you mean {similar}?"),
+        None => format!("unknown option '{option}'; {SEE_HELP}"),
+    })
 }
 
 /// The names of all options in [`HELP`].
@@ -194,27 +210,43 @@ pub fn find_similar<'a>(
     mistyped: &str,
     names: impl IntoIterator<Item = &'a str>,
 ) -> Option<&'a str> {
-    let edit_distance = |name: &str| {
-        // The edit distance from the prefix of `mistyped` read so far to each prefix of `name`.
-        let mut distances: Vec<usize> = (0..=name.chars().count()).collect();
-        for (row, typed) in mistyped.chars().enumerate() {
-            let mut diagonal = std::mem::replace(&mut distances[0], row + 1);
-            for (column, expected) in name.chars().enumerate() {
-                let substitution = diagonal + usize::from(typed != expected);
-                diagonal = distances[column + 1];
-                distances[column + 1] = substitution.min(diagonal + 1).min(distances[column] + 1);
-            }
-        }
-        distances[distances.len() - 1]
-    };
     let (edits, name) = names
         .into_iter()
-        .map(|name| (edit_distance(name), name))
+        .map(|name| (edit_distance(mistyped, name), name))
         .min_by_key(|(edits, _)| *edits)?;
+
     // Short names tolerate fewer edits.
     (edits <= 2 && 2 * edits <= name.chars().count()).then_some(name)
 }
 
+/// How many characters must be inserted, deleted or replaced to turn `mistyped` into `name`.
+///
+/// This is the Wagner-Fischer algorithm, keeping only one row of its table.
+fn edit_distance(mistyped: &str, name: &str) -> usize {
+    // The edit distance from the prefix of `mistyped` read so far to each prefix of `name`.
+    let mut distances: Vec<usize> = (0..=name.chars().count()).collect();
+    for (row, typed) in mistyped.chars().enumerate() {
+        // The cell above and to the left of the one being computed.
+        let mut diagonal = distances[0];
+        distances[0] = row + 1;
+
+        for (column, expected) in name.chars().enumerate() {
+            let substitution = if typed == expected {
+                diagonal
+            } else {
+                diagonal + 1
+            };
+            let deletion = distances[column + 1] + 1;
+            let insertion = distances[column] + 1;
+
+            diagonal = distances[column + 1];
+            distances[column + 1] = substitution.min(deletion).min(insertion);
+        }
+    }
+    distances[distances.len() - 1]
+}
+
+/// Parses the value of `option`, which must name one of `choices`.
 fn parse_choice<T: Copy>(
     option: &str,
     value: &str,

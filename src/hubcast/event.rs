@@ -35,6 +35,12 @@ impl Level {
         ("info", Level::Info),
         ("debug", Level::Debug),
     ];
+
+    /// The name used in logs and by `--log`.
+    pub(crate) fn name(self) -> &'static str {
+        let (name, _) = Level::ALL[self as usize];
+        name
+    }
 }
 
 /// Which neighbours a batch is flushed to.
@@ -46,7 +52,7 @@ pub enum Direction {
     Leaves,
 }
 
-/// Why a node sends a neighbour its digest.
+/// Why a node sends a neighbour its *digest*, a summary of the items that it holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum SyncCause {
     /// The neighbour sent its digest and asked for ours.
@@ -173,6 +179,9 @@ pub enum Event {
 
 impl Event {
     /// The level, the space-separated event and field names, and the field values.
+    ///
+    /// For example, `(Info, "healthy peer", ["n3"])` is logged as
+    /// `level=info event=healthy peer=n3`.
     fn parts(&self) -> (Level, &'static str, Vec<&dyn Display>) {
         use Level::{Debug, Info, Warn};
         match self {
@@ -237,7 +246,8 @@ impl Display for Event {
             values.len(),
             "expected one value for each field of the event '{event}'"
         );
-        write!(f, "level={} event={event}", Level::ALL[level as usize].0)?;
+
+        write!(f, "level={} event={event}", level.name())?;
         for (name, value) in fields.split(' ').zip(values) {
             write!(f, " {name}={}", format_value(&value.to_string()))?;
         }

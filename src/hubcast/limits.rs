@@ -12,7 +12,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Defines the limits.
+/// Turns a list of `Name = default;` into the enum [`Limit`] and its default values.
 macro_rules! limits {
     ($($(#[$doc:meta])* $name:ident = $default:expr;)*) => {
         /// A size threshold. Bytes are measured by [`Item::weight`](crate::workload::Item::weight),
@@ -28,7 +28,7 @@ macro_rules! limits {
             pub const ALL: &[Limit] = &[$(Limit::$name),*];
 
             /// The value used by real nodes.
-#[inline]
+            #[inline]
             pub const fn default_value(self) -> usize {
                 match self {
                     $(Limit::$name => $default,)*
@@ -131,7 +131,17 @@ limits! {
 ///
 /// Clones share their hit counters, which the node never reads and comparisons ignore.
 #[derive(Clone, Debug, Default)]
-pub struct Limits(Option<Arc<[(usize, AtomicU64)]>>);
+pub struct Limits(
+    /// Indexed by [`Limit`]. `None` stands for the defaults, whose hits are not counted.
+    Option<Arc<[Threshold]>>,
+);
+
+/// A limit's value, and how often it has been reached.
+#[derive(Debug)]
+struct Threshold {
+    value: usize,
+    hits: AtomicU64,
+}
 
 impl Limits {
     /// Creates limits with these values, clamped between 1 and the default. Unlike the
@@ -140,7 +150,10 @@ impl Limits {
         let limits = Limit::ALL
             .iter()
             .map(|&limit| value(limit).clamp(1, limit.default_value()))
-            .map(|value| (value, AtomicU64::new(0)));
+            .map(|value| Threshold {
+                value,
+                hits: AtomicU64::new(0),
+            });
         Limits(Some(limits.collect()))
     }
 
@@ -154,24 +167,24 @@ impl Limits {
     #[inline]
     pub fn get(&self, limit: Limit) -> usize {
         match &self.0 {
-            Some(limits) => limits[limit as usize].0,
+            Some(limits) => limits[limit as usize].value,
             None => limit.default_value(),
         }
     }
 
     /// How many times `limit` has been reached.
     pub fn times_reached(&self, limit: Limit) -> u64 {
-        self.0
-            .as_ref()
-            .map_or(0, |limits| limits[limit as usize].1.load(Ordering::Relaxed))
+        self.0.as_ref().map_or(0, |limits| {
+            limits[limit as usize].hits.load(Ordering::Relaxed)
+        })
     }
 
-    /// Whether `amount` is at or above a limit.
+    /// Whether `amount` is at or above a limit. If so, that counts as a hit.
     #[inline]
     pub(crate) fn is_reached(&self, limit: Limit, amount: usize) -> bool {
         let is_reached = amount >= self.get(limit);
         if is_reached && let Some(limits) = &self.0 {
-            limits[limit as usize].1.fetch_add(1, Ordering::Relaxed);
+            limits[limit as usize].hits.fetch_add(1, Ordering::Relaxed);
         }
         is_reached
     }
@@ -193,8 +206,11 @@ impl Limits {
 
 impl PartialEq for Limits {
     fn eq(&self, other: &Limits) -> bool {
-        let is_equal = |&limit: &Limit| self.get(limit) == other.get(limit);
-        self.0.is_none() && other.0.is_none() || Limit::ALL.iter().all(is_equal)
+        let are_defaults = self.0.is_none() && other.0.is_none();
+        are_defaults
+            || Limit::ALL
+                .iter()
+                .all(|&limit| self.get(limit) == other.get(limit))
     }
 }
 
