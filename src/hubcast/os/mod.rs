@@ -2,7 +2,7 @@
 //! [`stdio`](crate::stdio).
 //!
 //! `output.rs` writes large replies and `signals.rs` is for containers. `exec.rs` starts the
-//! testbed; std's equivalent would add 28 KB to the node.
+//! testbed.
 
 mod exec;
 mod output;

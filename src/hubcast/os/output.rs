@@ -31,6 +31,7 @@ impl Output {
         if STDOUT_WAS_CLOSED.load(Ordering::Relaxed) {
             return Err(io::Error::new(ErrorKind::BrokenPipe, "stdout is closed"));
         }
+
         let file = unbuffered(io::stdout())?;
         Ok(Output { file })
     }
@@ -57,6 +58,7 @@ impl Output {
 /// `subprocess.DEVNULL`.
 static STDOUT_WAS_CLOSED: AtomicBool = AtomicBool::new(false);
 
+// std has no hook that runs before its own startup, and afterwards the evidence is gone.
 // SAFETY: both sections hold pointers to functions, and the loader calls each function once
 // before `main`. This function uses nothing that std has to set up first.
 #[used]
@@ -70,8 +72,11 @@ static CHECK_STDOUT: extern "C" fn() = check_stdout;
 extern "C" fn check_stdout() {
     /// From POSIX `<fcntl.h>`; the same on every Unix.
     const F_GETFD: c_int = 1;
+    const STDOUT: c_int = 1;
+
+    // std cannot ask whether a descriptor is open: its types assume so.
     // SAFETY: fcntl(2) with this command takes no further argument and accesses no memory. It
     // fails only if the descriptor is not open.
-    let is_closed = unsafe { fcntl(1, F_GETFD) } == -1;
+    let is_closed = unsafe { fcntl(STDOUT, F_GETFD) } == -1;
     STDOUT_WAS_CLOSED.store(is_closed, Ordering::Relaxed);
 }
