@@ -7,7 +7,7 @@
 //!
 //! Files can be deleted, moved or replaced under a running node, which would keep writing to an
 //! unlinked file that a restart cannot find. Each sync therefore ends by checking that both paths
-//! still refer to the open files. The check took 16 microseconds, against 4 ms for the sync.
+//! still refer to the open files. That costs far less than the sync itself.
 //!
 //! Network shares and VM shared folders may not support locking or syncing directories. The node
 //! still runs there, and [`Files::open`] returns a warning. Syncing the journal file itself is
@@ -39,7 +39,16 @@ pub struct Files {
     lock: File,
 }
 
-/// Adds the failed action and the path to an error.
+/// Whether the file system supports an operation that the node can do without.
+#[derive(Debug)]
+enum Support {
+    /// The operation succeeded.
+    Present,
+    /// It is unsupported, as this error shows.
+    Missing(io::Error),
+}
+
+/// Returns a function for `map_err` that adds the failed action and the path to an error.
 fn describe(verb: &'static str, path: &Path) -> impl Fn(io::Error) -> io::Error {
     move |error| {
         let text = format!("cannot {verb} {}: {error}", path.display());
@@ -56,38 +65,46 @@ impl Files {
     /// File system errors, with the path. Also fails if another process holds the lock, or if
     /// `node` is not a valid file name.
     pub fn open(dir: &Path, node: &str) -> io::Result<(Files, Vec<String>)> {
+        // The name comes from a message, and must not lead out of `dir`.
         if node.starts_with('.') || node.contains(['/', '\0']) {
             return Err(io::Error::other(format!(
                 "to keep a journal, the node ID must be a valid file name, not {node}"
             )));
         }
+
         create_dirs(dir)?;
         let path_of = |extension: &str| dir.join(format!("{node}.{extension}"));
         let lock_path = path_of("lock");
-        let (lock, lock_error) = lock(&lock_path)?;
-        let warn = |problem: &str, error: io::Error, risk: &str| {
-            format!("the file system {problem} ({error}): {risk}")
-        };
+        let (lock, lock_support) = lock(&lock_path)?;
+
         let mut warnings = Vec::new();
-        warnings.extend(lock_error.map(|error| {
-            let risk = "nothing stops a second process from opening this journal and corrupting it";
-            warn("does not support locks", error, risk)
-        }));
-        warnings.extend(sync_dir(dir)?.map(|error| {
-            let risk = "if the machine crashes, a new journal may vanish or an old one reappear. \
-                      If only the node crashes, nothing is lost";
-            warn("cannot sync directories", error, risk)
-        }));
+        if let Support::Missing(error) = lock_support {
+            warnings.push(format!(
+                "the file system does not support locks ({error}): nothing stops a second process \
+                 from opening this journal and corrupting it"
+            ));
+        }
+        let sync_support = sync_dir(dir)?;
+        if let Support::Missing(error) = sync_support {
+            warnings.push(format!(
+                "the file system cannot sync directories ({error}): if the machine crashes, a new \
+                 journal may vanish or an old one reappear. If only the node crashes, nothing is \
+                 lost"
+            ));
+        }
+
         let path = path_of("journal");
-        let opened = OpenOptions::new()
+        let file = OpenOptions::new()
             .read(true)
             .append(true)
             .create(true)
-            .open(&path);
+            .open(&path)
+            .map_err(describe("open", &path))?;
+
         let files = Files {
             dir: dir.to_owned(),
             replacement_path: path_of("journal.new"),
-            file: BufReader::new(opened.map_err(describe("open", &path))?),
+            file: BufReader::new(file),
             replacement: None,
             path,
             lock_path,
@@ -120,6 +137,7 @@ impl Files {
 fn check_path(path: &Path, file: &File) -> io::Result<()> {
     let cause = match fs::metadata(path) {
         Ok(found) => {
+            // The device and inode numbers identify a file, whatever its name.
             let opened = file.metadata().map_err(describe("check", path))?;
             if (found.dev(), found.ino()) == (opened.dev(), opened.ino()) {
                 return Ok(());
@@ -129,6 +147,8 @@ fn check_path(path: &Path, file: &File) -> io::Result<()> {
         Err(error) if error.kind() == ErrorKind::NotFound => "removed",
         Err(error) => return Err(describe("check", path)(error)),
     };
+
+    // If the whole directory is gone, name that instead of the file.
     let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty());
     let missing_dir = dir.filter(|dir| !dir.exists());
     Err(io::Error::other(format!(
@@ -148,22 +168,24 @@ fn create_dirs(dir: &Path) -> io::Result<()> {
     if dir.is_dir() {
         return Ok(());
     }
+
     create_dirs(parent)?;
     match fs::create_dir(dir) {
         // Another node may have created it meanwhile.
         Err(_) if dir.is_dir() => {}
         result => result.map_err(describe("create the directory", dir))?,
     }
+
     // A directory's name is stored in its parent.
     sync_dir(parent).map(|_| ())
 }
 
-/// Syncs `dir`. Returns `Ok(Some(error))` if the file system does not support that.
-fn sync_dir(dir: &Path) -> io::Result<Option<io::Error>> {
+/// Syncs `dir`, if the file system supports that.
+fn sync_dir(dir: &Path) -> io::Result<Support> {
     let opened = File::open(dir).map_err(describe("open", dir))?;
     match sync_with_fallback(&opened, File::sync_all) {
-        Ok(()) => Ok(None),
-        Err(error) if is_unsupported(&error) => Ok(Some(error)),
+        Ok(()) => Ok(Support::Present),
+        Err(error) if is_unsupported(&error) => Ok(Support::Missing(error)),
         Err(error) => Err(describe("sync", dir)(error)),
     }
 }
@@ -173,9 +195,12 @@ fn sync_dir(dir: &Path) -> io::Result<Option<io::Error>> {
 /// On macOS, the standard library syncs with `F_FULLFSYNC`, which SMB shares reject. Other errors
 /// are final: after a failed write-back, a second sync can succeed although the data is lost.
 fn sync_with_fallback(file: &File, sync: fn(&File) -> io::Result<()>) -> io::Result<()> {
+    // std has no plain `fsync` on macOS. Calling it is safe: it accesses no memory, and an invalid
+    // descriptor only makes it fail.
     unsafe extern "C" {
         safe fn fsync(descriptor: c_int) -> c_int;
     }
+
     match sync(file) {
         Err(error) if is_unsupported(&error) => match fsync(file.as_raw_fd()) {
             0 => Ok(()),
@@ -193,23 +218,43 @@ fn is_unsupported(error: &io::Error) -> bool {
     const ENOTSUP: i32 = 45;
     /// "No locks available": NFS without its lock service.
     const ENOLCK: i32 = if cfg!(target_os = "linux") { 37 } else { 77 };
+
     matches!(
         error.kind(),
         ErrorKind::Unsupported | ErrorKind::InvalidInput
     ) || matches!(error.raw_os_error(), Some(EBADF | ENOTSUP | ENOLCK))
 }
 
-/// Creates and locks the file at `path`. Also returns the error if locks are unsupported.
-fn lock(path: &Path) -> io::Result<(File, Option<io::Error>)> {
+/// Creates the file at `path`, and locks it if the file system supports locks.
+fn lock(path: &Path) -> io::Result<(File, Support)> {
     let file = File::create(path).map_err(describe("open", path))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(io::Error::other(format!(
             "another process has locked {}; a journal can only be used by one process at a time",
             path.display()
         ))),
-        Err(TryLockError::Error(error)) if is_unsupported(&error) => Ok((file, Some(error))),
+        Err(TryLockError::Error(error)) if is_unsupported(&error) => {
+            Ok((file, Support::Missing(error)))
+        }
         Err(TryLockError::Error(error)) => Err(describe("lock", path)(error)),
-        Ok(()) => Ok((file, None)),
+        Ok(()) => Ok((file, Support::Present)),
+    }
+}
+
+/// Creates a file at the first free path of `name`, `name.2`, `name.3` and so on.
+fn create_unused(name: &Path) -> io::Result<(File, PathBuf)> {
+    let mut path = name.to_owned();
+    let mut attempt = 1;
+    loop {
+        match File::create_new(&path) {
+            Ok(file) => return Ok((file, path)),
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+            Err(error) => return Err(describe("create", &path)(error)),
+        }
+
+        attempt += 1;
+        path = name.to_owned();
+        path.as_mut_os_string().push(format!(".{attempt}"));
     }
 }
 
@@ -261,20 +306,15 @@ impl Disk for Files {
         let mut journal = File::open(&self.path).map_err(describe("open", &self.path))?;
         let mut name = self.path.clone().into_os_string();
         name.push(format!(".{label}"));
-        let (mut path, mut attempt) = (PathBuf::from(&name), 1);
-        let mut copy = loop {
-            match File::create_new(&path) {
-                Err(error) if error.kind() == ErrorKind::AlreadyExists => attempt += 1,
-                created => break created.map_err(describe("create", &path))?,
-            }
-            path = PathBuf::from(&name);
-            path.as_mut_os_string().push(format!(".{attempt}"));
-        };
+        let (mut copy, path) = create_unused(Path::new(&name))?;
+
+        // Leave no partial copy behind that could be mistaken for the whole journal.
         let copied = io::copy(&mut journal, &mut copy);
         if let Err(error) = copied.and_then(|_| sync_with_fallback(&copy, File::sync_all)) {
             let _ = fs::remove_file(&path);
             return Err(describe("write", &path)(error));
         }
+
         self.sync_folder()?;
         Ok(path.display().to_string())
     }
@@ -308,8 +348,10 @@ mod tests {
     #[test]
     fn unsupported_directory_sync_is_not_an_error() {
         // As on some network shares, directories in /proc cannot be synced.
-        let error = sync_dir(Path::new("/proc")).unwrap();
-        assert!(error.is_some_and(|error| error.kind() == ErrorKind::InvalidInput));
+        let support = sync_dir(Path::new("/proc")).unwrap();
+        assert!(
+            matches!(support, Support::Missing(error) if error.kind() == ErrorKind::InvalidInput)
+        );
         assert!(sync_dir(Path::new("/none")).is_err());
         let other = io::Error::from_raw_os_error(5);
         assert!(

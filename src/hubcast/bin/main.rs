@@ -7,14 +7,14 @@
 //! next to it, so one program is both a node and a test harness.
 
 use std::io::{self, ErrorKind, IsTerminal};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
 mod disk;
 
 use disk::Files;
-use hubcast::config::{self, Command, Config};
+use hubcast::config::{self, Command, Config, UsageError};
 use hubcast::event::{Event, Level};
 use hubcast::journal::{CorruptRecord, Journal, MIN_COMPACTION_LENGTH};
 use hubcast::json::Json;
@@ -34,6 +34,9 @@ const FLUSH_AT: usize = 1 << 20;
 /// stalled one must not keep the process alive. The testbed allows two seconds to exit.
 const FINAL_LOG_TIMEOUT: Duration = Duration::from_millis(200);
 
+/// The exit code for invalid arguments.
+const USAGE_EXIT_CODE: u8 = 2;
+
 /// The advice printed for a damaged journal.
 const DAMAGED: &str = "The journal is missing data that this node acknowledged. If most of the \
     other nodes still have their journals, move the file away and the node will recover from them. \
@@ -49,48 +52,8 @@ To test your own node instead, see `hubcast help`. Try pasting these lines:
 
 fn main() -> ExitCode {
     end_on_signals_as_process_1();
-    let mut args: Vec<String> = std::env::args_os()
-        .skip(1)
-        .map(|arg| arg.to_string_lossy().into_owned())
-        .collect();
-    let first = args.first().map(String::as_str);
-    if matches!(first, Some("help" | "--help" | "-h")) {
-        // The testbed has the full help. If it is not installed, the node's own help will do.
-        let _ = exec_neighbour("testbed");
-        args = vec!["--help".into()];
-    } else if let Some(command) = first.filter(|arg| !arg.starts_with('-')) {
-        // Node options start with a dash; commands never do.
-        let error = exec_neighbour("testbed");
-        let hint = match error.kind() {
-            // CI artifacts often lose the executable bit.
-            ErrorKind::PermissionDenied => "; make it executable with chmod +x",
-            // `cargo run` builds only one program.
-            ErrorKind::NotFound => {
-                "\nIn a clone, use ./run.sh instead of `cargo run --`, or run `cargo build` first."
-            }
-            _ => "",
-        };
-        log_final_line(&format!(
-            "hubcast: '{command}' needs the testbed program in the same directory as hubcast: \
-             {error}{hint}"
-        ));
-        return ExitCode::from(2);
-    }
-    // A lossy conversion would point `--data-dir` at the wrong directory.
-    if let Some(arg) = std::env::args_os()
-        .skip(1)
-        .find(|arg| arg.to_str().is_none())
-    {
-        log_final_line(&format!("hubcast: the argument {arg:?} is not valid UTF-8"));
-        return ExitCode::from(2);
-    }
-    if let Some(line) = with_command_first(&args) {
-        log_final_line(&format!(
-            "hubcast: a command goes before the options, as in: hubcast {line}"
-        ));
-        return ExitCode::from(2);
-    }
-    let result = match config::parse_args(&args) {
+
+    let result = match read_command_line() {
         Ok(Command::Help) => print(config::HELP),
         Ok(Command::Version) => print(concat!("hubcast ", env!("CARGO_PKG_VERSION"), "\n")),
         Ok(Command::Run(config)) => run(Config {
@@ -99,9 +62,10 @@ fn main() -> ExitCode {
         }),
         Err(error) => {
             log_final_line(&format!("hubcast: {error}"));
-            return ExitCode::from(2);
+            return ExitCode::from(USAGE_EXIT_CODE);
         }
     };
+
     if let Err(error) = result {
         let reason = Json::String(error.to_string().into());
         log_final_line(&format!("level=error event=exit reason={reason}"));
@@ -110,9 +74,67 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
+/// Parses the node's arguments. If they are meant for the testbed, this process becomes the
+/// testbed, and the function never returns.
+fn read_command_line() -> Result<Command, UsageError> {
+    let mut args: Vec<String> = std::env::args_os()
+        .skip(1)
+        .map(|arg| arg.to_string_lossy().into_owned())
+        .collect();
+
+    match args.first().map(String::as_str) {
+        // The testbed has the full help. If it is not installed, the node's own help will do.
+        Some("help" | "--help" | "-h") => {
+            let _ = exec_neighbour("testbed");
+            args = vec!["--help".into()];
+        }
+        // Node options start with a dash; commands never do.
+        Some(command) if !command.starts_with('-') => {
+            let error = exec_neighbour("testbed");
+            return Err(explain_missing_testbed(command, &error));
+        }
+        _ => {}
+    }
+
+    // A lossy conversion would point `--data-dir` at the wrong directory.
+    if let Some(arg) = std::env::args_os()
+        .skip(1)
+        .find(|arg| arg.to_str().is_none())
+    {
+        return Err(UsageError(format!(
+            "the argument {arg:?} is not valid UTF-8"
+        )));
+    }
+
+    if let Some(line) = with_command_first(&args) {
+        return Err(UsageError(format!(
+            "a command goes before the options, as in: hubcast {line}"
+        )));
+    }
+    config::parse_args(&args)
+}
+
+/// Says why the testbed could not be started for `command`, and what to do about it.
+fn explain_missing_testbed(command: &str, error: &io::Error) -> UsageError {
+    let hint = match error.kind() {
+        // CI artifacts often lose the executable bit.
+        ErrorKind::PermissionDenied => "; make it executable with chmod +x",
+        // `cargo run` builds only one program.
+        ErrorKind::NotFound => {
+            "\nIn a clone, use ./run.sh instead of `cargo run --`, or run `cargo build` first."
+        }
+        _ => "",
+    };
+    UsageError(format!(
+        "'{command}' needs the testbed program in the same directory as hubcast: {error}{hint}"
+    ))
+}
+
 /// Suggests a corrected argument order if node options were given before the command.
 fn with_command_first(args: &[String]) -> Option<String> {
     const COMMANDS: [&str; 5] = ["efficient", "partition", "crash", "workload", "test"];
+
+    // The same word may be an option's value, as in `--data-dir test`.
     let is_after_options =
         |at: usize| matches!(config::parse_args(&args[..at]), Ok(Command::Run(_)));
     let at = (0..args.len())
@@ -157,15 +179,18 @@ fn run(config: Config) -> io::Result<()> {
         output: Vec::new(),
         log: LogOutput::stderr()?,
     };
+
     if io::stdin().is_terminal() {
         process.log.push(WELCOME);
         process.log.flush(Duration::ZERO);
     }
+
     let result = process.serve(&mut input);
     process.log.flush(FINAL_LOG_TIMEOUT);
     result
 }
 
+/// The node's *driver*: it does all the I/O that the node itself leaves out.
 struct Process {
     node: Box<dyn AnyNode>,
     stdout: Output,
@@ -185,18 +210,24 @@ impl Process {
     fn serve(&mut self, input: &mut Input) -> io::Result<()> {
         let started = std::time::Instant::now();
         let clock = || Instant::ZERO + started.elapsed();
+
         loop {
+            // Sleep until input arrives or the node's next timer is due.
             let wait = self.node.poll_timeout().map(|deadline| deadline - clock());
             let arrival = input.wait_and_read(wait, &mut self.log)?;
+
+            // Take the output after each line, so that large replies do not pile up in the node.
             let now = clock();
             while let Some(line) = input.lines.next_line() {
                 self.handle_line(now, line)?;
                 self.take_output()?;
             }
+
             self.end_turn(now)?;
             if self.node.has_stale_journal() {
                 self.set_journal_aside(now)?;
             }
+
             // Log last, because clients are waiting for the replies.
             self.log.flush(Duration::ZERO);
             if arrival == Arrival::End {
@@ -240,6 +271,7 @@ impl Process {
         let (Some(id), Some(dir)) = (self.node.wants_journal(), &self.data_dir) else {
             return Ok(());
         };
+
         let (files, warnings) = Files::open(dir, id)?;
         for warning in warnings {
             if self.log_level >= Level::Warn {
@@ -248,22 +280,12 @@ impl Process {
                 self.log.push(&line);
             }
         }
+
         let path = files.path().to_owned();
         let journal = self
             .node
             .open_journal(now, Box::new(files), MIN_COMPACTION_LENGTH)
-            .map_err(|error| {
-                let is_bad_record = error
-                    .get_ref()
-                    .is_some_and(|cause| cause.is::<CorruptRecord>());
-                match error.kind() {
-                    _ if !is_bad_record => error,
-                    ErrorKind::InvalidData => {
-                        io::Error::other(format!("{}, {error}. {DAMAGED}", path.display()))
-                    }
-                    _ => io::Error::other(format!("{}, {error}", path.display())),
-                }
-            })?;
+            .map_err(|error| explain_journal_error(error, &path))?;
         self.journal = Some(journal);
         Ok(())
     }
@@ -275,6 +297,7 @@ impl Process {
                 self.write_output()?;
             }
         }
+
         while let Some(event) = self.node.poll_event() {
             self.log.push(&event.to_string());
         }
@@ -304,6 +327,7 @@ impl Process {
         if self.output.is_empty() && self.records.len() < FLUSH_AT {
             return Ok(());
         }
+
         self.store_records()?;
         self.stdout.write_all(&self.output)?;
         self.output.clear();
@@ -312,8 +336,10 @@ impl Process {
         Ok(())
     }
 
+    /// Writes and syncs the records taken from the node so far, if there is a journal.
     fn store_records(&mut self) -> io::Result<()> {
         self.back_up_journal()?;
+
         if let Some(journal) = &mut self.journal
             && !self.records.is_empty()
         {
@@ -324,9 +350,29 @@ impl Process {
                 let reason = error.to_string();
                 self.log.push(&Event::NotRewritten(reason).to_string());
             }
+
             self.records.clear();
             self.records.shrink_to(FLUSH_AT);
         }
         Ok(())
+    }
+}
+
+/// Adds the journal's path to an error about its contents, with advice if it is damaged.
+fn explain_journal_error(error: io::Error, path: &Path) -> io::Error {
+    // An error from the disk already names its file.
+    let is_bad_record = error
+        .get_ref()
+        .is_some_and(|cause| cause.is::<CorruptRecord>());
+    if !is_bad_record {
+        return error;
+    }
+
+    let path = path.display();
+    if error.kind() == ErrorKind::InvalidData {
+        io::Error::other(format!("{path}, {error}. {DAMAGED}"))
+    } else {
+        // The journal is intact, but belongs to another node, workload or version.
+        io::Error::other(format!("{path}, {error}"))
     }
 }
