@@ -43,7 +43,7 @@
 //! number of bytes before it. If a marker follows a corrupt record, that record had been synced.
 //!
 //! - The marker itself is synced with the next turn, so it costs only about 25 bytes and one
-//!   `write`: 5 microseconds out of 165 for a single-value turn.
+//!   `write`.
 //! - A marker is valid only at the position it records. Stale, misplaced bytes therefore prove
 //!   nothing, and the reader detects a line missing from the middle.
 //! - A snapshot ends with its marker, and the whole file is synced before the rename.
@@ -64,17 +64,16 @@
 //! rewrites everything it read to a second one. If that fails, the node does not start, and the
 //! original is left unchanged.
 //!
-//! **Group commit.** An fsync took 0.1 to 3 ms on the disk we measured, so syncing every message
-//! would limit a node to hundreds or thousands of messages per second. Instead it reads all
-//! available lines, stores their new items in one record, syncs once, and then sends all the
-//! replies ([`Journal::store`]).
+//! **Group commit.** An fsync can take milliseconds, so syncing every message would limit a node to
+//! hundreds or thousands of messages per second. Instead it reads all available lines, stores their
+//! new items in one record, syncs once, and then sends all the replies ([`Journal::store`]).
 //!
 //! The higher the load, the more messages share a sync, so a slow disk costs latency rather than
-//! throughput ([how much](crate::lesson::measurements)).
+//! throughput.
 //!
 //! If a turn produces no output, its records are deferred until one does. Should the node be killed
 //! first, it is as if that turn's messages had never arrived. A hub collecting a batch thus syncs
-//! once for the whole batch, which cuts an `efficient` run with journals from 4200 syncs to 1800.
+//! once for the whole batch.
 //!
 //! **Why the epoch is stored.** A restarted node begins new streams. If its neighbours mistook them
 //! for the old ones, their acks would cover items that never arrived, so each incarnation needs a
@@ -84,19 +83,11 @@
 //! **After a restart** the node sends its neighbours a digest of the items in its journal, and they
 //! send what is missing ([`gossip`](crate::gossip)).
 //!
-//! **Backups** can be restored if they were taken with all nodes stopped, and all the journals are
-//! restored together. Each node needs its own journal, and each workload its own directory.
-//!
-//! - If a disk dies, start its node without a journal, and it recovers the state from the others.
-//!   With `kafka`, `lin-kv` and `txn-list-append`, a majority of the voters must still
-//!   [count](crate::node::Notice::Admitted).
-//! - With these three workloads, never restore an old copy of one journal alongside newer ones.
-//!   That node would be missing entries it has acknowledged. A journal from an earlier cluster is
-//!   recognised by its record `{"cluster":"5be0c19a77d3"}`, and [set aside](crate::cluster).
-//! - The other workloads merge. A node with an old copy, or none, recovers everything that another
-//!   node has stored, and an old journal brings its values back. Anything held only in a lost
-//!   journal is gone, and IDs can [repeat](crate::workload::unique_ids). Nodes may be added,
-//!   removed and reordered.
+//! **Backups, dead disks and resizing** are covered in the [reference](crate::lesson::journals). A
+//! journal from an earlier cluster is recognised by its record `{"cluster":"5be0c19a77d3"}`, and
+//! [set aside](crate::cluster). In the workloads without a replicated log, nodes may be added,
+//! removed and reordered freely. If a journal is lost, IDs can
+//! [repeat](crate::workload::unique_ids).
 //!
 //! **Removing a journal** stops its node. After each sync, the process checks that the journal and
 //! lock paths still refer to its open files.
@@ -116,7 +107,7 @@
 //! format. It cannot read later formats. Up to format 4, the header does not name the workload, so
 //! the node accepts such a journal if its records fit. The first restart adds the name.
 //!
-//! | format | header version | first commit | changes |
+//! | format | header version | a commit that writes it | changes |
 //! |---|---|---|---|
 //! | 1 | 1 | a396e78 | |
 //! | 2 | 2 | 7b75e2b | sync markers |
@@ -130,6 +121,7 @@
 //! carries them out. The binary's disk uses real files. The testbed's is in memory and can crash
 //! between any two operations.
 
+mod header_check;
 #[cfg(test)]
 pub(crate) mod memory_disk;
 mod reader;
@@ -223,6 +215,11 @@ pub struct Journal<D: ?Sized = dyn Disk> {
 /// An open journal and the state recovered from it.
 pub type Opened<D, W> = (Journal<D>, RecoveredState<W>);
 
+/// Why a compaction failed, or `None` if none did.
+///
+/// This is a warning to log. Unlike after an `Err`, the journal is complete and the node may go on.
+pub type CompactionFailure = Option<io::Error>;
+
 impl<D: Disk + ?Sized> Journal<D> {
     /// Like [`open_with`](Journal::open_with), but accepts any workload name.
     ///
@@ -256,25 +253,14 @@ impl<D: Disk + ?Sized> Journal<D> {
         header: Header<'_>,
         min_compaction_length: u64,
     ) -> io::Result<Opened<D, W>> {
-        let mut reader = Reader::<W>::new(header);
-        let mut line = Vec::new();
-        let mut has_more = true;
-        while has_more {
-            has_more = disk.read_line(&mut line)?;
-            if has_more && reader.needs_rest(&line) {
-                continue;
-            }
-            if !line.is_empty() {
-                reader.read_line(&line)?;
-                line.clear();
-            }
-        }
-        let state = reader.finish();
+        let state = read_state::<W>(&mut *disk, header)?;
+
         let is_empty = state.length == 0 && state.torn.is_none();
         if is_empty {
             // The file may be new, and its name not yet durable.
             disk.sync_folder()?;
         }
+
         let journal = Journal {
             disk,
             length: state.length,
@@ -299,27 +285,38 @@ impl<D: Disk + ?Sized> Journal<D> {
         &mut self,
         records: &[u8],
         snapshot: impl FnOnce() -> I,
-    ) -> io::Result<Option<io::Error>> {
-        let mut compaction_error = None;
-        if self.is_uncertain || self.length + records.len() as u64 > self.max_length {
-            compaction_error = self.compact(snapshot())?;
-            match &compaction_error {
-                None => return Ok(None),
-                Some(error) if self.is_uncertain => return Err(explain_failed_start(error)),
-                Some(_) => {}
+    ) -> io::Result<CompactionFailure> {
+        let needs_compaction =
+            self.is_uncertain || self.length + records.len() as u64 > self.max_length;
+        if !needs_compaction {
+            self.append_and_sync(records)?;
+            return Ok(None);
+        }
+
+        match self.compact(snapshot())? {
+            // The snapshot includes `records`, so nothing is left to append.
+            None => Ok(None),
+            Some(error) if self.is_uncertain => Err(explain_failed_start(&error)),
+            Some(error) => {
+                // Carry on in the old file. Retrying at once would write a snapshot in every turn.
+                self.append_and_sync(records)?;
+                self.max_length = self.length.saturating_mul(2);
+                Ok(Some(error))
             }
         }
+    }
+
+    /// Makes `records` durable at the end of the file, and then adds a sync marker.
+    fn append_and_sync(&mut self, records: &[u8]) -> io::Result<()> {
         self.disk.append(records)?;
         self.disk.sync()?;
         self.length += records.len() as u64;
+
         // The marker itself is synced together with the next records.
         let marker = sync_marker(self.length);
         self.disk.append(&marker)?;
         self.length += marker.len() as u64;
-        if compaction_error.is_some() {
-            self.max_length = self.length.saturating_mul(2);
-        }
-        Ok(compaction_error)
+        Ok(())
     }
 
     /// Replaces the journal with `snapshot`, regardless of length. This is safe at any time,
@@ -332,7 +329,7 @@ impl<D: Disk + ?Sized> Journal<D> {
     pub fn compact(
         &mut self,
         snapshot: impl Iterator<Item = Vec<u8>>,
-    ) -> io::Result<Option<io::Error>> {
+    ) -> io::Result<CompactionFailure> {
         match self.write_second_file(snapshot) {
             Ok(length) => self.use_second_file(length).map(|()| None),
             Err(error) => {
@@ -367,6 +364,7 @@ impl<D: Disk + ?Sized> Journal<D> {
             self.disk.append(&record)?;
             length += record.len() as u64;
         }
+
         // The marker is written before the sync, but is accurate by the time of the rename.
         let marker = sync_marker(length);
         self.disk.append(&marker)?;
@@ -374,15 +372,41 @@ impl<D: Disk + ?Sized> Journal<D> {
         Ok(length + marker.len() as u64)
     }
 
+    /// Makes the second file, which is `length` bytes long and synced, the journal.
     fn use_second_file(&mut self, length: u64) -> io::Result<()> {
         // If either step fails, a crash may leave either file, losing anything appended to the
         // other.
         self.disk.rename()?;
         self.disk.sync_folder()?;
+
         self.length = length;
         self.max_length = max_length(length, self.min_compaction_length);
         self.is_uncertain = false;
         Ok(())
+    }
+}
+
+/// Reads the whole journal on `disk`.
+fn read_state<W: Workload>(
+    disk: &mut (impl Disk + ?Sized),
+    header: Header<'_>,
+) -> io::Result<RecoveredState<W>> {
+    let mut reader = Reader::<W>::new(header);
+    let mut line = Vec::new();
+    loop {
+        // The disk may return a long line in parts, which add up in `line`.
+        let has_more = disk.read_line(&mut line)?;
+        if has_more && reader.needs_rest(&line) {
+            continue;
+        }
+
+        if !line.is_empty() {
+            reader.read_line(&line)?;
+            line.clear();
+        }
+        if !has_more {
+            return Ok(reader.finish());
+        }
     }
 }
 

@@ -1,19 +1,17 @@
 //! Reading a journal back, and telling torn writes from corruption.
 //!
-//! A crash can damage only unsynced records. The reader discards those, and rejects a journal with
-//! any other damage. The [journal](super) explains why.
+//! A crash can damage only unsynced records, which is called a *torn write*. The reader discards
+//! those, and rejects a journal with any other damage. The [journal](super) explains why.
 
 use std::fmt;
 use std::io::{self, ErrorKind};
 
 use super::records::{
-    CHECKSUM_LENGTH, EARLIER_VERSION, Header, MARKER_START, MAX_MARKER_LENGTH, VERSION,
-    VERSION_WITHOUT_CLUSTER, VERSION_WITHOUT_MARKERS, VERSION_WITHOUT_WORKLOAD, checksum,
-    sync_marker,
+    CHECKSUM_LENGTH, EARLIER_VERSION, Header, MARKER_START, MAX_MARKER_LENGTH,
+    VERSION_WITHOUT_MARKERS, checksum, sync_marker,
 };
 use crate::cluster::ClusterId;
-use crate::consensus::min_voters;
-use crate::item::{Item, Name};
+use crate::item::Item;
 use crate::json::Json;
 use crate::workload::Workload;
 
@@ -95,100 +93,6 @@ enum LineError {
     Foreign(String),
 }
 
-impl From<String> for LineError {
-    fn from(reason: String) -> LineError {
-        LineError::Corrupt(reason)
-    }
-}
-
-impl Header<'_> {
-    /// Whether `line` is a fragment of this node's header, as left by a crash during the first
-    /// write. The workload does not matter, because such a journal has no items.
-    ///
-    /// Any other line may belong to a file that is not a journal, and must not be discarded.
-    fn is_torn(&self, line: &[u8]) -> bool {
-        Name::ALL
-            .iter()
-            .map(|(_, workload)| Some(*workload))
-            .flat_map(|name| {
-                (VERSION_WITHOUT_CLUSTER..=VERSION).map(move |version| (version, name))
-            })
-            .chain([(VERSION_WITHOUT_WORKLOAD, None)])
-            .any(|(version, workload)| {
-                let mut header = Vec::new();
-                let is_own = workload == self.workload;
-                let own = Header {
-                    workload,
-                    voters: if is_own { self.voters } else { &[] },
-                    ..*self
-                };
-                own.write_version(version, &mut header);
-                line.iter()
-                    .zip(&header)
-                    .all(|(&byte, &expected)| byte == 0 || byte == expected)
-            })
-    }
-
-    /// Checks that a journal with the header `json` belongs to this node. Returns its first
-    /// section.
-    fn check(self, json: &Json<'_>) -> Result<Section, String> {
-        const NO_HEADER: &str = "a journal must begin with its version, node and workload";
-        let (Json::Object(fields), Some(Json::Int(version))) = (json, json.get("journal")) else {
-            return Err(NO_HEADER.into());
-        };
-        let section = match *version {
-            EARLIER_VERSION | VERSION_WITHOUT_WORKLOAD..=VERSION => Section::Turns,
-            VERSION_WITHOUT_MARKERS => Section::WithoutMarkers,
-            _ => {
-                return Err(format!(
-                    "its format is version {version}, but this node reads only \
-                     {VERSION_WITHOUT_MARKERS}, {EARLIER_VERSION} and {VERSION_WITHOUT_WORKLOAD} to \
-                     {VERSION}"
-                ));
-            }
-        };
-        if let Some(name) = fields
-            .iter()
-            .map(|(name, _)| &**name)
-            .find(|name| !Header::FIELDS.contains(name))
-        {
-            let name = crate::message::clip(name);
-            return Err(format!(
-                "its header has the field \"{name}\", which this version of hubcast does not \
-                 support"
-            ));
-        }
-        let Header {
-            node,
-            workload,
-            voters,
-        } = self;
-        match json.get("node") {
-            Some(Json::String(name)) if name == node => {}
-            Some(Json::String(name)) => {
-                return Err(format!(
-                    "this journal belongs to {name}, but this node is {node}"
-                ));
-            }
-            _ => return Err(NO_HEADER.into()),
-        }
-        match (json.get("workload"), workload.map(Name::name)) {
-            (None, _) if *version <= VERSION_WITHOUT_WORKLOAD => Ok(section),
-            (Some(Json::String(_)), None) => Ok(section),
-            (Some(Json::String(name)), Some(own)) if name == own => match json.get("voters") {
-                None => Ok(section),
-                Some(Json::Array(former)) => check_voters(former, voters).map(|()| section),
-                Some(_) => Err(NO_HEADER.into()),
-            },
-            (Some(Json::String(name)), Some(own)) => Err(format!(
-                "this journal is for the {name} workload, but the node is running {own}. Use a \
-                 separate directory for each workload"
-            )),
-            _ => Err(NO_HEADER.into()),
-        }
-    }
-}
-
 impl<'a, W: Workload> Reader<'a, W> {
     pub(super) fn new(header: Header<'a>) -> Reader<'a, W> {
         Reader {
@@ -217,36 +121,53 @@ impl<'a, W: Workload> Reader<'a, W> {
     /// for another node's journal.
     pub(super) fn read_line(&mut self, line: &[u8]) -> io::Result<()> {
         self.end += line.len() as u64;
-        if let Some(damage) = &self.state.torn {
-            if self.section == Section::WithoutMarkers {
-                // The damaged line was not the last one.
+
+        let has_markers = self.section != Section::WithoutMarkers;
+        match &self.state.torn {
+            None => self.read_next_record(line)?,
+            // Without markers, only the last line may be torn, and this line comes after it.
+            Some(damage) if !has_markers => {
                 return Err(io::Error::new(ErrorKind::InvalidData, damage.clone()));
             }
-        } else {
-            self.line += 1;
-            match self.read_record(line) {
-                Ok(()) => {
-                    if self.turn.is_empty() {
-                        self.state.length = self.end;
-                    }
-                    return Ok(());
-                }
-                Err(LineError::Torn(reason)) => {
-                    self.state.torn = Some(self.corrupt_record(reason.into()));
-                }
-                Err(LineError::Corrupt(reason)) => {
-                    return Err(self.rejection(ErrorKind::InvalidData, reason));
-                }
-                Err(LineError::Foreign(reason)) => {
-                    return Err(self.rejection(ErrorKind::InvalidInput, reason));
-                }
-            }
+            Some(_) => {}
         }
+
+        // From the damaged line on, nothing is restored. The rest is only searched for a marker.
+        if self.state.torn.is_some() {
+            self.extend_tail(line);
+            self.check_for_marker()?;
+        }
+        Ok(())
+    }
+
+    /// Reads a line of a journal that is intact so far. A line that may be torn is only noted,
+    /// because it takes the rest of the file to tell.
+    fn read_next_record(&mut self, line: &[u8]) -> io::Result<()> {
+        self.line += 1;
+        match self.read_record(line) {
+            Ok(()) => {
+                // A turn is restored whole or not at all, so the intact part never ends inside one.
+                if self.turn.is_empty() {
+                    self.state.length = self.end;
+                }
+                Ok(())
+            }
+            Err(LineError::Torn(reason)) => {
+                self.state.torn = Some(self.corrupt_record(reason.into()));
+                Ok(())
+            }
+            Err(LineError::Corrupt(reason)) => Err(self.rejection(ErrorKind::InvalidData, reason)),
+            Err(LineError::Foreign(reason)) => Err(self.rejection(ErrorKind::InvalidInput, reason)),
+        }
+    }
+
+    /// Keeps the last bytes read. Damage may have erased the newline before a marker, which then
+    /// ends a long line, and may even arrive in two fragments.
+    fn extend_tail(&mut self, line: &[u8]) {
         let last_bytes = &line[line.len().saturating_sub(MAX_MARKER_LENGTH)..];
         self.tail.extend_from_slice(last_bytes);
         let excess = self.tail.len().saturating_sub(MAX_MARKER_LENGTH);
         self.tail.drain(..excess);
-        self.check_for_marker()
     }
 
     /// Fails if a sync marker follows the damage, which proves that it had been synced.
@@ -275,21 +196,24 @@ impl<'a, W: Workload> Reader<'a, W> {
         }
     }
 
+    /// Verifies a line, and applies its record. The first must be the header.
     fn read_record(&mut self, line: &[u8]) -> Result<(), LineError> {
-        let (start, text) = line.split_at(CHECKSUM_LENGTH.min(line.len()));
-        let text = text.strip_suffix(b"\n");
-        let Some(text) = text.filter(|text| *start == *checksum(text).as_bytes()) else {
+        let Some(text) = verify_checksum(line) else {
             return Err(self.explain_damage(line));
         };
-        // The checksum shows that a node wrote the line.
+
+        // The checksum shows that a node wrote the line, so the limit on values does not apply.
         let json = Json::parse_own(text).map_err(|error| LineError::Corrupt(error.to_string()))?;
-        if self.line == 1 {
-            self.section = self.header.check(&json).map_err(LineError::Foreign)?;
-            self.may_be_format_3 = json.get("journal") == Some(&Json::Int(EARLIER_VERSION));
-            Ok(())
-        } else {
-            self.apply_record(&json)
+        if self.line > 1 {
+            return self.apply_record(&json);
         }
+
+        let version = self.header.check(&json).map_err(LineError::Foreign)?;
+        if version == VERSION_WITHOUT_MARKERS {
+            self.section = Section::WithoutMarkers;
+        }
+        self.may_be_format_3 = version == EARLIER_VERSION;
+        Ok(())
     }
 
     /// Classifies a line with an invalid checksum.
@@ -304,16 +228,21 @@ impl<'a, W: Workload> Reader<'a, W> {
         } else {
             "its checksum does not match"
         };
+
+        // A torn line gets discarded, which must never happen to a file that is not ours.
         if self.line == 1 && !self.header.is_torn(line) {
             return LineError::Corrupt(format!(
                 "this is not the journal of {}, or it is damaged",
                 self.header.node
             ));
         }
+
         match self.section {
             Section::Snapshot => {
                 LineError::Corrupt(format!("{reason}, but a snapshot is synced as a whole"))
             }
+
+            // A crash shortens a line or leaves zeros in it. It does not alter bytes otherwise.
             Section::WithoutMarkers if is_complete && !has_zeros => {
                 LineError::Corrupt(reason.into())
             }
@@ -324,66 +253,92 @@ impl<'a, W: Workload> Reader<'a, W> {
     /// Applies any record but the header to the recovered state.
     fn apply_record(&mut self, json: &Json<'_>) -> Result<(), LineError> {
         let Json::Object(members) = json else {
-            return Err("a record must be an object".to_owned().into());
+            return Err(LineError::Corrupt("a record must be an object".into()));
         };
+
+        // The name of a record's field is its type. `"more":true` says that the next continues it.
         let (name, value, has_more) = match &members[..] {
             [(name, value)] => (name, value, false),
             [(name, value), (more, Json::Bool(true))] if more == "more" => (name, value, true),
             _ => {
-                let text = "a record must have exactly one field, apart from the continuation \
-                            flag";
-                return Err(text.to_owned().into());
+                let text = "a record must have exactly one field, apart from the continuation flag";
+                return Err(LineError::Corrupt(text.into()));
             }
         };
-        let state = &mut self.state;
-        match (&**name, value) {
-            ("epoch", Json::Int(epoch @ 1..)) => state.epoch = *epoch as u64,
-            ("cluster", id) => match (ClusterId::read(id), state.workload.member_mut()) {
-                (Some(id), Some(member)) => member.adopt(id),
-                (None, _) => return Err(format!("{name} has an invalid value").into()),
-                (_, None) => {
-                    let text = "it has a cluster ID: is this another workload's journal?";
-                    return Err(LineError::Foreign(text.into()));
-                }
-            },
-            ("synced", Json::Int(position)) if *position as u64 == state.length => {
-                self.section = Section::Turns;
-            }
-            ("synced", _) => {
-                return Err(format!(
-                    "the sync marker at byte {} claims to be at byte {value}",
-                    state.length
-                )
-                .into());
-            }
-            ("items", Json::Array(items)) => {
-                for json in items {
-                    self.turn.push(read_item(json)?);
-                }
-                if !has_more {
-                    for item in self.turn.drain(..) {
-                        state.workload.merge(&item);
-                    }
-                }
-            }
-            ("holds", Json::Array(pieces)) => {
-                for json in pieces {
-                    state.workload.restore(&read_item(json)?);
-                }
-                if let Some(member) = state.workload.member_mut().filter(|_| self.may_be_format_3) {
-                    member.end_format_3_snapshot();
-                }
-                // A snapshot is always at the start of the journal.
-                state.short = self.end;
-                if self.section != Section::WithoutMarkers {
-                    self.section = Section::Snapshot;
-                }
-            }
+
+        match (name.as_ref(), value) {
+            ("epoch", Json::Int(epoch @ 1..)) => self.state.epoch = *epoch as u64,
+            ("cluster", id) => self.apply_cluster(id)?,
+            ("synced", position) => self.apply_marker(position)?,
+            ("items", Json::Array(items)) => self.apply_items(items, has_more)?,
+            ("holds", Json::Array(pieces)) => self.apply_snapshot(pieces)?,
             _ => {
-                return Err(
-                    format!("{name} is an unknown record type or has an invalid value").into(),
-                );
+                let text = format!("{name} is an unknown record type or has an invalid value");
+                return Err(LineError::Corrupt(text));
             }
+        }
+        Ok(())
+    }
+
+    /// Adopts the stored cluster ID. Only workloads on the replicated log have one.
+    fn apply_cluster(&mut self, id: &Json<'_>) -> Result<(), LineError> {
+        let Some(id) = ClusterId::read(id) else {
+            return Err(LineError::Corrupt("cluster has an invalid value".into()));
+        };
+        let Some(member) = self.state.workload.member_mut() else {
+            let text = "it has a cluster ID: is this another workload's journal?";
+            return Err(LineError::Foreign(text.into()));
+        };
+
+        member.adopt(id);
+        Ok(())
+    }
+
+    /// Checks that a sync marker is where it was written. If not, lines were removed or added.
+    fn apply_marker(&mut self, position: &Json<'_>) -> Result<(), LineError> {
+        let actual = self.state.length;
+        if position.as_count() != Some(actual) {
+            return Err(LineError::Corrupt(format!(
+                "the sync marker at byte {actual} claims to be at byte {position}"
+            )));
+        }
+
+        // A marker ends a snapshot, and also the part of a journal that format 1 wrote.
+        self.section = Section::Turns;
+        Ok(())
+    }
+
+    /// Collects a turn's items, and merges them all once its last record has been read.
+    fn apply_items(&mut self, items: &[Json<'_>], has_more: bool) -> Result<(), LineError> {
+        for json in items {
+            self.turn.push(read_item(json)?);
+        }
+
+        if !has_more {
+            for item in self.turn.drain(..) {
+                self.state.workload.merge(&item);
+            }
+        }
+        Ok(())
+    }
+
+    /// Restores the pieces of state in one record of a snapshot.
+    fn apply_snapshot(&mut self, pieces: &[Json<'_>]) -> Result<(), LineError> {
+        for json in pieces {
+            self.state.workload.restore(&read_item(json)?);
+        }
+
+        // In format 3, the records after a snapshot may repeat its last log entries.
+        if self.may_be_format_3
+            && let Some(member) = self.state.workload.member_mut()
+        {
+            member.end_format_3_snapshot();
+        }
+
+        // A snapshot is always at the start of the journal, so its end is also its length.
+        self.state.short = self.end;
+        if self.section != Section::WithoutMarkers {
+            self.section = Section::Snapshot;
         }
         Ok(())
     }
@@ -393,6 +348,7 @@ impl<'a, W: Workload> Reader<'a, W> {
         if !self.turn.is_empty() && self.state.torn.is_none() {
             self.state.torn = Some(self.corrupt_record("the rest of its turn is missing".into()));
         }
+
         if let Some(damage) = &mut self.state.torn {
             let bytes = self.end - self.state.length;
             damage.reason += &format!(
@@ -403,54 +359,34 @@ impl<'a, W: Workload> Reader<'a, W> {
     }
 }
 
+/// Returns the JSON of `line`, if the line is complete and its checksum matches.
+fn verify_checksum(line: &[u8]) -> Option<&[u8]> {
+    let (stored, rest) = line.split_at_checked(CHECKSUM_LENGTH)?;
+    let text = rest.strip_suffix(b"\n")?;
+    (stored == checksum(text).as_bytes()).then_some(text)
+}
+
 /// Returns the offset of the sync marker at the end of `tail`, if any. `end` is the file offset
 /// just past `tail`.
 ///
 /// No other record can look like one: JSON escapes quotes in strings, and the node writes no spaces
 /// outside them.
 pub(super) fn find_marker_at_end(tail: &[u8], end: u64) -> Option<u64> {
+    // The marker starts with its checksum, whose closing space is part of `MARKER_START`.
     let start = tail
         .windows(MARKER_START.len())
         .rposition(|window| window == MARKER_START)?
         .checked_sub(CHECKSUM_LENGTH - 1)?;
+
+    // It counts only if it is exactly the marker that the node would have written there.
     let position = end - (tail.len() - start) as u64;
     (tail[start..] == sync_marker(position)).then_some(position)
 }
 
-/// Checks that the current voters are compatible with the log, which refers to them by index.
-fn check_voters(former: &[Json<'_>], current: &[String]) -> Result<(), String> {
-    let former: Vec<&str> = former
-        .iter()
-        .filter_map(|name| match name {
-            Json::String(name) => Some(&**name),
-            _ => None,
-        })
-        .collect();
-    let lists = || {
-        let (former, current) = (former.join(", "), current.join(", "));
-        format!("its log was replicated on {former}, but would now be replicated on {current}")
-    };
-    let min = min_voters(former.len());
-    if former.iter().zip(current).any(|(name, own)| name != own) {
-        Err(format!(
-            "{}. List the nodes in their original order: nodes can only be added or removed at \
-             the end",
-            lists()
-        ))
-    } else if current.len() < min {
-        Err(format!(
-            "{}. Start at least the first {min} of the original nodes; with fewer, part of the \
-             log may be missing",
-            lists()
-        ))
-    } else {
-        Ok(())
-    }
-}
-
 fn read_item<I: Item>(json: &Json<'_>) -> Result<I, LineError> {
     I::read(json).ok_or_else(|| {
-        let (text, expected) = (crate::message::clip(&json.to_string()), I::WHAT);
+        let text = crate::message::clip(&json.to_string());
+        let expected = I::WHAT;
         LineError::Foreign(format!(
             "{text} is not {expected}: is this another workload's journal?"
         ))

@@ -1,6 +1,7 @@
 //! Writing journal records. The [journal](super) shows an example.
 
 use std::borrow::Borrow;
+use std::iter::Peekable;
 
 use super::crc32;
 use crate::cluster::Member;
@@ -46,9 +47,11 @@ pub(super) fn checksum(text: &[u8]) -> String {
 
 /// Appends one record: a checksum and a JSON object, on one line. `body` writes the members.
 pub(super) fn write_record(out: &mut Vec<u8>, body: impl FnOnce(&mut Object<'_>)) {
+    // The checksum comes first but depends on the JSON, so leave room and fill it in afterwards.
     let start = out.len();
     out.resize(start + CHECKSUM_LENGTH, 0);
     json::object(out, body);
+
     let checksum = checksum(&out[start + CHECKSUM_LENGTH..]);
     out[start..start + CHECKSUM_LENGTH].copy_from_slice(checksum.as_bytes());
     out.push(b'\n');
@@ -127,27 +130,38 @@ fn item_records<I: Item, B: Borrow<I>>(
     items: impl Iterator<Item = B>,
 ) -> impl Iterator<Item = Vec<u8>> {
     let mut items = items.peekable();
+
+    // Build each record on demand, so that a large snapshot is never in memory as a whole.
     std::iter::from_fn(move || {
+        // Stop when no item is left.
         items.peek()?;
+
         let mut out = Vec::new();
         write_record(&mut out, |body| {
-            let list = body.field(name);
-            let end = list.len() + MAX_LIST;
-            list.push(b'[');
-            while let Some(item) = items.next() {
-                item.borrow().write(list);
-                if list.len() >= end || items.peek().is_none() {
-                    break;
-                }
-                list.push(b',');
-            }
-            list.push(b']');
+            write_list::<I, B>(body.field(name), &mut items);
             if items.peek().is_some() {
                 body.value("more", &Json::Bool(true));
             }
         });
         Some(out)
     })
+}
+
+/// Appends an array of the next `items`, until they run out or fill [`MAX_LIST`] bytes.
+fn write_list<I: Item, B: Borrow<I>>(
+    list: &mut Vec<u8>,
+    items: &mut Peekable<impl Iterator<Item = B>>,
+) {
+    let end = list.len() + MAX_LIST;
+    list.push(b'[');
+    while let Some(item) = items.next() {
+        item.borrow().write(list);
+        if list.len() >= end || items.peek().is_none() {
+            break;
+        }
+        list.push(b',');
+    }
+    list.push(b']');
 }
 
 /// Returns a snapshot's records: a minimal journal that starts with `header` and restores
@@ -165,5 +179,6 @@ pub fn snapshot<W: Workload>(
     });
     write_epoch(&mut start, epoch);
     write_cluster(&mut start, workload);
+
     std::iter::once(start).chain(item_records::<W::Piece, _>("holds", workload.pieces()))
 }
