@@ -3,9 +3,11 @@
 
 use std::fmt;
 
+use super::census::FIRST_ROUND;
 use super::*;
 use crate::hubcast::model_checker::{Model, Violation, check_all_states, fingerprint};
 use crate::test_size::full_or_reduced;
+use crate::time::Instant;
 
 const IDS: [ClusterId; 2] = [ClusterId(1), ClusterId(2)];
 
