@@ -1,5 +1,7 @@
 //! [Cluster](crate::cluster) membership: checking peers' cluster IDs and acting on the census.
 //!
+//! A *census* is a poll of the voters, to find out which of two cluster IDs the majority holds:
+//!
 //! ```text
 //! {"type":"census","cluster":"5be0c19a77d3","lists":[3],"vote":true,"asks":1250000}
 //! ```
@@ -23,6 +25,7 @@ pub(super) fn write_cluster(workload: &impl Workload, body: &mut Object<'_>) {
     }
 }
 
+/// Reads the body of a `census` message.
 fn read_inquiry(body: Fields<'_>) -> Result<(Inquiry, Claim), String> {
     let id = body.read("cluster", "a cluster ID", ClusterId::read)?;
     let lists = body.list("lists", "a number of voters", |json| {
@@ -34,6 +37,7 @@ fn read_inquiry(body: Fields<'_>) -> Result<(Inquiry, Claim), String> {
         lists: lists.into_iter().collect(),
         has_vote: body.flag("vote")?,
     };
+
     let time = |name| body.optional(name, Fields::count);
     let inquiry = Inquiry {
         asks: time("asks")?.map(Instant::from_micros),
@@ -42,14 +46,17 @@ fn read_inquiry(body: Fields<'_>) -> Result<(Inquiry, Claim), String> {
     Ok((inquiry, claim))
 }
 
-fn write_inquiry(out: &mut Vec<u8>, [src, dest]: [&str; 2], inquiry: Inquiry, claim: Claim) {
+fn write_inquiry(out: &mut Vec<u8>, src: &str, dest: &str, inquiry: Inquiry, claim: Claim) {
     message::write(out, src, dest, |body| {
         body.word("type", "census");
         body.text("cluster", &claim.id.to_string());
         body.list("lists", claim.lists, json::encode_count);
         body.value("vote", &Json::Bool(claim.has_vote));
-        for (name, time) in [("asks", inquiry.asks), ("answers", inquiry.answers)] {
-            time.inspect(|time| body.count(name, time.as_micros()));
+        if let Some(round) = inquiry.asks {
+            body.count("asks", round.as_micros());
+        }
+        if let Some(round) = inquiry.answers {
+            body.count("answers", round.as_micros());
         }
     });
 }
@@ -66,7 +73,9 @@ impl<W: Workload> Running<W> {
     ///
     /// [`Refusal`] if the ID is invalid.
     pub(super) fn check_cluster(&mut self, message: &Message<'_>) -> Result<bool, Refusal> {
-        if let Some((from, id)) = self.read_cluster(message)?
+        // Tell a node of another cluster our ID, so that it notices the conflict too.
+        let sender = self.learn_cluster(message)?;
+        if let Some((from, id)) = sender
             && self.cluster() != Some(id)
         {
             self.census.handle_stranger(from, id);
@@ -74,6 +83,7 @@ impl<W: Workload> Running<W> {
             return Ok(false);
         }
 
+        // A node that has stopped serving checks whether the conflict has been resolved since.
         let is_serving = self.census.verdict() == Verdict::Serve;
         if !is_serving {
             self.census.ask_again();
@@ -81,25 +91,31 @@ impl<W: Workload> Running<W> {
         Ok(is_serving)
     }
 
-    /// Returns the sender's index and cluster ID, if it is a node and included one.
-    fn read_cluster(
+    /// Returns the sender's index and cluster ID, if it is a node and included one. If this node
+    /// has no ID yet, it adopts the sender's.
+    fn learn_cluster(
         &mut self,
         message: &Message<'_>,
     ) -> Result<Option<(usize, ClusterId)>, Refusal> {
+        // Only workloads on the replicated log have a cluster ID.
         let Some(member) = self.core.workload.member_mut() else {
             return Ok(None);
         };
-        let read = |body: Fields<'_>, name: &str| body.read(name, "a cluster ID", ClusterId::read);
-        let id = message.body.optional("cluster", read)?;
-        let from = self.gossip.position_of(message.src);
-        let sender = from.filter(|from| *from != self.place.index).zip(id);
-        if let Some((from, id)) = sender
-            && member.cluster().is_none()
-        {
+
+        let id = message.body.optional("cluster", |body, name| {
+            body.read(name, "a cluster ID", ClusterId::read)
+        })?;
+        let Some(id) = id else { return Ok(None) };
+        let from = match self.gossip.position_of(message.src) {
+            Some(from) if from != self.place.index => from,
+            _ => return Ok(None),
+        };
+
+        if member.cluster().is_none() {
             member.adopt(id);
             self.announce_cluster(Some(from));
         }
-        Ok(sender)
+        Ok(Some((from, id)))
     }
 
     /// Handles a `census` message.
@@ -109,7 +125,9 @@ impl<W: Workload> Running<W> {
     /// [`Refusal`] if a field is missing or invalid.
     pub(super) fn handle_inquiry(&mut self, message: &Message<'_>) -> Result<(), Refusal> {
         let (inquiry, claim) = read_inquiry(message.body)?;
-        match (self.read_cluster(message)?, self.cluster()) {
+        let sender = self.learn_cluster(message)?;
+
+        match (sender, self.cluster()) {
             (Some((from, _)), Some(own)) => self.census.handle_inquiry(own, from, inquiry, claim),
             _ => self
                 .core
@@ -123,6 +141,7 @@ impl<W: Workload> Running<W> {
         let Some((to, inquiry)) = self.census.poll_transmit() else {
             return false;
         };
+
         let claim = self
             .claim()
             .expect("only a node with a cluster ID should send inquiries");
@@ -130,7 +149,7 @@ impl<W: Workload> Running<W> {
             .gossip
             .name_of(to)
             .expect("the census should ask only known nodes");
-        write_inquiry(out, [&self.id, peer], inquiry, claim);
+        write_inquiry(out, &self.id, peer, inquiry, claim);
         true
     }
 
@@ -145,6 +164,7 @@ impl<W: Workload> Running<W> {
         if self.core.config.data_dir.is_none() {
             return;
         }
+
         journal::write_cluster(&mut self.core.records, &self.core.workload);
         for (peer, _) in self.gossip.links() {
             if let Some(node) = self.gossip.position_of(peer)
@@ -160,17 +180,25 @@ impl<W: Workload> Running<W> {
         if self.stored_cluster != self.cluster() {
             self.announce_cluster(None);
         }
+
         if !self.census.has_conflict() {
             return;
         }
         let claim = self.claim().expect("a conflict should imply a cluster ID");
         self.census.end_turn(now, &claim);
+
         match self.census.verdict() {
+            // With no journal to set aside, join at once. The new workload's timers may be due
+            // already, and must not be left in the past.
             Verdict::Join(id) if self.core.config.data_dir.is_none() => {
                 self.join(now, id, None);
                 self.run_workload(now);
             }
+
+            // The driver sees the stale journal, and calls `set_journal_aside`.
             Verdict::Join(_) => {}
+
+            // Log a conflict once, not in every turn.
             Verdict::Serve | Verdict::Stop { .. } => {
                 let conflict = self.conflict();
                 if self.logged_conflict != conflict {
@@ -229,6 +257,7 @@ impl<W: Workload> Running<W> {
 
     /// Starts afresh in cluster `new`, as a new incarnation. `file` is the archived journal.
     fn join(&mut self, now: Instant, new: ClusterId, file: Option<String>) {
+        // Replace the workload with an empty one.
         let mut previous = std::mem::take(&mut self.core.workload);
         let (Some(previous), Some(member)) =
             (previous.member_mut(), self.core.workload.member_mut())
@@ -239,6 +268,9 @@ impl<W: Workload> Running<W> {
             .cluster()
             .expect("a conflict should imply a cluster ID");
         let error = ClusterError::SetAside { old, new, file };
+
+        // The waiting requests may yet take effect in the old cluster, so their clients get a
+        // timeout, the only error that leaves the outcome open.
         let mut effects = Effects::<()>::new(now, &self.id, &mut self.core.replies);
         for (client, msg_id) in previous.take_clients() {
             effects.reply_to(&client, &msg_id, "error", |body| {
@@ -246,13 +278,19 @@ impl<W: Workload> Running<W> {
                 body.text("text", &error.reason());
             });
         }
-        (self.cluster_error, self.logged_conflict) = (Some(error), None);
+        self.cluster_error = Some(error);
+        self.logged_conflict = None;
+
+        // This node has none of the new log, so it must not count towards a majority yet.
         member.adopt(new);
         member.lose_memory();
+
+        // Nothing that was queued for the old cluster may reach the new one.
         self.core.config.epoch += 1;
         self.direct.clear();
         self.core.unsaved_items.clear();
         self.gossip.restart(now, self.core.config.epoch, false);
+
         self.begin(now);
         self.announce_cluster(None);
     }

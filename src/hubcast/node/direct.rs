@@ -7,9 +7,10 @@
 //! These messages are never acknowledged or retransmitted. They carry only
 //! [direct](Item::is_direct) items, which the sender retries itself if needed.
 
-use super::{Running, write_cluster};
+use super::Running;
+use super::cluster::write_cluster;
 use crate::item::{Effects, Item};
-use crate::limits::Limit;
+use crate::limits::{Limit, Limits};
 use crate::message::{self, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::Workload;
@@ -22,10 +23,9 @@ impl<W: Workload> Running<W> {
         if self.gossip.name_of(position).is_none() {
             return;
         }
-        if item.weight() < self.core.limits.get(Limit::RepeatedBytes)
-            && !item.checks_route()
-            && self.gossip.has_working_link(position)
-        {
+
+        let is_small = item.weight() < self.core.limits.get(Limit::RepeatedBytes);
+        if is_small && !item.checks_route() && self.gossip.has_working_link(position) {
             self.gossip.spread(now, &item, None);
         } else {
             self.queue_direct(position, item);
@@ -34,16 +34,8 @@ impl<W: Workload> Running<W> {
 
     /// Queues an item for the node at `position`, adding it to the last message if there is room.
     fn queue_direct(&mut self, position: usize, item: W::Item) {
-        let has_room = |items: &[W::Item]| {
-            let bytes = items.iter().map(Item::weight).sum();
-            !self
-                .core
-                .limits
-                .is_reached(Limit::SegmentItems, items.len())
-                && !self.core.limits.is_reached(Limit::PartBytes, bytes)
-        };
         match self.direct.iter_mut().rfind(|(to, _)| *to == position) {
-            Some((_, items)) if has_room(items) => items.push(item),
+            Some((_, items)) if has_room(items, &self.core.limits) => items.push(item),
             _ => self.direct.push_back((position, vec![item])),
         }
     }
@@ -57,6 +49,7 @@ impl<W: Workload> Running<W> {
             .gossip
             .name_of(position)
             .expect("only known peers should have a queue");
+
         message::write(out, &self.id, peer, |body| {
             body.word("type", "direct");
             body.list("values", &items, Item::write);
@@ -85,14 +78,26 @@ impl<W: Workload> Running<W> {
                 .report_ignored(message, "not a peer in this cluster");
             return Ok(());
         }
+
+        // Unlike a segment's items, these are neither journalled nor gossiped. Only the items that
+        // the workload creates in response travel on.
         let mut effects = Effects::new(now, &self.id, &mut self.core.replies);
         for item in &items {
-            if self.core.workload.merge(item) {
+            let is_new = self.core.workload.merge(item);
+            if is_new {
                 self.core.workload.heard(item, &mut effects);
             }
         }
+
         let created = effects.into_created();
         self.spread(now, created);
         Ok(())
     }
+}
+
+/// Whether a message that holds `items` can take another.
+fn has_room(items: &[impl Item], limits: &Limits) -> bool {
+    let bytes = items.iter().map(Item::weight).sum();
+    !limits.is_reached(Limit::SegmentItems, items.len())
+        && !limits.is_reached(Limit::PartBytes, bytes)
 }

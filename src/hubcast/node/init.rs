@@ -4,16 +4,18 @@ use super::{Core, Running};
 use crate::event::{self, Event};
 use crate::gossip::Gossip;
 use crate::item::{Effects, NodeInfo};
-use crate::json::Json;
 use crate::message::{ErrorCode, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{self, Workload};
 
+/// The error for a message that arrives before `init`: "try later" if the node knows its type, and
+/// "not supported" otherwise. `requests` are the workload's types.
 pub(super) fn refusal_before_init(kind: &str, requests: &[&str]) -> Refusal {
     let common_types = ["delta", "ack", "sync", "direct", "census", "stats", "echo"];
     if !common_types.contains(&kind) && !requests.contains(&kind) {
         return workload::unknown_request(kind, requests);
     }
+
     Refusal {
         code: ErrorCode::TemporarilyUnavailable,
         text: "the node is not initialised yet; send init first".into(),
@@ -22,20 +24,24 @@ pub(super) fn refusal_before_init(kind: &str, requests: &[&str]) -> Refusal {
 
 /// Reads `node_id` and `node_ids`.
 fn read_init<'a>(message: &Message<'a>) -> Result<(&'a str, Vec<String>), String> {
-    let read_id = |id: &Json<'_>| id.as_str().map(str::to_owned);
     let id = message.body.text("node_id")?;
-    Ok((id, message.body.list("node_ids", "a string", read_id)?))
+    let node_ids = message
+        .body
+        .list("node_ids", "a string", |id| id.as_str().map(str::to_owned))?;
+    Ok((id, node_ids))
 }
 
 /// Checks that a second `init` agrees with the first.
 fn check_duplicate(message: &Message<'_>, own_id: &str, own_ids: &[String]) -> Result<(), String> {
     let (id, node_ids) = read_init(message)?;
+
     let text = "in the first init and cannot change";
     if id != own_id {
         return Err(format!("node_id was {} {text}", event::clip(own_id)));
     }
     if node_ids != own_ids {
-        let [first, duplicate] = [own_ids, &node_ids].map(|ids| event::clip(&format!("{ids:?}")));
+        let first = event::clip(&format!("{own_ids:?}"));
+        let duplicate = event::clip(&format!("{node_ids:?}"));
         return Err(format!("node_ids was {first} {text} to {duplicate}"));
     }
     Ok(())
@@ -50,6 +56,7 @@ impl<W: Workload> Running<W> {
     ) -> Result<Self, Refusal> {
         let (id, node_ids) = read_init(message)?;
         let gossip = Gossip::with_limits(&core.config, core.limits.clone(), now, id, &node_ids)?;
+
         let mut core = core.clone();
         let parent = gossip.parent().unwrap_or("-").into();
         core.events.push(Event::Init(
@@ -58,6 +65,7 @@ impl<W: Workload> Running<W> {
             parent,
             gossip.children(),
         ));
+
         let mut node = Running {
             place: NodeInfo {
                 index: gossip.own_position(),
@@ -78,6 +86,9 @@ impl<W: Workload> Running<W> {
             cluster_error: None,
             notices: Default::default(),
         };
+
+        // With a journal, the epoch and the state are not known until the driver has opened it.
+        // `Node::restore` then begins instead.
         if !node.needs_journal {
             node.begin(now);
         }

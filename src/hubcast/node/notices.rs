@@ -45,7 +45,7 @@ impl Notice {
 
 impl fmt::Display for Notice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "level={} event=", Level::ALL[self.level() as usize].0)?;
+        write!(f, "level={} event=", self.level().name())?;
         match self {
             Notice::Leader { node, term } => {
                 write!(f, "leader node={} term={term}", event::format_value(node))
@@ -64,12 +64,49 @@ pub(super) struct Notices {
     pub queue: VecDeque<Notice>,
     /// The status after the last turn.
     pub status: Option<Status>,
-    /// The last term, the last incarnation reported as lost, and the last one reported as admitted.
+    /// The last term whose leader was reported.
     term: Option<u64>,
+    /// The last incarnation reported as having lost its memory.
     lost: Option<u64>,
+    /// The last incarnation reported as admitted.
     admitted: Option<u64>,
     /// The number of committed entries that were discarded, until the journal has been copied.
     discarded: Option<u64>,
+}
+
+impl Notices {
+    /// Queues whatever is new in `status`, at most once per term or incarnation.
+    fn report(&mut self, status: Status, node_ids: &[String], level: Level) {
+        let incarnation = Some(status.incarnation);
+        if !status.is_admitted && self.lost != incarnation {
+            self.lost = incarnation;
+            self.push(Notice::MemoryLost, level);
+        }
+
+        let term = status.term;
+        if let Some(leader) = status.leader
+            && self.term != Some(term)
+        {
+            self.term = Some(term);
+            let node = node_ids[leader].clone();
+            self.push(Notice::Leader { node, term }, level);
+        }
+
+        if status.is_admitted && status.is_caught_up && self.admitted != incarnation {
+            self.admitted = incarnation;
+            self.push(Notice::Admitted, level);
+        }
+    }
+
+    /// Queues `notice` if the log `level` enables it.
+    fn push(&mut self, notice: Notice, level: Level) {
+        if notice.level() <= level {
+            self.queue.push_back(notice);
+        }
+        if self.queue.len() > MAX_QUEUED {
+            self.queue.pop_front();
+        }
+    }
 }
 
 impl<W: Workload> Running<W> {
@@ -83,41 +120,25 @@ impl<W: Workload> Running<W> {
             return;
         };
         let notices = &mut self.notices;
-        if let Some(before) = notices.status.replace(status)
+        let before = notices.status.replace(status);
+
+        // A voter whose incarnation changes while it runs has discarded its log. If there is a
+        // journal, the error waits for `back_up_journal`, so that it can name the copy.
+        if let Some(before) = before
             && before.incarnation != status.incarnation
             && before.commit > 0
         {
             if self.core.config.data_dir.is_some() {
                 notices.discarded = Some(before.commit);
             } else {
-                let (entries, file) = (before.commit, None);
-                self.cluster_error = Some(ClusterError::Discarded { entries, file });
+                self.cluster_error = Some(ClusterError::Discarded {
+                    entries: before.commit,
+                    file: None,
+                });
             }
         }
-        let mut report = |last: &mut Option<u64>, number: u64, notice: &dyn Fn() -> Notice| {
-            if last.replace(number) != Some(number) && notice().level() <= self.core.config.log {
-                notices.queue.push_back(notice());
-            }
-        };
-        if !status.is_admitted {
-            report(&mut notices.lost, status.incarnation, &|| {
-                Notice::MemoryLost
-            });
-        }
-        if let Some(leader) = status.leader {
-            let (node, term) = (&self.node_ids[leader], status.term);
-            report(&mut notices.term, term, &|| Notice::Leader {
-                node: node.clone(),
-                term,
-            });
-        }
-        if status.is_admitted && status.is_caught_up {
-            report(&mut notices.admitted, status.incarnation, &|| {
-                Notice::Admitted
-            });
-        }
-        let excess = notices.queue.len().saturating_sub(MAX_QUEUED);
-        notices.queue.drain(..excess);
+
+        notices.report(status, &self.node_ids, self.core.config.log);
     }
 
     /// Copies the journal if the voter has just discarded committed entries.
@@ -125,6 +146,7 @@ impl<W: Workload> Running<W> {
         let Some(entries) = self.notices.discarded.take() else {
             return Ok(());
         };
+
         let file = journal.keep_copy("discarded").map_err(|error| {
             let text = format!(
                 "this voter must discard {entries} committed entries, but its journal could not \
@@ -132,6 +154,7 @@ impl<W: Workload> Running<W> {
             );
             io::Error::new(error.kind(), text)
         })?;
+
         let file = Some(file);
         self.cluster_error = Some(ClusterError::Discarded { entries, file });
         Ok(())

@@ -4,6 +4,7 @@
 //! is a common mistake. Several workloads share `read`, `add` and `txn`; their fields tell them
 //! apart.
 
+use super::Core;
 use crate::item::Name;
 use crate::json::Json;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
@@ -17,10 +18,19 @@ use crate::workload::log::Log;
 use crate::workload::txn::Txn;
 use crate::workload::unique_ids::UniqueIds;
 
-/// What a node serves.
+/// What a node serves: its workload, and the request types of that workload.
 pub(super) struct Offer {
-    pub(super) workload: Name,
-    pub(super) requests: &'static [&'static str],
+    workload: Name,
+    requests: &'static [&'static str],
+}
+
+impl<W: Workload> Core<W> {
+    pub(super) fn offer(&self) -> Offer {
+        Offer {
+            workload: self.config.workload,
+            requests: W::REQUESTS,
+        }
+    }
 }
 
 impl Offer {
@@ -43,19 +53,24 @@ impl Offer {
             [only] => (*only).to_owned(),
             [others @ .., last] => format!("{} or {last}", others.join(", ")),
         };
-        let (own, reason) = (self.workload.name(), &refusal.text);
+
+        let own = self.workload.name();
+        let reason = &refusal.text;
         refusal.text =
             format!("this request needs --workload {names}, but the node runs {own}: {reason}");
     }
 
     /// The workloads a request might be meant for. Empty if they include this node's.
     fn intended_workloads(&self, message: &Message<'_>) -> Vec<&'static str> {
-        let (own, kind) = (self.workload, message.kind().unwrap_or_default());
+        let own = self.workload;
+        let kind = message.kind().unwrap_or_default();
         let accepts = |name| request_types(name).contains(&kind) && fits(name, kind, message.body);
+
         // A library user can supply a workload that the configuration does not describe.
         if accepts(own) || request_types(own) != self.requests {
             return Vec::new();
         }
+
         Name::ALL
             .into_iter()
             .filter(|(_, name)| accepts(*name))
@@ -82,21 +97,27 @@ fn request_types(workload: Name) -> &'static [&'static str] {
 /// Whether a request's fields match what `workload` expects for this request type.
 fn fits(workload: Name, kind: &str, body: Fields<'_>) -> bool {
     let has = |field| body.get(field).is_some();
-    let has_operation = |wanted: &str| {
-        body.get("txn")
-            .and_then(Json::as_array)
-            .unwrap_or_default()
-            .iter()
-            .filter_map(|operation| operation.as_array()?.first()?.as_str())
-            .any(|name| name == wanted)
-    };
     match (kind, workload) {
         ("read", _) => has("key") == (workload == Name::LinKv),
+
+        // An `add` with neither field fits both sets and counters: it is malformed, and another
+        // workload would not help.
         ("add", Name::GSet) => has("element") || !has("delta"),
         ("add", Name::GCounter) if body.int("delta").is_ok_and(i64::is_negative) => false,
         ("add", _) => has("delta") || !has("element"),
-        ("txn", Name::Txn) => !has_operation("append"),
-        ("txn", _) => !has_operation("w"),
+
+        ("txn", Name::Txn) => !has_operation(body, "append"),
+        ("txn", _) => !has_operation(body, "w"),
         _ => true,
     }
+}
+
+/// Whether the request's transaction has an operation called `wanted`.
+fn has_operation(body: Fields<'_>, wanted: &str) -> bool {
+    body.get("txn")
+        .and_then(Json::as_array)
+        .unwrap_or_default()
+        .iter()
+        .filter_map(|operation| operation.as_array()?.first()?.as_str())
+        .any(|name| name == wanted)
 }

@@ -13,6 +13,7 @@ mod wrong_workload;
 
 use super::*;
 use crate::gossip::PROBE_INTERVAL;
+use crate::json::Json;
 use crate::test_text::Text;
 use crate::workload::json_set::JsonBroadcast;
 use std::time::Duration;
@@ -875,7 +876,11 @@ fn node_raises_its_epoch_above_what_a_neighbour_has_seen() {
     broadcast(&mut node, ms(0), 7);
     end_turn(&mut node, ms(0));
     // n4 is not in the cluster, and the other two epochs are too high to be real.
-    for (src, peer) in [("n4", 41), ("n0", i64::MAX as u64), ("n0", link::MAX_EPOCH)] {
+    for (src, peer) in [
+        ("n4", 41),
+        ("n0", i64::MAX as u64),
+        ("n0", crate::link::MAX_EPOCH),
+    ] {
         receive(&mut node, ms(1), src, &ack_to(peer));
         let is_raised = |event: &Event| matches!(event, Event::Raised(..));
         let events = take_events(&mut node);

@@ -1,0 +1,176 @@
+//! Segments, the messages on a link between neighbours: `delta`, `ack` and `sync`.
+//!
+//! Gossip tracks the streams and the workload holds the data, and this is where the two meet. A
+//! segment may carry a *digest*: a summary of all that its sender holds, from which the receiver
+//! works out what the sender is missing.
+
+use super::cluster::write_cluster;
+use super::{Running, is_stored};
+use crate::gossip::{Delivery, Reach};
+use crate::item::{Buckets, Digest, Effects, Item, Route};
+use crate::link::Segment;
+use crate::message::{self, Fields, Message, Refusal};
+use crate::time::Instant;
+use crate::workload::Workload;
+
+/// What a neighbour says that it holds.
+struct Holdings<D> {
+    digest: D,
+    /// Hashes that stand in for whatever did not fit in the digest.
+    buckets: Option<Buckets>,
+}
+
+impl<D: Digest> Holdings<D> {
+    fn read(body: Fields<'_>) -> Result<Self, String> {
+        Ok(Holdings {
+            digest: body.read("have", D::WHAT, D::read)?,
+            buckets: body.optional("buckets", |body, name| {
+                body.read(name, Buckets::WHAT, Buckets::read)
+            })?,
+        })
+    }
+}
+
+impl<W: Workload> Running<W> {
+    /// Handles a segment from a neighbour: merges its items, and forwards the new ones.
+    ///
+    /// # Errors
+    ///
+    /// [`Refusal`] if a field is missing or invalid.
+    pub(super) fn handle_segment(
+        &mut self,
+        now: Instant,
+        kind: &str,
+        message: &Message<'_>,
+    ) -> Result<(), Refusal> {
+        // Read every field first, so that an invalid segment is not applied in part.
+        let segment = Segment::read(kind, message.body)?;
+        let holdings = if segment.digest {
+            Some(Holdings::read(message.body)?)
+        } else {
+            None
+        };
+        let reach = Reach::read(message.body)?;
+
+        // `segment.peer` is this node's epoch, as far as the sender knows.
+        self.raise_epoch_above(now, message.src, segment.peer);
+
+        // Gossip takes care of offsets and acks, and says which link the segment came in on.
+        let result = self.gossip.handle_segment_with_reach(
+            now,
+            message.src,
+            &segment,
+            reach,
+            &mut self.core.events,
+        );
+        let delivery = match result {
+            Ok(Some(delivery)) => delivery,
+            // The segment is stale.
+            Ok(None) => return Ok(()),
+            Err(reason) => {
+                self.core.report_ignored(message, &reason);
+                return Ok(());
+            }
+        };
+
+        if let Some(neighbour) = delivery.restarted {
+            self.core.workload.handle_restart(now, neighbour);
+        }
+        self.deliver(now, &segment, holdings, delivery);
+        Ok(())
+    }
+
+    /// Passes the contents of an accepted segment to the workload, and queues whatever results.
+    fn deliver(
+        &mut self,
+        now: Instant,
+        segment: &Segment<W::Item>,
+        holdings: Option<Holdings<W::Digest>>,
+        delivery: Delivery,
+    ) {
+        let drops_packets = self.must_drop_packets(segment);
+        let mut effects = Effects::new(now, &self.id, &mut self.core.replies);
+        for item in &segment.items {
+            if drops_packets && matches!(item.route(), Route::To(_)) {
+                continue;
+            }
+
+            // Only new items travel on, so that no item circulates forever.
+            let is_new = self.core.workload.merge(item);
+            if !is_new {
+                continue;
+            }
+
+            if is_stored(&self.core.config, item) {
+                self.core.unsaved_items.push(item.clone());
+            }
+            self.gossip.spread(now, item, Some(delivery));
+
+            // The workload may react with replies to clients, or with items of its own.
+            self.core.workload.heard(item, &mut effects);
+        }
+        let created_items = effects.into_created();
+
+        if let Some(holdings) = holdings
+            && self.gossip.needs_digest(delivery.from)
+        {
+            self.queue_missing_items(now, delivery.from, &holdings);
+        }
+        self.spread(now, created_items);
+    }
+
+    /// Whether to drop the segment's *packets*, the items that are addressed to a single node.
+    ///
+    /// A node with no cluster ID may be running on a new disk. If it handled packets meant for its
+    /// earlier incarnation, it could take that one's place among the founders of the cluster.
+    fn must_drop_packets(&self, segment: &Segment<W::Item>) -> bool {
+        let names_an_epoch = segment.peer != 0;
+        let is_for_predecessor = names_an_epoch && segment.peer != self.core.config.epoch;
+        is_for_predecessor && self.cluster().is_none()
+    }
+
+    /// Queues for `neighbour` everything that this node has beyond the neighbour's `holdings`.
+    fn queue_missing_items(
+        &mut self,
+        now: Instant,
+        neighbour: usize,
+        holdings: &Holdings<W::Digest>,
+    ) {
+        let Holdings { digest, buckets } = holdings;
+        let missing = match buckets {
+            Some(buckets) => self.core.workload.missing_from_buckets(digest, buckets),
+            None => self.core.workload.missing(digest),
+        };
+        self.gossip.queue_missing_items(now, neighbour, missing);
+    }
+
+    /// Appends the next segment for any neighbour. Returns whether there was one.
+    pub(super) fn write_segment(&mut self, out: &mut Vec<u8>) -> bool {
+        let Some((peer, segment, reach)) =
+            self.gossip.poll_transmit_with_reach(&mut self.core.events)
+        else {
+            return false;
+        };
+
+        let start = out.len();
+        message::write(out, &self.id, peer, |body| {
+            segment.write(body);
+            reach.write(body);
+            write_cluster(&self.core.workload, body);
+
+            // The link decides when a digest is due, but only the workload can compute one.
+            if segment.digest {
+                self.core.workload.digest().write(body.field("have"));
+                if let Some(buckets) = self.core.workload.buckets() {
+                    buckets.write(body.field("buckets"));
+                }
+            }
+        });
+
+        // A large digest takes longer to arrive, and the link's timeout must allow for that.
+        if segment.digest {
+            self.gossip.record_digest(out.len() - start);
+        }
+        true
+    }
+}
