@@ -2,7 +2,7 @@
 
 use crate::patched::Patch;
 
-const CENSUS: &str = "src/hubcast/cluster/mod.rs";
+const CENSUS: &str = "src/hubcast/cluster/census.rs";
 const NODE: &str = "src/hubcast/node/cluster.rs";
 const FOUNDING: &str = "src/hubcast/consensus/founding.rs";
 
@@ -21,7 +21,7 @@ pub const CLUSTERS: &[Patch] = &[
     },
     Patch {
         name: "a node serves clients during a conflict",
-        file: "src/hubcast/node/mod.rs",
+        file: "src/hubcast/node/dispatch.rs",
         right: "self.reject_in_conflict()?;",
         wrong: "let _ = self.reject_in_conflict();",
     },

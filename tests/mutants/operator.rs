@@ -29,7 +29,7 @@ pub const OPERATOR: &[Patch] = &[
     },
     Patch {
         name: "clusters without journals stay split",
-        file: "src/hubcast/cluster/mod.rs",
+        file: "src/hubcast/cluster/census.rs",
         right: "self.breaks_ties && ",
         wrong: "self.breaks_ties && false && ",
     },
@@ -102,8 +102,8 @@ pub const OPERATOR: &[Patch] = &[
     Patch {
         name: "the repair for format 3 applies to every format",
         file: "src/hubcast/journal/reader.rs",
-        right: ".filter(|_| self.may_be_format_3)",
-        wrong: ".filter(|_| self.may_be_format_3 || true)",
+        right: "if self.may_be_format_3",
+        wrong: "if (self.may_be_format_3 || true)",
     },
     Patch {
         name: "committed entries are discarded without a copy",

@@ -226,9 +226,9 @@ pub const LIVELOCKS: &[Patch] = &[
     },
     Patch {
         name: "a new disk takes the founding entry of its predecessor",
-        file: "src/hubcast/node/mod.rs",
-        right: "is_for_predecessor && self.cluster().is_none();",
-        wrong: "is_for_predecessor && false;",
+        file: "src/hubcast/node/segments.rs",
+        right: "is_for_predecessor && self.cluster().is_none()",
+        wrong: "is_for_predecessor && false",
     },
     Patch {
         name: "a missed probe leaves a timer in the past",

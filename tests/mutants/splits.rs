@@ -53,7 +53,7 @@ pub const SPLITS: &[Patch] = &[
     },
     Patch {
         name: "split: a resolved conflict lasts until the next census",
-        file: "src/hubcast/cluster/mod.rs",
+        file: "src/hubcast/cluster/census.rs",
         right: "self.outbox.entry(node).or_default().asks = Some(start);",
         wrong: "let _ = (node, start);",
     },
