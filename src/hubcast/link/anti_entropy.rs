@@ -34,6 +34,7 @@ pub enum SyncRequest {
 pub enum Addressee {
     /// Any incarnation: the neighbour has not received a segment from this node yet.
     Any,
+    /// The incarnation that is running now.
     Current,
     /// Another incarnation, normally an earlier one.
     Other,
@@ -64,10 +65,12 @@ impl<I: Item> Link<I> {
     /// Drops the queue, the open requests and the retransmission timer.
     fn stop_sending(&mut self) {
         self.outgoing.clear();
+
         self.retry_at = None;
         self.timeouts = 0;
         self.prober.stop();
         self.grace_until = None;
+
         self.sync_bytes = 0;
         self.owes_digest = false;
         self.sync_request = None;
@@ -119,10 +122,11 @@ impl<I: Item> Link<I> {
     }
 
     /// Retries the sync request after a later probe was acknowledged, which shows that the request
-    /// or its reply was dropped. Returns whether a request is open.
-    pub(super) fn resume_sync(&mut self) -> bool {
-        self.is_digest_due |= self.sync_request.is_some();
-        self.sync_request.is_some()
+    /// or its reply was dropped.
+    pub(super) fn resume_sync(&mut self) {
+        if self.sync_request.is_some() {
+            self.is_digest_due = true;
+        }
     }
 
     /// Records the size in bytes of the digest just sent, so that the timeout allows for it and for
@@ -162,25 +166,32 @@ impl<I: Item> Link<I> {
         addressee: Addressee,
         effects: &mut SegmentEffects,
     ) -> bool {
+        // A digest with the `probe` flag is a sync request.
         if segment.probe {
             self.is_digest_due = true;
             self.owes_digest = true;
             // The neighbour cannot serve other nodes until it has all items, so flush early.
             self.release();
         }
+
         if segment.end.is_none() && self.is_syncing() {
             // The neighbour has dropped its queue, so the old end is no longer valid.
             self.ask_again_for_stream_end();
         }
+
         // A neighbour that has received nothing from this node has queued all its items, so its
         // stream end is valid.
         let is_reply = addressee != Addressee::Other && segment.end.is_some();
         if is_reply {
             self.sync_end = segment.end;
             // If the neighbour has extra items, an earlier incarnation of this node had them too.
-            effects.former_life |= self.is_syncing();
-            self.sync_request
-                .take_if(|request| *request == SyncRequest::StreamEnd);
+            if self.is_syncing() {
+                effects.former_life = true;
+            }
+            // A request for the digest stays open until the caller has queued the missing items.
+            if self.sync_request == Some(SyncRequest::StreamEnd) {
+                self.sync_request = None;
+            }
         }
         is_reply
     }
@@ -194,6 +205,7 @@ impl<I: Item> Link<I> {
     pub fn queue_missing_items(&mut self, now: Instant, items: impl IntoIterator<Item = I>) {
         self.outgoing.extend_backlog(items);
         self.outgoing.refill(self.window_bytes(), &self.limits);
+
         // If the digest was a request rather than a reply, the stream end is still to come.
         self.sync_request = self.sync_end.is_none().then_some(SyncRequest::StreamEnd);
         self.handle_reply(now);
@@ -205,7 +217,8 @@ impl<I: Item> Link<I> {
         let is_first_contact = !self.has_contact();
         let has_restarted = !is_first_contact && epoch > self.peer_epoch;
         let had_earlier_incarnation = addressee == Addressee::Other;
-        if has_restarted || is_first_contact && had_earlier_incarnation {
+
+        if has_restarted || (is_first_contact && had_earlier_incarnation) {
             // One end has restarted, so this node no longer knows what the neighbour holds.
             self.request_digest();
         }
@@ -217,8 +230,12 @@ impl<I: Item> Link<I> {
             self.ack = PendingAck::default();
         }
         self.peer_epoch = epoch;
+
         // The ack tells the neighbour this node's current epoch.
-        self.ack.is_due |= had_earlier_incarnation;
+        if had_earlier_incarnation {
+            self.ack_immediately();
+        }
+
         SegmentEffects {
             former_life: had_earlier_incarnation,
             restarted: has_restarted,
@@ -230,12 +247,14 @@ impl<I: Item> Link<I> {
     pub(super) fn digest_segment(&mut self, now: Instant) -> Segment<I> {
         self.is_digest_due = false;
         self.owes_digest = false;
+
         let is_request = self.sync_request.is_some();
         if is_request {
             self.prober.record_sync_request(now);
             self.grace_until = None;
             self.retry_at = Some(now + self.timeout());
         }
+
         // The end is unknown until this node has queued the items that the neighbour is missing.
         let end = (!self.needs_digest()).then(|| self.outgoing.backlog_end());
         Segment {
@@ -243,7 +262,7 @@ impl<I: Item> Link<I> {
             end,
             probe: is_request,
             ts: is_request.then(|| now.as_micros()),
-            ..self.segment(now, self.outgoing.nxt(), 0)
+            ..self.empty_segment(now)
         }
     }
 }

@@ -74,24 +74,33 @@ impl Incoming {
         self.extend_to(start, report_at);
         let appended = end.saturating_sub(self.end);
         self.end = self.end.max(end);
-        self.fill_gaps(start, end) + appended
+
+        let filled = self.fill_gaps(start, end);
+        filled + appended
     }
 
     /// Removes a range from the gaps. Returns how many of its offsets were missing.
     fn fill_gaps(&mut self, start: u64, end: u64) -> u64 {
         let missing_before = self.count_missing();
-        let rest = self.gaps.iter().flat_map(|&gap| {
-            let below = Gap {
-                end: gap.end.min(start),
-                ..gap
-            };
-            let above = Gap {
-                start: gap.start.max(end),
-                ..gap
-            };
-            [below, above]
-        });
-        self.gaps = rest.filter(|gap| gap.start < gap.end).collect();
+
+        // The range may split a gap in two. Keep whatever remains on either side of it.
+        self.gaps = self
+            .gaps
+            .iter()
+            .flat_map(|&gap| {
+                let below = Gap {
+                    end: gap.end.min(start),
+                    ..gap
+                };
+                let above = Gap {
+                    start: gap.start.max(end),
+                    ..gap
+                };
+                [below, above]
+            })
+            .filter(|gap| gap.start < gap.end)
+            .collect();
+
         missing_before - self.count_missing()
     }
 
@@ -126,17 +135,17 @@ impl Incoming {
         round_trip: Duration,
         limits: &Limits,
     ) -> Vec<Range> {
-        self.gaps
-            .iter_mut()
-            .filter(|gap| gap.report_at <= now)
-            .enumerate()
-            .take_while(|(count, _)| !limits.is_reached(Limit::ReportedGaps, *count))
-            .map(|(_, gap)| {
-                gap.backoff = (gap.backoff + round_trip).min(BACKOFF_CAP.max(round_trip));
-                gap.report_at = now + gap.backoff;
-                (gap.start, gap.end - 1)
-            })
-            .collect()
+        let mut reports = Vec::new();
+        for gap in self.gaps.iter_mut().filter(|gap| gap.report_at <= now) {
+            if limits.is_reached(Limit::ReportedGaps, reports.len()) {
+                break;
+            }
+
+            gap.backoff = (gap.backoff + round_trip).min(BACKOFF_CAP.max(round_trip));
+            gap.report_at = now + gap.backoff;
+            reports.push((gap.start, gap.end - 1));
+        }
+        reports
     }
 }
 

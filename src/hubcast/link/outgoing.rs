@@ -4,24 +4,31 @@
 //! offsets that divide the stream: `una`, `nxt`, `released` and `end`.
 //!
 //! A *flight* is a run of items sent together, with the time they were last sent. [Loss
-//! detection](super::retransmission) marks flights as lost.
+//! detection](super::loss) marks flights as lost.
 //!
 //! The items missing from a digest may be the node's whole state. They wait in a *backlog* and get
 //! their offsets only when the window has room, so new items overtake them.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use super::MAX_ITEMS;
 use crate::item::Item;
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 
+/// The assumed length of an item without weight.
+const INTEGER_BYTES: usize = 8;
+
+/// The assumed length of the fixed part of any other item, in bytes.
+const ITEM_OVERHEAD: usize = 64;
+
 /// The approximate length of an item in bytes: its [weight](Item::weight), plus a guess at the
 /// fixed part. Items without weight are mostly integers.
 pub fn size(item: &impl Item) -> usize {
     match item.weight() {
-        0 => 8,
-        weight => weight + 64,
+        0 => INTEGER_BYTES,
+        weight => weight + ITEM_OVERHEAD,
     }
 }
 
@@ -47,7 +54,9 @@ pub struct Outgoing<I> {
     pub backlog: VecDeque<I>,
     /// The backlog's end offset after new items have overtaken it; 0 if none have.
     moved_end: u64,
+    /// The total [size] of the queue.
     queue_bytes: usize,
+    /// The total [size] of the items in flight.
     flight_bytes: usize,
     /// The peak backlog since the queue was last empty. It is exempt from the queue limits;
     /// otherwise a state that exceeds them could never be sent.
@@ -127,6 +136,7 @@ impl<I: Item> Outgoing<I> {
         }
     }
 
+    /// Adds items that the neighbour's digest lacks, and exempts them from the queue limits.
     pub fn extend_backlog(&mut self, items: impl IntoIterator<Item = I>) {
         if self.backlog.is_empty() {
             // Reuses the allocation of a `Vec`, which may hold all of the node's items.
@@ -134,6 +144,7 @@ impl<I: Item> Outgoing<I> {
         } else {
             self.backlog.extend(items);
         }
+
         self.exempt.items = self.exempt.items.max(self.backlog.len());
         self.exempt.bytes = self.exempt.bytes.max(self.backlog.iter().map(size).sum());
     }
@@ -148,6 +159,7 @@ impl<I: Item> Outgoing<I> {
             self.queue.push_back(item);
             self.release();
         }
+
         if self.backlog.is_empty() {
             self.backlog.shrink_to_fit();
         }
@@ -187,10 +199,13 @@ impl<I: Item> Outgoing<I> {
         self.queue_bytes -= bytes;
         self.flight_bytes -= bytes;
         self.queue.drain(..count as usize);
+
+        // The neighbour has caught up, so give back the memory that a burst took.
         if self.queue.is_empty() && self.backlog.is_empty() {
             self.queue.shrink_to(MAX_ITEMS);
             self.exempt = Amount::default();
         }
+
         self.una += count;
         self.released = self.released.max(self.una);
         let una = self.una;
@@ -211,8 +226,9 @@ impl<I: Item> Outgoing<I> {
         let nxt = self.nxt();
         let released = (self.released - self.una) as usize;
         let window_end = self.una + limits.cap(Limit::WindowItems, released) as u64;
-        // Otherwise each small ack would release one small segment, indefinitely (the *silly window
-        // syndrome*, RFC 9293, 3.8.6.2).
+
+        // Wait until a quarter of the window is free. Otherwise each small ack would release one
+        // small segment, indefinitely (the *silly window syndrome*, RFC 9293, 3.8.6.2).
         let min_room = window / 4;
         if window_end <= nxt
             || limits.is_reached(Limit::WindowBytes, self.flight_bytes)
@@ -220,6 +236,7 @@ impl<I: Item> Outgoing<I> {
         {
             return 0;
         }
+
         self.count_fitting(nxt, window_end - nxt, window - self.flight_bytes, limits)
     }
 
@@ -227,7 +244,9 @@ impl<I: Item> Outgoing<I> {
     pub fn count_fitting(&self, start: u64, max: u64, room: usize, limits: &Limits) -> u64 {
         let max = limits.cap(Limit::SegmentItems, max as usize);
         let room = room.min(limits.get(Limit::SegmentBytes));
-        let (mut count, mut bytes) = (0, 0);
+
+        let mut count = 0;
+        let mut bytes = 0;
         for item in self.queue.range((start - self.una) as usize..).take(max) {
             // The last item may exceed the limit, so a single item always fits.
             if bytes >= room {
@@ -254,12 +273,15 @@ impl<I: Item> Outgoing<I> {
     /// How many items fit in a probe, starting at `una`. The first always does.
     pub fn count_fitting_probe(&self, limits: &Limits) -> u64 {
         let mut bytes = 0;
-        let fitting = self.queue.iter().take_while(|item| {
-            let is_first = bytes == 0;
-            bytes += size(*item);
-            is_first || !limits.is_exceeded(Limit::ProbeBytes, bytes)
-        });
-        fitting.count() as u64
+        let mut count = 0;
+        for item in &self.queue {
+            bytes += size(item);
+            if count > 0 && limits.is_exceeded(Limit::ProbeBytes, bytes) {
+                break;
+            }
+            count += 1;
+        }
+        count
     }
 
     /// The size of the items in `start..end`.
@@ -268,6 +290,7 @@ impl<I: Item> Outgoing<I> {
         self.queue.range(range).map(size).sum()
     }
 
+    /// Copies `count` items, starting at offset `start`.
     pub fn items(&self, start: u64, count: u64) -> Vec<I> {
         let first = (start - self.una) as usize;
         self.queue
@@ -278,8 +301,10 @@ impl<I: Item> Outgoing<I> {
 
     /// Records that the items in `start..end` were sent or retransmitted at `now`.
     pub fn mark_sent(&mut self, now: Instant, start: u64, end: u64) {
+        // Retransmitted items, those below `nxt`, are already counted.
         let nxt = self.nxt();
         self.flight_bytes += self.bytes(nxt, end.max(nxt));
+
         let first = self.flights.partition_point(|flight| flight.end <= start);
         let after = self.flights.partition_point(|flight| flight.end <= end);
         // Merge the flights inside the range. One that extends beyond it keeps its send time.
@@ -295,7 +320,7 @@ impl<I: Item> Outgoing<I> {
     }
 
     /// The half-open offset range of the first run of lost flights.
-    pub fn first_lost_range(&self) -> Option<(u64, u64)> {
+    pub fn first_lost_range(&self) -> Option<Range<u64>> {
         let first = self.flights.iter().position(|flight| flight.is_lost)?;
         let previous = first.checked_sub(1).map(|index| &self.flights[index]);
         let start = previous.map_or(self.una, |flight| flight.end);
@@ -304,6 +329,13 @@ impl<I: Item> Outgoing<I> {
             .range(first..)
             .take_while(|flight| flight.is_lost)
             .last()?;
-        Some((start, last.end))
+        Some(start..last.end)
+    }
+
+    /// Whether a flight that was already a retransmission has been lost too.
+    pub fn has_lost_retransmission(&self) -> bool {
+        self.flights
+            .iter()
+            .any(|flight| flight.is_lost && flight.is_resent)
     }
 }

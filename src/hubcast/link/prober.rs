@@ -45,6 +45,7 @@ impl Prober {
         self.is_watch_ping
     }
 
+    /// Makes a ping due, unless one is open or the link is suspect and thus probing anyway.
     fn ping(&mut self, is_suspect: bool) {
         // This ping is urgent, even if a routine one is in flight.
         self.is_watch_ping = false;
@@ -58,7 +59,9 @@ impl Prober {
     /// Cancels a ping that has not been sent yet.
     pub fn cancel_ping(&mut self) {
         if self.is_due && self.is_pinging {
-            (self.is_due, self.is_pinging, self.is_watch_ping) = (false, false, false);
+            self.is_due = false;
+            self.is_pinging = false;
+            self.is_watch_ping = false;
         }
     }
 
@@ -78,13 +81,17 @@ impl Prober {
     }
 
     pub fn handle_reply(&mut self) {
-        (self.is_pinging, self.is_watch_ping, self.asked_at) = (false, false, None);
+        self.is_pinging = false;
+        self.is_watch_ping = false;
+        self.asked_at = None;
     }
 
     /// Abandons all probes and stops the watch timer.
     pub fn stop(&mut self) {
-        (self.is_due, self.is_pinging) = (false, false);
-        (self.asked_at, self.watch_at) = (None, None);
+        self.is_due = false;
+        self.is_pinging = false;
+        self.asked_at = None;
+        self.watch_at = None;
     }
 
     pub fn poll_timeout(&self) -> Option<Instant> {
@@ -93,7 +100,8 @@ impl Prober {
 
     /// Pings if the watch timer has expired. The ping is routine if the link awaits no other reply.
     pub fn handle_timeout(&mut self, now: Instant, is_suspect: bool, is_routine: bool) {
-        if self.watch_at.take_if(|at| *at <= now).is_some() {
+        if self.watch_at.is_some_and(|at| at <= now) {
+            self.watch_at = None;
             self.watch_pings += 1;
             self.ping(is_suspect);
             self.is_watch_ping = is_routine;
@@ -113,6 +121,7 @@ impl<I: Item> Link<I> {
         if self.prober.is_pinging || self.is_suspect() {
             return;
         }
+
         self.ping();
         self.prober.is_watch_ping = self.outgoing.flights.is_empty();
         self.congested_until = self.congested_until.max(now + self.ack_delay);
@@ -122,9 +131,12 @@ impl<I: Item> Link<I> {
     pub(crate) fn pinged_at(&self) -> Option<Instant> {
         let prober = &self.prober;
         let is_waiting = !self.is_suspect() && self.grace_until.is_none();
-        prober
-            .asked_at
-            .filter(|_| prober.is_pinging && !prober.is_watch_ping && is_waiting)
+        let is_urgent = prober.is_pinging && !prober.is_watch_ping;
+        if is_urgent && is_waiting {
+            prober.asked_at
+        } else {
+            None
+        }
     }
 
     /// Gives the open ping, if any, a grace period of `extra` beyond the usual round trip.
@@ -136,7 +148,8 @@ impl<I: Item> Link<I> {
 
     /// Sends one ack that asks for a reply. No timer runs, so it is not retransmitted.
     pub(crate) fn request_echo(&mut self) {
-        (self.ack.is_due, self.is_echo_wanted) = (true, true);
+        self.ack.is_due = true;
+        self.is_echo_wanted = true;
     }
 
     /// How long a watched neighbour may be silent before it is pinged.
@@ -161,7 +174,8 @@ impl<I: Item> Link<I> {
 
     /// Stops watching the neighbour.
     pub fn end_watch(&mut self) {
-        (self.prober.watch_at, self.prober.watch_pings) = (None, 0);
+        self.prober.watch_at = None;
+        self.prober.watch_pings = 0;
     }
 
     /// Starts the watch timer, unless it is already running.
@@ -173,6 +187,6 @@ impl<I: Item> Link<I> {
     /// Whether this node is watching the neighbour, or awaiting the reply to a watch ping.
     pub fn is_watching(&self) -> bool {
         let prober = &self.prober;
-        prober.watch_at.is_some() || prober.watch_pings > 0 && prober.is_pinging
+        prober.watch_at.is_some() || (prober.watch_pings > 0 && prober.is_pinging)
     }
 }

@@ -1,4 +1,4 @@
-//! Loss detection, retransmission and the retransmission timeout.
+//! The retransmission timer, and the replies that set and stop it. Recovery takes three steps:
 //!
 //! 1. The receiver finds a gap in the stream and reports it in `missing`
 //!    ([`report_gaps`](Incoming::report_gaps)).
@@ -13,7 +13,6 @@
 
 use std::fmt;
 
-use super::outgoing::Flight;
 use super::*;
 
 /// Why a link retransmits.
@@ -51,25 +50,27 @@ impl fmt::Display for ResendCause {
     }
 }
 
-/// Redundancy for jitter may make a delta this many times larger. A busy link, with many small
-/// deltas in flight, would otherwise send each item hundreds of times.
-const MAX_JITTER_COPIES: u64 = 16;
+/// The timeout doubles at most this many times, so that the factor cannot overflow.
+const MAX_DOUBLINGS: u32 = 20;
 
 impl<I: Item> Link<I> {
     /// Marks the link as healthy, and restarts the retransmission timer if more replies are
     /// outstanding (RFC 6298, 5.2 and 5.3). Returns whether the link was suspect.
     pub(super) fn handle_reply(&mut self, now: Instant) -> bool {
-        let was_suspect = std::mem::take(&mut self.timeouts) > 0;
+        let was_suspect = self.is_suspect();
+        self.timeouts = 0;
         self.prober.handle_reply();
         self.grace_until = None;
         if !self.needs_sync() {
             self.sync_bytes = 0;
         }
+
         if was_suspect {
             // All waiting items are sent now, so no probe is needed.
             self.prober.is_due = false;
             self.release();
         }
+
         self.retry_at = self.is_awaiting_reply().then(|| now + self.timeout());
         was_suspect
     }
@@ -79,10 +80,14 @@ impl<I: Item> Link<I> {
     pub(crate) fn handle_silence(&mut self, now: Instant) {
         if !self.is_suspect() {
             self.prober.cause = ResendCause::Timeout;
+
+            // Large messages may be holding up the reply: this link's, another link's, or one that
+            // the neighbour has announced. Only an announcement extends a running grace period.
             let until = self.congested_until.max(now + self.grace_period());
             self.grace_until.get_or_insert(until);
             self.grace_until = self.grace_until.max(self.announced_until);
         }
+
         if self.grace_until.is_none_or(|until| until <= now) {
             self.timeouts = self.timeouts.saturating_add(1);
             self.timed_out_at = Some(now);
@@ -102,6 +107,8 @@ impl<I: Item> Link<I> {
     /// How long after the timeout a reply may still arrive, given the bytes ahead of it. Zero for
     /// amounts that fit in a probe.
     fn grace_period(&self) -> Duration {
+        // A request travels after everything in flight. The oldest flight waits only for what was
+        // in flight when it was sent.
         let load = if self.has_open_request() {
             self.outgoing.flight_bytes()
         } else {
@@ -109,6 +116,7 @@ impl<I: Item> Link<I> {
         };
         let bytes = (load + self.sync_bytes).saturating_sub(Limit::ProbeBytes.default_value());
         let time = self.window.transfer_time(bytes);
+
         // A node that starts with a large digest must still notice quickly that its hub is down.
         if self.has_contact() {
             time
@@ -130,9 +138,11 @@ impl<I: Item> Link<I> {
     /// When the current wait began: the send time of the last probe or sync request if one is open,
     /// otherwise of the oldest unacknowledged items. `None` if nothing was sent.
     pub fn awaiting_since(&self) -> Option<Instant> {
-        self.in_flight_since()
-            .filter(|_| !self.has_open_request())
-            .or(self.prober.sent_at)
+        if self.has_open_request() {
+            self.prober.sent_at
+        } else {
+            self.in_flight_since().or(self.prober.sent_at)
+        }
     }
 
     /// Like [`awaiting_since`](Link::awaiting_since), but from the first of several probes.
@@ -145,6 +155,7 @@ impl<I: Item> Link<I> {
         self.outgoing.flights.front().map(|flight| flight.sent_at)
     }
 
+    /// Makes the retransmission timer expire at `now`, without waiting any longer for a reply.
     pub(crate) fn expire_timer(&mut self, now: Instant) {
         self.retry_at = Some(now);
     }
@@ -166,9 +177,12 @@ impl<I: Item> Link<I> {
             return None;
         }
         self.measured_at = Some(now);
+
+        // A trip that began before the last timeout may include the outage.
         let was_measured = self.round_trip.is_measured();
         let was_suspect = self.is_suspect() || Some(start) <= self.timed_out_at;
         self.round_trip.sample(now - start, was_suspect);
+
         if !self.round_trip.is_measured() {
             // The sample was implausible. Take another to see if the network really is that slow.
             self.request_echo();
@@ -184,103 +198,37 @@ impl<I: Item> Link<I> {
     /// items were acknowledged.
     pub(super) fn handle_ack(&mut self, segment: &Segment<I>, trip: Option<Duration>) -> bool {
         if let Some(trip) = trip {
-            let load = self
-                .outgoing
-                .last_flight_below(segment.ack)
-                .filter(|flight| Some(flight.sent_at.as_micros()) == segment.echo)
-                .map_or(0, |flight| flight.load);
-            self.window.sample(trip, load);
-            // Flights in one burst share a timestamp, so only an earlier one proves reordering.
-            let mut times = self
-                .outgoing
-                .flights
-                .iter()
-                .filter(|flight| flight.end > segment.ack)
-                .map(|flight| Some(flight.sent_at.as_micros()));
-            if times.any(|time| time < segment.echo) && times.any(|time| time == segment.echo) {
-                self.window.handle_reordering();
-            }
+            self.adapt_window(segment, trip);
         }
+
         let has_new_ack = self.outgoing.handle_ack(segment.ack);
         self.outgoing.refill(self.window_bytes(), &self.limits);
         has_new_ack
     }
 
-    /// Marks flights as lost, based on an incoming segment. There are two signs of loss:
-    ///
-    /// - The segment reports part of the flight as missing.
-    /// - The flight was last sent over a round trip ago, yet the segment does not acknowledge it
-    ///   (RFC 9002, 6.1.2).
-    ///
-    /// Under heavy load, a flight's age proves nothing, because the link may just be slow. The
-    /// flight then counts as lost only if something sent later has arrived (RFC 9002, 6.1).
-    pub(super) fn detect_losses(&mut self, now: Instant, segment: &Segment<I>) {
-        let loss_delay = self.loss_delay();
-        // A loss is reported about one round trip after the send. Any sooner, and the report refers
-        // to an earlier transmission; the latest may still arrive.
-        let fastest_report = loss_delay.min(self.round_trip.smoothed()) * 7 / 8;
-        let reordering_window = self.round_trip.reordering_window();
-        let echo = segment.echo.map(Instant::from_micros);
-        let is_overtaken = |flight: &Flight| echo > Some(flight.sent_at + reordering_window);
-        // The ack says nothing about later flights, but retransmitting a few small ones is cheaper
-        // than probing for each.
-        let first = self
+    /// Adapts the congestion window to the round trip that `segment` has completed. Call it before
+    /// the acknowledged flights are removed.
+    fn adapt_window(&mut self, segment: &Segment<I>, trip: Duration) {
+        // The load during the trip is known only if the echo is that of the last acked flight.
+        let load = self
+            .outgoing
+            .last_flight_below(segment.ack)
+            .filter(|flight| Some(flight.sent_at.as_micros()) == segment.echo)
+            .map_or(0, |flight| flight.load);
+        self.window.sample(trip, load);
+
+        // If the echoed flight has arrived while one before it has not, it has overtaken that one.
+        // Flights in one burst share a timestamp, so only an earlier one proves reordering.
+        let is_reordered = self
             .outgoing
             .flights
-            .front()
-            .filter(|first| is_overtaken(first));
-        let overdue_end = first.map_or(0, |first| {
-            first
-                .end
-                .max(self.outgoing.una + self.outgoing.count_fitting_probe(&self.limits))
-        });
-        let mut start = self.outgoing.una;
-        let mut is_overdue = true;
-        for flight in &mut self.outgoing.flights {
-            let age = now - flight.sent_at;
-            let has_overlap = |(first, last): &Range| *first < flight.end && *last >= start;
-            let mut is_missing = age >= fastest_report && segment.missing.iter().any(has_overlap);
-            is_overdue &= age > loss_delay;
-            if self.limits.is_exceeded(Limit::RedundantBytes, flight.load) {
-                // A gap proves that the original was overtaken, but not a retransmission. Nothing
-                // can overtake one while the window is full, so fall back on its age.
-                let delay = self.ack_delay + self.window.transfer_time(flight.load);
-                let is_stale = age > fastest_report + delay;
-                is_missing &= is_overtaken(flight) || !flight.is_resent || is_stale;
-                is_overdue &= is_overtaken(flight) && flight.end <= overdue_end;
-            }
-            if is_overdue || is_missing {
-                flight.is_lost = true;
-                self.redundant_deltas = REDUNDANT_DELTAS;
-                self.resend_cause = if is_missing {
-                    ResendCause::Missing
-                } else {
-                    ResendCause::AckOverdue
-                };
-            }
-            // Acks are cumulative, so flights after a gap are not acknowledged even if they have
-            // arrived.
-            is_overdue &= !is_missing;
-            start = flight.end;
-        }
-    }
-
-    /// Whether some items are waiting to be retransmitted.
-    pub(crate) fn has_lost_items(&self) -> bool {
-        self.outgoing.first_lost_range().is_some()
-    }
-
-    /// How old an unacknowledged item must be to count as lost. Also the minimum interval between
-    /// probes triggered by incoming segments.
-    ///
-    /// Before the first round-trip sample it is 250 ms, the initial reordering window. With a
-    /// longer delay, only the retransmission timer would detect the loss of a leaf's first value,
-    /// after 2.7 s.
-    pub(crate) fn loss_delay(&self) -> Duration {
-        if self.round_trip.is_measured() {
-            self.round_trip.longest()
-        } else {
-            self.round_trip.reordering_window()
+            .iter()
+            .filter(|flight| flight.end > segment.ack)
+            .map(|flight| Some(flight.sent_at.as_micros()))
+            .skip_while(|sent_at| *sent_at >= segment.echo)
+            .any(|sent_at| sent_at == segment.echo);
+        if is_reordered {
+            self.window.handle_reordering();
         }
     }
 
@@ -290,6 +238,7 @@ impl<I: Item> Link<I> {
         if !self.is_suspect() {
             return;
         }
+
         let earliest = self.prober.sent_at.map_or(now, |at| at + self.loss_delay());
         if earliest > now {
             // The last probe may have been dropped just before the network recovered, and no other
@@ -309,21 +258,6 @@ impl<I: Item> Link<I> {
         self.unacked() == 0 && !self.is_suspect() && !self.needs_digest()
     }
 
-    /// Sends an ack after the ack delay, unless another segment carries it first.
-    pub fn ack_soon(&mut self, now: Instant) {
-        self.ack.deadline.get_or_insert(now + self.ack_delay);
-    }
-
-    /// Sends an ack by `deadline`, unless another segment carries it first.
-    pub(crate) fn ack_by(&mut self, deadline: Instant) {
-        self.ack.deadline = Some(self.ack.deadline.unwrap_or(deadline).min(deadline));
-    }
-
-    /// Sends an ack now, on its own if there are no items to send.
-    pub fn ack_immediately(&mut self) {
-        self.ack.is_due = true;
-    }
-
     /// Sends the queued items ahead of their flush, and requests an immediate ack.
     pub fn elicit_ack(&mut self) {
         self.prober.is_due = true;
@@ -335,18 +269,21 @@ impl<I: Item> Link<I> {
     pub(super) fn probe_segment(&mut self, now: Instant) -> Segment<I> {
         self.prober.record_probe(now);
         self.resend_cause = std::mem::take(&mut self.prober.cause);
+
+        // In a grace period, probe once per ack delay, and once more when it ends.
         self.retry_at = Some(match self.grace_until {
             Some(until) if until > now => until.min(now + self.ack_delay),
             _ => now + self.timeout(),
         });
-        let (una, count) = (
-            self.outgoing.una,
-            self.outgoing.count_for_probe(&self.limits),
-        );
+
+        let una = self.outgoing.una;
+        let count = self.outgoing.count_for_probe(&self.limits);
         let segment = if count == 0 {
-            self.segment(now, self.outgoing.nxt(), 0)
+            self.empty_segment(now)
         } else {
-            self.stats.retransmitted += u64::from(!self.outgoing.flights.is_empty());
+            if !self.outgoing.flights.is_empty() {
+                self.stats.retransmitted += 1;
+            }
             self.send(now, una, una + count)
         };
         Segment {
@@ -356,38 +293,34 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// Decides whether the next delta, with `count` new items, also carries a copy of the in-flight
-    /// items. Call it once per delta.
-    pub(super) fn use_redundancy(&mut self, count: u64) -> bool {
-        let una = self.outgoing.una;
-        let total = self.outgoing.nxt() - una + count;
-        // On a jittery network, a later segment often overtakes a slow one.
-        let is_cheap = count == 0 || total <= count * MAX_JITTER_COPIES;
-        if self.redundant_deltas == 0 && !(self.round_trip.has_jitter() && is_cheap) {
-            return false;
+    /// The retransmission timeout. It doubles each time it expires (RFC 6298, 5.5), up to
+    /// [`BACKOFF_CAP`].
+    pub(super) fn timeout(&self) -> Duration {
+        let timeout = self.first_timeout();
+        if self.timeouts == 0 {
+            return timeout;
         }
-        self.redundant_deltas = self.redundant_deltas.saturating_sub(1);
-        let (outgoing, limits) = (&self.outgoing, &self.limits);
-        !limits.is_exceeded(Limit::RedundantItems, total as usize)
-            && !limits.is_exceeded(Limit::RedundantBytes, outgoing.bytes(una, una + total))
-            && outgoing.count_fitting(una, total, self.max_segment_bytes(), limits) == total
+
+        let doublings = self.timeouts.min(MAX_DOUBLINGS);
+        timeout.saturating_mul(1 << doublings).min(BACKOFF_CAP)
     }
 
-    /// The retransmission timeout: the longest expected round trip plus the neighbour's ack delay,
-    /// which sync requests skip, and pings do once the link is measured. The timeout doubles each
-    /// time (RFC 6298, 5.5), up to [`BACKOFF_CAP`].
-    pub(super) fn timeout(&self) -> Duration {
+    /// How long a healthy neighbour may take to reply: the longest expected round trip, plus the
+    /// time for which it may delay its ack.
+    fn first_timeout(&self) -> Duration {
+        let round_trip = self.round_trip.longest();
         let is_guess = !self.round_trip.is_measured();
-        let timeout = if self.has_open_request() && !(is_guess && self.prober.is_pinging()) {
-            self.round_trip.longest()
-        } else {
+
+        // Replies to sync requests and pings are not delayed. A ping still gets the extra time
+        // while the round trip is only a guess.
+        let is_unmeasured_ping = is_guess && self.prober.is_pinging();
+        if self.has_open_request() && !is_unmeasured_ping {
+            round_trip
+        } else if is_guess {
             // Without a sample, allow for any round trip that can meet the latency target.
-            let allowed = latency_target(self.ack_delay) * u32::from(is_guess);
-            self.round_trip.longest().max(allowed) + self.ack_delay
-        };
-        match self.timeouts {
-            0 => timeout,
-            tries => timeout.saturating_mul(1 << tries.min(20)).min(BACKOFF_CAP),
+            round_trip.max(latency_target(self.ack_delay)) + self.ack_delay
+        } else {
+            round_trip + self.ack_delay
         }
     }
 }

@@ -74,6 +74,8 @@ impl RoundTrip {
             }
             self.unconfirmed = Some(time);
         }
+
+        // Both are moving averages, with the weights of RFC 6298: 1/4 and 1/8 for the new sample.
         let time = time.min(self.smoothed * MAX_SAMPLE_RATIO);
         let deviation = self.smoothed.abs_diff(time);
         self.deviation = self.deviation * 3 / 4 + deviation / 4;

@@ -123,18 +123,24 @@ impl<I: Item> Segment<I> {
         body.word("type", self.kind());
         write(body, "epoch", self.epoch);
         write(body, "peer", self.peer);
+
+        // The two streams.
         write(body, "una", (self.una != self.offset).then_some(self.una));
         write(body, "offset", self.offset);
         if !self.items.is_empty() {
             body.list("values", &self.items, I::write);
         }
         write(body, "ack", self.ack);
+
+        // Round trips and the flush schedule.
         write(body, "ts", self.ts);
         write(body, "echo", self.echo);
         write(body, "held", self.held);
         write(body, "waited", (self.waited > 0).then_some(self.waited));
         write(body, "next", self.next.map(|(next, _)| next));
         write(body, "every", self.next.map(|(_, every)| every));
+
+        // Recovery and failure detection.
         write(body, "end", self.end);
         if !self.missing.is_empty() {
             body.list("missing", &self.missing, |&(first, last), out| {

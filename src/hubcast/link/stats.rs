@@ -58,7 +58,10 @@ impl LinkStats {
         } else {
             self.sent += 1;
         }
-        self.holes += u64::from(!segment.missing.is_empty());
+
+        if !segment.missing.is_empty() {
+            self.holes += 1;
+        }
     }
 }
 

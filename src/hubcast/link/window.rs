@@ -56,9 +56,13 @@ impl Window {
         if load < MIN_BYTES {
             self.min_round_trip = Some(self.min_round_trip.unwrap_or(trip).min(trip));
         }
+
+        // The network delivered `load` bytes in `trip`. At that rate, `fitting` bytes would take
+        // the target delay.
         let target = 2 * self.min_round_trip.unwrap_or_default() + QUEUE_DELAY;
         let fitting = load as u128 * target.as_micros() / trip.as_micros().max(1);
         let fitting = fitting.min((MAX_GROWTH * load) as u128) as usize;
+
         if trip <= target {
             self.bytes = self.bytes.max(fitting);
         } else if load >= MIN_BYTES {

@@ -17,6 +17,7 @@ mod round_trip;
 mod script;
 mod streams;
 
+use super::loss::REDUNDANT_DELTAS;
 use super::*;
 use script::Player;
 

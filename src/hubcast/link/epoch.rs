@@ -1,0 +1,18 @@
+//! Epochs: the numbers that tell a node's [incarnations](super#incarnations) apart.
+
+/// The highest valid epoch; anything higher is rejected. Read as a timestamp in microseconds, it
+/// falls in the year 148 000. Like all numbers on the wire, it fits in an `i64`.
+pub const MAX_EPOCH: u64 = 1 << 62;
+
+/// The number of possible step sizes when raising an epoch.
+///
+/// Two incarnations of a node may learn of the same higher epoch from different neighbours, yet
+/// their new epochs must differ. So the step depends on the microsecond at which each started.
+const EPOCH_STEPS: u64 = 1_000_000;
+
+/// The epoch to adopt after a neighbour reports `seen` as this node's epoch, or `None` to keep
+/// `epoch`.
+pub fn epoch_above(epoch: u64, seen: u64) -> Option<u64> {
+    let above = seen.saturating_add(1 + epoch % EPOCH_STEPS);
+    (epoch < seen && above <= MAX_EPOCH).then_some(above)
+}
