@@ -118,6 +118,7 @@ impl<const G_SET: bool> Set<G_SET> {
     }
 }
 
+/// Summarises `values` in buckets. One hash picks a value's bucket, and a second is added to it.
 fn hash_values(values: &[i64]) -> Buckets {
     let mut buckets = Buckets::new(values.len());
     for value in values {
@@ -193,6 +194,9 @@ impl<const G_SET: bool> Workload for Set<G_SET> {
 
     fn missing_from_buckets(&self, have: &Ranges, buckets: &Buckets) -> Vec<i64> {
         let mut values = self.missing(have);
+
+        // The neighbour's ranges are exact as far as they go. Its buckets cover the values above
+        // them, so of those, send only the ones whose bucket differs.
         let is_hashed = |value: &i64| have.0.last().is_none_or(|(_, last)| value > last);
         let rest = &values[values.partition_point(|value| !is_hashed(value))..];
         let differs = hash_values(rest).compare(buckets);

@@ -98,6 +98,8 @@ impl<const DOWN: bool> Counter<DOWN> {
             let text = "delta must not be negative: this counter is grow-only";
             return Err(text.to_owned().into());
         }
+
+        // Both sums only grow, so that merging can take the maximum of each.
         let mut totals = self.totals.get(&self.own).copied().unwrap_or_default();
         let sum = if delta < 0 {
             &mut totals.subtracted
@@ -109,8 +111,11 @@ impl<const DOWN: bool> Counter<DOWN> {
             let text = format!("delta is too large: each node can count up to {MAX_SUM}");
             return Err(text.into());
         }
-        let owner = self.own;
-        Ok(Sums { owner, totals })
+
+        Ok(Sums {
+            owner: self.own,
+            totals,
+        })
     }
 }
 
@@ -157,10 +162,12 @@ impl<const DOWN: bool> Workload for Counter<DOWN> {
             added: item.totals.added.max(current.added),
             subtracted: item.totals.subtracted.max(current.subtracted),
         };
-        if joined != current {
+
+        let is_new = joined != current;
+        if is_new {
             self.totals.insert(item.owner, joined);
         }
-        joined != current
+        is_new
     }
 
     fn digest(&self) {}

@@ -26,6 +26,9 @@ use crate::json::{self, Json, Object};
 use crate::message::{self, ErrorCode, Fields, Refusal};
 use crate::ordered::parts::group;
 
+/// An upper bound on the punctuation around one key and its value, in bytes of JSON.
+const KEY_OVERHEAD: usize = 8;
+
 /// The workload.
 pub type LinKv = OrderedService<Registers>;
 
@@ -69,10 +72,12 @@ impl Registers {
         self.values.iter()
     }
 
+    /// Sets a key's value, unless that would make the store too large.
     fn set(&mut self, key: &Verbatim, value: &Verbatim) -> Result<(), Refusal> {
         let freed = self.get(key).map_or(0, |old| key.weight() + old.weight());
         let bytes = self.bytes - freed + key.weight() + value.weight();
         check_room(bytes)?;
+
         self.bytes = bytes;
         Arc::make_mut(&mut self.values).insert(key.clone(), value.clone());
         Ok(())
@@ -82,11 +87,12 @@ impl Registers {
 impl FromIterator<(Verbatim, Verbatim)> for Registers {
     fn from_iter<I: IntoIterator<Item = (Verbatim, Verbatim)>>(registers: I) -> Registers {
         let values = BTreeMap::from_iter(registers);
-        let weights = values
+        let bytes = values
             .iter()
-            .map(|(key, value)| key.weight() + value.weight());
+            .map(|(key, value)| key.weight() + value.weight())
+            .sum();
         Registers {
-            bytes: weights.sum(),
+            bytes,
             values: values.into(),
         }
     }
@@ -119,13 +125,9 @@ impl Service for Registers {
     }
 
     fn execute(&mut self, command: &Command, reply: &mut Object<'_>) -> Result<(), Refusal> {
-        let missing = |key: &Verbatim| Refusal {
-            code: ErrorCode::KeyDoesNotExist,
-            text: format!("key {} does not exist", clip(key)),
-        };
         match command {
             Command::Read(key) => {
-                let value = self.get(key).ok_or_else(|| missing(key))?;
+                let value = self.get(key).ok_or_else(|| missing_key(key))?;
                 reply.word("type", "read_ok");
                 reply
                     .field("value")
@@ -142,13 +144,8 @@ impl Service for Registers {
                 creates,
             } => {
                 match self.get(key) {
-                    None if !creates => return Err(missing(key)),
-                    Some(value) if value != from => {
-                        return Err(Refusal {
-                            code: ErrorCode::PreconditionFailed,
-                            text: format!("the value is {}, not {}", clip(value), clip(from)),
-                        });
-                    }
+                    None if !creates => return Err(missing_key(key)),
+                    Some(value) if value != from => return Err(unexpected_value(value, from)),
                     _ => self.set(key, to)?,
                 }
                 reply.word("type", "cas_ok");
@@ -166,13 +163,29 @@ impl Service for Registers {
             .values
             .iter()
             .map(|(key, value)| (key.clone(), value.clone()));
-        let weight = |(key, value): &(Verbatim, Verbatim)| key.weight() + value.weight() + 4;
-        group(values, weight).collect()
+        group(values, |(key, value)| {
+            key.weight() + value.weight() + "[,],".len()
+        })
+        .collect()
     }
 
     fn add_part(&mut self, part: Registers) {
         self.bytes += part.bytes;
         Arc::make_mut(&mut self.values).extend(Arc::unwrap_or_clone(part.values));
+    }
+}
+
+fn missing_key(key: &Verbatim) -> Refusal {
+    Refusal {
+        code: ErrorCode::KeyDoesNotExist,
+        text: format!("key {} does not exist", clip(key)),
+    }
+}
+
+fn unexpected_value(value: &Verbatim, expected: &Verbatim) -> Refusal {
+    Refusal {
+        code: ErrorCode::PreconditionFailed,
+        text: format!("the value is {}, not {}", clip(value), clip(expected)),
     }
 }
 
@@ -193,6 +206,7 @@ impl Item for Command {
                 ("cas", &[("key", key), ("from", from), ("to", to)])
             }
         };
+
         json::object(out, |out| {
             out.word("type", kind);
             for (name, value) in fields {
@@ -239,7 +253,7 @@ impl Item for Registers {
     }
 
     fn weight(&self) -> usize {
-        self.bytes + 8 * self.values.len()
+        self.bytes + KEY_OVERHEAD * self.values.len()
     }
 }
 

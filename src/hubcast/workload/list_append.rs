@@ -32,6 +32,15 @@ const MAX_READS: usize = 1 << 20;
 /// A block is closed once it holds this many bytes of JSON.
 const MIN_BLOCK: usize = 64 << 10;
 
+/// The size of a read without its key, in bytes of JSON.
+const READ_OVERHEAD: usize = 11;
+
+/// The size of an append without its key and element, in bytes of JSON.
+const APPEND_OVERHEAD: usize = 13;
+
+/// An upper bound on the punctuation around one key and its list, in bytes of JSON.
+const KEY_OVERHEAD: usize = 8;
+
 /// The workload.
 pub type TxnListAppend = OrderedService<Lists>;
 
@@ -58,6 +67,11 @@ impl List {
         self.full.iter().chain([&self.last])
     }
 
+    /// The size of the elements, with one comma each.
+    fn bytes(&self) -> usize {
+        self.blocks().map(|block| block.len() + 1).sum()
+    }
+
     /// Appends a block of elements.
     fn append(&mut self, elements: Arc<String>) {
         if self.last.len() < MIN_BLOCK {
@@ -65,7 +79,8 @@ impl List {
             last.push(',');
             last.push_str(&elements);
         } else {
-            self.full.push(mem::replace(&mut self.last, elements));
+            let full = mem::replace(&mut self.last, elements);
+            self.full.push(full);
         }
     }
 
@@ -148,23 +163,19 @@ impl Lists {
     /// Checks the limits up front, so that a transaction never fails halfway.
     fn check(&self, transaction: &Transaction) -> Result<(), Refusal> {
         operations::check_reads(&transaction.0, MAX_READS, |key| {
-            self.lists
-                .get(key)
-                .into_iter()
-                .flat_map(List::blocks)
-                .map(|block| block.len() + 1)
-                .sum()
+            self.lists.get(key).map_or(0, List::bytes)
         })?;
-        let appends: usize = transaction
+
+        let appended_bytes: usize = transaction
             .0
             .iter()
             .map(Operation::parts)
             .filter_map(|(key, element)| Some(key.weight() + element?.weight() + 1))
             .sum();
-        match appends {
-            0 => Ok(()),
-            _ => check_room(self.bytes + appends),
+        if appended_bytes > 0 {
+            check_room(self.bytes + appended_bytes)?;
         }
+        Ok(())
     }
 }
 
@@ -194,6 +205,8 @@ impl Service for Lists {
         reply: &mut Object<'_>,
     ) -> Result<(), Refusal> {
         self.check(transaction)?;
+
+        // Each operation runs as its result is written, so a read sees the appends before it.
         reply.word("type", "txn_ok");
         reply.list("txn", &transaction.0, |operation, out| match operation {
             Operation::Read(key) => verbatim::list([r#""r""#, key.text(), &self.get(key)], out),
@@ -214,14 +227,17 @@ impl Service for Lists {
             .lists
             .iter()
             .flat_map(|(key, list)| list.blocks().map(|block| (key.clone(), block.clone())));
-        let weight = |(key, block): &(Verbatim, Arc<String>)| key.weight() + block.len() + 6;
-        group(blocks, weight).collect()
+        group(blocks, |(key, block)| {
+            key.weight() + block.len() + "[,[]],".len()
+        })
+        .collect()
     }
 
     fn add_part(&mut self, part: Lists) {
         for (key, list) in &*part.lists {
-            list.blocks()
-                .for_each(|block| self.append(key, block.clone()));
+            for block in list.blocks() {
+                self.append(key, block.clone());
+            }
         }
     }
 }
@@ -249,8 +265,10 @@ impl Item for Transaction {
         self.0
             .iter()
             .map(|operation| match operation {
-                Operation::Read(key) => key.weight() + 11,
-                Operation::Append(key, element) => key.weight() + element.weight() + 13,
+                Operation::Read(key) => key.weight() + READ_OVERHEAD,
+                Operation::Append(key, element) => {
+                    key.weight() + element.weight() + APPEND_OVERHEAD
+                }
             })
             .sum()
     }
@@ -281,7 +299,7 @@ impl Item for Lists {
     }
 
     fn weight(&self) -> usize {
-        self.bytes + 8 * self.lists.len()
+        self.bytes + KEY_OVERHEAD * self.lists.len()
     }
 }
 

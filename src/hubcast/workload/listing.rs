@@ -31,12 +31,14 @@ impl Listing {
         if self.text.is_empty() {
             return;
         }
+
         // If the text has doubled since the last read, clients have stopped reading.
         let is_unread = self.text.len() > 2 * self.read_length + PART_BYTES;
         if self.replies.is_empty() && (is_unread || self.text.len() > MAX_CACHED) {
             *self = Listing::default();
             return;
         }
+
         self.push(encode);
     }
 
@@ -55,6 +57,7 @@ impl Listing {
         out: &mut Vec<u8>,
     ) -> bool {
         if self.text.is_empty() {
+            // Fill the cache. The closing bracket comes off, so that values can be appended.
             integers.encode(&mut self.text);
             self.text.pop();
             for value in others {
@@ -81,10 +84,14 @@ impl Listing {
         let Some((start, sent)) = self.replies.front_mut() else {
             return false;
         };
+
+        // `append` empties `start`, so only the first part has the prefix.
         out.append(start);
         let end = self.text.len().min(*sent + PART_BYTES);
         out.extend_from_slice(&self.text[*sent..end]);
         *sent = end;
+
+        // The last part closes the array, the body and the message.
         if end == self.text.len() {
             out.extend_from_slice(b"]}}\n");
             self.replies.pop_front();

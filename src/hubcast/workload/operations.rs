@@ -35,21 +35,24 @@ pub trait Operation: Sized {
 ///
 /// A [`Refusal`] if an operation is malformed, or a key or value exceeds its limits.
 pub fn read_all<O: Operation>(body: Fields<'_>) -> Result<Vec<O>, Refusal> {
-    let read = |json: &Json<'_>| {
-        let (key, value) = match json.as_array().unwrap_or_default() {
-            [Json::String(kind), key, _] if kind == "r" => (key, None),
-            [Json::String(kind), key, value] if kind == O::WRITE => (key, Some(value)),
-            _ => return Err(format!("an element of txn must be {}", O::FORMAT).into()),
-        };
-        let key = Verbatim::from_client("a key", key)?;
-        let value = value.map(|value| Verbatim::from_client(O::VALUE, value));
-        Ok(O::new(key, value.transpose()?))
-    };
     let format = format_args!("an array in which each element is {}", O::FORMAT);
     body.read("txn", format, Json::as_array)?
         .iter()
-        .map(read)
+        .map(read_one)
         .collect()
+}
+
+/// Reads one operation: `[kind, key, value]`.
+fn read_one<O: Operation>(json: &Json<'_>) -> Result<O, Refusal> {
+    let (key, value) = match json.as_array().unwrap_or_default() {
+        [Json::String(kind), key, _] if kind == "r" => (key, None),
+        [Json::String(kind), key, value] if kind == O::WRITE => (key, Some(value)),
+        _ => return Err(format!("an element of txn must be {}", O::FORMAT).into()),
+    };
+
+    let key = Verbatim::from_client("a key", key)?;
+    let value = value.map(|value| Verbatim::from_client(O::VALUE, value));
+    Ok(O::new(key, value.transpose()?))
 }
 
 /// Checks, before a transaction runs, that its reads return at most `limit` bytes. A short request
@@ -63,8 +66,14 @@ pub fn check_reads<O: Operation>(
     limit: usize,
     stored_size: impl Fn(&Verbatim) -> usize,
 ) -> Result<(), Refusal> {
-    let is_read = |operation: &O| operation.parts().1.is_none();
-    let end = operations.iter().rposition(is_read).map_or(0, |at| at + 1);
+    // Writes after the last read cannot affect the result.
+    let end = operations
+        .iter()
+        .map(O::parts)
+        .rposition(|(_, value)| value.is_none())
+        .map_or(0, |last_read| last_read + 1);
+
+    // Run the transaction on sizes alone. A read sees the transaction's own earlier writes.
     let mut written = BTreeMap::new();
     let mut bytes = 0_usize;
     for (key, value) in operations[..end].iter().map(O::parts) {
@@ -73,10 +82,13 @@ pub fn check_reads<O: Operation>(
             .copied()
             .unwrap_or_else(|| stored_size(key));
         match value {
-            Some(value) => _ = written.insert(key, O::size_after_write(size, value)),
+            Some(value) => {
+                written.insert(key, O::size_after_write(size, value));
+            }
             None => bytes = bytes.saturating_add(size),
         }
     }
+
     if bytes > limit {
         let text = format!("the transaction reads too much: {bytes} bytes (the limit is {limit})");
         return Err(text.into());

@@ -217,8 +217,11 @@ impl Txn {
             .filter(|(key, _)| is_selected(key))
             .map(|(_, writer)| writer)
             .collect();
+
+        // A transaction appears once for each key that it wrote.
         transactions.sort_unstable_by_key(|transaction| transaction.stamp);
         transactions.dedup_by_key(|transaction| transaction.stamp);
+
         transactions.into_iter().map(|transaction| Committed {
             stamp: transaction.stamp,
             writes: transaction.writes.iter().cloned().collect(),
@@ -245,19 +248,46 @@ impl Txn {
         effects: &mut Effects<'_, Committed>,
     ) -> Result<(), Refusal> {
         let operations: Vec<Operation> = operations::read_all(request.body)?;
-        // The reply echoes the request.
-        let repeated = operations.iter().map(Operation::parts).map(|(key, value)| {
-            r#"["r",,],"#.len() + key.weight() + value.map_or("null".len(), Verbatim::weight)
-        });
-        let room = MAX_REPLY.saturating_sub(repeated.sum());
-        let stored_size = |key: &Verbatim| self.get(key).map_or(0, Verbatim::weight);
-        // A short transaction fits no matter what it reads, which saves a lookup per key.
-        if operations.len() > room / verbatim::MAX_LENGTH {
-            operations::check_reads(&operations, room, stored_size)?;
-        }
-        let mut writes = Writes::new();
+        self.check_reply_size(&operations)?;
+
         let mut results = Vec::new();
-        json::list(&mut results, operations, |operation, out| match operation {
+        let writes = self.execute(operations, &mut results);
+        if !writes.is_empty() {
+            self.commit(writes, effects)?;
+        }
+
+        effects.reply(request, "txn_ok", |body| {
+            body.field("txn").extend_from_slice(&results);
+        });
+        Ok(())
+    }
+
+    /// Rejects a transaction whose reply would exceed [`MAX_REPLY`].
+    fn check_reply_size(&self, operations: &[Operation]) -> Result<(), Refusal> {
+        // The reply echoes the request. The values that are read must fit in the rest.
+        let echoed_bytes: usize = operations
+            .iter()
+            .map(Operation::parts)
+            .map(|(key, value)| {
+                r#"["r",,],"#.len() + key.weight() + value.map_or("null".len(), Verbatim::weight)
+            })
+            .sum();
+        let room = MAX_REPLY.saturating_sub(echoed_bytes);
+
+        // A short transaction fits no matter what it reads, which saves a lookup per key.
+        if operations.len() <= room / verbatim::MAX_LENGTH {
+            return Ok(());
+        }
+        operations::check_reads(operations, room, |key| {
+            self.get(key).map_or(0, Verbatim::weight)
+        })
+    }
+
+    /// Runs the operations and appends their results to `results` as JSON. Returns the writes
+    /// without applying them, so the transaction can still be rejected.
+    fn execute(&self, operations: Vec<Operation>, results: &mut Vec<u8>) -> Writes {
+        let mut writes = Writes::new();
+        json::list(results, operations, |operation, out| match operation {
             Operation::Read(key) => {
                 // A transaction sees its own writes first.
                 let value = writes
@@ -271,22 +301,28 @@ impl Txn {
                 writes.insert(key, value);
             }
         });
-        if !writes.is_empty() {
-            if self.clock >= json::MAX_COUNT {
-                let text = "the Lamport clock has reached its limit of 2^63 - 1";
-                return Err(text.to_owned().into());
-            }
-            let stamp = [self.clock + 1, self.node, self.epoch];
-            let item = Committed { stamp, writes };
-            if item.weight() > MAX_WRITES {
-                return Err(format!("a transaction can write at most {MAX_WRITES} bytes").into());
-            }
-            self.merge(&item);
-            effects.spread(item);
+        writes
+    }
+
+    /// Applies and spreads `writes`, with a timestamp above all that this node has seen.
+    fn commit(
+        &mut self,
+        writes: Writes,
+        effects: &mut Effects<'_, Committed>,
+    ) -> Result<(), Refusal> {
+        if self.clock >= json::MAX_COUNT {
+            let text = "the Lamport clock has reached its limit of 2^63 - 1";
+            return Err(text.to_owned().into());
         }
-        effects.reply(request, "txn_ok", |body| {
-            body.field("txn").extend_from_slice(&results);
-        });
+
+        let stamp = [self.clock + 1, self.node, self.epoch];
+        let item = Committed { stamp, writes };
+        if item.weight() > MAX_WRITES {
+            return Err(format!("a transaction can write at most {MAX_WRITES} bytes").into());
+        }
+
+        self.merge(&item);
+        effects.spread(item);
         Ok(())
     }
 }
@@ -316,25 +352,33 @@ impl Workload for Txn {
     }
 
     fn merge(&mut self, item: &Committed) -> bool {
-        self.clock = self.clock.max(item.stamp[0]);
+        let [clock, ..] = item.stamp;
+        self.clock = self.clock.max(clock);
+        self.grow_buckets();
+
         let transaction = Transaction::from(item);
         let mut is_new = false;
-        self.grow_buckets();
         for key in item.writes.keys() {
+            // The last writer wins, key by key.
             let writer = self.writers.get_mut(key);
             let last = writer.as_ref().map(|writer| writer.stamp);
             if last.is_some_and(|last| last >= item.stamp) {
                 continue;
             }
             is_new = true;
+
+            // A bucket is a sum of hashes, so adding the difference replaces the register's hash.
             let hash = key.hash();
             let old = last.map_or(0, |last| hash_register(hash, last));
-            self.buckets
-                .add(hash, hash_register(hash, item.stamp).wrapping_sub(old));
+            let new = hash_register(hash, item.stamp);
+            self.buckets.add(hash, new.wrapping_sub(old));
+
             let transaction = transaction.clone();
             match writer {
                 Some(writer) => *writer = transaction,
-                None => drop(self.writers.insert(key.clone(), transaction)),
+                None => {
+                    self.writers.insert(key.clone(), transaction);
+                }
             }
         }
         is_new

@@ -96,6 +96,7 @@ impl Item for ReservedUntil {
 }
 
 impl UniqueIds {
+    /// Returns the next ID, reserving more in the journal if necessary.
     fn generate(&mut self, effects: &mut Effects<'_, ReservedUntil>) -> u64 {
         let now = self.start_ms + (effects.now - self.started_at).as_millis() as u64;
         if now > self.next_ms {
@@ -104,16 +105,21 @@ impl UniqueIds {
         }
         let ms = self.next_ms;
         let count = self.next_count;
+
+        // When this millisecond's counts run out, borrow from the next one.
         self.next_count += 1;
-        if self.next_count >> self.count_bits > 0 {
+        if self.next_count >= 1 << self.count_bits {
             self.next_ms += 1;
             self.next_count = 0;
         }
+
+        // The reservation keeps a later incarnation from repeating this ID.
         if ms >= self.reserved_until {
             self.reserved_until = ms + RESERVED_MS;
             effects.spread(ReservedUntil(self.reserved_until));
         }
-        ms << LOW_BITS | self.node << self.count_bits | count
+
+        (ms << LOW_BITS) | (self.node << self.count_bits) | count
     }
 }
 
@@ -125,11 +131,16 @@ impl Workload for UniqueIds {
     const REQUESTS: &'static [&'static str] = &["generate"];
 
     fn begin(&mut self, info: NodeInfo, now: Instant) {
+        // The count gets the bits that the highest node index leaves free.
         let node_bits = usize::BITS - info.nodes.saturating_sub(1).leading_zeros();
         self.count_bits = LOW_BITS.saturating_sub(node_bits).min(MAX_COUNT_BITS);
         self.node = info.index as u64;
+
+        // The epoch is the wall clock at startup, in microseconds.
         self.started_at = now;
         self.start_ms = (info.epoch / 1000).saturating_sub(START_OF_2020_MS);
+
+        // An earlier incarnation may have used any of the reserved IDs.
         self.next_ms = self.reserved_until;
         self.next_count = 0;
     }
@@ -176,6 +187,7 @@ impl Workload for UniqueIds {
     }
 
     fn len(&self) -> u64 {
+        // The only item is the latest reservation, if there is one.
         self.reserved_until.min(1)
     }
 }

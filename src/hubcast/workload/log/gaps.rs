@@ -28,6 +28,9 @@ pub(super) const TOMBSTONE: Origin = [0; 3];
 /// How long the gaps must stay the same before they are reported, and the time between reports.
 const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 
+/// A key, and a range of offsets in its log.
+type KeyRange = (Arc<str>, Range<u64>);
+
 /// A voter's gaps, and what the other voters have said about theirs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Gaps {
@@ -50,23 +53,31 @@ impl LogItem {
 impl Log {
     /// Notes whether a key has a gap, after it gained an offset or an entry.
     pub(super) fn update_gaps(&mut self, now: Instant, key: &Arc<str>) {
-        if self.topics.get(key).map_or(0, Topic::end) < self.sends.machine().next_offset(key) {
+        let first_missing = self.topics.get(key).map_or(0, Topic::end);
+        if first_missing < self.sends.machine().next_offset(key) {
             self.gaps.keys.insert(key.clone());
             self.gaps.due.get_or_insert(now + REPORT_INTERVAL);
-        } else if self.gaps.keys.remove(key) && self.gaps.keys.is_empty() {
+            return;
+        }
+
+        let had_gap = self.gaps.keys.remove(key);
+        if had_gap && self.gaps.keys.is_empty() {
+            // The last gap has closed. The timer tells the voter, at the end of this turn.
             self.gaps.due = Some(now);
         }
     }
 
     /// Finds all gaps if a snapshot has replaced the offsets, and tells the voter if there are any.
     pub(super) fn find_gaps(&mut self, now: Instant) {
-        if std::mem::take(&mut self.sends.has_new_machine) {
+        if self.sends.has_new_machine {
+            self.sends.has_new_machine = false;
             self.gaps = Gaps::default();
             let offsets = self.sends.machine().clone();
-            offsets
-                .keys()
-                .for_each(|key| self.update_gaps(now, &key.into()));
+            for key in offsets.keys() {
+                self.update_gaps(now, &key.into());
+            }
         }
+
         if self.gaps.keys.is_empty() {
             self.gaps = Gaps::default();
         }
@@ -77,30 +88,44 @@ impl Log {
     /// voter has reported the same ones.
     pub(super) fn handle_gap_timeout(&mut self, effects: &mut Effects<'_, LogItem>) {
         let now = effects.now;
-        if self.gaps.due.take_if(|due| *due <= now).is_none() {
+        if self.gaps.due.is_none_or(|due| due > now) {
             return;
         }
         if self.gaps.keys.is_empty() {
-            return self.find_gaps(now);
+            self.gaps.due = None;
+            self.find_gaps(now);
+            return;
         }
         self.gaps.due = Some(now + REPORT_INTERVAL);
+
+        // As long as the gaps keep changing, gossip may yet fill them.
         let ranges = self.missing_ranges();
-        let bytes = ranges.iter().flat_map(|(key, range)| {
-            let numbers = [range.start, range.end].map(u64::to_le_bytes);
-            key.bytes().chain(numbers.into_iter().flatten())
-        });
-        let fingerprint = fnv(bytes) as u64 & json::MAX_COUNT;
-        if std::mem::replace(&mut self.gaps.fingerprint, fingerprint) != fingerprint {
+        let fingerprint = hash_ranges(&ranges);
+        if fingerprint != self.gaps.fingerprint {
+            self.gaps.fingerprint = fingerprint;
             return;
         }
-        let others = self
-            .sends
-            .send_to_voters(&Letter::<super::Offsets>::Gaps(fingerprint), effects);
-        let reports = self.gaps.reports.values();
-        if reports.filter(|other| **other == fingerprint).count() < others {
-            return;
+
+        // A majority is not enough: a single voter may hold the last copy of a message.
+        let report = Letter::<super::Offsets>::Gaps(fingerprint);
+        let other_voters = self.sends.send_to_voters(&report, effects);
+        let agreeing = self
+            .gaps
+            .reports
+            .values()
+            .filter(|other| **other == fingerprint)
+            .count();
+        if agreeing >= other_voters {
+            self.fill_with_tombstones(ranges, effects);
         }
+    }
+
+    /// Gives up on the messages in `ranges`, and spreads a tombstone for each.
+    fn fill_with_tombstones(&mut self, ranges: Vec<KeyRange>, effects: &mut Effects<'_, LogItem>) {
+        let now = effects.now;
+        // Entries normally spread only down the tree, but this voter need not be the root.
         effects.may_parent_lack_items = true;
+
         let null = Verbatim::from_json(&Json::Null);
         for (key, range) in ranges {
             for offset in range {
@@ -114,12 +139,18 @@ impl Log {
     }
 
     /// The missing offsets, by key and then in order.
-    fn missing_ranges(&self) -> Vec<(Arc<str>, Range<u64>)> {
+    fn missing_ranges(&self) -> Vec<KeyRange> {
         let mut ranges = Vec::new();
         for key in &self.gaps.keys {
-            let (topic, next) = (self.topics.get(key), self.sends.machine().next_offset(key));
-            let after_gap = topic.iter().flat_map(|topic| &topic.after_gap);
-            let held = after_gap.flat_map(|entries| entries.range(..next).map(|(at, _)| *at));
+            let topic = self.topics.get(key);
+            let next = self.sends.machine().next_offset(key);
+            let held = topic
+                .iter()
+                .flat_map(|topic| &topic.after_gap)
+                .flat_map(|entries| entries.range(..next))
+                .map(|(offset, _)| *offset);
+
+            // Each gap ends at an entry that this node holds, or at the first unassigned offset.
             let mut start = topic.map_or(0, Topic::end);
             for end in held.chain([next]) {
                 if start < end {
@@ -130,4 +161,14 @@ impl Log {
         }
         ranges
     }
+}
+
+/// The fingerprint of a voter's gaps. It has 63 bits, like every number on the wire.
+fn hash_ranges(ranges: &[KeyRange]) -> u64 {
+    let bytes = ranges.iter().flat_map(|(key, range)| {
+        key.bytes()
+            .chain(range.start.to_le_bytes())
+            .chain(range.end.to_le_bytes())
+    });
+    fnv(bytes) as u64 & json::MAX_COUNT
 }

@@ -122,17 +122,20 @@ impl Item for LogItem {
     }
 
     fn read(json: &Json<'_>) -> Option<LogItem> {
+        // Items have no type field. Each kind is recognised by a field that only it has.
         if let Some(record) = json.get("record") {
             return read_record(record).map(|record| LogItem::Record(Box::new(record)));
         }
         if json.get("to").is_some() {
             return Packet::read(json).map(|packet| LogItem::Packet(Box::new(packet)));
         }
+
         let fields = Fields(json);
         let key = fields.text("key").ok()?.into();
         if let Ok(offset) = fields.count("committed") {
             return Some(LogItem::Commit(key, offset));
         }
+
         let msg = Verbatim::from_json(json.get("msg")?);
         match (json.get("send"), json.get("entry")) {
             (Some(origin), None) => Some(LogItem::Send(read_numbers(origin)?, key, msg)),

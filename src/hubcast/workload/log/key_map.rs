@@ -24,6 +24,7 @@ struct Block<V> {
 }
 
 impl<V> Block<V> {
+    /// Where the key with this index starts in `text`.
     fn start(&self, index: usize) -> usize {
         index
             .checked_sub(1)
@@ -34,13 +35,18 @@ impl<V> Block<V> {
         &self.text[self.start(index)..self.entries[index].0]
     }
 
+    fn last_key(&self) -> &str {
+        self.key(self.entries.len() - 1)
+    }
+
     fn is_full(&self) -> bool {
         self.entries.len() >= MAX_KEYS
     }
 
     /// Looks up a key, like `slice::binary_search`.
     fn find(&self, key: &str) -> Result<usize, usize> {
-        let (mut start, mut end) = (0, self.entries.len());
+        let mut start = 0;
+        let mut end = self.entries.len();
         while start < end {
             let middle = usize::midpoint(start, end);
             match self.key(middle).cmp(key) {
@@ -56,11 +62,14 @@ impl<V> Block<V> {
         let start = self.start(index);
         self.text.insert_str(start, key);
         self.entries.insert(index, (start, value));
+
+        // The new key and all later ones end that much further into the text.
         for (end, _) in &mut self.entries[index..] {
             *end += key.len();
         }
     }
 
+    /// Moves the entries from `index` onwards to a new block.
     fn split_off(&mut self, index: usize) -> Block<V> {
         let start = self.start(index);
         let mut entries = self.entries.split_off(index);
@@ -73,14 +82,15 @@ impl<V> Block<V> {
 }
 
 impl<V: Clone + Default> KeyMap<V> {
-    /// The block where `key` belongs, and its index there.
+    /// The block where `key` belongs, and its index there: `Ok` if the key is present, and `Err`
+    /// with the place to insert it if not.
     fn find(&self, key: &str) -> (usize, Result<usize, usize>) {
-        let is_before = |block: &Arc<Block<V>>| block.key(block.entries.len() - 1) < key;
-        let index = self.blocks.partition_point(is_before);
+        let index = self.blocks.partition_point(|block| block.last_key() < key);
         let found = self
             .blocks
             .get(index)
             .map_or(Err(0), |block| block.find(key));
+
         match index.checked_sub(1) {
             // A key between two blocks can go in either.
             Some(before) if found == Err(0) && !self.blocks[before].is_full() => {
@@ -108,24 +118,25 @@ impl<V: Clone + Default> KeyMap<V> {
 
     /// Inserts a key at the position from [`find`](KeyMap::find). Returns its final position.
     fn insert(&mut self, key: &str, mut block: usize, mut index: usize) -> (usize, usize) {
-        if self.blocks.get(block).is_none_or(|block| block.is_full()) {
-            // Keys often arrive in order. In that case, leave full blocks full.
-            let at = if index == 0 { 0 } else { MAX_KEYS / 2 };
-            let first = match self.blocks.get_mut(block) {
-                Some(next) if at > 0 => {
-                    let rest = Arc::make_mut(next).split_off(at);
-                    std::mem::replace(next, Arc::new(rest))
-                }
-                _ => Arc::new(Block {
-                    text: String::new(),
-                    entries: Vec::new(),
-                }),
+        let needs_room = self.blocks.get(block).is_none_or(|block| block.is_full());
+        if needs_room && index == 0 {
+            // Keys often arrive in order. In that case, leave full blocks full and start a new one.
+            let empty = Block {
+                text: String::new(),
+                entries: Vec::new(),
             };
-            self.blocks.insert(block, first);
-            if index > at {
-                (block, index) = (block + 1, index - at);
+            self.blocks.insert(block, Arc::new(empty));
+        } else if needs_room {
+            // The key belongs inside a full block, so split that in two.
+            let half = MAX_KEYS / 2;
+            let upper_half = Arc::make_mut(&mut self.blocks[block]).split_off(half);
+            self.blocks.insert(block + 1, Arc::new(upper_half));
+            if index > half {
+                block += 1;
+                index -= half;
             }
         }
+
         Arc::make_mut(&mut self.blocks[block]).insert(index, key, V::default());
         (block, index)
     }

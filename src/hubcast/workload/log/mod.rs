@@ -37,8 +37,8 @@ mod key_map;
 mod offsets;
 #[cfg(test)]
 mod tests;
+mod topic;
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -60,9 +60,14 @@ use item::digest_name;
 pub use item::{Command, Lengths, LogItem};
 use key_map::KeyMap;
 pub use offsets::Offsets;
+use topic::Topic;
 
 /// The maximum key length in bytes. Every item carries its key.
 const MAX_KEY: usize = 4096;
+
+/// The most that follows a key in a digest, in bytes: two numbers of up to 19 digits, and
+/// punctuation.
+const DIGEST_KEY_OVERHEAD: usize = 43;
 
 /// The logs, by key.
 #[derive(Clone, Debug, Default)]
@@ -71,82 +76,9 @@ pub struct Log {
     /// The `send` requests, and the state machine that assigns their offsets.
     sends: OrderedCommands<Offsets>,
     gaps: Gaps,
+    /// This node's index in the node list.
     index: usize,
     is_root: bool,
-}
-
-/// One key's log.
-#[derive(Clone, Debug, Default)]
-struct Topic {
-    /// The entries before the first gap. The index is the offset.
-    entries: Vec<(Origin, Verbatim)>,
-    /// The entries after the first gap, by offset. Boxed, because few keys ever have any.
-    #[expect(
-        clippy::box_collection,
-        reason = "an empty map takes three times as much room"
-    )]
-    after_gap: Option<Box<BTreeMap<u64, (Origin, Verbatim)>>>,
-    /// One past the last offset that a client has committed; 0 if there is none.
-    committed_end: u64,
-}
-
-impl Topic {
-    /// The first missing offset.
-    fn end(&self) -> u64 {
-        self.entries.len() as u64
-    }
-
-    /// The last offset that a client has committed.
-    fn committed(&self) -> Option<u64> {
-        self.committed_end.checked_sub(1)
-    }
-
-    fn get(&self, offset: u64) -> Option<&(Origin, Verbatim)> {
-        let entry = self.entries.get(offset as usize);
-        entry.or_else(|| self.after_gap.as_ref()?.get(&offset))
-    }
-
-    /// The contiguous entries starting at `first`.
-    fn entries_from(&self, first: u64) -> impl Iterator<Item = (u64, &(Origin, Verbatim))> {
-        let first = first.min(self.end());
-        (first..).zip(&self.entries[first as usize..])
-    }
-
-    /// Adds an entry. Returns false if it is already present.
-    ///
-    /// Two entries can share an offset if the voters lost state, for example by restoring an old
-    /// journal. All nodes must pick the same one: the entry submitted through the newer process,
-    /// which was decided after the loss.
-    fn add(&mut self, offset: u64, origin: Origin, msg: &Verbatim) -> bool {
-        let end = self.end();
-        let known = match self.entries.get_mut(offset as usize) {
-            Some(entry) => Some(entry),
-            None => self
-                .after_gap
-                .as_mut()
-                .and_then(|after| after.get_mut(&offset)),
-        };
-        let rank = |origin: Origin| (origin[1], Reverse(origin));
-        let entry = (origin, msg.clone());
-        match known {
-            Some((known, _)) if rank(*known) >= rank(origin) => return false,
-            Some(known) => *known = entry,
-            None if offset == end => {
-                if self.entries.is_empty() {
-                    // Many keys have a single entry.
-                    self.entries.reserve_exact(1);
-                }
-                self.entries.push(entry);
-                while let Some(after_gap) = &mut self.after_gap
-                    && let Some(next) = after_gap.remove(&(self.entries.len() as u64))
-                {
-                    self.entries.push(next);
-                }
-            }
-            None => drop(self.after_gap.get_or_insert_default().insert(offset, entry)),
-        }
-        true
-    }
 }
 
 impl Log {
@@ -172,22 +104,17 @@ impl Log {
     }
 
     /// Every key's entries and committed offset, skipping anything below the offsets that `known`
-    /// returns for that key.
+    /// returns for that key: first for its entries, then for its commit, as in [`Lengths`].
     fn merged_items(&self, known: impl Fn(&str) -> [u64; 2]) -> impl Iterator<Item = LogItem> {
         self.topics.iter().flat_map(move |(key, topic)| {
             let [first, first_committed] = known(key);
             let key: Arc<str> = key.into();
-            let after_gap = topic
-                .after_gap
-                .iter()
-                .flat_map(move |entries| entries.range(first..))
-                .map(|(&offset, entry)| (offset, entry));
-            let entries = topic.entries_from(first).chain(after_gap);
             let committed = topic
                 .committed()
                 .filter(|at| *at >= first_committed)
                 .map(|offset| LogItem::Commit(key.clone(), offset));
-            entries
+            topic
+                .entries_from(first)
                 .map(move |(offset, (origin, msg))| {
                     LogItem::Entry(*origin, key.clone(), offset, msg.clone())
                 })
@@ -195,10 +122,12 @@ impl Log {
         })
     }
 
+    /// A key's log, which is created if the key is new.
     fn topic(&mut self, key: &str) -> &mut Topic {
         self.topics.value_mut(key)
     }
 
+    /// Submits a message to the replicated log. The reply follows once it has an offset.
     fn send(
         &mut self,
         request: &Message<'_>,
@@ -207,6 +136,7 @@ impl Log {
         let key = read_key(request.body.text("key")?)?;
         let msg = request.body.read("msg", "any JSON value", Some)?;
         let msg = Verbatim::from_client("msg", msg)?;
+
         let topics = &self.topics;
         self.sends.submit(request, effects, |origin| Command {
             origin,
@@ -219,11 +149,18 @@ impl Log {
 
     /// Spreads a message that has been assigned an offset.
     fn spread_entry(&mut self, command: Command, offset: u64, effects: &mut Effects<'_, LogItem>) {
+        // The root is node 0. If it leads, its entry goes straight down to the node that forwarded
+        // the `send`, and serves as the reply.
         let is_root_leading = self.sends.leader() == Some(0);
         let is_in_flight = is_root_leading && self.is_root;
         self.sends
             .reply_to_forwarder(command.origin, is_in_flight, || send_ok(offset), effects);
-        effects.may_parent_lack_items |= !is_root_leading;
+
+        // A root that does not lead may catch up from a snapshot, which has no messages.
+        if !is_root_leading {
+            effects.may_parent_lack_items = true;
+        }
+
         let entry = LogItem::Entry(command.origin, command.key.clone(), offset, command.msg);
         if self.merge(&entry) {
             self.reply_send_ok(command.origin, offset, effects);
@@ -241,36 +178,44 @@ impl Log {
         }
     }
 
+    /// Passes a packet to the replicated log, then handles gap reports and retried commands.
     fn handle_packet(&mut self, packet: &Packet<Offsets>, effects: &mut Effects<'_, LogItem>) {
         self.sends.handle_packet(packet, effects, |command| {
             // The sender may lack entries that this node has from an old journal.
             let end = self.topics.get(&command.key).map_or(0, Topic::end);
             command.min_offset = command.min_offset.max(end);
         });
+
         if let Letter::<Offsets>::Gaps(fingerprint) = packet.letter
             && packet.to == self.index
             && packet.from < MAX_VOTERS
         {
             self.gaps.reports.insert(packet.from, fingerprint);
         }
-        // The state machine does not remember offsets, so find a retried command's entry.
-        if let Letter::<Offsets>::Propose(command) = &packet.letter
-            && self.sends.machine().has_assigned(command)
+
+        if let Letter::<Offsets>::Propose(command) = &packet.letter {
+            self.reply_to_retry(command, effects);
+        }
+    }
+
+    /// Replies again if a forwarded command already has an offset. The state machine does not
+    /// remember which, so this looks for the command's entry.
+    fn reply_to_retry(&mut self, command: &Command, effects: &mut Effects<'_, LogItem>) {
+        if self.sends.machine().has_assigned(command)
             && let Some(topic) = self.topics.get(&command.key)
-            && let Some(offset) = topic
-                .entries
-                .iter()
-                .rposition(|(origin, _)| *origin == command.origin)
+            && let Some(offset) = topic.find_offset(command.origin)
         {
+            let is_in_flight = false;
             self.sends.reply_to_forwarder(
                 command.origin,
-                false,
-                || send_ok(offset as u64),
+                is_in_flight,
+                || send_ok(offset),
                 effects,
             );
         }
     }
 
+    /// Serves a `poll` from this node's own copy of the logs.
     fn poll(
         &self,
         request: &Message<'_>,
@@ -278,27 +223,74 @@ impl Log {
     ) -> Result<(), Refusal> {
         let offsets = read_offsets(request)?;
         effects.reply(request, "poll_ok", |body| {
-            body.object("msgs", |msgs| {
-                let mut bytes = 0;
-                for (key, from) in offsets {
-                    let fits = |(_, msg): &(u64, &Verbatim)| {
-                        let fits = !self.sends.limits.is_reached(Limit::PollBytes, bytes);
-                        bytes += msg.weight() + 1;
-                        fits
-                    };
-                    let entries = self.entries(&key, from).take_while(fits);
-                    let mut entries = entries.peekable();
-                    // An empty list for a key that is never written crashes Maelstrom's checker.
-                    if entries.peek().is_none() {
-                        continue;
-                    }
-                    json::list(msgs.any_field(&key), entries, |(offset, msg), out| {
-                        verbatim::list([&offset.to_string(), msg.text()], out);
-                    });
-                }
-            });
+            body.object("msgs", |msgs| self.write_messages(offsets, msgs));
         });
         Ok(())
+    }
+
+    /// Writes each key's messages from its offset onwards, until the reply is full. All keys share
+    /// one limit, which the last message may exceed.
+    fn write_messages(&self, offsets: BTreeMap<Arc<str>, u64>, msgs: &mut json::Object<'_>) {
+        let mut bytes = 0;
+        for (key, from) in offsets {
+            let mut entries = self
+                .entries(&key, from)
+                .take_while(|(_, msg)| {
+                    let has_room = !self.sends.limits.is_reached(Limit::PollBytes, bytes);
+                    bytes += msg.weight() + 1;
+                    has_room
+                })
+                .peekable();
+
+            // An empty list for a key that is never written crashes Maelstrom's checker.
+            if entries.peek().is_none() {
+                continue;
+            }
+            json::list(msgs.any_field(&key), entries, |(offset, msg), out| {
+                verbatim::list([&offset.to_string(), msg.text()], out);
+            });
+        }
+    }
+
+    /// Records how far a client has read. The highest offset wins, so this needs no consensus.
+    fn commit_offsets(
+        &mut self,
+        request: &Message<'_>,
+        effects: &mut Effects<'_, LogItem>,
+    ) -> Result<(), Refusal> {
+        for (key, offset) in read_offsets(request)? {
+            let item = LogItem::Commit(key, offset);
+            if self.merge(&item) {
+                effects.spread(item);
+            }
+        }
+
+        effects.reply(request, "commit_offsets_ok", |_| ());
+        Ok(())
+    }
+
+    fn list_committed_offsets(
+        &self,
+        request: &Message<'_>,
+        effects: &mut Effects<'_, LogItem>,
+    ) -> Result<(), Refusal> {
+        let keys = request.body.list("keys", "a string", Json::as_str)?;
+        effects.reply(request, "list_committed_offsets_ok", |body| {
+            body.object("offsets", |offsets| self.write_committed(&keys, offsets));
+        });
+        Ok(())
+    }
+
+    /// Writes the committed offset of each key that has one.
+    fn write_committed(&self, keys: &[&str], offsets: &mut json::Object<'_>) {
+        let mut listed = BTreeSet::new();
+        for key in keys {
+            // A request may repeat a key, but a JSON object should not.
+            let is_first = listed.insert(*key);
+            if is_first && let Some(committed) = self.topics.get(key).and_then(Topic::committed) {
+                json::encode_count(committed, offsets.any_field(key));
+            }
+        }
     }
 }
 
@@ -328,8 +320,11 @@ fn read_offsets(request: &Message<'_>) -> Result<BTreeMap<Arc<str>, u64>, Refusa
             .map(|(key, offset)| Some((&**key, offset.as_count()?)))
             .collect::<Option<Vec<_>>>()
     })?;
-    let member = |(key, offset)| Ok((read_key(key)?, offset));
-    offsets.into_iter().map(member).collect()
+
+    offsets
+        .into_iter()
+        .map(|(key, offset)| Ok((read_key(key)?, offset)))
+        .collect()
 }
 
 impl Workload for Log {
@@ -353,7 +348,8 @@ impl Workload for Log {
     }
 
     fn begin(&mut self, info: NodeInfo, _now: Instant) {
-        (self.index, self.is_root) = (info.index, info.is_root);
+        self.index = info.index;
+        self.is_root = info.is_root;
         self.sends.begin(info);
     }
 
@@ -368,34 +364,12 @@ impl Workload for Log {
         effects: &mut Effects<'_, LogItem>,
     ) -> Result<(), Refusal> {
         match kind {
-            "send" => self.send(request, effects)?,
-            "poll" => self.poll(request, effects)?,
-            "commit_offsets" => {
-                for (key, offset) in read_offsets(request)? {
-                    let item = LogItem::Commit(key, offset);
-                    if self.merge(&item) {
-                        effects.spread(item);
-                    }
-                }
-                effects.reply(request, "commit_offsets_ok", |_| ());
-            }
-            "list_committed_offsets" => {
-                let keys = request.body.list("keys", "a string", Json::as_str)?;
-                let mut listed = BTreeSet::new();
-                effects.reply(request, "list_committed_offsets_ok", |body| {
-                    body.object("offsets", |offsets| {
-                        for key in keys.into_iter().filter(|key| listed.insert(*key)) {
-                            let topic = self.topics.get(key);
-                            if let Some(committed) = topic.and_then(Topic::committed) {
-                                json::encode_count(committed, offsets.any_field(key));
-                            }
-                        }
-                    });
-                });
-            }
-            _ => return Err(workload::unknown_request(kind, Self::REQUESTS)),
+            "send" => self.send(request, effects),
+            "poll" => self.poll(request, effects),
+            "commit_offsets" => self.commit_offsets(request, effects),
+            "list_committed_offsets" => self.list_committed_offsets(request, effects),
+            _ => Err(workload::unknown_request(kind, Self::REQUESTS)),
         }
-        Ok(())
     }
 
     fn poll_timeout(&self) -> Option<Instant> {
@@ -408,31 +382,27 @@ impl Workload for Log {
 
     fn handle_timeout(&mut self, effects: &mut Effects<'_, LogItem>) {
         self.handle_gap_timeout(effects);
+
         while let Some(results) = self.sends.end_turn(effects) {
             for (command, offset) in results {
                 self.spread_entry(command, offset, effects);
             }
             self.find_gaps(effects.now);
         }
+
         let reason = "the message has not been assigned an offset yet, but may still get one";
         self.sends.expire(effects, reason);
     }
 
     fn merge(&mut self, item: &LogItem) -> bool {
         match item {
-            // Written back when the root assigned offsets. Its client is long gone.
+            // Only old journals have these, so no client is waiting for it.
             LogItem::Send(..) => false,
             LogItem::Entry(origin, key, offset, msg) => self.topic(key).add(*offset, *origin, msg),
-            LogItem::Commit(key, offset) => {
-                let committed_end = &mut self.topic(key).committed_end;
-                let is_new = *committed_end <= *offset;
-                if is_new {
-                    *committed_end = offset + 1;
-                }
-                is_new
-            }
+            LogItem::Commit(key, offset) => self.topic(key).commit(*offset),
             LogItem::Packet(packet) => self.sends.merge_packet(packet),
             LogItem::Record(record) => {
+                // Records come only from this node's journal, and are never forwarded.
                 if let Some(records) = self.sends.restored() {
                     records.add(record);
                 }
@@ -453,25 +423,26 @@ impl Workload for Log {
     }
 
     fn digest(&self) -> Lengths {
-        let mut size = 0;
-        let lengths = self
-            .topics
-            .iter()
-            .map(|(key, topic)| (digest_name(key), topic))
-            .take_while(|(name, _)| {
-                // Two numbers of up to 19 digits follow the name.
-                size += json::string_length(name) + 43;
-                !self.sends.limits.is_exceeded(Limit::DigestBytes, size)
-            });
-        // One past the largest offset cannot be encoded. Under-reporting is safe: the neighbour
-        // just resends that commit.
-        let length = |topic: &Topic| [topic.end(), topic.committed_end.min(json::MAX_COUNT)];
-        Lengths(lengths.map(|(name, topic)| (name, length(topic))).collect())
+        let mut lengths = KeyMap::default();
+        let mut bytes = 0;
+        for (key, topic) in self.topics.iter() {
+            // Leaving keys out is safe: the neighbour then sends all their entries.
+            let name = digest_name(key);
+            bytes += json::string_length(&name) + DIGEST_KEY_OVERHEAD;
+            if self.sends.limits.is_exceeded(Limit::DigestBytes, bytes) {
+                break;
+            }
+
+            // One past the largest offset cannot be encoded. Under-reporting is safe: the neighbour
+            // just resends that commit.
+            let committed_end = topic.committed_end.min(json::MAX_COUNT);
+            *lengths.value_mut(&name) = [topic.end(), committed_end];
+        }
+        Lengths(lengths)
     }
 
     fn missing(&self, have: &Lengths) -> Vec<LogItem> {
-        let known = |key: &str| have.0.get(&digest_name(key)).copied();
-        self.merged_items(|key| known(key).unwrap_or_default())
+        self.merged_items(|key| have.0.get(&digest_name(key)).copied().unwrap_or_default())
             .collect()
     }
 
@@ -484,11 +455,9 @@ impl Workload for Log {
     }
 
     fn len(&self) -> u64 {
-        let topic = |topic: &Topic| {
-            let after_gap = topic.after_gap.as_ref().map_or(0, |entries| entries.len());
-            topic.entries.len() + after_gap + usize::from(topic.committed_end > 0)
-        };
-        let assigned: usize = self.topics.iter().map(|(_, value)| topic(value)).sum();
-        assigned as u64
+        self.topics
+            .iter()
+            .map(|(_, topic)| topic.count_items() as u64)
+            .sum()
     }
 }

@@ -8,6 +8,9 @@ use crate::limits::Limit;
 use crate::ordered::parts::group;
 use crate::ordered::{AppliedCommands, Origin, StateMachine};
 
+/// The most that follows a key in JSON, in bytes: a colon, up to 19 digits and a comma.
+const KEY_OVERHEAD: usize = 21;
+
 /// Each key's next offset, and the messages already assigned one.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Offsets {
@@ -20,13 +23,17 @@ pub struct Offsets {
 impl Offsets {
     /// Assigns a message its offset. Returns `None` if it already has one.
     pub fn assign(&mut self, command: &Command) -> Option<u64> {
-        if !self.assigned.insert(command.origin) {
+        let is_new = self.assigned.insert(command.origin);
+        if !is_new {
             return None;
         }
+
         let next = self.next.value_mut(&command.key);
-        if *next == 0 {
+        let is_new_key = *next == 0;
+        if is_new_key {
             self.bytes += key_weight(&command.key);
         }
+
         let offset = command.min_offset.max(*next);
         *next = json::MAX_COUNT.min(offset + 1);
         Some(offset)
@@ -87,7 +94,7 @@ impl StateMachine for Offsets {
 
 /// The maximum JSON size of a key and its offset, in bytes.
 fn key_weight(key: &str) -> usize {
-    json::string_length(key) + 21
+    json::string_length(key) + KEY_OVERHEAD
 }
 
 /// Keys with their next offsets.

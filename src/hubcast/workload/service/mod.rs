@@ -162,6 +162,7 @@ impl<S: Service> Workload for OrderedService<S> {
         if !S::REQUESTS.contains(&kind) {
             return Err(workload::unknown_request(kind, S::REQUESTS));
         }
+
         let command = S::read_request(kind, request.body)?;
         let bytes = command.weight();
         if bytes > MAX_COMMAND {
@@ -171,6 +172,8 @@ impl<S: Service> Workload for OrderedService<S> {
             );
             return Err(text.into());
         }
+
+        // Reads go through the log too, because this node's own state may be stale.
         let first_waiting = self.commands.first_waiting();
         self.commands.submit(request, effects, |origin| Command {
             origin,
@@ -188,11 +191,16 @@ impl<S: Service> Workload for OrderedService<S> {
             for (command, reply) in results {
                 self.commands.reply(command.origin, &reply, effects);
             }
+
+            // Stop early to bound the replies in memory. The node calls again once they are sent.
             if self.commands.has_backlog() {
                 return;
             }
+
+            // A service's snapshot is its whole state, so there is nothing else to wait for.
             self.commands.set_caught_up(effects.now, true);
         }
+
         let reason = "the request has not been executed yet, but may still take effect";
         self.commands.expire(effects, reason);
     }
@@ -205,6 +213,7 @@ impl<S: Service> Workload for OrderedService<S> {
         match item {
             ServiceItem::Packet(packet) => self.commands.merge_packet(packet),
             ServiceItem::Record(record) => {
+                // Records come only from this node's journal, and are never forwarded.
                 if let Some(records) = self.commands.restored() {
                     records.add(record);
                 }

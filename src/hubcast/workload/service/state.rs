@@ -34,16 +34,34 @@ impl<S> State<S> {
 
     /// Drops replies that no client is waiting for. Every command identifies its node's oldest
     /// waiting request.
-    fn remove_completed(&mut self, [node, epoch, first_waiting]: Origin) {
+    fn remove_completed<C>(&mut self, command: &Command<C>) {
+        let [node, epoch, _] = command.origin;
+        let first_waiting = command.first_waiting;
         self.applied.insert_below([node, epoch, first_waiting]);
-        let bytes = &mut self.reply_bytes;
-        self.replies
-            .retain(|([reply_node, reply_epoch, number], reply)| {
-                let is_awaited =
-                    [*reply_node, *reply_epoch] != [node, epoch] || *number >= first_waiting;
-                *bytes -= if is_awaited { 0 } else { reply.weight() };
-                is_awaited
-            });
+
+        self.replies.retain(|(origin, reply)| {
+            let [reply_node, reply_epoch, number] = *origin;
+            let is_completed = reply_node == node && reply_epoch == epoch && number < first_waiting;
+            if is_completed {
+                self.reply_bytes -= reply.weight();
+            }
+            !is_completed
+        });
+    }
+}
+
+/// Executes a command. Returns the body of the reply, which may be an error.
+fn execute<S: Service>(service: &mut S, command: &S::Command) -> Verbatim {
+    let mut result = Ok(());
+    let reply = Verbatim::from_object(|reply| result = service.execute(command, reply));
+
+    match result {
+        Ok(()) => reply,
+        Err(refusal) => Verbatim::from_object(|reply| {
+            reply.word("type", "error");
+            reply.count("code", refusal.code as u8);
+            reply.text("text", &refusal.text);
+        }),
     }
 }
 
@@ -56,22 +74,15 @@ impl<S: Service> StateMachine for State<S> {
     const WAITING_BYTES: Limit = Limit::WaitingRequestBytes;
 
     fn apply(&mut self, command: &Command<S::Command>) -> Option<Verbatim> {
-        let [node, epoch, _] = command.origin;
-        self.remove_completed([node, epoch, command.first_waiting]);
-        if !self.applied.insert(command.origin) {
+        self.remove_completed(command);
+
+        // A retried command can be in the log twice, but must take effect only once.
+        let is_new = self.applied.insert(command.origin);
+        if !is_new {
             return None;
         }
-        let mut result = Ok(());
-        let mut reply = Verbatim::from_object(|reply| {
-            result = self.service.execute(&command.command, reply);
-        });
-        if let Err(refusal) = result {
-            reply = Verbatim::from_object(|reply| {
-                reply.word("type", "error");
-                reply.count("code", refusal.code as u8);
-                reply.text("text", &refusal.text);
-            });
-        }
+
+        let reply = execute(&mut self.service, &command.command);
         self.add_reply(command.origin, reply.clone());
         Some(reply)
     }
@@ -118,10 +129,12 @@ impl<S: Service> StateMachine for State<S> {
         for (origin, reply) in self.replies {
             replies.add_reply(origin, reply);
         }
+
         service.chain(applied).chain([replies]).collect()
     }
 
     fn add_part(&mut self, part: State<S>) {
+        // A part with only bookkeeping has an empty service, which must not replace the real one.
         if part.service != S::default() {
             self.service.add_part(part.service);
         }
@@ -161,6 +174,7 @@ impl<S: Service> Item for State<S> {
             let reply = Verbatim::from_json(json.get("reply")?);
             Some((read_numbers(json.get("origin")?)?, reply))
         });
+
         let mut state = State {
             service: S::read(json.get("service")?)?,
             applied: AppliedCommands::read("applied", json)?,
