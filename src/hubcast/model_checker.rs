@@ -73,14 +73,30 @@ struct Visited {
     converging: HashSet<u128>,
 }
 
+/// A state that one step has led to.
+struct Successor<S> {
+    state: S,
+    /// The state's fingerprint.
+    id: u128,
+    /// The fingerprint of the state before the step.
+    predecessor: u128,
+}
+
 /// One worker's results for its share of the frontier.
 struct Findings<S> {
-    /// New states, each with its fingerprint and its predecessor's.
-    next: Vec<(u128, u128, S)>,
+    /// The states that no earlier depth has reached.
+    next: Vec<Successor<S>>,
     converging: HashSet<u128>,
     steps: u64,
     /// The first violation and the state that led to it.
     failure: Option<(u128, Violation)>,
+}
+
+impl<S> Findings<S> {
+    /// Records a violation in the state with fingerprint `id`, unless there is an earlier one.
+    fn fail(&mut self, id: u128, violation: Violation) {
+        self.failure.get_or_insert((id, violation));
+    }
 }
 
 /// Visits every reachable state, and returns how many there are.
@@ -93,21 +109,14 @@ pub fn check_all_states<M: Model>(model: &M, initial: M::State) -> usize {
     let id = model.fingerprint(&initial);
     visited.predecessors.insert(id, id);
     let workers = std::thread::available_parallelism().map_or(1, usize::from);
+
+    // The search is breadth-first, so the first path to a state is a shortest one. The frontier
+    // holds the states at the current depth.
     let mut frontier = vec![(id, initial.clone())];
-    let (mut steps, mut depth) = (0, 0);
+    let mut steps = 0;
+    let mut depth = 0;
     while !frontier.is_empty() {
-        // Each core visits part of the frontier.
-        let parts = frontier.chunks(frontier.len().div_ceil(workers));
-        let findings: Vec<_> = std::thread::scope(|scope| {
-            let threads: Vec<_> = parts
-                .map(|part| scope.spawn(|| visited.visit(model, part)))
-                .collect();
-            threads
-                .into_iter()
-                .map(|thread| thread.join())
-                .map(|part| part.unwrap())
-                .collect()
-        });
+        let findings = visited.visit_in_parallel(model, &frontier, workers);
         frontier.clear();
         for part in findings {
             if let Some((state, violation)) = part.failure {
@@ -116,21 +125,43 @@ pub fn check_all_states<M: Model>(model: &M, initial: M::State) -> usize {
             }
             steps += part.steps;
             visited.converging.extend(part.converging);
-            for (id, from, next) in part.next {
-                if let Entry::Vacant(entry) = visited.predecessors.entry(id) {
-                    entry.insert(from);
-                    frontier.push((id, next));
+
+            // Several steps may have led to the same new state. Only the first counts.
+            for next in part.next {
+                if let Entry::Vacant(entry) = visited.predecessors.entry(next.id) {
+                    entry.insert(next.predecessor);
+                    frontier.push((next.id, next.state));
                 }
             }
         }
         depth += 1;
     }
+
     let states = visited.predecessors.len();
     println!("{states} states up to {depth} steps deep, {steps} steps between them: {model:?}");
     states
 }
 
 impl Visited {
+    /// Divides `frontier` among up to `workers` threads, and returns their findings in order.
+    fn visit_in_parallel<M: Model>(
+        &self,
+        model: &M,
+        frontier: &[(u128, M::State)],
+        workers: usize,
+    ) -> Vec<Findings<M::State>> {
+        std::thread::scope(|scope| {
+            let threads: Vec<_> = frontier
+                .chunks(frontier.len().div_ceil(workers))
+                .map(|part| scope.spawn(|| self.visit(model, part)))
+                .collect();
+            threads
+                .into_iter()
+                .map(|thread| thread.join().unwrap())
+                .collect()
+        })
+    }
+
     /// Checks `states` and expands them.
     fn visit<M: Model>(&self, model: &M, states: &[(u128, M::State)]) -> Findings<M::State> {
         let mut findings = Findings {
@@ -139,29 +170,49 @@ impl Visited {
             steps: 0,
             failure: None,
         };
+
         for (id, state) in states {
-            let mut fail = |violation| {
-                findings.failure.get_or_insert((*id, violation));
-            };
-            catch(|| model.check(state)).unwrap_or_else(&mut fail);
-            let converges = || self.check_convergence(model, state, &mut findings.converging);
-            catch(converges)
-                .unwrap_or_else(|violation| fail(format!("without further faults, {violation}")));
-            for step in model.steps(state) {
-                match catch(|| model.after(state, step)) {
-                    Err(violation) => fail(format!("{violation}, after {step:?}")),
-                    Ok(None) => {}
-                    Ok(Some(next)) => {
-                        findings.steps += 1;
-                        let to = model.fingerprint(&next);
-                        if !self.predecessors.contains_key(&to) {
-                            findings.next.push((to, *id, next));
-                        }
+            if let Err(violation) = catch(|| model.check(state)) {
+                findings.fail(*id, violation);
+            }
+
+            let convergence =
+                catch(|| self.check_convergence(model, state, &mut findings.converging));
+            if let Err(violation) = convergence {
+                findings.fail(*id, format!("without further faults, {violation}"));
+            }
+
+            self.expand(model, *id, state, &mut findings);
+        }
+        findings
+    }
+
+    /// Takes every possible step from `state`, whose fingerprint is `id`, and notes the new states.
+    fn expand<M: Model>(
+        &self,
+        model: &M,
+        id: u128,
+        state: &M::State,
+        findings: &mut Findings<M::State>,
+    ) {
+        for step in model.steps(state) {
+            match catch(|| model.after(state, step)) {
+                Err(violation) => findings.fail(id, format!("{violation}, after {step:?}")),
+                // The step leaves the bounds of the search.
+                Ok(None) => {}
+                Ok(Some(next)) => {
+                    findings.steps += 1;
+                    let next_id = model.fingerprint(&next);
+                    if !self.predecessors.contains_key(&next_id) {
+                        findings.next.push(Successor {
+                            state: next,
+                            id: next_id,
+                            predecessor: id,
+                        });
                     }
                 }
             }
         }
-        findings
     }
 
     /// Checks that a state converges if no more faults occur. Adds the states along the way to
@@ -172,6 +223,7 @@ impl Visited {
         state: &M::State,
         converging: &mut HashSet<u128>,
     ) -> Result<(), Violation> {
+        // Run fault-free rounds until the state is final, or already known to converge.
         let mut path = Vec::new();
         let mut last = None;
         loop {
@@ -180,6 +232,7 @@ impl Visited {
             if self.converging.contains(&id) || converging.contains(&id) {
                 break;
             }
+
             path.push(id);
             last = model.after_round(state)?;
             if last.is_none() {
@@ -189,31 +242,42 @@ impl Visited {
                 return Err("there is no final state".to_owned());
             }
         }
+
         converging.extend(path);
         Ok(())
+    }
+
+    /// The fingerprints on the shortest path to `id`, without the initial state.
+    fn path_to(&self, mut id: u128) -> Vec<u128> {
+        let mut path = Vec::new();
+        // The initial state is its own predecessor.
+        while let Some(&before) = self.predecessors.get(&id)
+            && before != id
+        {
+            path.push(id);
+            id = before;
+        }
+        path.reverse();
+        path
     }
 
     /// Describes the shortest path from the initial state to the one with this fingerprint, and the
     /// fault-free rounds that follow.
     fn describe_path<M: Model>(&self, model: &M, initial: M::State, id: u128) -> String {
-        let mut path = vec![id];
-        while let Some(before) = self.predecessors.get(&path[path.len() - 1])
-            && *before != path[path.len() - 1]
-        {
-            path.push(*before);
-        }
+        // Only fingerprints were stored, so find each step again by trying them all.
         let mut state = initial;
         let mut text = format!("{state}\n");
-        for id in path.iter().rev().skip(1) {
+        for id in self.path_to(id) {
             let (step, next) = model
                 .steps(&state)
                 .into_iter()
                 .filter_map(|step| Some((step, model.after(&state, step).ok()??)))
-                .find(|(_, next)| model.fingerprint(next) == *id)
+                .find(|(_, next)| model.fingerprint(next) == id)
                 .expect("the model should be deterministic, so that a path can be replayed");
             text += &format!("{step:?}\n{next}\n");
             state = next;
         }
+
         text += "from here on without faults\n";
         for _ in 0..SHOWN_ROUNDS {
             let Ok(Some(next)) = catch(|| model.after_round(&state)) else {

@@ -55,6 +55,7 @@ impl Buckets {
 
     /// Adds an element's hash to the bucket of its key. Adding the negation removes it.
     pub(crate) fn add(&mut self, key: u64, hash: u64) {
+        // The length is a power of two, so this is `key % length`.
         let index = key as usize & (self.0.len() - 1);
         self.0[index] = self.0[index].wrapping_add(hash);
     }
@@ -71,7 +72,9 @@ impl Buckets {
     /// Returns a test for whether the two states differ in the bucket of a key.
     pub(crate) fn compare(&self, other: &Buckets) -> impl Fn(u64) -> bool + use<> {
         let count = self.0.len().min(other.0.len()).max(1);
-        let (own, other) = (self.fold(count), other.fold(count));
+        let own = self.fold(count);
+        let other = other.fold(count);
+
         move |key| {
             let index = key as usize & (count - 1);
             own.0[index] != other.0[index]
@@ -93,8 +96,14 @@ impl Digest for Buckets {
         if count * DIGITS != text.len() || !count.is_power_of_two() {
             return None;
         }
-        let read = |index| u64::from_str_radix(text.get(index * DIGITS..)?.get(..DIGITS)?, 16).ok();
-        (0..count).map(read).collect::<Option<_>>().map(Buckets)
+
+        (0..count)
+            .map(|index| {
+                let digits = text.get(index * DIGITS..(index + 1) * DIGITS)?;
+                u64::from_str_radix(digits, 16).ok()
+            })
+            .collect::<Option<_>>()
+            .map(Buckets)
     }
 }
 

@@ -63,10 +63,13 @@ impl IntervalSet {
                 self.len = self.len.saturating_add(added);
                 return added > 0;
             }
+
+            // The existing range starts later. Remove it, and let the new one cover its values.
             self.len -= start.abs_diff(end) + 1;
             last = last.max(end);
             self.remove_range(start);
         }
+
         self.add_range(first, last);
         let added = first.abs_diff(last).saturating_add(1);
         self.len = self.len.saturating_add(added);
@@ -88,9 +91,11 @@ impl IntervalSet {
     /// Adds a range that does not touch any other.
     fn add_range(&mut self, first: i64, last: i64) {
         let Some((_, block)) = self.blocks.range_mut(..=first).next_back() else {
+            // No block starts this low. With the lowest key, the new one takes any lower range too.
             self.blocks.insert(i64::MIN, vec![(first, last)]);
             return;
         };
+
         let index = ranges_up_to(block, first).len();
         if block.len() < MAX_BLOCK_LEN {
             block.insert(index, (first, last));
@@ -153,6 +158,8 @@ impl IntervalSet {
     pub fn without(&self, ranges: &[(i64, i64)]) -> Vec<i64> {
         let mut values = Vec::new();
         'own_ranges: for (mut first, last) in self.ranges() {
+            // Walk through the ranges that overlap this one, and keep the values between them.
+            // `first` is the lowest value that is still undecided.
             let next = ranges.partition_point(|&(_, end)| end < first);
             for &(start, end) in ranges[next..]
                 .iter()

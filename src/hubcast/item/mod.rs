@@ -86,9 +86,11 @@ pub trait Digest: Sized {
 
 /// 128-bit FNV-1a (draft-eastlake-fnv), for digests.
 pub(crate) fn fnv(bytes: impl Iterator<Item = u8>) -> u128 {
-    let basis = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
-    bytes.fold(basis, |hash: u128, byte| {
-        (hash ^ u128::from(byte)).wrapping_mul((1 << 88) + 0x13b)
+    const OFFSET_BASIS: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
+    const PRIME: u128 = (1 << 88) + 0x13b;
+
+    bytes.fold(OFFSET_BASIS, |hash, byte| {
+        (hash ^ u128::from(byte)).wrapping_mul(PRIME)
     })
 }
 
@@ -118,9 +120,11 @@ impl Ranges {
 
     /// Whether each of the other's ranges lies within one of these.
     pub(crate) fn covers(&self, other: &Ranges) -> bool {
-        let covers =
-            |(first, last): &(i64, i64)| self.0.iter().any(|own| own.0 <= *first && *last <= own.1);
-        other.0.iter().all(covers)
+        other.0.iter().all(|(first, last)| {
+            self.0
+                .iter()
+                .any(|(own_first, own_last)| own_first <= first && last <= own_last)
+        })
     }
 }
 

@@ -46,6 +46,7 @@ impl Verbatim {
 
     /// A hash of the text for [`Buckets`](super::Buckets). It is the same on every node.
     pub(crate) fn hash(&self) -> u64 {
+        // Pack the text into 64-bit words, to mix once for every eight bytes.
         let words = self.0.as_bytes().chunks(8).map(|bytes| {
             bytes
                 .iter()
