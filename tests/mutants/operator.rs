@@ -84,14 +84,14 @@ pub const OPERATOR: &[Patch] = &[
     Patch {
         name: "lost messages leave a gap forever",
         file: "src/hubcast/workload/log/gaps.rs",
-        right: ".count() < others {",
-        wrong: ".count() <= others {",
+        right: "agreeing >= other_voters",
+        wrong: "agreeing > other_voters",
     },
     Patch {
         name: "a majority declares messages lost",
         file: "src/hubcast/workload/log/gaps.rs",
-        right: ".count() < others {",
-        wrong: ".count() < others / 2 {",
+        right: "agreeing >= other_voters",
+        wrong: "agreeing >= other_voters / 2",
     },
     Patch {
         name: "polls return tombstones",

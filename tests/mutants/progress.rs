@@ -103,7 +103,7 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         name: "kafka entries only ever travel down",
         file: "src/hubcast/workload/log/mod.rs",
-        right: "effects.may_parent_lack_items |= !is_root_leading;",
+        right: "effects.may_parent_lack_items = true;",
         wrong: "",
     },
     Patch {
