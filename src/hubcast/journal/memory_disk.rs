@@ -1,4 +1,4 @@
-//! An in-memory disk for tests. The integration tests include this file too.
+//! An in-memory disk for tests.
 
 use std::cell::RefCell;
 use std::io;

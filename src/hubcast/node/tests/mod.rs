@@ -9,6 +9,7 @@ mod network;
 mod operator;
 mod progress;
 mod slow_links;
+mod workloads;
 mod wrong_workload;
 
 use super::*;

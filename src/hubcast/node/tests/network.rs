@@ -10,8 +10,9 @@ use crate::journal::memory_disk::MemoryDisk;
 use crate::json::Json;
 use crate::limits::Limits;
 use crate::message::Message;
-use crate::node::{AnyNode, build_node_with_limits};
+use crate::node::{AnyNode, Node, build_node_with_limits};
 use crate::time::Instant;
+use crate::workload::Workload;
 
 pub const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
@@ -65,6 +66,8 @@ pub struct Network {
     pub messages: usize,
     /// Bytes sent between nodes, by receiver.
     pub bytes: Vec<usize>,
+    /// The length of the longest message so far, in bytes.
+    pub longest_line: usize,
     /// When each request was sent, and its reply.
     requests: Vec<(Instant, Option<Reply>)>,
 }
@@ -106,6 +109,11 @@ impl Network {
         network
     }
 
+    /// A node as its concrete type, for inspecting its state.
+    pub fn node<W: Workload + 'static>(&self, node: usize) -> &Node<W> {
+        self.nodes[node].as_any().downcast_ref().unwrap()
+    }
+
     pub fn journal(&self, node: usize) -> Vec<u8> {
         self.disks[node].file.borrow().clone()
     }
@@ -129,6 +137,7 @@ impl Network {
             in_flight: BTreeMap::new(),
             messages: 0,
             bytes: vec![0; nodes],
+            longest_line: 0,
             requests: Vec::new(),
         }
     }
@@ -146,12 +155,22 @@ impl Network {
 
     /// Restarts a node with a list of only the first `nodes` nodes.
     pub fn restart_with_list(&mut self, node: usize, nodes: usize) {
+        self.replace_node(node, self.config.epoch + self.now.as_micros());
+        self.init(node, nodes);
+    }
+
+    /// Restarts a node whose clock now reads `epoch`, in microseconds.
+    pub fn restart_with_epoch(&mut self, node: usize, epoch: u64) {
+        self.replace_node(node, epoch);
+        self.init(node, self.nodes.len());
+    }
+
+    fn replace_node(&mut self, node: usize, epoch: u64) {
         let config = Config {
-            epoch: self.config.epoch + self.now.as_micros(),
+            epoch,
             ..self.config.clone()
         };
         self.nodes[node] = build_node_with_limits(config, self.limits.clone());
-        self.init(node, nodes);
     }
 
     /// Cuts all links between `left` and `right`, in both directions.
@@ -172,6 +191,22 @@ impl Network {
         let number = self.submit(node, fields);
         self.take_turn(node, None);
         number
+    }
+
+    /// Sends a request, and returns the reply's body, which must come in the same turn.
+    #[track_caller]
+    pub fn ask(&mut self, node: usize, fields: &str) -> String {
+        let number = self.request(node, fields);
+        self.reply_text(number)
+    }
+
+    /// Checks that every node's reply to a request contains `part`.
+    #[track_caller]
+    pub fn assert_all_reply(&mut self, fields: &str, part: &str) {
+        for node in 0..self.nodes.len() {
+            let reply = self.ask(node, fields);
+            assert!(reply.contains(part), "expected {part} on n{node}: {reply}");
+        }
     }
 
     /// Passes a request to a node without ending its turn.
@@ -212,7 +247,7 @@ impl Network {
         match self.config.workload {
             Name::Kafka => format!(r#""type":"send","key":"{key}","msg":"{value}""#),
             Name::Txn => format!(r#""type":"txn","txn":[["w",{key},"{value}"]]"#),
-            // A set stores only integers, so write an 18-digit one.
+            // Integers have their own encoding, so write an 18-digit one.
             Name::Broadcast => {
                 format!(r#""type":"broadcast","message":{}"#, (1 << 58) + key as u64)
             }
@@ -240,6 +275,12 @@ impl Network {
 
     pub fn reply(&self, number: usize) -> Option<&Reply> {
         self.requests[number].1.as_ref()
+    }
+
+    #[track_caller]
+    pub fn reply_text(&self, number: usize) -> String {
+        let reply = self.reply(number).expect("the reply should have come");
+        reply.body.to_string()
     }
 
     pub fn is_acknowledged(&self, number: usize) -> bool {
@@ -301,7 +342,8 @@ impl Network {
         if current.poll_persist(&mut records) {
             let journal = self.journals.get_mut(&node).unwrap();
             current.back_up_journal(journal).unwrap();
-            journal.store(&records, || current.short_form()).unwrap();
+            let warning = journal.store(&records, || current.short_form()).unwrap();
+            assert!(warning.is_none());
         }
         for line in String::from_utf8(output).unwrap().lines() {
             self.transmit(node, line.as_bytes());
@@ -315,11 +357,13 @@ impl Network {
     }
 
     fn transmit(&mut self, src: usize, line: &[u8]) {
+        self.longest_line = self.longest_line.max(line.len());
         let json = Json::parse(line).unwrap();
         let message = Message::read(&json).unwrap();
         let Some(dest) = message.dest.strip_prefix('n') else {
             let number = message.body.count("in_reply_to").unwrap();
             let (sent_at, reply) = &mut self.requests[number as usize];
+            assert!(reply.is_none(), "a request should get only one reply");
             *reply = Some(Reply {
                 body: message.body.0.to_static(),
                 took: self.now - *sent_at,

@@ -1,21 +1,13 @@
 //! Checks the table of limits in `src/docs/workloads.md`.
 
-use hubcast::limits::Limit;
-use hubcast::stdio::MAX_LINE;
-use hubcast::workload::Workload;
-use hubcast::workload::counter::GCounter;
-use hubcast::workload::lin_kv::LinKv;
-use hubcast::workload::list_append::TxnListAppend;
-use hubcast::workload::log::Log;
-use hubcast::workload::service::MAX_STATE;
-use hubcast::workload::txn::Txn;
-
-use crate::LocalCluster;
-use crate::text::Text;
+use super::*;
+use crate::limits::Limit;
+use crate::stdio::MAX_LINE;
+use crate::workload::service::MAX_STATE;
 
 /// The table's rows, each with its limit as a plain number.
 fn documented_limits() -> Vec<(&'static str, usize)> {
-    let page = include_str!("../../src/docs/workloads.md");
+    let page = include_str!("../../../../docs/workloads.md");
     let (_, section) = page.split_once("## Limits").unwrap();
     section
         .lines()
@@ -36,11 +28,11 @@ fn documented_limits() -> Vec<(&'static str, usize)> {
 }
 
 /// The number after `words` in the error for this request.
-fn number_in_error<W: Workload>(body: &str, words: &str) -> usize {
-    let mut cluster = LocalCluster::<W>::new(1);
-    cluster.send(0, body);
-    cluster.run_ms(1);
-    let reply = cluster.take_replies().pop().unwrap();
+fn number_in_error(workload: Name, body: &str, words: &str) -> usize {
+    let mut cluster = start(workload, 1);
+    let number = cluster.request(0, body);
+    cluster.run(ms(1));
+    let reply = cluster.reply_text(number);
     assert!(
         reply.contains(r#""code":12"#),
         "expected error 12, got: {reply:.200}"
@@ -68,36 +60,36 @@ fn documented_limits_match_the_enforced_ones() {
             "a line" => MAX_LINE,
             "an integer" => {
                 let body = r#""type":"add","delta":9223372036854775808"#;
-                number_in_error::<GCounter>(body, "from -").ilog2() as usize + 1
+                number_in_error(Name::GCounter, body, "from -").ilog2() as usize + 1
             }
             "one node's increments" => {
                 let body = format!(r#""type":"add","delta":{}"#, i64::MAX);
-                number_in_error::<GCounter>(&body, "up to ")
+                number_in_error(Name::GCounter, &body, "up to ")
             }
             "nesting of a key or value" => {
                 let msg = "[".repeat(110) + &"]".repeat(110);
-                number_in_error::<Log>(&send(&string(1), &msg), LIMIT)
+                number_in_error(Name::Kafka, &send(&string(1), &msg), LIMIT)
             }
             "a message, key or value" => {
-                number_in_error::<Log>(&send(&string(1), &string(documented)), LIMIT)
+                number_in_error(Name::Kafka, &send(&string(1), &string(documented)), LIMIT)
             }
-            "a log's key" => number_in_error::<Log>(&send(&string(5000), "1"), LIMIT),
+            "a log's key" => number_in_error(Name::Kafka, &send(&string(5000), "1"), LIMIT),
             "the messages in a poll" => Limit::PollBytes.default_value(),
             "a transaction's writes" => {
                 let writes = [1, 2, 3].map(|key| format!(r#"["w",{key},{}]"#, string(700_000)));
-                number_in_error::<Txn>(&txn(&writes), "at most ")
+                number_in_error(Name::Txn, &txn(&writes), "at most ")
             }
             "a transaction's reply" => {
                 let body = write_and_read("w");
                 let operations = body.len() - r#""type":"txn","txn":["#.len();
-                number_in_error::<Txn>(&body, LIMIT) + operations
+                number_in_error(Name::Txn, &body, LIMIT) + operations
             }
             "a request's keys and values" => {
                 let body = format!(r#""type":"read","key":{}"#, string(documented));
-                number_in_error::<LinKv>(&body, LIMIT)
+                number_in_error(Name::LinKv, &body, LIMIT)
             }
             "a transaction's reads" => {
-                number_in_error::<TxnListAppend>(&write_and_read("append"), LIMIT)
+                number_in_error(Name::TxnListAppend, &write_and_read("append"), LIMIT)
             }
             "all keys and values" => MAX_STATE,
             "requests waiting on one node" => Limit::WaitingRequests.default_value(),

@@ -1,23 +1,19 @@
 //! Randomised tests with large values. Whatever clients store, nodes must be able to parse their
 //! own messages and journals.
 
-use hubcast::config::Config;
-use hubcast::json::Json;
-use hubcast::node::Node;
-use hubcast::stdio::MAX_LINE;
-use hubcast::workload::Workload;
-use hubcast::workload::counter::{GCounter, PnCounter};
-use hubcast::workload::json_set::{JsonBroadcast, JsonGSet};
-use hubcast::workload::lin_kv::LinKv;
-use hubcast::workload::list_append::TxnListAppend;
-use hubcast::workload::log::Log;
-use hubcast::workload::txn::Txn;
-use hubcast::workload::unique_ids::UniqueIds;
-
-use crate::LocalCluster;
-use crate::memory_disk::MemoryDisk;
+use super::*;
+use crate::event::Event;
+use crate::stdio::MAX_LINE;
 use crate::test_random::Random;
 use crate::test_size::full_or_reduced;
+use crate::workload::Workload;
+use crate::workload::counter::{GCounter, PnCounter};
+use crate::workload::json_set::{JsonBroadcast, JsonGSet};
+use crate::workload::lin_kv::LinKv;
+use crate::workload::list_append::TxnListAppend;
+use crate::workload::log::Log;
+use crate::workload::txn::Txn;
+use crate::workload::unique_ids::UniqueIds;
 
 impl Random {
     /// Random JSON of roughly, and often exactly, this length.
@@ -48,45 +44,60 @@ impl Random {
 }
 
 /// Stores random values in a cluster, then reopens each journal.
-fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String) {
-    println!("{}, seed {seed}", std::any::type_name::<W>());
+fn check<W: Workload + 'static>(
+    workload: Name,
+    seed: u64,
+    mut request: impl FnMut(&mut Random) -> String,
+) {
+    println!("{workload:?}, seed {seed}");
     let mut random = Random(seed);
-    let disks: Vec<MemoryDisk> = (0..3).map(|_| MemoryDisk::with([])).collect();
-    let mut cluster = LocalCluster::<W>::with_journals(Config::default(), &disks);
+    let mut cluster = Network::with_journals(workload, CLOCK, &[&[], &[], &[]]);
+
+    let mut numbers = Vec::new();
     for _ in 0..20 {
         for _ in 0..=random.below(5) {
-            cluster.send(random.below(3), &request(&mut random));
+            numbers.push(cluster.request(random.below(3), &request(&mut random)));
         }
-        cluster.run_ms(100);
+        cluster.run(ms(100));
     }
-    assert!(cluster.take_replies().concat().contains("_ok"));
-    cluster.run_ms(20_000);
-    // Every line stays well below the length that a reader accepts.
-    let assert_short = |bytes| {
-        assert!(
-            bytes < MAX_LINE / 4,
-            "a line should be well below the limit of {MAX_LINE} bytes, but has {bytes}"
-        )
-    };
-    assert_short(cluster.longest_line);
     assert!(
-        cluster.faults.is_empty(),
-        "expected no rejected or torn input, got {:?}",
-        cluster.faults
+        numbers
+            .iter()
+            .any(|&number| cluster.is_acknowledged(number))
     );
-    for disk in &disks {
-        for line in disk.file.borrow().split_inclusive(|&byte| byte == b'\n') {
-            assert_short(line.len());
-            assert!(line.get(9..).is_none_or(|text| Json::parse(text).is_ok()));
-        }
+    cluster.run(ms(20_000));
+    assert_short(cluster.longest_line);
+    assert_no_bad_input(&mut cluster);
+
+    let journals = [0, 1, 2].map(|node| cluster.journal(node));
+    for line in journals.concat().split_inclusive(|&byte| byte == b'\n') {
+        assert_short(line.len());
+        assert!(line.get(9..).is_none_or(|text| Json::parse(text).is_ok()));
     }
-    let restarted = LocalCluster::<W>::with_journals(Config::default(), &disks);
-    let pieces = |node: &Node<W>| node.workload().pieces().collect::<Vec<_>>();
-    for (after, before) in restarted.nodes.iter().zip(&cluster.nodes) {
-        assert!(
-            pieces(after) == pieces(before),
-            "a restart should preserve the state"
-        );
+
+    // No time passes here, so all of a restarted node's state comes from its journal.
+    for node in 0..3 {
+        let before = Vec::from_iter(cluster.node::<W>(node).workload().pieces());
+        cluster.restart(node);
+        let after = Vec::from_iter(cluster.node::<W>(node).workload().pieces());
+        assert!(after == before, "a restart should preserve the state");
+    }
+    assert_no_bad_input(&mut cluster);
+}
+
+fn assert_short(bytes: usize) {
+    assert!(
+        bytes < MAX_LINE / 4,
+        "a line should be well below the limit of {MAX_LINE} bytes, but has {bytes}"
+    );
+}
+
+fn assert_no_bad_input(cluster: &mut Network) {
+    for node in &mut cluster.nodes {
+        while let Some(event) = node.poll_event() {
+            let is_bad = matches!(event, Event::Refused(..) | Event::Torn(..));
+            assert!(!is_bad, "expected no rejected or torn input, got {event:?}");
+        }
     }
 }
 
@@ -106,20 +117,20 @@ fn check_all(seed: u64) {
     const VALUE: usize = 1 << 20;
     const COMMAND: usize = 128 << 10;
     let integer = |random: &mut Random| random.below(1 << 40);
-    check::<JsonBroadcast>(seed, |random| {
+    check::<JsonBroadcast>(Name::Broadcast, seed, |random| {
         format!(r#""type":"broadcast","message":{}"#, integer(random))
     });
-    check::<JsonGSet>(seed, |random| {
+    check::<JsonGSet>(Name::GSet, seed, |random| {
         format!(r#""type":"add","element":{}"#, integer(random))
     });
-    check::<GCounter>(seed, |random| {
+    check::<GCounter>(Name::GCounter, seed, |random| {
         format!(r#""type":"add","delta":{}"#, integer(random))
     });
-    check::<PnCounter>(seed, |random| {
+    check::<PnCounter>(Name::PnCounter, seed, |random| {
         format!(r#""type":"add","delta":-{}"#, integer(random))
     });
-    check::<UniqueIds>(seed, |_| r#""type":"generate""#.into());
-    check::<Log>(seed, |random| {
+    check::<UniqueIds>(Name::UniqueIds, seed, |_| r#""type":"generate""#.into());
+    check::<Log>(Name::Kafka, seed, |random| {
         let length = random.length(4096);
         let key = ["x", "\\u0001", "\\\""][random.below(3)].repeat(length);
         let length = random.length(VALUE);
@@ -129,7 +140,7 @@ fn check_all(seed: u64) {
             _ => format!(r#""type":"send","key":"{key}","msg":{msg}"#),
         }
     });
-    check::<Txn>(seed, |random| {
+    check::<Txn>(Name::Txn, seed, |random| {
         let length = random.length(VALUE);
         let (key, value) = (random.json(10), random.json(length));
         let writes = [format!(r#"["w",{key},{value}]"#), r#"["w",1,2]"#.into()];
@@ -137,7 +148,7 @@ fn check_all(seed: u64) {
         let writes = [&writes[..], &many][random.below(2)].join(",");
         format!(r#""type":"txn","txn":[{writes}]"#)
     });
-    check::<LinKv>(seed, |random| {
+    check::<LinKv>(Name::LinKv, seed, |random| {
         let length = random.length(COMMAND);
         let (key, value) = (random.json(10), random.json(length));
         match random.below(5) {
@@ -145,7 +156,7 @@ fn check_all(seed: u64) {
             _ => format!(r#""type":"write","key":{key},"value":{value}"#),
         }
     });
-    check::<TxnListAppend>(seed, |random| {
+    check::<TxnListAppend>(Name::TxnListAppend, seed, |random| {
         let length = random.length(COMMAND);
         let element = random.json(length);
         let key = random.below(3);

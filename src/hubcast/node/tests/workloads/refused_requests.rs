@@ -1,19 +1,13 @@
 //! Requests with a missing or invalid field. The node rejects them with error 12, and says what the
 //! field must be.
 
-use hubcast::json::Json;
-use hubcast::workload::Workload;
-use hubcast::workload::lin_kv::LinKv;
-use hubcast::workload::log::Log;
-use hubcast::workload::txn::Txn;
-
-use crate::LocalCluster;
+use super::*;
 
 const ANY: &str = "any JSON value";
 
 /// Sends a request that the node must reject with error 12, and returns the error's text.
-fn rejection<W: Workload>(request: &str) -> String {
-    let reply = LocalCluster::<W>::new(1).request(0, request);
+fn rejection(workload: Name, request: &str) -> String {
+    let reply = start(workload, 1).ask(0, request);
     let reply = Json::parse(reply.as_bytes()).unwrap();
     assert_eq!(
         reply.get("code"),
@@ -29,7 +23,7 @@ fn missing(field: &str, must_be: &str) -> String {
 
 #[test]
 fn kafka_errors_name_the_missing_or_invalid_field() {
-    let error = rejection::<Log>;
+    let error = |request: &str| rejection(Name::Kafka, request);
     let object = "an object that maps keys to non-negative integer offsets";
     assert_eq!(error(r#""type":"poll""#), missing("offsets", object));
     for request in [
@@ -53,22 +47,29 @@ fn kafka_errors_name_the_missing_or_invalid_field() {
 
 #[test]
 fn txn_rw_register_errors_name_the_missing_or_invalid_field() {
-    let error = |fields| rejection::<Txn>(&format!(r#""type":"txn"{fields}"#));
+    let error = |fields| rejection(Name::Txn, &format!(r#""type":"txn"{fields}"#));
     let operation = r#"["r", key, null] or ["w", key, value]"#;
     let array = format!("an array in which each element is {operation}");
     assert_eq!(error(""), missing("txn", &array));
     assert_eq!(error(r#","txn":{}"#), format!("txn must be {array}"));
-    let text = error(r#","txn":[["append",1,2]]"#);
+    let text = error(r#","txn":[["erase",1,2]]"#);
     assert_eq!(text, format!("an element of txn must be {operation}"));
 }
 
 #[test]
 fn lin_kv_errors_name_the_missing_field() {
     for (request, field) in [
-        (r#""type":"read""#, "key"),
+        (r#""type":"write","value":1"#, "key"),
         (r#""type":"write","key":1"#, "value"),
         (r#""type":"cas","key":1,"from":1"#, "to"),
     ] {
-        assert_eq!(rejection::<LinKv>(request), missing(field, ANY));
+        assert_eq!(rejection(Name::LinKv, request), missing(field, ANY));
     }
+}
+
+#[test]
+fn a_lin_kv_read_without_a_key_may_be_meant_for_another_workload() {
+    let text = rejection(Name::LinKv, r#""type":"read""#);
+    text.assert_contains("needs --workload broadcast");
+    text.assert_contains(&missing("key", ANY));
 }

@@ -1,11 +1,6 @@
 //! The `lin-kv`, `txn-list-append` and `txn-rw-register` workloads.
 
-use crate::text::Text;
-use hubcast::workload::lin_kv::LinKv;
-use hubcast::workload::list_append::TxnListAppend;
-use hubcast::workload::txn::Txn;
-
-use crate::LocalCluster;
+use super::*;
 
 /// Returns a request that executes these operations as one transaction.
 fn txn(operations: &str) -> String {
@@ -15,97 +10,92 @@ fn txn(operations: &str) -> String {
 /// Two of the seven nodes are non-voters.
 #[test]
 fn every_lin_kv_node_reads_an_acknowledged_write() {
-    let mut cluster = LocalCluster::<LinKv>::new(7);
+    let mut cluster = start(Name::LinKv, 7);
     // The value is nested as deeply as the node accepts.
     let value = format!("{}{}", "[".repeat(100), "]".repeat(100));
-    cluster.run_ms(1);
-    cluster.take_replies();
+    cluster.run(ms(1));
     for writer in [6, 0, 3] {
         let write = format!(r#""type":"write","key":"k{writer}","value":{value}"#);
-        cluster.send(writer, &write);
-        cluster.run_ms(1500);
-        let replies = cluster.take_replies();
-        replies[0].assert_contains("write_ok");
+        let number = cluster.request(writer, &write);
+        cluster.run(ms(1500));
+        cluster.reply_text(number).assert_contains("write_ok");
         for reader in 0..7 {
-            cluster.send(reader, &format!(r#""type":"read","key":"k{writer}""#));
-            cluster.run_ms(100);
-            let replies = cluster.take_replies();
+            let number = cluster.request(reader, &format!(r#""type":"read","key":"k{writer}""#));
+            cluster.run(ms(100));
             let value = format!(r#""value":{value}"#);
-            replies[0].assert_contains(&value);
+            cluster.reply_text(number).assert_contains(&value);
         }
     }
 }
 
 #[test]
 fn a_transaction_reads_all_previously_acknowledged_appends() {
-    let mut cluster = LocalCluster::<TxnListAppend>::new(7);
-    cluster.run_ms(1);
-    cluster.take_replies();
+    let mut cluster = start(Name::TxnListAppend, 7);
+    cluster.run(ms(1));
     let mut list = Vec::new();
     for node in 0..7 {
-        cluster.send(node, &txn(&format!(r#"["append",1,{node}],["r",1,null]"#)));
-        cluster.run_ms(1500);
+        let number = cluster.request(node, &txn(&format!(r#"["append",1,{node}],["r",1,null]"#)));
+        cluster.run(ms(1500));
         list.push(node.to_string());
-        let replies = cluster.take_replies();
         let read = format!(r#"["r",1,[{}]]"#, list.join(","));
-        replies[0].assert_contains(&read);
+        cluster.reply_text(number).assert_contains(&read);
     }
 }
 
 #[test]
 fn a_transaction_reads_its_own_writes_and_publishes_only_the_last() {
-    let mut cluster = LocalCluster::<Txn>::new(2);
+    let mut cluster = start(Name::Txn, 2);
     let operations = r#"["r",1,null],["w",1,"a"],["r",1,null],["w",1,"b"],["w",[2],{"c":1.50}]"#;
-    let reply = cluster.request(0, &txn(operations));
+    let reply = cluster.ask(0, &txn(operations));
     let expected =
         r#""txn":[["r",1,null],["w",1,"a"],["r",1,"a"],["w",1,"b"],["w",[2],{"c":1.50}]]"#;
     reply.assert_contains(expected);
-    cluster.run_ms(1000);
-    let reply = cluster.request(1, &txn(r#"["r",[2],null],["r",1,null]"#));
+    cluster.run(ms(1000));
+    let reply = cluster.ask(1, &txn(r#"["r",[2],null],["r",1,null]"#));
     reply.assert_contains(r#""txn":[["r",[2],{"c":1.50}],["r",1,"b"]]"#);
 }
 
 #[test]
 fn one_invalid_operation_fails_the_whole_transaction() {
-    let mut cluster = LocalCluster::<Txn>::new(2);
-    cluster.send(0, &txn(r#"["w",1,"b"]"#));
-    let rejection = cluster.request(0, &txn(r#"["w",1,5],["append",1,2]"#));
+    let mut cluster = start(Name::Txn, 2);
+    cluster.request(0, &txn(r#"["w",1,"b"]"#));
+    let rejection = cluster.ask(0, &txn(r#"["w",1,5],["append",1,2]"#));
     rejection.assert_contains(r#""code":12"#);
-    let reply = cluster.request(0, &txn(r#"["r",1,null]"#));
+    let reply = cluster.ask(0, &txn(r#"["r",1,null]"#));
     reply.assert_contains(r#"["r",1,"b"]"#);
 }
 
 #[test]
 fn the_highest_node_id_wins_among_concurrent_writes() {
-    let mut cluster = LocalCluster::<Txn>::new(3);
+    let mut cluster = start(Name::Txn, 3);
     for node in 0..3 {
-        cluster.send(node, &txn(&format!(r#"["w","k",{node}]"#)));
+        cluster.request(node, &txn(&format!(r#"["w","k",{node}]"#)));
     }
-    cluster.run_ms(1000);
+    cluster.run(ms(1000));
     cluster.assert_all_reply(&txn(r#"["r","k",null]"#), r#"["r","k",2]"#);
-    cluster.send(1, &txn(r#"["r","k",null],["w","k","later"]"#));
-    cluster.run_ms(1000);
-    let reply = cluster.request(2, &txn(r#"["r","k",null]"#));
+    cluster.request(1, &txn(r#"["r","k",null],["w","k","later"]"#));
+    cluster.run(ms(1000));
+    let reply = cluster.ask(2, &txn(r#"["r","k",null]"#));
     reply.assert_contains("later");
 }
 
 #[test]
 fn a_transaction_with_an_oversized_reply_writes_nothing() {
-    let mut cluster = LocalCluster::<Txn>::new(1);
+    let mut cluster = start(Name::Txn, 1);
     let value = format!(r#""{}""#, "x".repeat(99_998));
-    cluster.request(0, &txn(&format!(r#"["w",1,{value}]"#)));
+    cluster.ask(0, &txn(&format!(r#"["w",1,{value}]"#)));
     let reads = |key: u8| vec![format!(r#"["r",{key},null]"#); 160].join(",");
     // Key 1 is already stored; key 2 is written by the transaction itself.
     for key in [1, 2] {
-        let reply = cluster.request(0, &txn(&format!(r#"["w",2,{value}],{}"#, reads(key))));
+        let reply = cluster.ask(0, &txn(&format!(r#"["w",2,{value}],{}"#, reads(key))));
         assert!(
             reply.contains("reads too much: 16000000 bytes"),
             "reading key {key} should be rejected as too large, got: {reply:.200}"
         );
     }
-    let reply = cluster.request(0, &txn(r#"["r",2,null]"#));
+    let reply = cluster.ask(0, &txn(r#"["r",2,null]"#));
     reply.assert_contains(r#"["r",2,null]"#);
     // The limit applies to the value at the time of the read.
-    let reply = cluster.request(0, &txn(&format!(r#"["w",1,5],{}"#, reads(1))));
+    let reply = cluster.ask(0, &txn(&format!(r#"["w",1,5],{}"#, reads(1))));
     assert_eq!(reply.matches(r#"["r",1,5]"#).count(), 160);
 }
