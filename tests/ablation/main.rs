@@ -1,6 +1,6 @@
 //! Measures what each protocol mechanism contributes, by repeating the same runs on a copy of the
 //! source with one mechanism disabled. `./run.sh ablation` measures them all, and `./run.sh
-//! ablation slot` those with "slot" in their names. The runs are virtual, but still take minutes.
+//! ablation slot` those with "slot" in their names. All of them take about half an hour.
 
 mod metrics;
 #[path = "../support/patched/mod.rs"]
@@ -82,7 +82,7 @@ impl Group {
 }
 
 #[test]
-#[ignore = "takes minutes: ./run.sh ablation"]
+#[ignore = "takes half an hour: ./run.sh ablation"]
 fn measure_the_runs_without_each_mechanism() {
     let patches = patched::selected(MECHANISMS.iter(), |patch| patch);
     let patches: Vec<Option<&Patch>> = std::iter::once(None).chain(patches.map(Some)).collect();

@@ -27,11 +27,20 @@ pub enum Catcher {
     Torture,
 }
 
+/// Which of a binary's tests run, and on which build.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Tier {
+    /// Those of `./run.sh test`. They catch most mutants, and their build is much shorter.
+    Everyday,
+    /// The long ones too, optimised and with debug assertions.
+    All,
+}
+
 /// The failure that exposed a mutant.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub enum Catch {
     /// A test in this binary failed. The name is `None` if the whole process crashed.
-    Test(&'static [&'static str], Option<String>),
+    Test(&'static [&'static str], Tier, Option<String>),
     /// The number of the torture run that failed, and why.
     Torture(u32, String),
 }
@@ -39,15 +48,13 @@ pub enum Catch {
 /// The first failure, if any. An error means the tests were inconclusive.
 pub type TestResult = Result<Option<Catch>, String>;
 
-/// Runs the catchers on a patched copy: regular tests first, then the long ones.
+/// Runs the catchers on a patched copy: everyday tests first, then the long ones and torture.
 pub fn try_to_catch(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> TestResult {
-    for is_long in [false, true] {
+    for tier in [Tier::Everyday, Tier::All] {
         for catcher in catchers {
             let catch = match *catcher {
-                Catcher::Tests(target, filters) => {
-                    run_tests(copy, mutant, target, filters, is_long)?
-                }
-                Catcher::Torture if is_long => None,
+                Catcher::Tests(target, filters) => run_tests(copy, mutant, target, filters, tier)?,
+                Catcher::Torture if tier == Tier::Everyday => None,
                 Catcher::Torture => run_torture_test(copy, TORTURE_RUNS)?,
             };
             if catch.is_some() {
@@ -62,11 +69,11 @@ impl Catch {
     /// Reruns the test. It must pass without the mutant, or its failure proved nothing.
     pub fn rerun(&self, copy: &Copy) -> TestResult {
         match self {
-            Catch::Test(target, Some(name)) => {
-                let binary = build(copy, target)?;
-                first_failure(copy, target, &binary, &[name])
+            Catch::Test(target, tier, Some(name)) => {
+                let binary = build(copy, target, *tier)?;
+                first_failure(copy, target, *tier, &binary, &[name])
             }
-            Catch::Test(_, None) => Ok(None),
+            Catch::Test(.., None) => Ok(None),
             Catch::Torture(run, _) => run_torture_test(copy, *run),
         }
     }
@@ -75,8 +82,8 @@ impl Catch {
 impl std::fmt::Display for Catch {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Catch::Test(_, Some(name)) => write!(f, "test {name}"),
-            Catch::Test(_, None) => write!(f, "a test that ends the process"),
+            Catch::Test(.., Some(name)) => write!(f, "test {name}"),
+            Catch::Test(.., None) => write!(f, "a test that ends the process"),
             Catch::Torture(run, reason) => write!(f, "run {run:>4}  {reason:.60}"),
         }
     }
@@ -87,19 +94,23 @@ fn run_torture_test(copy: &Copy, runs: u32) -> TestResult {
     Ok(failure.map(|(run, reason)| Catch::Torture(run, reason)))
 }
 
-fn build(copy: &Copy, target: &[&str]) -> Result<PathBuf, String> {
-    copy.build(&[&["test", "--no-run"], target].concat())
+fn build(copy: &Copy, target: &[&str], tier: Tier) -> Result<PathBuf, String> {
+    let profile = match tier {
+        Tier::Everyday => "quick",
+        Tier::All => "dev",
+    };
+    copy.build(&[&["test", "--no-run", "--profile", profile], target].concat())
 }
 
-/// Runs a binary's regular or long tests, starting with the ones closest to the patch.
+/// Runs a binary's tests, starting with the ones closest to the patch.
 fn run_tests(
     copy: &Copy,
     mutant: &Patch,
     target: &'static [&'static str],
     filters: &[&str],
-    is_long: bool,
+    tier: Tier,
 ) -> TestResult {
-    let binary = build(copy, target)?;
+    let binary = build(copy, target, tier)?;
     let list = |options: &[&str]| -> Vec<String> {
         let output = copy.run(&binary).args(options).output().unwrap().stdout;
         let output = String::from_utf8_lossy(&output);
@@ -109,6 +120,7 @@ fn run_tests(
             .map(str::to_owned)
             .collect()
     };
+
     let every_test = list(&["--list"]);
     for filter in filters.iter().filter(|filter| **filter != "--skip") {
         if !every_test.iter().any(|name| name.contains(filter)) {
@@ -119,16 +131,20 @@ fn run_tests(
     if all.is_empty() {
         return Err(format!("no test in {target:?} matches {filters:?}"));
     }
+
     let ignored = list(&["--list", "--ignored"]);
     let mut groups: BTreeMap<_, Vec<&String>> = BTreeMap::new();
-    for name in all.iter().filter(|name| ignored.contains(name) == is_long) {
+    for name in all
+        .iter()
+        .filter(|name| tier == Tier::All || !ignored.contains(name))
+    {
         let is_slow = SLOW_MODULES.iter().any(|module| name.contains(module));
         let rank = (is_slow, Reverse(shared_modules(mutant.file, name)));
         groups.entry(rank).or_default().push(name);
     }
     groups
         .values()
-        .map(|names| first_failure(copy, target, &binary, names))
+        .map(|names| first_failure(copy, target, tier, &binary, names))
         .find_map(Result::transpose)
         .transpose()
 }
@@ -147,6 +163,7 @@ fn shared_modules(file: &str, test: &str) -> usize {
 fn first_failure(
     copy: &Copy,
     target: &'static [&'static str],
+    tier: Tier,
     binary: &Path,
     names: &[&String],
 ) -> TestResult {
@@ -167,13 +184,13 @@ fn first_failure(
         match lines.recv_timeout(TIMEOUT) {
             Ok(line) if line.starts_with("test ") && line.ends_with(" ... FAILED") => {
                 let name = line.split(' ').nth(1).map(str::to_owned);
-                break Ok(Some(Catch::Test(target, name)));
+                break Ok(Some(Catch::Test(target, tier, name)));
             }
             Ok(_) => {}
             Err(RecvTimeoutError::Timeout) => break Err("the tests hang".to_owned()),
             Err(RecvTimeoutError::Disconnected) => {
                 let has_passed = child.wait().unwrap().success();
-                return Ok((!has_passed).then_some(Catch::Test(target, None)));
+                return Ok((!has_passed).then_some(Catch::Test(target, tier, None)));
             }
         }
     };

@@ -60,7 +60,7 @@ impl Copy {
     /// Makes a fresh copy in `target/NAME`.
     pub fn new(name: &str) -> Copy {
         let dir = root().join("target").join(name);
-        // Cargo.toml names a test file, so the copy needs the tests, too.
+        // The copy runs its own tests, and the unit tests include helpers from `tests/support`.
         for part in ["src", "tests"] {
             let _ = std::fs::remove_dir_all(dir.join(part));
             copy_dir(&root().join(part), &dir.join(part));
@@ -102,6 +102,7 @@ impl Copy {
         // Small codegen units keep the rebuild after a one-line patch short.
         cargo.env("CARGO_INCREMENTAL", "1");
         cargo.env("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1024");
+        cargo.env("CARGO_PROFILE_QUICK_CODEGEN_UNITS", "1024");
         let output = cargo.output().unwrap();
         if !output.status.success() {
             let errors = String::from_utf8_lossy(&output.stderr);
