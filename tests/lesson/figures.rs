@@ -1,124 +1,251 @@
-//! Checks each figure in a page's prose against the marker that says where it comes from.
+//! Says where each figure in the documentation's tables comes from.
+//!
+//! A cell is found as a reader finds it, by its row and its column. So a figure that is true of
+//! another row does not pass.
 
-/// A figure and its marker.
-pub struct Figure<'a> {
-    /// The number's byte offset in the page.
-    pub start: usize,
-    pub number: &'a str,
-    /// The marker's contents: `out`, or a formula after `=`.
-    pub marker: &'a str,
+const MEASUREMENTS: &str = "src/docs/measurements.md";
+const MESSAGES: &str = "{messages per operation}";
+
+/// A table cell, and the command that measures it.
+pub struct Figure {
+    pub page: &'static str,
+    /// The start of the row's first cell.
+    pub row: String,
+    pub column: &'static str,
+    pub command: String,
+    /// The cell's text. `{label}` stands for the first number after that label in the command's
+    /// output, and `{label#3}` for the third.
+    template: String,
 }
 
-pub fn find_figures(text: &str) -> Vec<Figure<'_>> {
+pub fn all_figures() -> Vec<Figure> {
+    let tables = [results(), three_nodes(), payoffs(), replicated_log()];
+    tables.into_iter().flatten().collect()
+}
+
+/// The README's "Results".
+fn results() -> Vec<Figure> {
+    let columns = [
+        ("Messages per operation", MESSAGES),
+        ("Median latency", "{stable latency, median} ms"),
+        ("Maximum latency", "{stable latency, maximum} ms"),
+    ];
+
     let mut figures = Vec::new();
-    for (marker_start, _) in text.match_indices("<!--") {
-        let rest = &text[marker_start + 4..];
-        // Code block markers start with a space.
-        if rest.starts_with(' ') {
-            continue;
+    for node in ["flood", "star", "hubcast"] {
+        let args = select_node("efficient --virtual", node);
+        for (column, template) in columns {
+            figures.push(Figure::new("README.md", node, column, &args, template));
         }
-        let (marker, _) = rest.split_once("-->").expect("`<!--` should have a `-->`");
-        let before = &text[..marker_start];
-        let last_digit = before.rfind(|c: char| c.is_ascii_digit());
-        let end = last_digit.expect("a marker should follow a figure") + 1;
-        let is_number_char = |c: char| c.is_ascii_digit() || c == '.';
-        let start = text[..end]
-            .rfind(|c| !is_number_char(c))
-            .map_or(0, |at| at + 1);
-        figures.push(Figure {
-            start,
-            number: &text[start..end],
-            marker: marker.trim(),
-        });
     }
     figures
 }
 
-/// Returns the number that a figure should be, given `printed`, the output of all the page's
-/// commands. An error says why there is no such number.
-pub fn expected_number(figure: &Figure<'_>, printed: &str) -> Result<String, String> {
-    let Some(formula) = figure.marker.strip_prefix('=') else {
-        assert_eq!(figure.marker, "out", "expected \"out\" or a formula");
-        let number = has_number(printed, figure.number).then(|| figure.number.into());
-        return number.ok_or("is not printed".into());
-    };
-    let rest = formula.trim();
-    let result = Formula { rest, printed }.sum()?;
-    let (_, decimals) = figure.number.split_once('.').unwrap_or_default();
-    Ok(format!("{result:.*}", decimals.len()))
+/// "Flood, star and hubcast".
+fn three_nodes() -> Vec<Figure> {
+    let challenges = "challenges 3b 3c --virtual";
+    let cost_of_3b = "{3b multi-node}, {3b multi-node#3} ms";
+    let cost_of_3c = "{3c fault-tolerant}, {3c fault-tolerant#3} ms";
+    let cost = "{messages per operation}, {stable latency, maximum} ms";
+    let lost = "{FAIL:} values lost";
+    let rows = [
+        ("3b,", challenges, cost_of_3b, cost_of_3b),
+        ("3c,", challenges, "{3c: FAIL:} values lost", cost_of_3c),
+        (
+            "25 nodes, 5%",
+            "efficient --loss 0.05 --virtual",
+            lost,
+            cost,
+        ),
+        (
+            "25 nodes with partitions",
+            "partition --virtual",
+            lost,
+            cost,
+        ),
+    ];
+
+    let mut figures = Vec::new();
+    for (row, args, flood, others) in rows {
+        for (node, template) in [("flood", flood), ("star", others), ("hubcast", others)] {
+            let args = select_node(args, node);
+            figures.push(Figure::new(MEASUREMENTS, row, node, &args, template));
+        }
+    }
+    figures
 }
 
-/// Whether `text` contains `number`, other than as part of a longer one.
-fn has_number(text: &str, number: &str) -> bool {
-    let is_non_digit = |c: char| !c.is_ascii_digit();
-    text.match_indices(number).any(|(at, _)| {
-        let (before, after) = (&text[..at], &text[at + number.len()..]);
-        let last = before.chars().next_back();
-        let next = after.strip_prefix('.').unwrap_or(after).chars().next();
-        last.is_none_or(|c| is_non_digit(c) && c != '.') && next.is_none_or(is_non_digit)
-    })
+/// "When the full node pays off".
+fn payoffs() -> Vec<Figure> {
+    let healthy = "efficient --virtual";
+    let partitions = "partition --virtual --nemesis-kind majority --time-limit 5 --verbose";
+    let kills = "crash --virtual --nemesis kill --nemesis-kind one --time-limit 5";
+    let rows = [
+        ("healthy network, default", healthy, "", [MESSAGES; 2]),
+        (
+            "healthy network, target of 1700",
+            healthy,
+            " -- --within-ms 1700",
+            [MESSAGES; 2],
+        ),
+        (
+            "two `majority` partitions",
+            partitions,
+            "",
+            ["{median} ms"; 2],
+        ),
+        ("two kills", kills, " --volatile", ["{FAIL:}", "{PASS:}"]),
+    ];
+
+    let mut figures = Vec::new();
+    for (row, args, hubcast_options, [star, hubcast]) in rows {
+        let star_args = select_node(args, "star");
+        figures.push(Figure::new(MEASUREMENTS, row, "star", &star_args, star));
+        let args = format!("{args}{hubcast_options}");
+        figures.push(Figure::new(MEASUREMENTS, row, "hubcast", &args, hubcast));
+    }
+    figures
 }
 
-/// Evaluates arithmetic with `+ - * /` and parentheses. A number in braces must appear in
-/// `printed`.
-struct Formula<'a> {
-    /// The remaining input.
-    rest: &'a str,
-    printed: &'a str,
+/// "Workloads on the replicated log".
+fn replicated_log() -> Vec<Figure> {
+    let rows = [
+        ("kafka", 2, 50, "send"),
+        ("kafka", 5, 50, "send"),
+        ("kafka", 25, 100, "send"),
+        ("lin-kv", 5, 50, "write"),
+        ("txn-list-append", 5, 50, "txn"),
+    ];
+
+    let mut figures = Vec::new();
+    for (workload, nodes, latency, operation) in rows {
+        let row = format!("`{workload}`, {nodes} nodes, {latency} ms: `{operation}`");
+        let args = format!(
+            "workload {workload} --virtual --node-count {nodes} --latency {latency} \
+             --concurrency 2n --verbose"
+        );
+        for (column, template) in [
+            ("messages per operation", MESSAGES),
+            ("median reply time", &format!("{{{operation}s#4}} ms")),
+            ("maximum reply time", &format!("{{{operation}s#5}} ms")),
+        ] {
+            figures.push(Figure::new(MEASUREMENTS, &row, column, &args, template));
+        }
+    }
+    figures
 }
 
-impl Formula<'_> {
-    /// Consumes `symbol` if it comes next, and returns whether it did.
-    fn skip(&mut self, symbol: char) -> bool {
-        let rest = self.rest.trim_start().strip_prefix(symbol);
-        self.rest = rest.unwrap_or(self.rest);
-        rest.is_some()
+fn select_node(args: &str, node: &str) -> String {
+    match node {
+        "hubcast" => args.to_owned(),
+        _ => format!("{args} --bin {node}"),
     }
+}
 
-    fn sum(&mut self) -> Result<f64, String> {
-        let mut sum = self.product()?;
-        loop {
-            if self.skip('+') {
-                sum += self.product()?;
-            } else if self.skip('-') {
-                sum -= self.product()?;
-            } else {
-                return Ok(sum);
-            }
-        }
-    }
-
-    fn product(&mut self) -> Result<f64, String> {
-        let mut product = self.factor()?;
-        loop {
-            if self.skip('*') {
-                product *= self.factor()?;
-            } else if self.skip('/') {
-                product /= self.factor()?;
-            } else {
-                return Ok(product);
-            }
+impl Figure {
+    fn new(
+        page: &'static str,
+        row: &str,
+        column: &'static str,
+        args: &str,
+        template: &str,
+    ) -> Figure {
+        Figure {
+            page,
+            row: row.to_owned(),
+            column,
+            command: format!("./run.sh {args}"),
+            template: template.to_owned(),
         }
     }
 
-    /// Evaluates a number or a sum in parentheses.
-    fn factor(&mut self) -> Result<f64, String> {
-        if self.skip('(') {
-            let sum = self.sum()?;
-            assert!(self.skip(')'), "expected ')' before '{}'", self.rest);
-            return Ok(sum);
+    /// Makes the cell agree with its command's output. Returns the difference, if there was one.
+    pub fn correct(&self, lines: &mut [String], printed: &str) -> Option<String> {
+        let Figure {
+            page, row, column, ..
+        } = self;
+        let Some((line, position)) = self.find_cell(lines) else {
+            return Some(format!("{page} has no cell for '{row}' and '{column}'"));
+        };
+        let Some(expected) = fill_in(&self.template, printed) else {
+            return Some(format!("{} does not print {}", self.command, self.template));
+        };
+
+        let mut cells = split_row(&lines[line]);
+        let shown = cells[position];
+        if shown == expected {
+            return None;
         }
-        let must_be_printed = self.skip('{');
-        self.rest = self.rest.trim_start();
-        let end = self.rest.find(|c: char| !c.is_ascii_digit() && c != '.');
-        let (number, rest) = self.rest.split_at(end.unwrap_or(self.rest.len()));
-        self.rest = rest;
-        if must_be_printed {
-            assert!(self.skip('}'), "expected '}}' before '{}'", self.rest);
-            if !has_number(self.printed, number) {
-                return Err(format!("needs {number}, which is not printed"));
-            }
-        }
-        number.parse().map_err(|_| format!("no number: '{number}'"))
+
+        let difference = format!("{page}:{}: '{column}' is {expected}, not {shown}", line + 1);
+        cells[position] = &expected;
+        lines[line] = format!("| {} |", cells.join(" | "));
+        Some(difference)
     }
+
+    /// Returns the index of the cell's line, and its position in that row.
+    fn find_cell(&self, lines: &[String]) -> Option<(usize, usize)> {
+        let line = lines.iter().position(|line| {
+            line.starts_with('|') && split_row(line)[0].trim_matches('*').starts_with(&self.row)
+        })?;
+
+        let header = lines[..line]
+            .iter()
+            .rev()
+            .take_while(|line| line.starts_with('|'))
+            .last()?;
+        let position = split_row(header)
+            .iter()
+            .position(|name| *name == self.column)?;
+        Some((line, position))
+    }
+}
+
+fn split_row(line: &str) -> Vec<&str> {
+    line.trim_matches('|').split('|').map(str::trim).collect()
+}
+
+fn fill_in(template: &str, printed: &str) -> Option<String> {
+    let mut parts = template.split('{');
+    let mut text = parts.next()?.to_owned();
+    for part in parts {
+        let (placeholder, rest) = part.split_once('}')?;
+        text += find_number(placeholder, printed)?;
+        text += rest;
+    }
+    Some(text)
+}
+
+fn find_number<'a>(placeholder: &str, printed: &'a str) -> Option<&'a str> {
+    let (label, ordinal) = placeholder.split_once('#').unwrap_or((placeholder, "1"));
+    let ordinal: usize = ordinal.parse().ok()?;
+
+    let (_, rest) = printed.lines().find_map(|line| line.split_once(label))?;
+    // The testbed says "no values lost".
+    rest.split_whitespace()
+        .map(|word| if word == "no" { "0" } else { word })
+        .filter(|word| word.parse::<f64>().is_ok())
+        .nth(ordinal - 1)
+}
+
+#[test]
+fn a_figure_from_another_row_or_column_does_not_pass() {
+    let figure = Figure::new("page", "star", "median", "", "{latency#2} ms");
+    let check = |rows: [&str; 3]| figure.correct(&mut rows.map(String::from), "latency 9 ms 3 ms");
+    let header = "| node | median | maximum |";
+    let star = "| star | 3 ms | 9 ms |";
+    let hubcast = "| hubcast | 2 ms | 8 ms |";
+
+    assert_eq!(check([header, star, hubcast]), None);
+    assert_eq!(
+        check([
+            header,
+            "| hubcast | 3 ms | 9 ms |",
+            "| star | 2 ms | 8 ms |"
+        ])
+        .unwrap(),
+        "page:3: 'median' is 3 ms, not 2 ms"
+    );
+    assert!(check(["| node | maximum | median |", star, hubcast]).is_some());
+    assert!(check([header, hubcast, ""]).is_some());
 }

@@ -10,15 +10,13 @@
 //!   listing may omit lines of output, but otherwise only times may differ.
 //! - **Reference pages and the README.** An `sh` block holds commands, and the next `text` block
 //!   shows output from the last one, in order. Virtual time makes these runs deterministic.
-//! - **Figures** in the prose have markers too. `1.65<!--out-->` means that a command on the page
-//!   prints the figure. `56<!--= 2*40 - {24} -->` gives a formula for it; numbers in braces must
-//!   appear in the output.
+//! - **Figures** in tables are each checked against their own command; `figures.rs` lists them.
 //! - **Commands** must be safe to paste into any shell, so none ends in a comment.
-//! - **Pictures** have complete alt text, because that is all `cargo doc` shows.
+//! - **Pictures** have complete alt text. `cargo doc` gets them from `rustdoc-pictures.txt`.
 //! - **Links** are relative paths, for people who read the source. `cargo doc` resolves the same
 //!   names to its own pages, because it reads `src/docs/rustdoc-links.txt` before each page.
 //!
-//! With `REFRESH=1`, these commands update the pages' outputs, formula results and linked line
+//! With `REFRESH=1`, these commands update the pages' outputs, figures and linked line
 //! numbers. Review the surrounding prose afterwards.
 
 mod commands;

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::sync::Mutex;
 
 use crate::compare::{Sentence, Tolerance, compare, correct, split};
-use crate::figures::{expected_number, find_figures};
+use crate::figures::all_figures;
 use crate::pages::{code_blocks, may_refresh, read, reference, root, write};
 
 /// Held by tests that run commands, because two runs of a command cannot share its directory.
@@ -88,7 +88,7 @@ impl Comparison {
     fn check_page(&mut self, path: &str) -> String {
         let text = read(path);
         let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
-        let mut all_printed = String::new();
+
         let examples = find_examples(&text).into_iter();
         for example in examples.filter(|example| is_reproducible(&example.command)) {
             let command = &example.command;
@@ -96,7 +96,6 @@ impl Comparison {
                 .printed
                 .entry(command.clone())
                 .or_insert_with(|| run(command));
-            all_printed += &format!("{printed}\n");
             let printed = split(0, printed.lines());
             let matches = compare(&example.output, &printed, Tolerance::Nothing);
             let count = example.output.len();
@@ -109,29 +108,23 @@ impl Comparison {
             }
             correct(&mut lines, matches);
         }
-        self.check_figures(path, lines.join("\n") + "\n", &all_printed)
+
+        self.check_figures(path, &mut lines);
+        lines.join("\n") + "\n"
     }
 
-    /// Like `check_page`, for the figures in the prose.
-    fn check_figures(&mut self, path: &str, text: String, printed: &str) -> String {
-        let mut corrected = text.clone();
-        // Work backwards, because a correction shifts what follows it.
-        for figure in find_figures(&text).iter().rev() {
+    /// Like `check_page`, for the figures in its tables.
+    fn check_figures(&mut self, path: &str, lines: &mut [String]) {
+        for figure in all_figures().iter().filter(|figure| figure.page == path) {
+            let command = &figure.command;
+            assert!(lines.contains(command), "{path} should show: {command}");
+
             self.figures += 1;
-            let (number, marker) = (figure.number, figure.marker);
-            let reason = match expected_number(figure, printed) {
-                Ok(expected) if expected == number => continue,
-                Ok(expected) => {
-                    corrected.replace_range(figure.start..figure.start + number.len(), &expected);
-                    format!("is {expected}")
-                }
-                Err(reason) => reason,
-            };
-            self.differences += 1;
-            let line = text[..figure.start].matches('\n').count() + 1;
-            println!("  {path}:{line}: {number} {reason} ({marker})");
+            if let Some(difference) = figure.correct(lines, &self.printed[command]) {
+                println!("  {difference}");
+                self.differences += 1;
+            }
         }
-        corrected
     }
 }
 
@@ -147,7 +140,7 @@ fn documented_outputs_and_figures_match_the_commands() {
         }
     }
     println!(
-        "{} outputs compared, {} lines, {} figures in sentences, {} differences",
+        "{} outputs compared, {} lines, {} figures in tables, {} differences",
         all.examples, all.lines, all.figures, all.differences
     );
     assert!(
