@@ -1,10 +1,9 @@
 //! The lesson: when may a node say ok? It begins with an empty file, and ends with a vote.
 //!
 //! The chapters are Markdown files in `src/lesson/`, and the reference pages are in `src/docs/`.
-//! They link to files. For `cargo doc`, each page is prefixed with `rustdoc-links.txt`, whose link
-//! definitions take precedence; `tests/lesson/links.rs` generates it. `cargo doc` does not copy
-//! images, so it shows their alt text instead.
 //!
+// The pages link to files. For `cargo doc`, each is prefixed with `rustdoc-links.txt` and
+// `rustdoc-pictures.txt`, whose link definitions take precedence. `tests/lesson/` generates both.
 // Only `cargo doc` reads the pages, so editing one triggers no rebuild.
 #![cfg_attr(not(doc), allow(missing_docs))]
 #![cfg_attr(doc, doc = include_str!("../docs/rustdoc-links.txt"))]
@@ -14,6 +13,7 @@
 macro_rules! pages {
     ($($file:literal => $module:ident)*) => {$(
         #[cfg_attr(doc, doc = include_str!("../docs/rustdoc-links.txt"))]
+        #[cfg_attr(doc, doc = include_str!("../docs/rustdoc-pictures.txt"))]
         #[cfg_attr(doc, doc = include_str!($file))]
         pub mod $module {}
     )*};
@@ -54,8 +54,8 @@ pages! {
 /// Declares a deprecated module for each former page name.
 macro_rules! earlier_names {
     ($($page:ident: $($module:ident)*;)*) => {$($(
-        #[doc = concat!("Read [`", stringify!($page), "`].")]
-        #[deprecated = "this page has another name"]
+        #[doc(hidden)]
+        #[deprecated = concat!("this page is now `lesson::", stringify!($page), "`")]
         pub mod $module {}
     )*)*};
 }
