@@ -84,6 +84,8 @@ impl Files {
                  from opening this journal and corrupting it"
             ));
         }
+
+        // There is nothing to sync yet. This only finds out whether later syncs will work.
         let sync_support = sync_dir(dir)?;
         if let Support::Missing(error) = sync_support {
             warnings.push(format!(

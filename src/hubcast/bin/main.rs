@@ -323,6 +323,7 @@ impl Process {
     /// With no output, records are deferred so that many turns share a sync. If the node is killed
     /// first, it is as if their messages had never arrived.
     fn write_output(&mut self) -> io::Result<()> {
+        // Whether this turn added records does not matter, as earlier ones may be waiting too.
         let _ = self.node.poll_persist(&mut self.records);
         if self.output.is_empty() && self.records.len() < FLUSH_AT {
             return Ok(());

@@ -64,8 +64,9 @@ impl Batches {
             now
         };
 
-        // Backup links give a node a second parent. An item from one parent to the other has been
-        // batched already, so it counts as having waited long enough.
+        // With a backup link, two neighbours can both count as parents (`Neighbour::is_parent`). An
+        // item passing from one to the other has already waited in the first one's batch. Report a
+        // whole latency target as used up, so that the second does not wait another period.
         let waited = if is_from_parent {
             self.children_schedule.within()
         } else {

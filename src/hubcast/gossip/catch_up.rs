@@ -39,7 +39,7 @@ pub(super) struct CatchUp {
     greet_at: Option<Instant>,
     /// Whether this incarnation has caught up from a neighbour or its journal.
     has_caught_up: bool,
-    /// The neighbour that this node is catching up from.
+    /// The index of the neighbour that this node is catching up from; `None` until one is chosen.
     source: Option<usize>,
 }
 
@@ -65,6 +65,7 @@ impl CatchUp {
 
     /// Handles a digest from neighbour `from`, which becomes the source if there is none.
     pub(super) fn handle_digest(&mut self, from: usize, neighbours: &mut Neighbours<impl Item>) {
+        // The link is synced if all the items that the neighbour had for this node have arrived.
         if neighbours[from].link.is_synced() {
             self.finish(neighbours);
         }

@@ -74,8 +74,8 @@ impl Need {
         }
     }
 
-    /// Suspends the neighbour's need until its next segment. After the decrement, the same version
-    /// counts as new again.
+    /// Suspends the neighbour's need until its next segment. For example, 3 becomes 2, which is
+    /// inactive. The neighbour still sends 3, which then counts as newer and reopens the link.
     pub fn suspend(&mut self) {
         if self.is_active() {
             self.0 -= 1;

@@ -27,7 +27,9 @@
 //! - All items for a suspect neighbour that has just responded, or for one that requests a digest.
 //!
 //! **Suspects** are unresponsive neighbours. They get only probes. When one responds, the node
-//! immediately probes all the others, since the whole network may have healed (`recovery.rs`).
+//! immediately probes all the others, since the whole network may have healed (`recovery.rs`). A
+//! suspect is replaced only once it is [unreachable](Link::is_unreachable), which may take a second
+//! timeout.
 //!
 //! **Backup hubs** stand in for an unresponsive hub. `init` gives every node the same node list. A
 //! node whose parent stops responding probes the nodes ahead of it in that list (`search/`), and
@@ -172,7 +174,8 @@ impl<I: Item> Gossip<I> {
         ids: &[String],
     ) -> Result<Gossip<I>, String> {
         let neighbours = Neighbours::new(config, &limits, id, ids)?;
-        let mut catch_up = CatchUp::new(now, config.within, false);
+        let has_caught_up = false;
+        let mut catch_up = CatchUp::new(now, config.within, has_caught_up);
         if neighbours.all().is_empty() {
             catch_up.skip_greetings();
         }
@@ -314,7 +317,8 @@ impl<I: Item> Gossip<I> {
         }
         self.suspects.add_new(now, neighbours, events);
 
-        // Replace any such neighbour in each of its roles: source, hub and guard.
+        // Replace any such neighbour in each of its roles: source (`catch_up.rs`), hub
+        // (`backup_hub/`) and guard (`watch.rs`).
         self.catch_up.update(neighbours);
         self.backup_hubs
             .update(now, neighbours, self.detector.is_busy(now), events);

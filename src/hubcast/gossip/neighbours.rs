@@ -34,7 +34,9 @@ pub(super) struct Neighbour<I> {
     pub(super) id: String,
     /// Its position in the node list.
     pub(super) position: usize,
-    /// Whether it is the parent in the tree or, on a backup link, the end that the other needs.
+    /// Whether items for it go in the parent's batch. That holds for the tree parent, and on a
+    /// backup link that only this node needs. If both ends or neither need it, the earlier node is
+    /// the parent.
     pub(super) is_parent: bool,
     pub(super) kind: LinkKind,
     pub(super) link: Link<I>,
@@ -186,12 +188,12 @@ impl<I: Item> Neighbours<I> {
         let mut list = Vec::new();
         let mut index = BTreeMap::new();
         for position in place.parent.into_iter().chain(place.children) {
-            let id = &ids[position];
+            let name = &ids[position];
             let is_parent = Some(position) == place.parent;
             let link = Link::new(config.epoch, ack_delay).with_limits(limits.clone());
-            index.insert(id.clone(), list.len());
+            index.insert(name.clone(), list.len());
             list.push(Neighbour::new(
-                id,
+                name,
                 position,
                 is_parent,
                 LinkKind::Tree,
@@ -251,7 +253,8 @@ impl<I: Item> Neighbours<I> {
         }
         self.forget_at = now + UNUSED_LIFETIME;
 
-        // Other mechanisms know the active links by their indices, so only later ones may move.
+        // Removing a link shifts the indices of all later ones. Timers and other mechanisms hold
+        // the indices of active links, so remove only links after the last active one.
         let last_active = self
             .list
             .iter()

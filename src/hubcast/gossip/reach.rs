@@ -21,7 +21,8 @@ pub(crate) struct Reach {
     pub(super) group: usize,
     /// The other groups that this node or one above it has a bridge to.
     pub(super) joined: Vec<usize>,
-    /// The positions that the receiver should [search](super::search) for.
+    /// The positions that the receiver should [search](super::search) for. To the parent, these are
+    /// the descendants that the sender has lost.
     pub(super) unreached: Ranges,
     /// To the node above: the positions that hang below the sender by a backup link.
     pub(super) adopted: Ranges,
@@ -73,10 +74,12 @@ fn read_ranges(body: Fields<'_>, name: &str) -> Result<Ranges, String> {
 }
 
 /// The positions that are set, as ranges. Past the limit, the last range takes in all the rest,
-/// which costs only some needless probes.
+/// which costs only some needless probes. With a limit of two ranges, positions 1, 2, 5 and 8
+/// become 1-2 and 5-8.
 pub(super) fn to_ranges(is_set: &[bool], limits: &Limits) -> Ranges {
     let mut ranges: Vec<(i64, i64)> = Vec::new();
     for (position, _) in (0..).zip(is_set).filter(|(_, is_set)| **is_set) {
+        // Extend the last range if this position is next to it, or if no more ranges are allowed.
         let count = ranges.len();
         match ranges.last_mut() {
             Some((_, last))

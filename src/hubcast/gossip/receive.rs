@@ -60,8 +60,8 @@ impl<I: Item> Gossip<I> {
         record_sync_cause(neighbour, segment, effects, is_first_contact);
         self.handle_link_effects(now, from, segment, effects, events);
 
-        // Any segment is a sign of life. A delta from the parent also shows when that flushes, and
-        // a digest offers a source to catch up from.
+        // Any segment is a sign of life. A delta from the parent also announces the parent's next
+        // flush, and the sender of a digest can be the source to catch up from (`catch_up.rs`).
         self.detector
             .handle_segment(now, from, segment, &mut self.neighbours);
         if self.is_parent(from) && !segment.items.is_empty() {

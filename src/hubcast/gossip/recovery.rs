@@ -134,8 +134,9 @@ impl Suspects {
 
 /// Whether the round robin includes a suspect.
 ///
-/// A probe restarts its link's timer. A parent, or a neighbour that got a routine ping, may count
-/// as unreachable only after that timer has expired once more. Until then, it is skipped.
+/// Some suspects count as unreachable only after a second timeout: a parent before any round trip
+/// is measured, or a neighbour that got a routine ping. Every probe restarts the link's timer, so
+/// frequent probes would put that timeout off forever. Such suspects are skipped until then.
 fn may_probe(suspect: &Neighbour<impl Item>) -> bool {
     let is_timeout_reliable = true;
     suspect.contact.unreachable_since.is_some()

@@ -35,8 +35,8 @@ impl<I: Item> Gossip<I> {
         let from = delivery.map(|delivery| delivery.from);
         match route {
             Route::To(node) => self.forward(now, item, node, from),
-            // If such an item arrives from a child or a backup hub, this node's parent did not
-            // supply it and may be missing it too.
+            // A `Down` item normally comes from the parent. This one came from a child or over a
+            // backup link, so the parent may be missing it too: send it up as well.
             Route::Down(_) if from.is_some_and(|from| !self.is_parent(from)) => {
                 self.spread_to_all(now, item, delivery);
             }
@@ -86,8 +86,8 @@ impl<I: Item> Gossip<I> {
 
         // The other children share one batch, so the item is added to it only once.
         if let Some(child) = first_child {
-            // The parent does not batch items that are on their way to the node that needs them
-            // first.
+            // An item from the parent has usually waited in the parent's batch, and need not wait
+            // again. But if the waiting node is below this one, the parent sent the item at once.
             let is_batched = is_from_parent && child_on_path.is_none();
             self.batch_for_children(now, child, delivery, is_batched);
         }

@@ -66,7 +66,8 @@ impl<I: Item> Gossip<I> {
         // A link that awaits a digest takes no items: the digest will show which are needed.
         let is_queued = neighbour.link.push(item.clone());
 
-        // With its first unacknowledged item, the neighbour starts to lag behind this node.
+        // The neighbour now lacks an item that this node holds, so others must notice if this node
+        // dies (`watch.rs`). Marking it for the first such item is enough.
         if is_queued && neighbour.link.unacked() == 1 {
             self.watch.mark_unsettled(index);
         }

@@ -73,7 +73,8 @@ impl<I: Item> Gossip<I> {
             }
         }
 
-        // Every segment repeats these two requests, so the next one makes up for a dropped one.
+        // Say whether this node needs the link (`link_kind.rs`), and whether it wants to be watched
+        // (`watch.rs`). Every segment repeats both, so the next one makes up for a dropped one.
         segment.need = neighbour.kind.need();
         segment.watch = if neighbour.kind.is_open() {
             self.watch.ask(index, is_standalone_ack)

@@ -151,15 +151,17 @@ fn is_unsettled(neighbours: &Neighbours<impl Item>, index: usize) -> bool {
         return false;
     }
 
-    // An unresponsive parent gets its items from others, or when it recovers. But until a hub
-    // replaces its parent, its children may hold the only other copies, so they keep watching.
+    // A suspect parent normally does not count: it gets its items from others, or when it recovers.
+    // The exception is the tree parent of a hub. Until the hub finds a backup, only it and its
+    // children may hold an item, so the children must notice if it dies too.
     let is_parent_of_hub = neighbours.is_in_tree(index) && neighbours.children() > 0;
     if neighbour.is_parent && neighbour.link.is_suspect() && !is_parent_of_hub {
         return false;
     }
 
-    // This node may be the neighbour's only watcher, so it needs guards itself. Backup links are
-    // excluded, or two nodes would watch each other forever.
+    // If this node is watching the neighbour, it may be the only one to do so. Were both to die,
+    // nobody would notice, so this node asks for guards too. Backup links are excluded: they can
+    // form a cycle, in which each watch would keep the next one going forever.
     let is_watching = neighbours.is_in_tree(index) && neighbour.link.is_watching();
     is_watching || !neighbour.link.is_settled()
 }

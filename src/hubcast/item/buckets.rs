@@ -61,6 +61,7 @@ impl Buckets {
     }
 
     /// The same state in `count` buckets, which must be a power of two and not more than now.
+    /// Folding 8 into 4 adds bucket 5 to bucket 1, which is where its keys belong modulo 4.
     pub(crate) fn fold(&self, count: usize) -> Buckets {
         let mut folded = Buckets(vec![0; count]);
         for (index, hash) in (0..).zip(&self.0) {

@@ -103,6 +103,7 @@ impl IntervalSet {
             // Leave this block full, so that ascending values use the least memory.
             self.blocks.insert(first, vec![(first, last)]);
         } else {
+            // The range belongs inside a full block. Split the block, and try again.
             let upper_half = block.split_off(MAX_BLOCK_LEN / 2);
             self.blocks.insert(upper_half[0].0, upper_half);
             self.add_range(first, last);
@@ -154,7 +155,7 @@ impl IntervalSet {
     }
 
     /// Returns the values in this set that fall outside `ranges`, which must be sorted and must not
-    /// overlap.
+    /// overlap. For example, 1 to 9 without `[(3, 4), (7, 12)]` leaves 1, 2, 5 and 6.
     pub fn without(&self, ranges: &[(i64, i64)]) -> Vec<i64> {
         let mut values = Vec::new();
         'own_ranges: for (mut first, last) in self.ranges() {
@@ -171,6 +172,8 @@ impl IntervalSet {
                 }
                 first = end + 1;
             }
+
+            // No range covers the rest.
             values.extend(first..=last);
         }
         values

@@ -4,7 +4,7 @@
 //! the methods here, `self` is the header that this node would write.
 
 use super::records::{
-    EARLIER_VERSION, Header, VERSION, VERSION_WITHOUT_CLUSTER, VERSION_WITHOUT_MARKERS,
+    Header, VERSION, VERSION_OF_FORMATS_2_AND_3, VERSION_WITHOUT_CLUSTER, VERSION_WITHOUT_MARKERS,
     VERSION_WITHOUT_WORKLOAD,
 };
 use crate::consensus::min_voters;
@@ -98,15 +98,16 @@ fn check_format(json: &Json<'_>) -> Result<i64, String> {
         .and_then(Json::as_int)
         .ok_or(NO_HEADER)?;
 
-    // There is no version 3: format 3 kept the header of format 2.
+    // The *version* is the number in the header, and normally that of the file's *format* (see the
+    // table in `mod.rs`). Format 3 still wrote version 2, so there is no version 3.
     let is_known = matches!(
         version,
-        VERSION_WITHOUT_MARKERS | EARLIER_VERSION | VERSION_WITHOUT_WORKLOAD..=VERSION
+        VERSION_WITHOUT_MARKERS | VERSION_OF_FORMATS_2_AND_3 | VERSION_WITHOUT_WORKLOAD..=VERSION
     );
     if !is_known {
         return Err(format!(
             "its format is version {version}, but this node reads only {VERSION_WITHOUT_MARKERS}, \
-             {EARLIER_VERSION} and {VERSION_WITHOUT_WORKLOAD} to {VERSION}"
+             {VERSION_OF_FORMATS_2_AND_3} and {VERSION_WITHOUT_WORKLOAD} to {VERSION}"
         ));
     }
 

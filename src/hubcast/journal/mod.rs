@@ -296,6 +296,7 @@ impl<D: Disk + ?Sized> Journal<D> {
         match self.compact(snapshot())? {
             // The snapshot includes `records`, so nothing is left to append.
             None => Ok(None),
+            // The old file cannot be trusted, so there is nothing to fall back on.
             Some(error) if self.is_uncertain => Err(explain_failed_start(&error)),
             Some(error) => {
                 // Carry on in the old file. Retrying at once would write a snapshot in every turn.
@@ -365,7 +366,8 @@ impl<D: Disk + ?Sized> Journal<D> {
             length += record.len() as u64;
         }
 
-        // The marker is written before the sync, but is accurate by the time of the rename.
+        // A marker normally follows the sync that it vouches for. Here one sync covers both,
+        // because the file only becomes the journal afterwards.
         let marker = sync_marker(length);
         self.disk.append(&marker)?;
         self.disk.sync()?;
@@ -374,8 +376,8 @@ impl<D: Disk + ?Sized> Journal<D> {
 
     /// Makes the second file, which is `length` bytes long and synced, the journal.
     fn use_second_file(&mut self, length: u64) -> io::Result<()> {
-        // If either step fails, a crash may leave either file, losing anything appended to the
-        // other.
+        // Until both steps have succeeded, a crash may leave either file as the journal. Neither is
+        // safe to append to, so an error here must stop the node.
         self.disk.rename()?;
         self.disk.sync_folder()?;
 

@@ -7,7 +7,7 @@ use std::fmt;
 use std::io::{self, ErrorKind};
 
 use super::records::{
-    CHECKSUM_LENGTH, EARLIER_VERSION, Header, MARKER_START, MAX_MARKER_LENGTH,
+    CHECKSUM_LENGTH, Header, MARKER_START, MAX_MARKER_LENGTH, VERSION_OF_FORMATS_2_AND_3,
     VERSION_WITHOUT_MARKERS, checksum, sync_marker,
 };
 use crate::cluster::ClusterId;
@@ -170,7 +170,8 @@ impl<'a, W: Workload> Reader<'a, W> {
         self.tail.drain(..excess);
     }
 
-    /// Fails if a sync marker follows the damage, which proves that it had been synced.
+    /// Fails if a sync marker follows the damaged line. That line had then been synced, so no crash
+    /// can have torn it, and it may have held acknowledged items.
     fn check_for_marker(&self) -> io::Result<()> {
         if let Some(damage) = &self.state.torn
             && let Some(position) = find_marker_at_end(&self.tail, self.end)
@@ -202,7 +203,8 @@ impl<'a, W: Workload> Reader<'a, W> {
             return Err(self.explain_damage(line));
         };
 
-        // The checksum shows that a node wrote the line, so the limit on values does not apply.
+        // The checksum shows that a node wrote the line. So skip the parser's limit on the number
+        // of values, which guards against input from others and which old journals may exceed.
         let json = Json::parse_own(text).map_err(|error| LineError::Corrupt(error.to_string()))?;
         if self.line > 1 {
             return self.apply_record(&json);
@@ -212,7 +214,7 @@ impl<'a, W: Workload> Reader<'a, W> {
         if version == VERSION_WITHOUT_MARKERS {
             self.section = Section::WithoutMarkers;
         }
-        self.may_be_format_3 = version == EARLIER_VERSION;
+        self.may_be_format_3 = version == VERSION_OF_FORMATS_2_AND_3;
         Ok(())
     }
 

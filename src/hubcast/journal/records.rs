@@ -19,7 +19,7 @@ pub(super) const VERSION_WITHOUT_CLUSTER: i64 = 5;
 pub(super) const VERSION_WITHOUT_WORKLOAD: i64 = 4;
 
 /// The header version for formats 2 and 3. The node still reads it.
-pub(super) const EARLIER_VERSION: i64 = 2;
+pub(super) const VERSION_OF_FORMATS_2_AND_3: i64 = 2;
 
 /// The earliest version, which had no sync markers. The node still reads it.
 pub(super) const VERSION_WITHOUT_MARKERS: i64 = 1;
@@ -153,6 +153,7 @@ fn write_list<I: Item, B: Borrow<I>>(
     items: &mut Peekable<impl Iterator<Item = B>>,
 ) {
     let end = list.len() + MAX_LIST;
+
     list.push(b'[');
     while let Some(item) = items.next() {
         item.borrow().write(list);

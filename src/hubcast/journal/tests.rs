@@ -1,7 +1,7 @@
 use super::memory_disk::MemoryDisk;
 use super::reader::find_marker_at_end;
 use super::records::{
-    CHECKSUM_LENGTH, EARLIER_VERSION, MARKER_START, MAX_MARKER_LENGTH, VERSION,
+    CHECKSUM_LENGTH, MARKER_START, MAX_MARKER_LENGTH, VERSION, VERSION_OF_FORMATS_2_AND_3,
     VERSION_WITHOUT_MARKERS, write_record,
 };
 use super::*;
@@ -575,7 +575,7 @@ fn long_turn_is_restored_atomically() {
 fn old_journal_lines_may_exceed_the_message_limits() {
     let mut old = Vec::new();
     write_record(&mut old, |body| {
-        body.int("journal", EARLIER_VERSION);
+        body.int("journal", VERSION_OF_FORMATS_2_AND_3);
         body.text("node", "n3");
     });
     let count = json::MAX_VALUES as i64 + 1;

@@ -76,8 +76,11 @@ impl<I: Item> Link<I> {
             self.ack_immediately();
         }
 
-        // The reply to a digest is a digest, not an ack. Until it is sent, an ack for an empty
-        // probe would tell the neighbour that its digest was dropped.
+        // A probe gets an immediate ack, except during a digest exchange (`anti_entropy.rs`):
+        //
+        // - A probe with a digest is a sync request, and its reply is this node's digest.
+        // - While that reply is owed, an ack for a later, empty probe would arrive first. The
+        //   neighbour would conclude that its digest was dropped, and send it again.
         let is_digest_exchange = segment.digest || (self.owes_digest && segment.items.is_empty());
         if segment.probe && !is_digest_exchange {
             self.ack_immediately();
@@ -89,6 +92,7 @@ impl<I: Item> Link<I> {
         if self.ack.deadline.is_some_and(|at| at <= now) {
             self.ack.deadline = None;
             self.ack_immediately();
+            // This ack costs a message anyway, so use it to get a first round-trip sample.
             if !self.round_trip.is_measured() {
                 self.is_echo_wanted = true;
             }

@@ -89,6 +89,7 @@ impl<I: Item> Link<I> {
     pub fn probe_before_sync(&mut self) {
         self.stop_sending();
         self.sync_request = Some(SyncRequest::Digest);
+        // `stop_sending` has reset the count, but the neighbour has still not replied.
         self.timeouts = UNREACHABLE_TIMEOUTS;
         self.prober.is_due = true;
     }
@@ -175,12 +176,14 @@ impl<I: Item> Link<I> {
         }
 
         if segment.end.is_none() && self.is_syncing() {
-            // The neighbour has dropped its queue, so the old end is no longer valid.
+            // A digest without an `end` means that the neighbour has dropped its queue. The items
+            // up to the end that it reported earlier will therefore never come.
             self.ask_again_for_stream_end();
         }
 
-        // A neighbour that has received nothing from this node has queued all its items, so its
-        // stream end is valid.
+        // A digest with an `end` is a reply, unless that end was worked out for an earlier
+        // incarnation of this node. `Addressee::Any` counts too: a neighbour that has never heard
+        // from this node has queued all its items, so its end covers whatever is missing.
         let is_reply = addressee != Addressee::Other && segment.end.is_some();
         if is_reply {
             self.sync_end = segment.end;

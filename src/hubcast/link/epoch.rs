@@ -11,7 +11,8 @@ pub const MAX_EPOCH: u64 = 1 << 62;
 const EPOCH_STEPS: u64 = 1_000_000;
 
 /// The epoch to adopt after a neighbour reports `seen` as this node's epoch, or `None` to keep
-/// `epoch`.
+/// `epoch`. The node keeps its epoch if `seen` is no higher, or if the new one would exceed
+/// [`MAX_EPOCH`].
 pub fn epoch_above(epoch: u64, seen: u64) -> Option<u64> {
     let above = seen.saturating_add(1 + epoch % EPOCH_STEPS);
     (epoch < seen && above <= MAX_EPOCH).then_some(above)

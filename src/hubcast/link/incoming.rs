@@ -46,8 +46,9 @@ impl Incoming {
         self.gaps.first().map_or(self.end, |gap| gap.start)
     }
 
-    /// Skips the offsets below `una`, which this node does not need. Returns whether the cumulative
-    /// ack moves past `una` because later items had already arrived.
+    /// Skips the offsets below `una`, the first that the sender still has queued. Returns whether
+    /// the cumulative ack moves past `una` because later items had already arrived. For example, if
+    /// only 5 and 6 have arrived, skipping to 5 moves the ack from 0 to 7.
     pub fn skip_to(&mut self, una: u64) -> bool {
         let received = self.received();
         self.fill_gaps(0, una);

@@ -34,13 +34,16 @@ impl<I: Item> Link<I> {
             let mut is_missing = age >= fastest_report && has_gap_in(segment, start, flight.end);
             let mut is_overdue = may_be_overdue && age > loss_delay;
 
-            // Under heavy load, both signs need more evidence.
+            // Under heavy load, both signs need more evidence. The load is heavy if more bytes were
+            // in flight than are cheap to send twice.
             if self.limits.is_exceeded(Limit::RedundantBytes, flight.load) {
                 let is_overtaken = is_overtaken(flight, segment, reordering_window);
                 is_overdue = is_overdue && is_overtaken && flight.end <= overdue_end;
 
-                // A gap proves that the original was overtaken, but not a retransmission. Nothing
-                // can overtake one while the window is full, so fall back on its age.
+                // A gap shows that later items arrived before the flight's first transmission. It
+                // says nothing about a retransmission, which may still be on its way, so that must
+                // be overtaken too. But while the window is full, nothing is sent that could
+                // overtake it. Hence a very old retransmission also counts as lost.
                 let delay = self.ack_delay + self.window.transfer_time(flight.load);
                 let is_stale = age > fastest_report + delay;
                 let is_gap_reliable = is_overtaken || !flight.is_resent || is_stale;

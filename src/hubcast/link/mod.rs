@@ -225,6 +225,7 @@ pub struct Link<I> {
     limits: Limits,
 
     // Anti-entropy.
+    /// What this node is asking the neighbour for; `None` if no request is open.
     sync_request: Option<SyncRequest>,
     /// Whether to send this node's digest, as a request, a reply or both.
     is_digest_due: bool,
@@ -244,7 +245,8 @@ pub struct Link<I> {
     retry_at: Option<Instant>,
     /// The number of timeouts since the last reply. Nonzero means that the link is suspect.
     timeouts: u32,
-    /// The end of the grace period, during which large messages may be delaying the reply.
+    /// The end of the grace period, during which large messages may be delaying the reply. `None`
+    /// until the timer expires, and again after a reply.
     grace_until: Option<Instant>,
     /// Large messages on other links may delay the reply until this time.
     congested_until: Instant,
@@ -254,7 +256,7 @@ pub struct Link<I> {
     /// How many more deltas will carry a copy of the in-flight items after a recent loss.
     redundant_deltas: u32,
     round_trip: RoundTrip,
-    /// When the last round-trip sample was taken.
+    /// When the last round-trip sample was taken, or skipped because this process had been paused.
     measured_at: Option<Instant>,
     /// When the last timeout was counted. Echoes of earlier timestamps include the outage.
     timed_out_at: Option<Instant>,
@@ -334,8 +336,8 @@ impl<I: Item> Link<I> {
         self.has_timed_out(self.round_trip.is_measured() || self.has_open_request())
     }
 
-    /// Like [`is_unreachable`](Link::is_unreachable), if the caller knows whether the timeout
-    /// `is_reliable`.
+    /// Like [`is_unreachable`](Link::is_unreachable), but the caller decides whether the timeout
+    /// `is_reliable`: more than a guess, so that one expiry is evidence enough.
     pub(crate) fn has_timed_out(&self, is_reliable: bool) -> bool {
         let required = if is_reliable && !self.prober.is_watch_ping() {
             1
@@ -404,6 +406,7 @@ impl<I: Item> Link<I> {
     pub fn handle_timeout(&mut self, now: Instant) {
         self.handle_ack_timeout(now);
 
+        // A watch ping (`prober.rs`) is urgent only if the neighbour already owes a reply.
         let is_routine = !self.is_awaiting_reply();
         self.prober
             .handle_timeout(now, self.is_suspect(), is_routine);

@@ -250,7 +250,8 @@ impl<I: Item> Outgoing<I> {
         for item in self.queue.range((start - self.una) as usize..).take(max) {
             // The last item may exceed the limit, so a single item always fits.
             if bytes >= room {
-                // A simulator counts how often each limit is reached.
+                // The result is not needed. The call lets a simulator count how often the limit is
+                // reached.
                 limits.is_reached(Limit::SegmentBytes, bytes);
                 break;
             }
@@ -260,9 +261,10 @@ impl<I: Item> Outgoing<I> {
         count
     }
 
-    /// How many items a probe carries, starting at `una`. It retransmits either all in-flight items
-    /// or none, and adds new ones while there is room. A large first item is included, since it is
-    /// not a retransmission.
+    /// How many items a probe carries, starting at `una`. If the items in flight are too large for
+    /// a probe, it carries none. Otherwise it repeats them all, and adds new ones while there is
+    /// room. With nothing in flight, it takes the first item however large, as that has to be sent
+    /// anyway.
     pub fn count_for_probe(&self, limits: &Limits) -> u64 {
         if limits.is_exceeded(Limit::ProbeBytes, self.flight_bytes) {
             return 0;

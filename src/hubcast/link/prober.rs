@@ -23,8 +23,9 @@ pub struct Prober {
     asked_at: Option<Instant>,
     /// Whether a ping is due or unanswered.
     is_pinging: bool,
-    /// Whether that ping is a routine watch ping. It is not urgent, and it or its reply may be
-    /// dropped, so it takes two timeouts to make the neighbour unreachable.
+    /// Whether that ping is routine: from the watch timer or [`Link::ping_routinely`]. Nothing
+    /// suggests a fault, and one message may simply be dropped, so it takes two timeouts to make
+    /// the neighbour unreachable.
     is_watch_ping: bool,
     /// When the next watch ping is due.
     watch_at: Option<Instant>,
@@ -123,7 +124,9 @@ impl<I: Item> Link<I> {
         }
 
         self.ping();
+        // With items in flight, the neighbour owes a reply anyway, so one timeout is enough.
         self.prober.is_watch_ping = self.outgoing.flights.is_empty();
+        // Until then, `handle_silence` repeats the ping without counting a timeout.
         self.congested_until = self.congested_until.max(now + self.ack_delay);
     }
 
@@ -154,8 +157,10 @@ impl<I: Item> Link<I> {
 
     /// How long a watched neighbour may be silent before it is pinged.
     ///
-    /// The neighbour waits for other nodes' delayed acks and then delays its own. This interval
-    /// doubles with each ping, since one of those nodes may be down for good.
+    /// A healthy neighbour ends the watch in two steps: it waits for the other nodes' acks, and
+    /// then sends this node an ack of its own. Each step can take a round trip and an ack delay,
+    /// and the interval allows for three. It doubles with each ping, since one of the other nodes
+    /// may be down for good.
     fn watch_delay(&self) -> Duration {
         let delay = 3 * (self.round_trip.longest() + self.ack_delay);
         delay * (1 << self.prober.watch_pings.min(MAX_WATCH_DOUBLINGS))

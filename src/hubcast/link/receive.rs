@@ -125,7 +125,8 @@ impl<I: Item> Link<I> {
 
         let is_stalled = self.is_syncing() && !progress.has_new_ack && !progress.has_new_items;
         if is_stalled && !self.prober.is_pinging() {
-            // The announced items are not coming. The stream end may have come from a late digest.
+            // The neighbour replies, yet sends none of the items up to `sync_end`. That end may
+            // have come from a delayed digest, for a queue that the neighbour has since dropped.
             self.ask_again_for_stream_end();
         }
         self.resume_sync();
@@ -138,7 +139,8 @@ impl<I: Item> Link<I> {
             return true;
         }
         if self.sync_request.is_some() {
-            // Only a digest completes a sync request, but an acknowledged probe starts it afresh.
+            // The digest is still missing. But an acknowledged probe shows that the link works, and
+            // `retry_stalled_sync` has just renewed the request, so the wait starts afresh.
             return progress.is_probe_acked;
         }
         if self.prober.is_pinging() || !self.outgoing.flights.is_empty() {
@@ -155,6 +157,7 @@ impl<I: Item> Link<I> {
 
     /// Rejects stale segments, and any that a correct neighbour could not have sent.
     fn validate(&mut self, segment: &Segment<I>, addressee: Addressee) -> Result<(), LinkError> {
+        // Compare the sender's epoch with `peer`, the highest that it has used so far.
         let epoch = segment.epoch;
         let peer = self.peer_epoch;
         if epoch < peer {
@@ -164,6 +167,7 @@ impl<I: Item> Link<I> {
             return Err(LinkError::FromThePast { epoch, peer });
         }
 
+        // The neighbour cannot have received more than was sent. `nxt` is the next offset to send.
         let ack = segment.ack;
         let nxt = self.outgoing.nxt();
         if addressee == Addressee::Current && ack > nxt {
@@ -171,6 +175,7 @@ impl<I: Item> Link<I> {
             return Err(LinkError::Wrong(text));
         }
 
+        // A sender stays within one window of `una`, its first unacknowledged offset.
         let Segment { una, offset, .. } = *segment;
         let end = segment.items_end();
         if offset < una || end > una.saturating_add(WINDOW) {

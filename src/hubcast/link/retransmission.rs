@@ -88,6 +88,8 @@ impl<I: Item> Link<I> {
             self.grace_until = self.grace_until.max(self.announced_until);
         }
 
+        // The silence counts as a timeout only once the grace period is over. With no large
+        // messages about, that period ends at `now`, so it counts at once.
         if self.grace_until.is_none_or(|until| until <= now) {
             self.timeouts = self.timeouts.saturating_add(1);
             self.timed_out_at = Some(now);
@@ -107,8 +109,8 @@ impl<I: Item> Link<I> {
     /// How long after the timeout a reply may still arrive, given the bytes ahead of it. Zero for
     /// amounts that fit in a probe.
     fn grace_period(&self) -> Duration {
-        // A request travels after everything in flight. The oldest flight waits only for what was
-        // in flight when it was sent.
+        // Count the bytes ahead of whatever awaits a reply. For a ping or a sync request, that is
+        // everything in flight. For the oldest flight, it is what was in flight when it was sent.
         let load = if self.has_open_request() {
             self.outgoing.flight_bytes()
         } else {
@@ -217,8 +219,9 @@ impl<I: Item> Link<I> {
             .map_or(0, |flight| flight.load);
         self.window.sample(trip, load);
 
-        // If the echoed flight has arrived while one before it has not, it has overtaken that one.
-        // Flights in one burst share a timestamp, so only an earlier one proves reordering.
+        // Look among the unacknowledged flights for one that was sent before the echoed timestamp,
+        // followed by the echoed flight itself. The echoed one has arrived, so it has overtaken the
+        // other. Equal timestamps prove nothing, as all flights in one burst share theirs.
         let is_reordered = self
             .outgoing
             .flights

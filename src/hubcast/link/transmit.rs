@@ -2,7 +2,8 @@
 //!
 //! The rest of the link only notes what is due. Segments are built here, at the end of the turn, so
 //! that one message can carry items, an ack and gap reports together. A segment with items is
-//! called a *delta*.
+//! called a *delta*. [`link`](super) has a diagram of the offsets `una` (first unacknowledged) and
+//! `nxt` (next to send).
 
 use super::*;
 
@@ -45,7 +46,9 @@ impl<I: Item> Link<I> {
             return Some(self.digest_segment(now));
         }
 
-        // A request that is being held back gets no reply, so a probe would be a false alarm.
+        // If a digest is still due here, the caller is holding it back (`gossip/catch_up.rs`). The
+        // neighbour has not seen the request, so its silence is no reason to probe. An unreachable
+        // neighbour is probed regardless, to notice when it is back.
         let is_request_held = self.is_digest_due
             && self.sync_request.is_some()
             && self.timeouts < UNREACHABLE_TIMEOUTS;
@@ -102,8 +105,9 @@ impl<I: Item> Link<I> {
             return announcement;
         }
 
-        // Only the first retransmission restarts the timer, or it might never expire. `send` starts
-        // a timer that is not running.
+        // Give a first retransmission a full timeout: stop the timer, and `send` starts it afresh.
+        // Later ones leave it running. Otherwise a neighbour that can send but not receive would
+        // trigger one retransmission after another, and never become suspect.
         if !self.outgoing.has_lost_retransmission() {
             self.retry_at = None;
         }
@@ -117,7 +121,8 @@ impl<I: Item> Link<I> {
         let count = self
             .outgoing
             .count_sendable(self.window_bytes(), &self.limits);
-        // During the grace period the link is congested or down, so sending more would not help.
+        // The timer has expired, and only a grace period (`handle_silence`) keeps the link from
+        // being suspect. It is congested or down, so sending more would not help.
         if self.grace_until.is_some() {
             return None;
         }
@@ -191,6 +196,7 @@ impl<I: Item> Link<I> {
 
         self.has_announced = true;
         Some(Segment {
+            // In an ack, `next` holds the transfer time, and its second number is unused.
             next: Some((transfer_time.as_millis() as u64, 0)),
             // The reply measures the round trip without the transfer.
             probe: true,
@@ -258,6 +264,7 @@ impl<I: Item> Link<I> {
             ack: self.received(),
             echo: self.ack.echo.take(),
             held: held.as_millis() as u64,
+            // Gossip fills in `waited`, `next`, `need` and `watch` (`gossip/transmit.rs`).
             waited: 0,
             next: None,
             digest: false,

@@ -66,7 +66,7 @@ impl Window {
         if trip <= target {
             self.bytes = self.bytes.max(fitting);
         } else if load >= MIN_BYTES {
-            // A smaller load cannot have caused the delay.
+            // The trip was slow, and the load was large enough to be the cause, so shrink.
             self.bytes = self.bytes.min(fitting).max(self.min_bytes);
         }
     }

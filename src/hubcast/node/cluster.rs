@@ -158,7 +158,8 @@ impl<W: Workload> Running<W> {
     }
 
     /// Stores a newly learned ID and tells every neighbour except `source`, since idle neighbours
-    /// would otherwise never hear of it. Without journals, the next message will do.
+    /// would otherwise never hear of it. Without journals, the next message will do. `source` is
+    /// the position of the node that supplied the ID; `None` tells every neighbour.
     fn announce_cluster(&mut self, source: Option<usize>) {
         self.stored_cluster = self.cluster();
         if self.core.config.data_dir.is_none() {
@@ -242,20 +243,23 @@ impl<W: Workload> Running<W> {
         now: Instant,
         journal: &mut Journal,
     ) -> io::Result<()> {
-        if let (Verdict::Join(new), Some(old)) = (self.census.verdict(), self.cluster()) {
-            let file = journal.set_aside(&old.to_string()).map_err(|error| {
-                let text = format!(
-                    "the journal belongs to cluster {old}, but a majority of the voters belongs to \
-                     cluster {new}, and it could not be set aside: {error}"
-                );
-                io::Error::new(error.kind(), text)
-            })?;
-            self.join(now, new, Some(file));
-        }
+        let (Verdict::Join(new), Some(old)) = (self.census.verdict(), self.cluster()) else {
+            return Ok(());
+        };
+
+        let file = journal.set_aside(&old.to_string()).map_err(|error| {
+            let text = format!(
+                "the journal belongs to cluster {old}, but a majority of the voters belongs to \
+                 cluster {new}, and it could not be set aside: {error}"
+            );
+            io::Error::new(error.kind(), text)
+        })?;
+        self.join(now, new, Some(file));
         Ok(())
     }
 
-    /// Starts afresh in cluster `new`, as a new incarnation. `file` is the archived journal.
+    /// Starts afresh in cluster `new`, as a new incarnation. `file` is the archived journal. It is
+    /// `None` if the node keeps no journal.
     fn join(&mut self, now: Instant, new: ClusterId, file: Option<String>) {
         // Replace the workload with an empty one.
         let mut previous = std::mem::take(&mut self.core.workload);
@@ -289,7 +293,9 @@ impl<W: Workload> Running<W> {
         self.core.config.epoch += 1;
         self.direct.clear();
         self.core.unsaved_items.clear();
-        self.gossip.restart(now, self.core.config.epoch, false);
+        let has_caught_up = false;
+        self.gossip
+            .restart(now, self.core.config.epoch, has_caught_up);
 
         self.begin(now);
         self.announce_cluster(None);

@@ -17,8 +17,9 @@ use crate::workload::Workload;
 
 impl<W: Workload> Running<W> {
     /// Sends an item straight to the node at `position`. Prefers a working link, where the item can
-    /// share a message. Large items would hold up the link's stream and route checks must not
-    /// queue, so both bypass it.
+    /// share a message. Two kinds of item bypass the link: a large one, which would hold up the
+    /// stream, and one that [checks its route](Item::checks_route), whose sender already doubts
+    /// that the link works.
     pub(super) fn send_direct(&mut self, now: Instant, position: usize, item: W::Item) {
         if self.gossip.name_of(position).is_none() {
             return;

@@ -22,7 +22,8 @@ impl<W: Workload> Node<W> {
             self.journal_header().write(&mut records);
         }
 
-        // The clock may have been set back or the journal lost, so take the higher epoch.
+        // The configured epoch comes from the clock, which may have been set back. The recovered
+        // one comes from the journal, which may have been lost. The higher is safe in either case.
         let core = self.core_mut();
         let epoch = core.config.epoch.max(recovered.epoch + 1);
         core.config.epoch = epoch;
@@ -71,6 +72,8 @@ impl<W: Workload> Running<W> {
     /// Starts the census and the workload, once the node knows its incarnation.
     pub(super) fn begin(&mut self, now: Instant) {
         self.census = Census::new(self.place.index, self.voters().len());
+        // In a tie between two clusters, an operator should choose which journals to keep. Without
+        // journals there is nothing to save, so the census decides.
         self.census.breaks_ties = self.core.config.data_dir.is_none();
         self.stored_cluster = self.cluster();
 
@@ -110,6 +113,8 @@ impl<W: Workload> Running<W> {
         self.core
             .events
             .push(Event::Raised(src.to_owned(), seen, epoch));
+
+        // `false`: catch up from one neighbour first, like a node without a journal.
         self.gossip.restart(now, epoch, false);
     }
 }

@@ -125,7 +125,8 @@ struct Running<W: Workload> {
 impl<W: Workload> AnyNode for Node<W> {
     fn handle_line(&mut self, now: Instant, line: &[u8]) {
         if let Some(node) = self.running_mut() {
-            // Any backlog carries over into this line's turn.
+            // This line starts a new turn, whose `end_turn` takes over any unfinished work. The old
+            // turn must not resume as well, because its time is now in the past.
             node.unfinished_turn = None;
         }
 

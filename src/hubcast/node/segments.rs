@@ -65,7 +65,7 @@ impl<W: Workload> Running<W> {
         );
         let delivery = match result {
             Ok(Some(delivery)) => delivery,
-            // The segment is stale.
+            // The segment is from an earlier incarnation of its sender.
             Ok(None) => return Ok(()),
             Err(reason) => {
                 self.core.report_ignored(message, &reason);
@@ -121,8 +121,10 @@ impl<W: Workload> Running<W> {
 
     /// Whether to drop the segment's *packets*, the items that are addressed to a single node.
     ///
-    /// A node with no cluster ID may be running on a new disk. If it handled packets meant for its
-    /// earlier incarnation, it could take that one's place among the founders of the cluster.
+    /// Say a voter helps to found the [cluster](crate::cluster), loses its disk and restarts. A
+    /// delayed packet for its earlier incarnation could now bring it the founding entry. It would
+    /// pass for a founder, although it has forgotten all that it acknowledged. So a node with no
+    /// cluster ID drops packets that were meant for another incarnation.
     fn must_drop_packets(&self, segment: &Segment<W::Item>) -> bool {
         let names_an_epoch = segment.peer != 0;
         let is_for_predecessor = names_an_epoch && segment.peer != self.core.config.epoch;
@@ -145,6 +147,9 @@ impl<W: Workload> Running<W> {
     }
 
     /// Appends the next segment for any neighbour. Returns whether there was one.
+    ///
+    /// The message also carries gossip's [`Reach`], which says what part of the cluster this node
+    /// is connected to, and the cluster's ID (`cluster.rs`).
     pub(super) fn write_segment(&mut self, out: &mut Vec<u8>) -> bool {
         let Some((peer, segment, reach)) =
             self.gossip.poll_transmit_with_reach(&mut self.core.events)

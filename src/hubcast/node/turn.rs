@@ -106,9 +106,9 @@ impl<W: Workload> Running<W> {
 /// The mean of these round trips, or `None` if there are none. Unmeasured links contribute their
 /// initial guess only until some link has a real sample.
 ///
-/// Jittery links contribute their longest expected round trip. Their estimate runs low because
-/// fast messages overtake slow ones and long samples are capped. A premature deadline would
-/// fail requests that could have succeeded.
+/// A jittery link's smoothed round trip is too low, because fast messages overtake slow ones and
+/// long samples are capped. The workload would then give up on requests that could have succeeded,
+/// so such a link contributes its longest expected round trip instead.
 fn mean_round_trip(trips: &[&RoundTrip]) -> Option<Duration> {
     let has_sample = trips.iter().any(|rtt| rtt.is_measured());
 

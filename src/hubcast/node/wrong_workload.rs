@@ -66,7 +66,9 @@ impl Offer {
         let kind = message.kind().unwrap_or_default();
         let accepts = |name| request_types(name).contains(&kind) && fits(name, kind, message.body);
 
-        // A library user can supply a workload that the configuration does not describe.
+        // Give no hint if the request suits this node. Nor if the request types are not those of
+        // the configured workload: a library user has then supplied their own, and `--workload`
+        // would not help.
         if accepts(own) || request_types(own) != self.requests {
             return Vec::new();
         }

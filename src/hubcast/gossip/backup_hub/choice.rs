@@ -1,4 +1,6 @@
 //! Which neighbours a node attaches itself to: one above it, and any bridges to other groups.
+//!
+//! The [parent module](super) defines *above*, *earlier*, *group* and *bridge*, with a diagram.
 
 use super::BackupHubs;
 use crate::gossip::neighbours::{Neighbours, PARENT};
@@ -132,7 +134,8 @@ impl BackupHubs {
             };
         }
 
-        // A node below this one only repeats what it last heard from here.
+        // A node below this one learns its groups from here. If it names another group, that may be
+        // this node's own outdated news coming back.
         if neighbour.is_below() {
             return None;
         }
@@ -152,8 +155,9 @@ impl BackupHubs {
     }
 }
 
-/// Whether a node with this `reach` should have a bridge to a node with the `other`. Between two
-/// groups that are both cut off from the root, the later one opens the bridge.
+/// Whether a node with this `reach` should have a bridge to a node with the `other`. If groups 1
+/// and 4 are both cut off from the root, only group 4 opens a bridge, as one is enough. Once group
+/// 4 is joined to the root's, group 1 needs a bridge to it too.
 fn needs_bridge(reach: &Reach, other: &Reach) -> bool {
     let is_useful = other.group < reach.group || other.includes_root();
     let is_new = !reach.includes_root() && !reach.includes(other.group);

@@ -1,4 +1,6 @@
 //! Opening and closing backup links. A link is open while at least one end [needs](Need) it.
+//!
+//! A node needs the links that `choice.rs` has picked: to its backup hub, and across its bridges.
 
 use crate::event::{Event, Events, SyncCause};
 use crate::gossip::link_kind::{LinkKind, Need};
@@ -114,7 +116,9 @@ impl<I: Item> Neighbour<I> {
         };
         if self.is_parent != is_parent {
             self.is_parent = is_parent;
-            // The queued items were waiting for the other batch, which no longer flushes this link.
+            // A node has one batch for parents and one for children (`gossip/batches.rs`). This
+            // link has just moved from one to the other, so the flush that its queued items were
+            // waiting for would skip it. Send them now.
             self.link.release();
         }
     }

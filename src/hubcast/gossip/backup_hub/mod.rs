@@ -61,7 +61,8 @@ const BUSY_DELAY: Duration = Duration::from_millis(2500);
 /// Where this node is attached, and what it tells its neighbours about that.
 #[derive(Clone, Debug, Default)]
 pub(super) struct BackupHubs {
-    /// The neighbour above this node: its parent or backup hub.
+    /// The index of the neighbour above this node: its parent or backup hub. `None` for the root,
+    /// and for a node that `is_first`.
     above: Option<usize>,
     /// Whether this node has lost its parent and has no backup hub.
     is_first: bool,
@@ -166,7 +167,8 @@ impl BackupHubs {
         if is_busy {
             BUSY_DELAY
         } else if self.reach.group != ROOT_GROUP {
-            // The replies to the first node's probes will shrink the scope. Wait for that news.
+            // The group's first node starts with everybody in its scope, and strikes off those that
+            // reply. Wait one round trip for the replies, and then for the news to get here.
             parent.link.loss_delay() + NEWS_DELAY
         } else {
             Duration::ZERO

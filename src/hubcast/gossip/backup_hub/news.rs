@@ -25,8 +25,9 @@ enum Urgency {
 }
 
 impl BackupHubs {
-    /// What to tell a neighbour. The parent hears only of this node's own children, so that no
-    /// `unreached` can travel in a circle.
+    /// What to tell a neighbour. The nodes below hear whom they should search for. The parent hears
+    /// only which descendants this node has lost. If it also got back the `unreached` that it sent
+    /// down, the two would keep each other searching after the fault has ended.
     pub(in super::super) fn reach_for<I>(&self, index: usize, neighbour: &Neighbour<I>) -> Reach {
         let unreached = match neighbour.kind {
             _ if neighbour.is_below() => self.reach.unreached.clone(),

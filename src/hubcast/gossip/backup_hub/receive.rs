@@ -77,8 +77,9 @@ impl BackupHubs {
             self.update_soon(now);
         }
 
-        // The sender could be a bridge to the root. But this group is not looking for it, having
-        // yet to notice that it is no longer a member.
+        // The sender is in the root's group and this node is cut off, so the sender could be a
+        // bridge. But no round will probe it: it is not in the scope, because this node's group
+        // still takes it for a member.
         let is_way_out =
             !is_sender_cut_off && self.role() == Role::CutOff && !self.search.is_in_scope(position);
 

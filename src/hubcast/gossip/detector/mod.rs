@@ -159,9 +159,12 @@ impl Detector {
             link.ping();
         }
 
-        // This node's items are safe once the node above has acknowledged and forwarded them. There
-        // are three signs of the latter: a delta, which implies a flush; a clear `watch` flag,
-        // which means that no other node is behind; or being alive a whole latency target later.
+        // This node's items are safe once the node above has acknowledged and forwarded them. Any
+        // of these shows that it has forwarded them:
+        //
+        // - It sends a delta, so it has flushed its batch.
+        // - Its `watch` flag is clear, so no other neighbour lacks an item (`gossip/watch.rs`).
+        // - It is still alive a whole latency target later, and no batch waits longer.
         let is_delta = !segment.items.is_empty();
         let had_time = self
             .handed_over_at
@@ -240,14 +243,16 @@ impl Detector {
         neighbours.handle_timeouts(now);
         self.yardstick.handle_timeout(now, neighbours, allowance);
 
-        // If the parent turns out to be back, the yardstick's timer resumes, perhaps in the past.
+        // The yardstick's timer is suspended while the parent is unreachable. If the parent is
+        // back, the timer resumes with its old deadline, which may have passed and must be moved.
         let has_changed = neighbours.note_unreachable(now, self.yardstick.is_measured());
         self.yardstick.skip_missed_probe(now, neighbours, allowance);
         has_changed
     }
 
-    /// When to ping a node that has acknowledged items, but may not have forwarded them. That
-    /// happens if it had to send an ack anyway, ahead of its flush.
+    /// When to ping a node that has acknowledged items, but may not have forwarded them. Normally
+    /// the ack comes with its flush. But if it acks early, say in reply to a probe, the link's
+    /// timer stops, and nothing else would notice if it died before the flush.
     fn flush_overdue_at(&self, neighbours: &Neighbours<impl Item>) -> Option<Instant> {
         let link = &neighbours[self.above?].link;
         if link.is_suspect() || link.has_open_request() || link.unacked() > 0 {

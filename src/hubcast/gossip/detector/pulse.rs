@@ -166,7 +166,9 @@ fn time_to_next_delta(
     target: Duration,
 ) -> Duration {
     match announcement {
-        // No child can make a slot that is this close, so it may pass without a delta.
+        // A slot is an announced flush time (`timetable/mod.rs`). This one is less than a round
+        // trip away, so the children aim for the one after, and the hub may have nothing to send
+        // before then.
         Some(Announcement { next, period }) if next < round_trip => next + period,
         Some(Announcement { next, .. }) => next,
         // A hub that cannot meet the target batches for up to the whole of it.

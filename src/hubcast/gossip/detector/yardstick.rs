@@ -28,7 +28,8 @@ const FAILOVER_MARGIN: Duration = Duration::from_millis(150);
 pub(super) struct Yardstick {
     /// The latency target.
     target: Duration,
-    /// The longest expected round trip on the link that was measured last.
+    /// The longest expected round trip on the link that was measured last. `None` until any node
+    /// has replied.
     round_trip: Option<Duration>,
     /// When the next probe may be sent.
     probe_at: Instant,
@@ -77,7 +78,8 @@ impl Yardstick {
         self.round_trip = Some(round_trip);
 
         if is_first_sample && neighbours.parent().is_some() {
-            // A parent that is already suspect now counts as unreachable.
+            // With a sample, one timeout is enough to count as unreachable. Touch the parent, so
+            // that `Neighbours::note_unreachable` judges it again.
             neighbours.touch(PARENT);
         }
     }

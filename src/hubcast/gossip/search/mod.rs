@@ -68,7 +68,7 @@ const MEMBER_PAUSE: Duration = Duration::from_secs(8);
 pub(super) enum Role {
     /// It has a way to the root.
     Connected,
-    /// It has none, but there is a node above it.
+    /// It has none, and either has a node above it or is still looking for one in stages.
     CutOff,
     /// It has none, and is the first of its group.
     First,
@@ -116,8 +116,9 @@ impl Search {
         self.scope.get(position) == Some(&true)
     }
 
-    /// Whether a reply at this time is recent enough to base a bridge on. Replies to the early
-    /// stages are not, because their senders are usually searching too.
+    /// Whether a reply arrived since the last round, so that a bridge may be based on the group it
+    /// names. Replies to the early stages do not count: their senders are usually searching too, so
+    /// their groups are about to change.
     pub(super) fn is_current(&self, replied_at: Instant) -> bool {
         self.probed_at.is_some_and(|at| at <= replied_at)
     }
@@ -246,7 +247,8 @@ impl Search {
     /// How many nodes to probe in a round.
     fn budget(&self, role: Role) -> usize {
         let missing = self.scope.iter().filter(|it| **it).count();
-        // The rest share the work. There is at least one, as this node is never in its own scope.
+        // The nodes that are not missing share the work: 4 members that miss 20 nodes probe 5 each.
+        // There is at least one member, as this node is never in its own scope.
         let members = self.scope.len() - missing;
 
         match role {
@@ -304,7 +306,8 @@ impl Search {
         match role {
             // This node's groups have changed since the last probe, so it may need a bridge now.
             Role::First | Role::CutOff if sent.last < self.regrouped_at => Duration::ZERO,
-            // Only the link to its parent is broken. It knows that by now, and searches for itself.
+            // That node and its parent are both alive, so only the link between them is broken. The
+            // earlier probe made it check that link, and it now searches for itself.
             Role::Connected if !is_its_parent_missing => MAX_PAUSE,
             _ => backoff,
         }

@@ -6,8 +6,14 @@
 //!
 //! If the whole front half is cut off, every other node would probe all of it. So after the first
 //! few stages, a node also probes backwards from its own position, for a *witness*: an earlier node
-//! that is alive. Using the witness as a backup hub would make one long chain. Instead the node
-//! waits, since the group's first node, which has no witness, will soon probe it.
+//! that is alive. Say n0 to n11 are cut off:
+//!
+//! 1. n13 finds the witness n12, n14 finds n13, and so on. Using these as backup hubs would make
+//!    one long chain, so the nodes wait instead.
+//! 2. n12 has no witness, so it carries on. Its last stage probes all later nodes, which take it as
+//!    their backup hub. It is now the first node of their [group](crate::gossip::backup_hub).
+//! 3. A node that n12 cannot reach resumes its stages after the wait. If they find nobody else, it
+//!    settles for a witness: a chain is better than staying cut off.
 
 use std::ops::Range;
 
@@ -18,6 +24,15 @@ use crate::time::Instant;
 
 /// A node looks for a witness once this many nodes at the front have not replied.
 const FRONT: usize = 4;
+
+/// A node waits only once to be found by an earlier one. That divides its stages in two.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    /// It looks for a witness, and will wait if one replies.
+    BeforeWait,
+    /// A witness has replied. If another stage runs, the wait was in vain.
+    AfterWait,
+}
 
 /// How far the stages have come.
 #[derive(Clone, Debug)]
@@ -30,8 +45,8 @@ pub(super) struct Stages {
     lost: usize,
     /// The positions that have been probed only as witnesses. They end at this node's own.
     witnesses: Range<usize>,
-    /// Whether this node has waited for a witness's group. It does so only once.
-    has_waited: bool,
+    /// What this node does about witnesses.
+    phase: Phase,
 }
 
 impl Stages {
@@ -41,10 +56,11 @@ impl Stages {
             next: 0,
             lost,
             witnesses: own..own,
-            has_waited: false,
+            phase: Phase::BeforeWait,
         }
     }
 
+    /// Whether `position` was probed as a witness, and no regular stage has reached it yet.
     pub(super) fn is_witness(&self, position: usize) -> bool {
         position >= self.next && self.witnesses.contains(&position)
     }
@@ -59,28 +75,35 @@ impl Stages {
         let own = neighbours.own_position();
         let round_trip = neighbours[PARENT].link.loss_delay();
 
-        // A witness's reply shows that an earlier node is alive, and that its group will find this
-        // node. Waiting for that is cheaper than probing on.
+        // A witness's reply shows that an earlier node is alive. The earliest such node will probe
+        // this one in its last stage, and waiting for that is cheaper than probing on.
         let has_witness = self
             .witnesses
             .clone()
             .any(|position| neighbours.probes.has_just_replied(now, position));
-        if has_witness && !self.has_waited {
-            // The stages double in size, so the group's first node needs about log2(own) of them.
-            // Two more round trips leave time for its last stage, which probes this node.
+        if has_witness && self.phase == Phase::BeforeWait {
+            // The stages double in size, so that node needs about log2(own) of them to get through
+            // the front. Two more round trips leave time for its last stage.
             self.due_at = now + round_trip * (own.ilog2() + 2);
-            self.has_waited = true;
+            self.phase = Phase::AfterWait;
             return true;
         }
 
         let mut stage = self.next_stage(neighbours);
-        if self.has_waited && stage.start < self.witnesses.start {
-            // The witnesses are the last resort, so they get a stage of their own.
-            stage.end = stage.end.min(self.witnesses.start);
-        }
-        if (FRONT..own).contains(&stage.start) && !self.has_waited {
-            // The front of the list is silent, and there are earlier nodes left to try.
-            self.probe_witnesses(now, &stage, neighbours);
+        match self.phase {
+            Phase::BeforeWait => {
+                // Look for a witness if the front is silent, and earlier nodes are left to try.
+                if (FRONT..own).contains(&stage.start) {
+                    self.probe_witnesses(now, &stage, neighbours);
+                }
+            }
+            Phase::AfterWait => {
+                // A witness becomes a candidate once a stage includes it. Stop short of the
+                // witnesses, so that all the nodes before them get their chance first.
+                if stage.start < self.witnesses.start {
+                    stage.end = stage.end.min(self.witnesses.start);
+                }
+            }
         }
 
         // Give the probed nodes one round trip to reply.

@@ -103,6 +103,7 @@ impl ChildrenSchedule {
     /// that item was created.
     pub fn departs_at(&self) -> Option<Instant> {
         if self.is_batched_by_parent {
+            // A time in the past means "at once".
             return Some(Instant::ZERO);
         }
         let oldest = self.oldest?;
@@ -167,8 +168,9 @@ impl ChildrenSchedule {
             return waited;
         }
 
-        // A late item was dropped along the way, and probably others were too. Treat it as younger
-        // than it is, so it waits for them. If no item can be on time, there is no hurry at all.
+        // A late item was dropped or cut off along the way, and more are probably close behind. By
+        // its true age it would be flushed at once, and so would each of the others. Treat it as
+        // younger, so that they share a flush. If no item can be on time, it waits a whole period.
         if self.is_out_of_reach() {
             Duration::ZERO
         } else {
@@ -276,7 +278,8 @@ impl ChildrenSchedule {
     fn is_out_of_reach(&self) -> bool {
         let round_trip = match (self.network, self.first_item_at) {
             (Some(network), _) => network.longest() * self.round_trips,
-            // The first item asked for an ack, which has not come in all this time.
+            // Nothing is measured, although the first item asked for an immediate ack. So the round
+            // trip is at least the time from that item to the start of the last flushed batch.
             (None, Some(first)) => self.oldest_sent - first,
             (None, None) => Duration::ZERO,
         };
