@@ -113,8 +113,9 @@ impl Census {
             self.outbox.entry(from).or_default().answers = inquiry.asks;
         }
 
-        // A reply that arrives after the majority's must not start another census, whose own late
-        // reply would start the next.
+        // A census ends as soon as a majority agrees, so a foreign node's reply may arrive after
+        // it. If that started a new census, the same node would be asked again, reply late again,
+        // and so on forever.
         let is_late =
             self.conflict.is_none() && inquiry.answers.is_some() && inquiry.asks.is_none();
         if claim.id != own && !is_late {

@@ -33,8 +33,11 @@ struct State {
 enum CensusStep {
     /// The first node gets an ordinary message from the second.
     Contact(usize, usize),
+    /// The message at this index of `in_flight` arrives.
     Deliver(usize),
+    /// The message at this index is lost.
     Drop(usize),
+    /// This node's round expires.
     Timeout(usize),
 }
 
@@ -51,7 +54,8 @@ impl Situation {
     fn is_winner(&self, id: ClusterId) -> bool {
         let mut lists = self.0.iter().flat_map(|claim| &claim.lists);
         lists.all(|&voters| {
-            let extra = usize::from(voters.is_multiple_of(2));
+            // With an even number of voters, the first has an extra vote.
+            let extra = 1 - voters % 2;
             let votes = self
                 .0
                 .iter()
@@ -63,14 +67,17 @@ impl Situation {
         })
     }
 
-    fn take(&self, state: &mut State, step: CensusStep) -> Result<(), Violation> {
+    /// Applies a step to one node, ends that node's turn, and puts its messages in flight. Fails if
+    /// the node joins a cluster that did not start with a majority.
+    fn apply_step(&self, state: &mut State, step: CensusStep) -> Result<(), Violation> {
         let mut timeout = None;
         let node = match step {
             CensusStep::Contact(node, from) => {
                 state.contacts = state.contacts.saturating_sub(1);
-                let id = state.nodes[from].0.id;
-                state.nodes[node].1.handle_stranger(from, id);
-                state.nodes[node].1.tell(from);
+                let id = state.cluster_of(from);
+                let (_, census) = &mut state.nodes[node];
+                census.handle_stranger(from, id);
+                census.tell(from);
                 node
             }
             CensusStep::Deliver(index) => {
@@ -85,16 +92,22 @@ impl Situation {
             }
             CensusStep::Timeout(node) => {
                 state.timeouts = state.timeouts.saturating_sub(1);
-                timeout = state.nodes[node].1.poll_timeout();
+                timeout = state.round_end(node);
                 node
             }
         };
+
+        // The model has no clock. A timeout happens exactly when the round ends, and every other
+        // step at time zero, so that rounds expire only when the checker chooses.
         let (claim, census) = &mut state.nodes[node];
         census.end_turn(timeout.unwrap_or(Instant::ZERO), claim);
         if let Verdict::Join(id) = census.verdict() {
             if !self.is_winner(id) {
                 return Err(format!("node {node} joins {id}, which has no majority"));
             }
+
+            // Like a real node, it rejoins without its journal. It has thus lost its memory, and
+            // with it its vote and its earlier node lists.
             *census = Census::new(node, self.0.len());
             *claim = Claim {
                 id,
@@ -102,6 +115,7 @@ impl Situation {
                 has_vote: false,
             };
         }
+
         while let Some((to, inquiry)) = census.poll_transmit() {
             state.in_flight.push((node, to, inquiry, claim.clone()));
         }
@@ -110,18 +124,29 @@ impl Situation {
 }
 
 impl State {
+    fn cluster_of(&self, node: usize) -> ClusterId {
+        let (claim, _) = &self.nodes[node];
+        claim.id
+    }
+
+    /// When a node's round times out; `None` if it is not running a census.
+    fn round_end(&self, node: usize) -> Option<Instant> {
+        let (_, census) = &self.nodes[node];
+        census.poll_timeout()
+    }
+
     /// The possible contacts between nodes in different clusters.
     fn contacts(&self) -> impl Iterator<Item = CensusStep> {
         let nodes = self.nodes.len();
         (0..nodes)
             .flat_map(move |a| (0..nodes).map(move |b| (a, b)))
-            .filter(|&(a, b)| self.nodes[a].0.id != self.nodes[b].0.id)
+            .filter(|&(a, b)| self.cluster_of(a) != self.cluster_of(b))
             .map(|(a, b)| CensusStep::Contact(a, b))
     }
 
     fn timeouts(&self) -> impl Iterator<Item = CensusStep> {
         (0..self.nodes.len())
-            .filter(|&node| self.nodes[node].1.poll_timeout().is_some())
+            .filter(|&node| self.round_end(node).is_some())
             .map(CensusStep::Timeout)
     }
 }
@@ -133,6 +158,7 @@ impl Model for Situation {
     const MAX_ROUNDS: usize = 4;
 
     fn fingerprint(&self, state: &State) -> u128 {
+        // A sum ignores the order of the messages, which can arrive in any order anyway.
         let messages = state
             .in_flight
             .iter()
@@ -151,7 +177,7 @@ impl Model for Situation {
 
     fn after(&self, state: &State, step: CensusStep) -> Result<Option<State>, Violation> {
         let mut next = state.clone();
-        self.take(&mut next, step)?;
+        self.apply_step(&mut next, step)?;
         Ok((next.in_flight.len() <= MAX_IN_FLIGHT).then_some(next))
     }
 
@@ -169,13 +195,16 @@ impl Model for Situation {
         if is_final {
             return Ok(None);
         }
+
+        // Run a round without faults: old messages are gone, every timer fires, the clusters hear
+        // from each other, and all new messages arrive.
         let mut next = state.clone();
         next.in_flight.clear();
         for step in state.timeouts().chain(state.contacts()) {
-            self.take(&mut next, step)?;
+            self.apply_step(&mut next, step)?;
         }
         while !next.in_flight.is_empty() {
-            self.take(&mut next, CensusStep::Deliver(0))?;
+            self.apply_step(&mut next, CensusStep::Deliver(0))?;
         }
         Ok(Some(next))
     }
@@ -190,6 +219,7 @@ fn check(owners: [usize; 3], lists: [usize; 2], wiped: Option<usize>, timeouts: 
         has_vote: wiped != Some(node),
     };
     let situation = Situation(owners.into_iter().enumerate().map(claim).collect());
+
     let censuses = (0..3).map(|node| Census::new(node, 3));
     let initial = State {
         nodes: situation.0.iter().cloned().zip(censuses).collect(),

@@ -107,7 +107,8 @@ pub(super) fn count_jointly(
     let current_tally = count_among(current, replies.clone());
 
     // Hearing from every current voter is conclusive only if they include a majority of each former
-    // configuration.
+    // configuration. After a shrink from five voters to two, for example, the three that left may
+    // have committed entries that neither of the two has.
     let is_complete = current_tally.is_complete()
         && configurations
             .iter()
@@ -136,13 +137,17 @@ struct VotedLog<'a> {
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// The sizes of the configurations that the log depends on. There are several only while a
-    /// change of the node list is uncommitted.
+    /// change of the node list is uncommitted. Outside this module, a configuration is known by the
+    /// *node list* that it comes from, hence the name.
     pub(crate) fn lists(&self) -> impl Iterator<Item = usize> {
         self.durable.configuration.needed(self.durable.commit)
     }
 
     /// Whether a message comes from a voter with another node list, which gives terms other
-    /// leaders. A cluster's first terms belong to no particular list, but its appends do.
+    /// leaders.
+    ///
+    /// The term usually reveals the sender's number of voters ([`voters_in_term`]). Before the
+    /// first resize it does not, but an append still names its configuration.
     pub(super) fn is_from_other_list(&self, message: &Message<C, S>) -> bool {
         let listed = match &message.body {
             Body::Append(part) => part.voters(),
@@ -153,9 +158,19 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     }
 
     /// The sizes of the configurations that must elect this term's leader, ending with the current
-    /// one. They come from the newest log, because no other has been committed since.
+    /// one. See [joint consensus](super#changing-the-number-of-voters).
+    ///
+    /// For example, after growing from three voters to five this is `[3, 5]`, until a vote shows
+    /// that the change has committed. From then on it is `[5]`.
+    ///
+    /// Only the newest log among the votes matters. A later change could only have committed with a
+    /// majority of that log's voters. The election needs such a majority too, so the two would
+    /// share a voter, and its vote would carry a newer log.
     pub(super) fn electing_configurations(&self) -> Vec<usize> {
         let current = Configuration::new(self.peers.len());
+
+        // Gather this candidate's log and those in the votes. A log that names no configuration is
+        // in an old format, and stands for the current voters.
         let own = VotedLog {
             term: self.durable.log_term,
             commit: Some(self.durable.commit),
@@ -174,12 +189,15 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             })
             .chain([own]);
 
-        // Only a voter with the newest log can show that it is committed. Another voter's commit
-        // index may refer to a later log.
+        // Find how much of the newest log is committed, asking only those who voted with it. A
+        // voter that has not voted may hold a still later log, so its commit index may count
+        // different entries.
         let newest_term = logs.clone().filter_map(|log| log.term).max();
         let newest = logs.filter(|log| log.term == newest_term);
         let commit = newest.clone().filter_map(|log| log.commit).max();
 
+        // List each configuration once. An unknown commit index counts as 0, which errs towards
+        // needing the former ones.
         let mut needed: Vec<usize> = newest
             .flat_map(|log| log.configuration.needed(commit.unwrap_or(0)))
             .filter(|voters| *voters != current.voters)

@@ -11,12 +11,12 @@ use super::{OnTimeout, Replica, Tally};
 /// A replica's state in the current term's election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Election {
+    /// No vote is owed, and this replica is not a unanimous leader.
     None,
     /// This follower owes the candidate a vote carrying its log from `start` on.
-    VoteRequested {
-        start: u64,
-    },
-    /// This leader won every vote, and no voter has lost its memory since.
+    VoteRequested { start: u64 },
+    /// This leader won every vote, and no voter has lost its memory since. It may then commit with
+    /// acks from unadmitted voters; see `can_commit` in `replication.rs`.
     Unanimous,
 }
 
@@ -101,8 +101,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
         let mut newest = self.take_newest_vote();
         if self.is_contradicted_by(&newest.log) {
-            // A majority lost entries that are committed here and moved on. Splicing the two logs
-            // would create a third that no later check could tell apart from the majority's.
+            // A majority lost entries that are committed here and moved on. Adopting its log would
+            // put the majority's later entries on top of this voter's earlier ones. Logs are only
+            // compared near their ends, so nobody would notice. Start afresh instead.
             self.lose_memory(self.incarnation_above(self.incarnation()));
             return;
         }

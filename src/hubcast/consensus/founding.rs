@@ -75,8 +75,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Forgets the other voters' incarnations. With no log to tie them to this cluster, they may
-    /// belong to another, and sending one would make that voter discard its state.
+    /// Forgets the other voters' incarnations. This voter has no history, so it may have learned
+    /// the numbers in another cluster. Every message names its receiver's incarnation, and a
+    /// receiver that sees a higher one than its own discards its log (see `receive.rs`).
     fn forget_incarnations(&mut self) {
         for voter in 0..self.peers.len() {
             if voter != self.own && self.durable.incarnations[voter] > 0 {

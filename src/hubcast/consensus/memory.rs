@@ -63,6 +63,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             return false;
         };
 
+        // Compare one entry, at the same index in both logs. If either lacks it, nothing is known.
         let end = self.durable.log.end();
         let own_last = self.sample(memory.commit).map(checksum);
         let differs = own_last.is_some() && memory.last.is_some() && own_last != memory.last;
@@ -72,8 +73,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let is_replaced =
             log_term > memory.log_term && memory.commit > 0 && (end < memory.commit || differs);
 
-        // If the voter's log claims one of this leader's terms but the leader never wrote it, it
-        // predates a cluster wipe.
+        // A leader wrote every log of its own terms. If the voter's log claims such a term, but is
+        // ahead of the leader's or differs from it, then it is *foreign*: it dates from before the
+        // cluster was wiped and began to count its terms again.
         let can_check = self.is_authority_on(voter, memory);
         let is_foreign = (log_term, end) < (memory.log_term, memory.end)
             || (log_term == memory.log_term && differs);
@@ -86,7 +88,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     fn has_seen_more(&self, voter: usize, memory: &Memory, log_term: u64) -> bool {
         let peer = &self.peers[voter];
 
-        // The term may predate a resize, so its leader follows from the log's configuration.
+        // Find how long the voter's log must have been, which is known only if one of the two led
+        // `log_term`. That term may predate a resize, so its leader follows from the log's number
+        // of voters rather than the current one.
         let voters = self.durable.configuration.voters;
         let seen_end = match (log_term % voters as u64) as usize {
             // A term's leader always has the longest log in that term.

@@ -79,8 +79,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             return;
         }
 
-        // A voter whose journal is unverified may have led this term before. `min_term` alone
-        // does not rule that out, since the clock may have been set back.
+        // A nonzero `min_term` means that the journal may be an old copy (see `memory.rs`). This
+        // voter may then have led `term` and forgotten it, and must not give it a second log.
+        // `min_term` normally skips such terms, but it comes from a clock that may have been set
+        // back. So skip to this voter's next term.
         let may_have_led = self.min_term > 0 && self.leader_of(term) == self.own;
         if may_have_led {
             let next_own_term = term + self.peers.len() as u64;

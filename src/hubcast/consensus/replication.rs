@@ -76,8 +76,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             return;
         }
 
-        // Keep monitoring the leader until the log is everywhere. A delayed message may say that
-        // of a shorter log, which does not count.
+        // Keep monitoring the leader until all voters store the log (see "Quiescence" in `mod.rs`).
+        // A delayed message may announce that for a shorter log than this voter now has, which says
+        // nothing about the later entries.
         let was_watching = self.is_watching;
         let is_current = is_new_term || part.end() >= self.durable.log.end();
         self.is_watching = !(is_everywhere && is_current);
@@ -149,14 +150,18 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// Handles an ack from the current term. Older acks do not count, because the next leader could
     /// still overwrite the entries they cover.
+    ///
+    /// The voter stores the log up to `end`, and `commit` is its own commit index.
     pub(super) fn handle_ack(&mut self, from: usize, end: u64, commit: u64, commands: Vec<C>) {
         let peer = &mut self.peers[from];
         let is_in_flight = peer.sent > end;
         let is_duplicate = commands.is_empty() && peer.acked >= Some(end);
         if is_duplicate && !is_in_flight && commit < self.durable.commit {
-            // The voter is retrying, so the commit index may have been dropped. If entries are in
-            // flight, their ack will trigger a resend anyway. Replying with those entries would
-            // provoke another duplicate ack, and so on for as long as commits continue.
+            // The voter repeats its ack and its commit index is behind, so the message with the new
+            // index was probably dropped. Send the index again.
+            //
+            // Not while entries are in flight, though. The reply would repeat them, the voter would
+            // ack both copies, and the second ack would look like another retry.
             peer.sent_commit = commit;
             peer.awaits_commit = true;
         }
@@ -177,9 +182,15 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Appends a voter's commands, skipping any already in the log.
     ///
     /// When the voter sent them, its commit index was `commit` and they were still pending, so only
-    /// later entries need searching. If any of those have been compacted, a duplicate could slip
-    /// through. Unless the caller allows that, the voter has to retry with a higher commit index,
-    /// which never succeeds while two compactions fit into its round trip.
+    /// later entries need searching. If some of those have been compacted, the search could miss a
+    /// duplicate. What happens then depends on `may_repeat_commands`:
+    ///
+    /// - If it is false, the commands are dropped, and the voter retries with a higher commit
+    ///   index. A slow voter can starve: the log keeps entries for two compactions, so if two
+    ///   happen in each round trip, the index is always too old on arrival.
+    /// - If it is true, as in a node, they are appended. The state machine skips duplicates.
+    ///
+    /// A full log drops the commands too.
     fn append_commands(&mut self, commands: Vec<C>, commit: u64) {
         let log = &self.durable.log;
         let risks_duplicate = commit < log.first() && !self.may_repeat_commands;
@@ -329,9 +340,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     fn can_commit(&self, end: u64) -> bool {
         let tally = self.count_acks(end);
 
-        // Acks from unadmitted voters suffice only if all voters started the term together.
-        // Otherwise one of them may now have a newer log, from a leader that it elected before
-        // losing its memory.
+        // A voter that has lost its memory is not part of any majority until it is admitted. If
+        // most voters have, acks from *all* voters decide instead.
+        //
+        // That is safe only after a unanimous election. Otherwise a voter could have elected a
+        // later leader, forgotten that, and acknowledged this log, while another voter has since
+        // moved on to the later leader's log.
         let is_unanimous = self.election == Election::Unanimous;
         let is_decided = tally.is_majority() || (is_unanimous && tally.is_complete());
         is_decided && self.has_second_copy(end)

@@ -107,6 +107,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// Builds an ack, a vote, or a request for the term's log.
     fn build_body_for_leader(&mut self) -> Body<C, S> {
+        // A follower normally acks. But the leader need not reply to an ack, so one that wants to
+        // know whether the log is everywhere sends `NewTerm`, which requests an append.
         let is_asking = std::mem::take(&mut self.is_asking);
         if self.has_joined() && !is_asking {
             return Body::Ack {
@@ -144,8 +146,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             let is_cheap = index < self.limits.get(Limit::RepeatedEntries)
                 && bytes <= self.limits.get(Limit::RepeatedBytes);
 
-            // A command in the log has reached the leader. After a retry, that can be true even
-            // of one that counts as new, which is worth checking if it is costly to send.
+            // A command in this voter's log has reached the leader, and need not be sent again. A
+            // timeout makes all commands count as new, so even a new one may be there. The search
+            // is skipped only if the command is both new and cheap.
             let should_send = if is_new {
                 is_cheap || !self.durable.has_uncommitted(&pending.command)
             } else {

@@ -50,9 +50,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// A new incarnation above `known`.
     ///
-    /// `known + 1` will not do: an earlier process may have taken it in response to the same
-    /// message, and the others would credit this one with that process's acks and commit index. So
-    /// the step depends on the current incarnation, which comes from this process's own start time.
+    /// `known + 1` will not do. Suppose a process takes that number, acknowledges entries, and
+    /// loses its memory. Its successor gets a delayed copy of the same message, and takes the same
+    /// number. The others would now count acks for entries that it does not have.
+    ///
+    /// So the step depends on the current incarnation, which comes from this process's start time.
     pub(super) fn incarnation_above(&self, known: u64) -> u64 {
         known + 1 + self.incarnation() % MAX_INCARNATION_STEP
     }
@@ -88,6 +90,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             admitted: vec![0; voters],
             state,
         };
+
         let part = LogPart {
             snapshot: Some(snapshot),
             configuration: Some(Configuration::new(voters)),
@@ -121,14 +124,16 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         replica.durable.set_voters(voters);
         replica.replay_committed();
 
-        // A shrink forgets the incarnations of the removed voters, but not their admissions.
+        // If the cluster shrank and grew again, the incarnations of the returning voters were
+        // dropped. The log still has their admissions, so recover the numbers from those.
         for (voter, incarnation) in replica.durable.log.part(0).admissions() {
             replica.update_incarnation(voter, incarnation);
         }
 
         replica.change_configuration();
 
-        // The others may have committed more since then.
+        // The others may have committed more while this voter was down. Monitoring the leader makes
+        // it ask.
         replica.is_watching = voters > 1;
         replica
     }

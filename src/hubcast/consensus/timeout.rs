@@ -62,14 +62,16 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Handles the expiry of the caller's timer, if the replica is still
     /// [waiting](Replica::awaited).
     ///
-    /// The first timeout retransmits. If the leader stays silent, the second starts a new term with
-    /// a different leader.
+    /// A leader always retransmits. Any other voter takes two steps: the first call retransmits,
+    /// and the second starts the next term, which has a different leader. Progress in between takes
+    /// it back to the first step.
     pub fn handle_timeout(&mut self) {
         if self.awaited().is_none() {
             return;
         }
 
-        // The first of two voters stops waiting for a second copy once the other is away.
+        // A voter that has not replied since the last retransmission now counts as away. That lets
+        // the first of two voters commit alone; see `has_second_copy` in `replication.rs`.
         if self.is_leading() {
             for peer in self.peers.iter_mut().filter(|peer| peer.is_silent()) {
                 peer.contact = Contact::Away;

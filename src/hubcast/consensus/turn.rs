@@ -96,12 +96,16 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let end = self.durable.log.end();
         let commit = self.durable.commit;
         let peer = &self.peers[voter];
+
+        // Until the voter has said where its log stands, there is nothing to send it.
         let Some(start) = peer.start() else {
             return false;
         };
 
-        // New entries wait for the previous ones to commit, and travel with the commit index. A
-        // voter that is far behind gets no duplicates, so its entries wait for its ack.
+        // Send one batch of entries at a time. The next may go once the last is *settled*:
+        // - Normally that means committed, so that one message has both entries and commit index.
+        // - For a voter that is far behind it means acknowledged. An append repeats all
+        //   unacknowledged entries, which would be too many here.
         let is_far_behind = self.is_long(start);
         let settled_end = if is_far_behind { start } else { commit };
         let has_entries = end > peer.sent && peer.sent <= settled_end && !peer.is_silent();
@@ -136,7 +140,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
         let mut voters: Vec<usize> = (0..self.peers.len()).filter(|v| *v != self.own).collect();
         if self.awaits_founding() {
-            // A voter that misses the founding entry needs an admission.
+            // A voter that misses the founding entry would hear the cluster's ID with an empty
+            // log, and conclude that it has lost its memory (see `ordered/voter/join.rs`).
             return voters;
         }
 

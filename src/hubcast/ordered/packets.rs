@@ -26,6 +26,7 @@ impl<M: StateMachine> OrderedCommands<M> {
     /// On a non-voter, retries the overdue commands. The route may be at fault rather than the
     /// voter, so this also searches for detours.
     pub(super) fn retry<I: From<Packet<M>>>(&mut self, effects: &mut Effects<'_, I>) {
+        // `take_overdue` moves on to the next voter if the current target has failed to reply.
         let failed = self.requests.target;
         let overdue = self.requests.take_overdue(effects.now);
         if !overdue.is_empty() || failed != self.requests.target {
@@ -113,6 +114,7 @@ impl<M: StateMachine> OrderedCommands<M> {
                     self.reply(origin, &reply, effects);
                 }
             }
+
             Arrival::Pong(pong) if pong.has_new_route && pong.from == self.requests.target => {
                 // The earlier retries took the broken route.
                 let commands = self.requests.take_retried(effects.now);
@@ -131,12 +133,18 @@ impl<M: StateMachine> OrderedCommands<M> {
     ) {
         match self.take_client(effects.now, origin) {
             Some(client) => effects.reply_body(&client.name, &client.msg_id, reply),
-            None => self.reply_to_forwarder(origin, false, || reply.clone(), effects),
+            None => {
+                let is_in_flight = false;
+                self.reply_to_forwarder(origin, is_in_flight, || reply.clone(), effects);
+            }
         }
     }
 
-    /// Replies to the node that forwarded a command, if any. If the result is already on its way
-    /// (`is_in_flight`), replies only if that node has had trouble with the tree.
+    /// Replies to the node that forwarded a command, if any.
+    ///
+    /// `is_in_flight` says that gossip is already taking the result down the tree, as it does with
+    /// a `kafka` entry (see `spread_entry` in `workload/log`). That saves the reply, unless the
+    /// command was retried or took a detour: both suggest that the tree does not reach the node.
     pub fn reply_to_forwarder<I: From<Packet<M>>>(
         &mut self,
         origin: Origin,
@@ -152,6 +160,8 @@ impl<M: StateMachine> OrderedCommands<M> {
             return;
         }
 
+        // Tell the node where to send its next command. A voter that is not active yet names voter
+        // 0, which leads the first term.
         let leader = self.leader().unwrap_or(0);
         let letter = Letter::Answer {
             origin,
@@ -164,7 +174,8 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.flush(effects);
     }
 
-    /// Sends a letter to the other voters, and returns their number.
+    /// Sends a letter to the other voters, and returns their number. It is sent like a retry, so
+    /// that it checks its route.
     pub fn send_to_voters<I: From<Packet<M>>>(
         &mut self,
         letter: &Letter<M>,

@@ -71,8 +71,10 @@ pub struct Requests<C> {
     is_error_in_time: bool,
     /// How long a client is guaranteed to keep waiting after its request arrives.
     patience: Duration,
-    /// Twice the latency of the last result that missed its deadline. It caps the link's round
-    /// trip, which may date from an outage: commands that take a detour never update that.
+    /// Twice the latency of the last result that missed its deadline; unlimited until one does.
+    ///
+    /// It caps the round trip that the tree's links report. An outage can inflate that figure, and
+    /// if commands then take a detour, they give the links no new measurement.
     max_round_trip: Duration,
     /// Requests below this number have expired. They are kept until [`MAX_WAIT`] anyway, because
     /// retrying their commands is how a non-voter finds a working voter.
@@ -86,7 +88,7 @@ struct Request<C> {
     created: Instant,
     /// The command's weight.
     bytes: usize,
-    /// `None` on a voter.
+    /// The command, kept for retries; `None` on a voter, whose replica does the retrying.
     proposal: Option<Proposal<C>>,
 }
 
@@ -218,8 +220,9 @@ impl<C: Clone> Requests<C> {
 
     /// Adapts the retry timeout to the `time` that a proposal's result took.
     ///
-    /// For a retried command that is only an upper bound on the latency (RFC 6298, 3), but the
-    /// timeout has to grow or no command would ever get a clean sample.
+    /// `time` runs from the first attempt. After a retry, it is unknown which attempt succeeded, so
+    /// TCP would ignore the sample (RFC 6298, 3). Here it may raise the timeout, but not lower it.
+    /// Otherwise a timeout below the real latency would retry every command, and never adapt.
     fn adapt_timeout(&mut self, proposal: &Proposal<C>, time: Duration) {
         let at_least = if proposal.is_retry {
             self.timeout
@@ -265,6 +268,7 @@ impl<C: Clone> Requests<C> {
     /// Returns the commands that match `is_due`, and marks them as sent to the target.
     fn retry(&mut self, now: Instant, is_due: impl Fn(&Proposal<C>) -> bool) -> Vec<C> {
         let retry_at = now + self.retry_delay();
+
         let mut commands = Vec::new();
         for request in self.requests.values_mut() {
             if request.created + MAX_WAIT > now

@@ -170,8 +170,9 @@ impl<M: StateMachine> OrderedCommands<M> {
         let output_bytes = output.as_ref().map_or(0, M::output_weight);
         self.machine.trim(&self.limits);
 
-        // Large outputs bring compaction forward, because a replay would build them again. But
-        // during a transfer, that would drop entries that the receiver needs after its snapshot.
+        // Outputs count towards the log's size, because a replay would build them again. They are
+        // left out while a snapshot may be on its way to another voter: an early compaction would
+        // drop the entries that follow it, and that voter would need another snapshot.
         let replay_bytes = if self.transport.is_sending(now) {
             0
         } else {

@@ -109,7 +109,9 @@ impl<const G_SET: bool> Set<G_SET> {
             is_complete = self.listing.write(&self.values, others, out);
         });
 
-        // A long list goes out in parts. Take the reply back, up to where the list begins.
+        // The list was too long to write, so the reply ends in `"messages":}}` or the like. Remove
+        // the closing braces, and move the rest to the listing, which sends it ahead of the list's
+        // parts.
         if !is_complete {
             let end = effects.replies.len() - "}}\n".len();
             effects.replies.truncate(end);

@@ -112,6 +112,7 @@ impl Service for Registers {
         let field =
             |name: &str| Verbatim::from_client(name, body.read(name, "any JSON value", Some)?);
         let key = field("key")?;
+
         Ok(match kind {
             "read" => Command::Read(key),
             "write" => Command::Write(key, field("value")?),
@@ -143,6 +144,7 @@ impl Service for Registers {
                 to,
                 creates,
             } => {
+                // The write goes ahead if the value matches, or if a missing key may be created.
                 match self.get(key) {
                     None if !creates => return Err(missing_key(key)),
                     Some(value) if value != from => return Err(unexpected_value(value, from)),

@@ -25,8 +25,9 @@ use crate::message::{Fields, Refusal};
 use crate::ordered::parts::group;
 use crate::workload::operations::{self, KeyAndWrite, Operation as _};
 
-/// The maximum total size of the lists read by one transaction, in bytes of JSON. Replay checks it
-/// too, so changing it would change stored data.
+/// The maximum total size of the lists read by one transaction, in bytes of JSON. A restart
+/// executes the journal's transactions again. With another limit, it could accept one that was
+/// rejected, or the reverse, and so end up with different lists.
 const MAX_READS: usize = 1 << 20;
 
 /// A block is closed once it holds this many bytes of JSON.
@@ -172,6 +173,8 @@ impl Lists {
             .map(Operation::parts)
             .filter_map(|(key, element)| Some(key.weight() + element?.weight() + 1))
             .sum();
+
+        // A transaction that only reads needs no room.
         if appended_bytes > 0 {
             check_room(self.bytes + appended_bytes)?;
         }

@@ -125,6 +125,7 @@ impl Item for Committed {
         let [clock, node, epoch, writes] = json.as_array()? else {
             return None;
         };
+
         let writes = writes
             .as_array()?
             .iter()

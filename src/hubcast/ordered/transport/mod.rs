@@ -42,7 +42,9 @@ struct PacketId {
 pub enum Arrival<M: StateMachine> {
     /// A packet for this node. The parts of a long message have been joined.
     Packet(Box<Packet<M>>),
-    /// An incoming transfer or an outgoing log transfer has made progress. Holds the other node.
+    /// A transfer with the node at this index is still alive, which may postpone an election.
+    /// Either a new part of its log has arrived, or it has sent a receipt for this node's transfer.
+    /// Any receipt counts, even one for commands or with nothing new.
     Progress(usize),
     /// A long message has been delivered to the node with this index.
     Delivered(usize),
@@ -78,7 +80,8 @@ pub struct Transport<M: StateMachine> {
     outgoing: BTreeMap<usize, Outgoing<M>>,
     /// The latest transfer from each sender.
     incoming: BTreeMap<usize, Incoming<M>>,
-    /// When this node stops reporting itself busy.
+    /// When this node's pongs stop saying that it is *busy* with a log transfer. A busy node's pong
+    /// does not support an election; see `voter/prevote.rs`.
     busy_until: Instant,
     outbox: Vec<Packet<M>>,
 }
@@ -348,6 +351,8 @@ impl<M: StateMachine> Transport<M> {
     fn relay(&mut self, packet: &Packet<M>) {
         let Some(detour) = &packet.detour else { return };
         let own = self.node.index;
+
+        // A discovery records the path that it takes. Any other detour lists its path in advance.
         if detour.is_flood {
             let relays = [&detour.relays[..], &[own]].concat();
             self.forward(packet, relays, Reach::AllVoters);
@@ -366,6 +371,8 @@ impl<M: StateMachine> Transport<M> {
     }
 
     /// Handles a part or an end marker. Each gets a receipt, which doubles as proof of life.
+    ///
+    /// `round` is the marker's round, or [`NO_ROUND`] for a part.
     fn receive_part(
         &mut self,
         now: Instant,
@@ -385,6 +392,7 @@ impl<M: StateMachine> Transport<M> {
         if incoming.id.epoch != id.epoch || incoming.id < id {
             *incoming = Incoming::new(id);
         } else if incoming.id != id {
+            // A straggler from an older transfer.
             return None;
         }
 
@@ -394,8 +402,11 @@ impl<M: StateMachine> Transport<M> {
         self.send(now, packet.from, receipt, false);
 
         let Some(message) = message else {
-            // Reporting progress delays an election, so only new parts of a log count. Even a voter
-            // that cannot lead receives commands, and one that hears nobody repeats its end marker.
+            // Reporting progress postpones an election, so two cases must not count:
+            // - No new part. A leader that can send but not receive repeats its end marker forever,
+            //   and has to be replaced.
+            // - A part with commands. Voters send those to whoever they take for the leader, so
+            //   receiving them does not show that this node is able to lead.
             if !is_new || transfers::has_commands::<M>(&packet.letter) {
                 return None;
             }
@@ -442,6 +453,8 @@ impl<M: StateMachine> Transport<M> {
         if is_round_over {
             self.begin_round(now, from, have);
         }
+
+        // Even a receipt with nothing new shows that packets get through in both directions.
         Some(Arrival::Progress(from))
     }
 

@@ -47,7 +47,11 @@ pub enum Reach {
 /// The route to one other node.
 #[derive(Clone, Debug, Default)]
 struct Route {
-    /// The detour's relays, in order; `None` while packets follow the tree.
+    /// How packets travel:
+    ///
+    /// - `None`: along the tree.
+    /// - An empty list: straight to the node (a *direct* route).
+    /// - Otherwise: through these voters, in order (a *relayed* route).
     relays: Option<Vec<usize>>,
     /// The time of the first retry since that node was last heard from.
     silent_since: Option<Instant>,
@@ -72,7 +76,8 @@ impl Route {
             .is_some_and(|relays| !relays.is_empty())
     }
 
-    /// Whether a reply that has been awaited `since` then should have arrived by now.
+    /// Whether a reply that has been awaited `since` then should have arrived by now. False if
+    /// `since` is `None`, as no reply is awaited.
     fn is_overdue(&self, now: Instant, since: Option<Instant>) -> bool {
         since.is_some_and(|since| now >= since + MIN_PING_INTERVAL.max(self.round_trip * 2))
     }
@@ -83,7 +88,8 @@ impl Route {
 pub struct Routes(BTreeMap<usize, Route>);
 
 impl Routes {
-    /// The relays on the detour to a node; `None` if packets follow the tree.
+    /// The relays on the detour to a node: empty for a direct route, and `None` if packets follow
+    /// the tree.
     pub fn relays(&self, to: usize) -> Option<&[usize]> {
         self.0.get(&to)?.relays.as_deref()
     }
@@ -117,7 +123,9 @@ impl Routes {
         let waited = now - route.searching_since.unwrap_or(now);
         route.next_ping = now + waited.clamp(MIN_PING_INTERVAL, MAX_PING_INTERVAL);
 
-        // Go through all voters if pings get no reply, or if the direct link has already failed.
+        // A discovery is costly, so it is rate-limited and needs a reason to doubt the direct link.
+        // Either earlier pings got no reply in time, or the route is relayed, which means that the
+        // direct link lost out in the last discovery.
         let is_overdue = route.is_overdue(now, route.searching_since);
         if (is_overdue || route.has_relays()) && now >= route.next_discovery {
             if is_overdue {
@@ -129,7 +137,8 @@ impl Routes {
             return Some(Reach::AllVoters);
         }
 
-        // On a relayed route, a direct ping is not expected to get through, so no wait starts.
+        // Otherwise ping directly, and start waiting for the pong. On a relayed route no pong is
+        // expected, so do not wait: becoming overdue would discard relays that may still work.
         if !route.has_relays() {
             route.searching_since.get_or_insert(now);
         }

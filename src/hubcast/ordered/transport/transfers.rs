@@ -67,7 +67,7 @@ pub struct Outgoing<M: StateMachine> {
     pub id: u64,
     /// The message without its parts.
     message: MessageOf<M>,
-    /// Each part, with the round in which it was last sent.
+    /// Each part, with the round in which it was last sent; `None` if it has not been sent yet.
     parts: Vec<(PartOf<M>, Option<u64>)>,
     /// How many parts the last receipt listed.
     received: i64,
@@ -92,6 +92,7 @@ impl<M: StateMachine> Outgoing<M> {
     pub fn new(id: u64, message: MessageOf<M>, parts: Vec<PartOf<M>>) -> Outgoing<M> {
         let bytes: usize = parts.iter().map(Part::weight).sum();
         let is_one_round = bytes <= Limit::TransferBytes.default_value();
+
         Outgoing {
             id,
             message,
@@ -117,7 +118,8 @@ impl<M: StateMachine> Outgoing<M> {
         !matches!(self.message.body, Body::Ack { .. })
     }
 
-    /// Makes an ack cover the log up to `stored`. A stale one would make the leader send it again.
+    /// Makes an ack cover the log up to `stored`. The log can grow while an ack's commands are in
+    /// transfer, and an outdated ack would make the leader resend the new entries.
     pub fn update_ack(&mut self, stored: u64) {
         if let Body::Ack { end, .. } = &mut self.message.body {
             *end = stored;

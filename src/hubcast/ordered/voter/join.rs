@@ -77,8 +77,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Counts a letter from another voter, if this one is still joining. `is_first` is set if that
-    /// letter made it start.
+    /// Counts a letter from another voter, if this one is still joining. `is_first` says that this
+    /// very letter made this voter start joining.
     pub(super) fn add_reply(
         &mut self,
         now: Instant,
@@ -104,15 +104,17 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
         let is_first_leader_silent = self.node.index > 0 && !joining.replied.contains_key(&0);
         if time > JOIN_TIME && is_first_leader_silent {
-            // The first leader is down, so the delay came from finding a backup hub, and an
-            // election is needed anyway.
+            // The reply was slow, and voter 0, which is both the hub and the first leader, is
+            // silent. It is probably down, so the delay measures the search for a backup hub, not
+            // the network. An election is needed anyway, so stop waiting.
             joining.until = now;
             return;
         }
 
         if *letter == Letter::hello(false) {
-            // A reply shows how long the others should take, so shorten the wait. It may be the
-            // hub's, and replies relayed by the hub take twice as long.
+            // A hello that asks nothing is a reply to our greeting. A reply shows how long the
+            // others should take, so shorten the wait. It may be the hub's, and replies relayed by
+            // the hub take twice as long.
             joining.until = joining.until.min(joining.started + JOIN_TIME.max(time * 2));
         }
 
@@ -147,6 +149,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         if let Stage::Joining(joining) = &self.stage
             && (joining.until <= now || joining.replied.len() + 1 == self.voters)
         {
+            // Nobody has mentioned an existing cluster, so this is a first start: incarnation 0.
             self.start(0);
         }
     }

@@ -124,7 +124,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
         let replica = match records[..] {
             [] => None,
-            // The mark of a voter that has lost its memory.
+            // The mark of a voter that has lost its memory, left by `lose_memory` in `member.rs`.
+            // The epoch becomes its new incarnation.
             [Record::Term(0)] => Some(Replica::new(voters, node.index, node.epoch)),
             _ => Some(Replica::restore(voters, node.index, records)),
         };
@@ -276,7 +277,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             self.timer.begin_measuring(now, &command, term);
             replica.propose_with_reserve(command, reserve);
             if self.sent == 0 {
-                // A restarted leader first asks how much the others have stored.
+                // This process has sent nothing yet. A restarted leader first asks how much the
+                // others have stored.
                 replica.repeat_messages();
             }
         } else if !self.limits.is_reached(Limit::PendingCommands, waiting) {
@@ -290,8 +292,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         std::mem::take(&mut self.needs_reset)
     }
 
-    /// Notes that a long message to or from another voter has made progress. Transfers take time,
-    /// so a leader that is silent during one should not trigger an election.
+    /// Notes that a transfer to or from another voter is still alive (see the transport's
+    /// `Arrival::Progress`). No other log message travels that way meanwhile, so if the leader is
+    /// at either end, its silence should not trigger an election.
     pub fn handle_transfer(&mut self, now: Instant, voter: usize) {
         let involves_leader = self
             .leader()

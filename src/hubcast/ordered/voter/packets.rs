@@ -48,6 +48,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Passes a letter to the recovery check or the replica.
     fn handle_letter(&mut self, now: Instant, from: usize, letter: Letter<C, S>) {
         match letter {
+            // The recovery check (`recovery.rs`): a question, and the two possible verdicts.
             Letter::Hello {
                 asks: true, memory, ..
             } => self.reply_to_hello(from, memory.as_ref()),
@@ -60,11 +61,14 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 memory,
                 ..
             } => self.handle_stale_journal(from, memory),
+
+            // A voter that lost its memory has caught up, and wants to count again.
             Letter::Admit(incarnation) if from < self.voters => {
                 if let Stage::Active(replica) = &mut self.stage {
                     replica.allow_admission(from, incarnation);
                 }
             }
+
             Letter::Propose(command) => {
                 // The sender retries a dropped command, so it gets none of the reserved room.
                 let bytes = self.pending_bytes();
@@ -72,6 +76,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                     self.add_command(now, command, 0);
                 }
             }
+
             Letter::Log(message) => self.handle_log_message(from, message),
             // The other letters are for joining, the transport or the workload.
             _ => {}

@@ -47,7 +47,8 @@ pub fn is_costly_vote<C: Item, S: Item>(message: &Message<C, S>, limits: &Limits
         return false;
     };
 
-    // Every vote starts with an entry that the candidate has.
+    // Weigh the committed entries in the vote. Skip the first, which the candidate already has and
+    // uses to compare the logs (see `handle_vote_request` in `consensus/election.rs`).
     let committed = message.commit.saturating_sub(log.start) as usize;
     let lacking = log.entries.iter().take(committed).skip(1).map(entry_weight);
     let state = log.snapshot.iter().map(|snapshot| snapshot.state.weight());

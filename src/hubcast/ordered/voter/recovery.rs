@@ -175,8 +175,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Handles a report that the journal was incomplete. This voter continues as if it had no
     /// journal, unless it has since received a newer log.
     ///
-    /// `checked` is the memory that the report is about. If the log has changed since, a later ack
-    /// may have overtaken the hello, so the report proves nothing and the voter asks again.
+    /// `checked` is the memory that the report is about. If the log has changed since, the report
+    /// proves nothing. Say the hello describes 5 entries, and an ack for 6 overtakes it: the leader
+    /// wrongly concludes that one was forgotten. Such a report is ignored, and the next retry asks
+    /// again.
     pub(super) fn handle_stale_journal(&mut self, voter: usize, checked: Option<Memory>) {
         let is_outdated = checked.is_some() && checked != self.memory();
         if self.has_later_log() {

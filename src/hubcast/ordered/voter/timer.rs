@@ -168,7 +168,16 @@ impl<C: Item + Eq> Timer<C> {
         !replica.is_leading() && (is_stuck || replica.is_silent(replica.leader()))
     }
 
-    /// Handles a timeout by retransmitting, or by starting the next term if `may_begin_term`.
+    /// Handles a timeout, which either retransmits or starts the next term.
+    ///
+    /// Unless it leads, a replica gives up on its term at the second call of
+    /// [`Replica::handle_timeout`]. This timer passes on only some of its timeouts. With no backoff
+    /// and no progress:
+    ///
+    /// - Timeout 1 is not passed on, and only retransmits.
+    /// - Timeout 2 is the replica's first. It retransmits, and prepares to give up.
+    /// - Timeout 3 starts the next term, provided that the [pre-vote](super::prevote) is won
+    ///   (`may_begin_term`). Otherwise it retransmits, and the next timeout tries again.
     pub fn handle_timeout<S: Item>(&mut self, replica: &mut Replica<C, S>, may_begin_term: bool) {
         self.timeouts = self.count_timeouts(replica) + 1;
         self.progress = progress(replica);
@@ -213,7 +222,8 @@ impl<C: Item + Eq> Timer<C> {
         self.echo_until = now + ECHO_TIME;
     }
 
-    /// Notes that a long message from the leader is arriving.
+    /// Notes that a transfer involving the leader is alive. It may be the [echo](ECHO_TIME) of this
+    /// voter's commands, so any wait for that is extended.
     pub fn handle_transfer(&mut self, now: Instant) {
         if self.awaits_echo(now) {
             self.handle_delivery(now);
@@ -225,7 +235,8 @@ impl<C: Item + Eq> Timer<C> {
         now < self.echo_until
     }
 
-    /// Retransmits the pending commands if the oldest has waited for two round trips.
+    /// Retransmits the pending commands if the oldest has waited for two base timeouts, or for
+    /// [`MAX_ECHO_TIME`] if a transfer has delivered them.
     ///
     /// Other voters' traffic keeps restarting the timer, and acks retransmit only short commands.
     /// So nothing else would replace a long command that the network or the leader has dropped.

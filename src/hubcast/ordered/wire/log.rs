@@ -42,7 +42,8 @@ pub(super) fn write_message<C: Item, S: Item>(message: &Message<C, S>, out: &mut
     }
 }
 
-/// Reads the fields that [`write_message`] writes. With none for a body, it announces a new term.
+/// Reads the fields that [`write_message`] writes. A message with no `append`, `vote` or `ack`
+/// field is a [`Body::NewTerm`].
 pub(super) fn read_message<C: Item, S: Item>(json: &Json<'_>) -> Option<Message<C, S>> {
     let fields = Fields(json);
     let [incarnation, peer] = read_numbers(json.get("lives")?)?;

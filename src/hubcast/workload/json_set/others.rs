@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use crate::item::buckets::{Buckets, MAX_BUCKETS, mix};
 use crate::item::verbatim::Verbatim;
 
-/// A missing value drags along the others in its bucket, so the buckets go by bytes, not by values.
-/// At this many bytes each, the digest is at most a quarter of the size of what it summarises.
+/// If a neighbour lacks one value, its whole bucket is resent. The cost of that is in bytes, so the
+/// number of buckets follows the values' size rather than their number. At this many bytes each,
+/// the digest is at most a quarter of the size of what it summarises.
 const BYTES_PER_BUCKET: usize = 128;
 
 /// With this many buckets for each value, few values share one, and more would gain little.

@@ -35,7 +35,7 @@ type KeyRange = (Arc<str>, Range<u64>);
 #[derive(Clone, Debug, Default)]
 pub(super) struct Gaps {
     keys: BTreeSet<Arc<str>>,
-    /// When to look at the gaps again; `None` if there are none.
+    /// When to look at the gaps again; `None` once there are none and the voter has been told.
     pub due: Option<Instant>,
     /// Their fingerprint at the last look.
     fingerprint: u64,
@@ -91,6 +91,9 @@ impl Log {
         if self.gaps.due.is_none_or(|due| due > now) {
             return;
         }
+
+        // `update_gaps` also sets the timer when the last gap closes. `find_gaps` then tells the
+        // voter that it has caught up.
         if self.gaps.keys.is_empty() {
             self.gaps.due = None;
             self.find_gaps(now);

@@ -92,7 +92,8 @@ impl<V: Clone + Default> KeyMap<V> {
             .map_or(Err(0), |block| block.find(key));
 
         match index.checked_sub(1) {
-            // A key between two blocks can go in either.
+            // `Err(0)` means that the key falls after one block and before the next, if any. It can
+            // go in either, so use the earlier one if that has room.
             Some(before) if found == Err(0) && !self.blocks[before].is_full() => {
                 (before, Err(self.blocks[before].entries.len()))
             }

@@ -113,6 +113,7 @@ impl Log {
                 .committed()
                 .filter(|at| *at >= first_committed)
                 .map(|offset| LogItem::Commit(key.clone(), offset));
+
             topic
                 .entries_from(first)
                 .map(move |(offset, (origin, msg))| {
@@ -140,7 +141,8 @@ impl Log {
         let topics = &self.topics;
         self.sends.submit(request, effects, |origin| Command {
             origin,
-            // A journal that predates voters may hold entries they have never seen.
+            // A journal from before the replicated log may hold entries that the voters have never
+            // seen. They must not assign those offsets again.
             min_offset: topics.get(&key).map_or(0, Topic::end),
             key,
             msg,
@@ -156,7 +158,8 @@ impl Log {
         self.sends
             .reply_to_forwarder(command.origin, is_in_flight, || send_ok(offset), effects);
 
-        // A root that does not lead may catch up from a snapshot, which has no messages.
+        // A root that does not lead may catch up from a snapshot, which has no messages. So the
+        // entry must also travel up the tree, not just down.
         if !is_root_leading {
             effects.may_parent_lack_items = true;
         }

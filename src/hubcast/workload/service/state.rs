@@ -32,8 +32,11 @@ impl<S> State<S> {
         self.replies.push_back((origin, reply));
     }
 
-    /// Drops replies that no client is waiting for. Every command identifies its node's oldest
-    /// waiting request.
+    /// Drops replies that no client is waiting for. Every command names its node's oldest waiting
+    /// request.
+    ///
+    /// Earlier requests are also marked as applied, even if they never were. Their clients are
+    /// gone, and they would otherwise leave permanent holes in the ranges of applied numbers.
     fn remove_completed<C>(&mut self, command: &Command<C>) {
         let [node, epoch, _] = command.origin;
         let first_waiting = command.first_waiting;
