@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::series::{efficient, measure, metrics};
 use super::{job, open_run_dir, own_program, print};
 use crate::recording::writer::Recording;
+use crate::run::result::RunResult;
 use crate::run::run;
 use crate::support::failure::Failure;
 
@@ -30,7 +31,9 @@ const MAX_LATENCY_DIFFERENCE: u64 = 30;
 /// [`Failure`] if a node dies or files cannot be written.
 pub fn main() -> Result<bool, Failure> {
     let dir = open_run_dir("agreement", "agreement")?;
-    let (dir, program) = (&dir.path, own_program()?);
+    let dir = &dir.path;
+    let program = own_program()?;
+
     let mut text = format!(
         "{:<10}{:>9}{:>24}{:>10}{:>10}\n",
         "settings", "clock", "messages per operation", "median", "maximum"
@@ -39,26 +42,29 @@ pub fn main() -> Result<bool, Failure> {
     for (name, args) in SETTINGS {
         let mut options = efficient(args);
         options.load.quiet = Duration::from_secs(3);
+
         let recording = Recording::create(dir)?;
         let mut nodes = job::start_nodes(&options, &program, dir)?;
         let (result, _) = run(&options, &mut nodes, recording, false)?;
         nodes.stop();
         let in_memory = measure(&options, dir)?;
+
         // Two broken runs could agree, too.
         if let Some(problem) = result.problems.iter().chain(&in_memory.problems).next() {
             print(&format!("{text}\nFAIL: a run is invalid: {problem}\n"));
             return Ok(false);
         }
-        let (real, simulated) = (metrics(&result), metrics(&in_memory));
+
+        let real = metrics(&result);
+        let simulated = metrics(&in_memory);
         for (time, (messages, [median, _, max])) in [("real", real), ("virtual", simulated)] {
             text += &format!("{name:<10}{time:>9}{messages:>24.3}{median:>7} ms{max:>7} ms\n");
         }
-        let (messages, [median, _, max]) = real;
-        let (virtual_messages, [virtual_median, _, virtual_max]) = simulated;
-        is_match &= (messages / virtual_messages - 1.0).abs() <= MAX_MESSAGE_DIFFERENCE;
-        is_match &= median.abs_diff(virtual_median) <= MAX_LATENCY_DIFFERENCE;
-        is_match &= max.abs_diff(virtual_max) <= MAX_LATENCY_DIFFERENCE;
+        if !agree(&result, &in_memory) {
+            is_match = false;
+        }
     }
+
     let (verdict, joiner) = if is_match {
         ("PASS: real and virtual runs agree to within", "and")
     } else {
@@ -69,4 +75,14 @@ pub fn main() -> Result<bool, Failure> {
         "{text}\n{verdict} {percent:.0}% of messages {joiner} {MAX_LATENCY_DIFFERENCE} ms\n"
     ));
     Ok(is_match)
+}
+
+/// Whether the [`metrics`] of two runs are within the tolerances.
+fn agree(real: &RunResult, simulated: &RunResult) -> bool {
+    let (messages, [median, _, max]) = metrics(real);
+    let (virtual_messages, [virtual_median, _, virtual_max]) = metrics(simulated);
+
+    (messages / virtual_messages - 1.0).abs() <= MAX_MESSAGE_DIFFERENCE
+        && median.abs_diff(virtual_median) <= MAX_LATENCY_DIFFERENCE
+        && max.abs_diff(virtual_max) <= MAX_LATENCY_DIFFERENCE
 }

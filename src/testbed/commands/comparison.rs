@@ -33,6 +33,8 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
     {
         return Ok(None);
     }
+
+    // All runs use the seed of `result`, so that they can be compared with it.
     let seed = options.seed;
     let run = |options: Options| measure(&Options { seed, ..options }, dir);
     let run_star = |mut options: Options| {
@@ -40,6 +42,7 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
         run(options)
     };
     let both = |options: Options| Ok::<_, Failure>([run_star(options.clone())?, run(options)?]);
+
     let star = run_star(efficient(""))?;
     let partitions = both(with_faults(FaultType::Partition, "majority"))?;
     let kills = both(with_faults(FaultType::Kill, "one"))?;
@@ -47,12 +50,6 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
 
     cleanup::delete(dir, &[]);
 
-    let messages = |result: &RunResult| result.format_messages_per_op().unwrap_or("-".into());
-    let recovery = |result: &RunResult| match result.median_recovery() {
-        Some(time) => format!("{} ms", time.as_millis()),
-        None => "-".into(),
-    };
-    let lost = |result: &RunResult| result.verdict.lost.len().to_string();
     let heading = ["star".into(), "hubcast".into()];
     let long_target = format!("messages per op, {LONG_TARGET} ms latency target");
     let partitions = partitions.each_ref().map(recovery);
@@ -67,6 +64,21 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
     ];
     let rows = rows.map(|(name, [star, full])| format!("{name:<47}{star:>11}{full:>11}\n"));
     Ok(Some(rows.concat()))
+}
+
+fn messages(result: &RunResult) -> String {
+    result.format_messages_per_op().unwrap_or("-".into())
+}
+
+fn recovery(result: &RunResult) -> String {
+    match result.median_recovery() {
+        Some(time) => format!("{} ms", time.as_millis()),
+        None => "-".into(),
+    }
+}
+
+fn lost(result: &RunResult) -> String {
+    result.verdict.lost.len().to_string()
 }
 
 /// A short run with faults of this kind.

@@ -55,6 +55,23 @@ impl Capacity {
     }
 }
 
+/// Starts each waiting run that there is room for, and moves it to `running`.
+fn start_admitted(
+    waiting: &mut Vec<&'static Challenge>,
+    running: &mut Vec<&'static Challenge>,
+    capacity: Capacity,
+    runner: &mut impl Runner,
+) {
+    waiting.retain(|&run| {
+        let can_start = capacity.admits(run, running);
+        if can_start {
+            runner.start(run);
+            running.push(run);
+        }
+        !can_start
+    });
+}
+
 /// Executes `runs` and passes each one's summary to `report`, in order.
 ///
 /// A run that [may be repeated](Summary::may_be_repeated) gets a second attempt, alone, if it was
@@ -72,20 +89,15 @@ pub fn run_all(
 ) -> Result<(), Failure> {
     let mut waiting = runs.to_vec();
     let mut running: Vec<&Challenge> = Vec::new();
+    // The IDs of the runs that have shared the machine at some point.
     let mut shared = BTreeSet::new();
     let mut finished = BTreeMap::new();
     let mut to_repeat = BTreeMap::new();
 
+    // Runs end in any order. The inner loop keeps them going until `next` can be reported.
     for &next in runs {
         loop {
-            waiting.retain(|&run| {
-                let can_start = capacity.admits(run, &running);
-                if can_start {
-                    runner.start(run);
-                    running.push(run);
-                }
-                !can_start
-            });
+            start_admitted(&mut waiting, &mut running, capacity, runner);
             if running.len() > 1 {
                 shared.extend(running.iter().map(|run| run.id));
             }
@@ -94,6 +106,8 @@ pub fn run_all(
                 report(next, summary, None)?;
                 break;
             }
+
+            // A repeat waits until it has the machine to itself.
             if running.is_empty()
                 && let Some(summary) = to_repeat.remove(next.id)
             {

@@ -44,6 +44,7 @@ pub fn run(
     };
     let mut table = row("", title, ["msgs/op", "median", "max"]);
     print(&table);
+
     let mut results = Vec::new();
     schedule::run_all(
         &runs,
@@ -54,6 +55,7 @@ pub fn run(
             rows.extend(first.as_ref().map(first_attempt_rows));
             print(&rows);
             table += &rows;
+
             let report = finish(run, &summary)?;
             results.push(Finished {
                 run,
@@ -63,6 +65,7 @@ pub fn run(
             Ok(())
         },
     )?;
+
     let has_passed = results.iter().all(Finished::has_passed) && !runs.is_empty();
     print(&if has_passed {
         describe_success(challenges, &results, all_reports)
@@ -85,6 +88,19 @@ struct Finished {
 impl Finished {
     fn has_passed(&self) -> bool {
         self.summary.outcome == Outcome::Pass
+    }
+
+    /// The run's evidence and report, under its name if it is one of several runs.
+    fn evidence(&self, run_count: usize) -> Vec<Part> {
+        let name = paint(self.summary.outcome.style(), self.run.id);
+        let mut evidence = self.summary.brief.evidence.clone();
+        if run_count > 1 {
+            evidence.insert(0, Rank::Cause.of(format!("{name} {}\n", self.run.title)));
+        }
+        if let Some(path) = &self.report {
+            evidence.push(Rank::Verdict.of(format!("report: {}\n", path.display())));
+        }
+        evidence
     }
 
     /// The run's warnings or reasons, each prefixed with its ID.
@@ -137,6 +153,7 @@ fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> 
     let runs = challenges.runnable();
     let mut passing = runs.clone();
     passing.retain(|run| !not_passed.contains(&run.number()));
+
     // A missed limit speaks for itself, and an inconclusive run has no evidence.
     let needs_no_evidence = |it: &Summary| (it.outcome != Outcome::Fail, it.missed_only_limits);
     let shown = others
@@ -149,15 +166,10 @@ fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> 
     parts.extend(passed.iter().flat_map(|it| it.notes()));
     parts.push(Rank::Verbose.of(describe_pairs(&runs)));
     parts.push(Rank::Detail.of(describe_programs(challenges, &runs)));
+
+    // The screen has room for one run's evidence. The rest is left to `--verbose`.
     for it in &others {
-        let name = paint(it.summary.outcome.style(), it.run.id);
-        let mut evidence = it.summary.brief.evidence.clone();
-        if results.len() > 1 {
-            evidence.insert(0, Rank::Cause.of(format!("{name} {}\n", it.run.title)));
-        }
-        if let Some(path) = &it.report {
-            evidence.push(Rank::Verdict.of(format!("report: {}\n", path.display())));
-        }
+        let evidence = it.evidence(results.len());
         let min_rank = if is_shown(it) {
             Rank::Verdict
         } else {
@@ -165,12 +177,14 @@ fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> 
         };
         parts.extend(evidence.iter().map(|it| it.rank.max(min_rank).of(&it.text)));
     }
+
     // If everything failed, the rerun command would just repeat what the user typed.
     if !passing.is_empty() {
         parts.extend(suggest_torture(challenges, &passing).map(|text| Rank::Detail.of(text)));
         let command = rerun_command(challenges, &not_passed);
         parts.push(Rank::Verdict.of(format!("rerun:  {command}\n")));
     }
+
     parts.push(Rank::Verdict.of(describe_total(challenges, results, Outcome::Fail)));
     for it in &others {
         let min_rank = match shown {

@@ -25,6 +25,24 @@ pub struct Summary {
     pub brief: Brief,
 }
 
+/// A run's [`Summary::figures`]. Only `broadcast` shows how long values take to spread. The other
+/// workloads show reply times, marked with `*`.
+fn figures(result: &ExplainedRun) -> [String; 3] {
+    let latency = if result.options.is_broadcast() {
+        result
+            .stable_latency
+            .map(|[_, median, _, _, max]| [median, max].map(|time| format!("{time} ms")))
+    } else {
+        result
+            .client_latency()
+            .map(|times| times.map(|time| format!("{:.1} ms*", time.as_secs_f64() * 1e3)))
+    };
+
+    let [median, max] = latency.unwrap_or([NO_FIGURE; 2].map(String::from));
+    let messages = result.format_messages_per_op();
+    [messages.unwrap_or(NO_FIGURE.into()), median, max]
+}
+
 impl Summary {
     /// Summarizes a run. The notes wrap at `width` columns.
     pub fn new(run: &Result<ExplainedRun, Failure>, width: usize) -> Summary {
@@ -33,45 +51,45 @@ impl Summary {
             ..Layout::for_terminal()
         };
         let layout = Layout { width, ..wide };
+
         let result = match run {
             Ok(result) => result,
-            Err(failure) => {
-                let (reason, evidence) = Brief::split_abort(failure, wide);
-                let reasons = vec![Rank::Verdict.of(layout.sentence(reason))];
-                return Summary {
-                    outcome: Outcome::Fail,
-                    missed_only_limits: false,
-                    may_be_repeated: false,
-                    figures: [NO_FIGURE; 3].map(String::from),
-                    brief: Brief { evidence, reasons },
-                };
-            }
+            Err(failure) => return Summary::aborted(failure, wide, layout),
         };
-        let latency = if result.options.is_broadcast() {
-            result
-                .stable_latency
-                .map(|[_, median, _, _, max]| [median, max].map(|time| format!("{time} ms")))
-        } else {
-            result
-                .client_latency()
-                .map(|times| times.map(|time| format!("{:.1} ms*", time.as_secs_f64() * 1e3)))
-        };
-        let [median, max] = latency.unwrap_or([NO_FIGURE; 2].map(String::from));
-        let messages = result.format_messages_per_op();
+
         let brief = if result.passes() {
-            let label = |text: &String| Rank::Aside.of(layout.warning(text));
-            let (evidence, reasons) = (Vec::new(), result.warnings().iter().map(label).collect());
-            Brief { evidence, reasons }
+            Brief {
+                evidence: Vec::new(),
+                reasons: result
+                    .warnings()
+                    .iter()
+                    .map(|text| Rank::Aside.of(layout.warning(text)))
+                    .collect(),
+            }
         } else {
             result.brief(wide, layout)
         };
+
         Summary {
             outcome: result.outcome(),
             missed_only_limits: result.missed_only_limits(),
             // In virtual time, a repeat would give the same result.
             may_be_repeated: result.may_be_repeated() && !result.options.virtual_time,
-            figures: [messages.unwrap_or(NO_FIGURE.into()), median, max],
+            figures: figures(result),
             brief,
+        }
+    }
+
+    /// Summarizes a run that ended early. `wide` is for the evidence, and `layout` for the reason.
+    fn aborted(failure: &Failure, wide: Layout, layout: Layout) -> Summary {
+        let (reason, evidence) = Brief::split_abort(failure, wide);
+        let reasons = vec![Rank::Verdict.of(layout.sentence(reason))];
+        Summary {
+            outcome: Outcome::Fail,
+            missed_only_limits: false,
+            may_be_repeated: false,
+            figures: [NO_FIGURE; 3].map(String::from),
+            brief: Brief { evidence, reasons },
         }
     }
 

@@ -107,18 +107,24 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         (None, Some(name)) => format!("workload {name}\n{initial}"),
         (None, None) => initial.into(),
     };
+
+    // Reject a bad story or program in the terminal, before a browser opens.
     let parsed = parse_story(&story).map_err(Failure::usage)?;
     story_options(&parsed, options.bin.as_ref(), Path::new("")).map_err(Failure::usage)?;
     if has_processes {
         job::find_program(options.bin.as_deref())?;
     }
+
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, options.port)).map_err(|error| {
         Failure::new(format!("cannot listen on port {}: {error}", options.port))
     })?;
     let address = listener.local_addr().map_err(Failure::cannot("listen"))?;
-    let run = has_processes
-        .then(|| open_run_dir("play", "play"))
-        .transpose()?;
+
+    let run = if has_processes {
+        Some(open_run_dir("play", "play")?)
+    } else {
+        None
+    };
     let (live, steps) = run.as_ref().map(|run| Live::new(&run.path)).unzip();
     let site = Arc::new(Site {
         program: options.bin.clone(),
@@ -127,6 +133,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         last_run: Mutex::default(),
         live,
     });
+
     let shared = Arc::clone(&site);
     signals::store_signals();
     thread::Builder::new()
@@ -135,6 +142,8 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     let url = format!("http://{address}/");
     print(&format!("Open {url} in a browser. Press Ctrl-C to stop.\n"));
     browser::open(&url);
+
+    // This thread drives real processes. With nodes in memory, it only waits for a signal.
     if let (Some(live), Some(program), Some(steps)) = (&site.live, &site.program, &steps) {
         return live.run(&story, program, steps);
     }
