@@ -197,6 +197,20 @@ enum ItemEvent {
     Read(usize),
 }
 
+/// Whether the new items in one field showed up in the receiver's next read (rule 3).
+#[derive(Clone, Copy, Default)]
+struct Effect {
+    /// The items that the read returned, and that only this field had delivered.
+    hits: usize,
+    misses: usize,
+}
+
+impl Effect {
+    fn hit_rate(self) -> f64 {
+        self.hits as f64 / (self.misses + self.hits).max(1) as f64
+    }
+}
+
 impl<'a> Search<'a> {
     fn new(run: &'a Recorded<'a>, items: &'a [Item], reads: &'a [Read]) -> Search<'a> {
         let mut events = Vec::new();
@@ -204,6 +218,7 @@ impl<'a> Search<'a> {
             let given = item.given.iter();
             events.extend(given.map(|(at, node)| (at.index, ItemEvent::Given(index, *node))));
         }
+
         let numbers = || items.iter().map(|item| item.number);
         let mut search = Search {
             run,
@@ -218,24 +233,8 @@ impl<'a> Search<'a> {
             found: Vec::with_capacity(run.messages.len()),
             events,
         };
-        for (index, message) in run.messages.iter().enumerate() {
-            let found = if message.is_between_servers() {
-                ItemRange::merge(search.read_message(message))
-            } else {
-                Box::default()
-            };
-            if !found.is_empty() {
-                search
-                    .events
-                    .push((message.sent.index, ItemEvent::Sent(index)));
-                let arrived = message
-                    .arrived
-                    .iter()
-                    .map(|at| (at.index, ItemEvent::Arrived(index)));
-                search.events.extend(arrived);
-            }
-            search.found.push(found);
-        }
+        search.read_messages();
+
         let reads = reads
             .iter()
             .zip(0..)
@@ -243,6 +242,26 @@ impl<'a> Search<'a> {
         search.events.extend(reads);
         search.events.sort_by_key(|(at, _)| *at);
         search
+    }
+
+    /// Finds the items in every message between servers, and adds events for those that have any.
+    fn read_messages(&mut self) {
+        for (index, message) in self.run.messages.iter().enumerate() {
+            let found = if message.is_between_servers() {
+                ItemRange::merge(self.read_message(message))
+            } else {
+                Box::default()
+            };
+
+            if !found.is_empty() {
+                self.events
+                    .push((message.sent.index, ItemEvent::Sent(index)));
+                if let Some(at) = message.arrived {
+                    self.events.push((at.index, ItemEvent::Arrived(index)));
+                }
+            }
+            self.found.push(found);
+        }
     }
 
     /// Finds the items in a message, and updates its fields' statistics.
@@ -524,21 +543,20 @@ impl<'a> Search<'a> {
             return;
         }
         let effects = self.count_effects();
-        let hit_rate = |[misses, hits]: [usize; 2]| hits as f64 / (misses + hits).max(1) as f64;
         let best = candidates
             .iter()
-            .map(|field| hit_rate(effects[*field]))
+            .map(|field| effects[*field].hit_rate())
             .fold(0.0, f64::max);
         if best <= 0.5 {
             return;
         }
         // If one field has this much evidence, assume that fields with no evidence carry no items.
-        let is_certain = candidates.iter().any(|field| effects[*field][1] >= 30);
+        let is_certain = candidates.iter().any(|field| effects[*field].hits >= 30);
         for field in candidates {
-            let [misses, hits] = effects[field];
+            let Effect { hits, misses } = effects[field];
             let is_ineffective = match misses + hits {
                 0 => is_certain && self.fields[field].has_arrived,
-                all => (all >= 3 || hits == 0) && hit_rate(effects[field]) < best / 2.0,
+                all => (all >= 3 || hits == 0) && effects[field].hit_rate() < best / 2.0,
             };
             self.fields[field].is_candidate = !is_ineffective;
         }
@@ -546,11 +564,12 @@ impl<'a> Search<'a> {
 
     /// For each field, how many new items the receiver's next read omitted, and how many it
     /// returned.
-    fn count_effects(&self) -> Vec<[usize; 2]> {
-        let mut effects = vec![[0; 2]; self.fields.len()];
+    fn count_effects(&self) -> Vec<Effect> {
+        let mut effects = vec![Effect::default(); self.fields.len()];
         let mut known = vec![vec![false; self.items.len()]; self.run.nodes.len()];
         // Each node's new items since its last read: when they arrived, and in which fields.
         let mut new: Vec<BTreeMap<usize, (u64, Vec<usize>)>> = vec![BTreeMap::new(); known.len()];
+
         for (at, event) in &self.events {
             match event {
                 ItemEvent::Given(item, node) => known[*node][*item] = true,
@@ -560,7 +579,8 @@ impl<'a> Search<'a> {
                         continue;
                     };
                     for (field, item) in self.candidate_items(*message) {
-                        if !std::mem::replace(&mut known[node][item], true) {
+                        if !known[node][item] {
+                            known[node][item] = true;
                             new[node].insert(item, (*at, vec![field]));
                         } else if let Some((first, fields)) = new[node].get_mut(&item)
                             && !fields.contains(&field)
@@ -579,7 +599,11 @@ impl<'a> Search<'a> {
                     for (item, (_, fields)) in std::mem::take(&mut new[read.node]) {
                         let is_shown = read.shown.contains(self.items[item].number);
                         for field in &fields {
-                            effects[*field][usize::from(is_shown && fields.len() == 1)] += 1;
+                            if is_shown && fields.len() == 1 {
+                                effects[*field].hits += 1;
+                            } else {
+                                effects[*field].misses += 1;
+                            }
                         }
                     }
                 }

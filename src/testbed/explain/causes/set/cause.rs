@@ -41,31 +41,40 @@ fn payload(message: &Message<'_>) -> String {
 impl<'a> Spread<'a> {
     /// Describes where the value stopped on its way to the nodes that are missing it.
     pub(super) fn find_cause(&self) -> Explanation {
-        let (origin, missing) = (self.name(self.origin), &self.missing[..]);
+        let origin = self.name(self.origin);
+        let missing = &self.missing[..];
         let names = self.run.names(missing);
         let nodes = [&[self.origin], missing].concat();
         let stop = |failure, text| conclude(Some(failure), text, &nodes);
+
+        // First rule out the causes that make it pointless to follow the messages.
         let other = |node: &usize| Some((self.name(*node), self.last_reads[node].other.as_ref()?));
         if let Some((name, element)) = missing.iter().find_map(other) {
             let text = format!("{name} returned {element}, but clients sent integers.");
             return stop("shown in another form", text);
         }
+
         let kill = self.run.next_kill(self.origin, self.operation.begun);
         if missing.contains(&self.origin) && kill.is_none() {
-            return self.explain_received(self.origin).2;
+            let (.., explanation) = self.explain_received(self.origin);
+            return explanation;
         }
+
         // An ignored node's output is missing from the recording.
-        if let Some(unread) = self.run.unread.iter().find(|unread| {
+        let unread = self.run.unread.iter().find(|unread| {
             let arrival = self.arrivals.get(&unread.node);
             arrival.is_some_and(|(at, _)| unread.end.is_none_or(|end| *at < end))
-        }) {
-            let (name, at) = (self.name(unread.node), seconds(unread.start.time));
+        });
+        if let Some(unread) = unread {
+            let name = self.name(unread.node);
+            let at = seconds(unread.start.time);
             let text = format!(
                 "it reached {name}, whose output the testbed stopped reading at {at}. It is \
                  missing from {names}."
             );
             return stop("reached a node whose output was ignored", text);
         }
+
         if !self.run.has_server_traffic() {
             let text = format!("the nodes sent no messages, so it never left {origin}.");
             return stop("no messages between nodes", text);
@@ -78,14 +87,24 @@ impl<'a> Spread<'a> {
             );
             return stop("lost for a reason that is not known", text);
         }
+
         if let Some(text) = self.describe_all_holders_killed() {
             return stop("killed with all nodes that had it", text);
         }
+
+        self.explain_best_lead(&names)
+    }
+
+    /// Follows the value towards each node that is missing it, and explains the most informative
+    /// case (see [`Progress`]). `names` lists those nodes.
+    fn explain_best_lead(&self, names: &str) -> Explanation {
+        let missing = &self.missing[..];
         let mut explanation = missing
             .iter()
             .map(|node| self.follow_to(*node))
             .min_by_key(|(progress, at, _)| (*progress, *at))
             .map_or_else(Explanation::default, |(.., explanation)| explanation);
+
         let path = explanation.nodes.first().map(|node| self.find_path(*node));
         explanation.nodes = [&path.unwrap_or_default(), missing].concat();
         if missing.len() > 1 {
@@ -177,12 +196,15 @@ impl<'a> Spread<'a> {
         let source = message.map_or("a client".into(), |message| {
             format!("{} in a `{}`", self.run.name(message.src), message.kind())
         });
+
+        // `returned` is the last read with the value, and `stale` the next that should have had it.
         let reads = self.values.reads.iter().filter(|read| read.node == node);
         let returned = reads
             .clone()
             .rfind(|read| read.shown.contains(self.item.number));
         let since = returned.map_or(at, |read| read.ended.max(at));
         let stale = reads.clone().find(|read| read.begun > since);
+
         let (failure, mut end) = match (returned, stale) {
             (_, None) => {
                 let last = self.values.name_last_reads(&[node]);
@@ -204,14 +226,20 @@ impl<'a> Spread<'a> {
             }
         };
 
+        // If the node certainly had the value, a later message may have overwritten it.
         let traffic = &self.values.value_traffic;
-        if let Some(stale) = stale.filter(|_| returned.is_some() || message.is_none())
+        if let Some(stale) = stale
+            && (returned.is_some() || message.is_none())
             && let Some(last) = traffic.newest_delivered(node, since, stale.ended)
         {
-            let (src, kind, body) = (self.run.name(last.src), last.kind(), payload(last));
+            let src = self.run.name(last.src);
+            let kind = last.kind();
+            let body = payload(last);
             end += &format!(" Before the first read without it, {src} delivered `{kind}` {body}.");
         }
-        let (name, at) = (self.name(node), seconds(at.time));
+
+        let name = self.name(node);
+        let at = seconds(at.time);
         let text = format!("{name} received it from {source} at {at}, {end}");
         (failure, text)
     }

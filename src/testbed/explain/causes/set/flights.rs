@@ -54,17 +54,21 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
     let Some(first) = items.first() else {
         return Err("no client sent a value: a picture needs broadcast or g-set".into());
     };
+
     let by_item = &values.carriers.by_item;
     let carriers: BTreeSet<usize> = items.iter().flat_map(|item| by_item.get(*item)).collect();
     if carriers.is_empty() && run.nodes.len() > 1 {
         return Err("no message with these values was recognised".into());
     }
+
     let mut flights = Flights {
         values: items.len(),
         start: values.operations[*first].begun.time,
         arrivals: vec![Vec::new(); run.nodes.len()],
         ..Flights::default()
     };
+
+    // A message counts as new if it was the first to bring some value to its receiver.
     let mut first_deliveries = BTreeSet::new();
     for item in &items {
         for (node, (at, message)) in &values.spread(*item).arrivals {
@@ -75,6 +79,7 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
     for times in &mut flights.arrivals {
         times.sort();
     }
+
     for index in carriers {
         let message = &run.messages[index];
         let Some((src, dest)) = message.link() else {
@@ -84,6 +89,7 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
             (Some(at), _) if first_deliveries.contains(&index) => (at.time, End::New),
             (Some(at), _) => (at.time, End::Redundant),
             (None, Some((at, _))) => (at.time, End::Dropped),
+            // It was still in flight when the recording ended.
             (None, None) => continue,
         };
         flights.messages.push(Flight {

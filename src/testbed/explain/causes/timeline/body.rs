@@ -89,25 +89,11 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
     if text.chars().count() <= MAX_VALUE {
         return text;
     }
+
     match value {
         Json::Array(_) if depth == 0 => "[...]".into(),
         Json::Object(_) if depth == 0 => "{...}".into(),
-        Json::Array(elements) => {
-            let count = elements.len();
-            let kept: BTreeSet<usize> = (0..count)
-                .filter(|&at| mentions(&elements[at], &focus.values))
-                .take(3)
-                .chain([0, 1, count.saturating_sub(2), count - 1])
-                .collect();
-            let is_complete = kept.range(..count).count() == count;
-            let parts = join(count, kept, |at| shorten(&elements[at], focus, depth - 1));
-            let total = if is_complete {
-                String::new()
-            } else {
-                format!("({count} items)")
-            };
-            format!("[{parts}]{total}")
-        }
+        Json::Array(elements) => shorten_array(elements, focus, depth),
         Json::Object(members) => {
             let count = members.len();
             let mut kept: BTreeSet<usize> = (0..count)
@@ -116,6 +102,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
             if kept.is_empty() {
                 kept.extend(0..5);
             }
+
             let parts = join(count, kept, |at| {
                 let (name, value) = &members[at];
                 format!("\"{name}\":{}", shorten(value, focus, depth - 1))
@@ -124,6 +111,25 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
         }
         _ => clip(&text),
     }
+}
+
+/// Keeps two elements at each end, and up to three that mention a value in focus.
+fn shorten_array(elements: &[Json<'_>], focus: &Focus<'_>, depth: usize) -> String {
+    let count = elements.len();
+    let kept: BTreeSet<usize> = (0..count)
+        .filter(|&at| mentions(&elements[at], &focus.values))
+        .take(3)
+        .chain([0, 1, count.saturating_sub(2), count - 1])
+        .collect();
+
+    let is_complete = kept.range(..count).count() == count;
+    let parts = join(count, kept, |at| shorten(&elements[at], focus, depth - 1));
+    let total = if is_complete {
+        String::new()
+    } else {
+        format!("({count} items)")
+    };
+    format!("[{parts}]{total}")
 }
 
 /// Joins the `kept` parts with commas, and replaces the rest with dots.

@@ -66,19 +66,28 @@ pub fn key_of(run: &Recorded<'_>, index: usize) -> Option<Key> {
     Some((service, message.body.load().get("key")?.to_string()))
 }
 
+/// A field's JSON text, or `null` if it is absent.
+fn field(body: &Json<'_>, name: &str) -> String {
+    body.get(name).unwrap_or(&Json::Null).to_string()
+}
+
 impl Ledger {
+    /// Replays the services' replies in the order they were sent.
     pub fn new(exchanges: &Exchanges<'_>) -> Ledger {
-        let (run, mut ledger) = (exchanges.run, Ledger::default());
+        let run = exchanges.run;
+        let mut ledger = Ledger::default();
         let mut registers: BTreeMap<Key, Register> = BTreeMap::new();
         for (index, reply) in run.messages.iter().enumerate() {
             let (Party::Service(service), Some(call)) = (reply.src, exchanges.request(index))
             else {
                 continue;
             };
-            let (node, body) = (reply.dest, run.messages[call].body.load());
-            let field = |body: &Json<'_>, name| body.get(name).unwrap_or(&Json::Null).to_string();
+
+            let node = reply.dest;
+            let body = run.messages[call].body.load();
             let key = (service, field(&body, "key"));
             ledger.calls.entry(key.clone()).or_default().push(call);
+
             // `lww-kv` has no single latest value.
             if NAMES[service] == "lww-kv" {
                 continue;
@@ -92,6 +101,8 @@ impl Ledger {
                 let write = exchanges.request(latest.first_reply);
                 ledger.stale.insert(index, Note { text, write });
             }
+
+            // Only a successful write to the current state gets past this, with its value.
             let value = match reply.kind() {
                 // An error means that the key has no value yet.
                 _ if run.messages[call].kind() == "read" => {
@@ -109,6 +120,8 @@ impl Ledger {
                 }
                 _ => continue,
             };
+
+            // Writing the same value again does not change since when the key has held it.
             register.written.insert(node, value.clone());
             let same = register.latest.take().filter(|old| old.value == value);
             register.latest = Some(Stored {

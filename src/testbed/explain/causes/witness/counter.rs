@@ -45,6 +45,85 @@ fn number_in(message: &Message<'_>) -> Option<i64> {
     body.get("to").or(body.get("value"))?.as_int()
 }
 
+/// The increments that were open during each service call, by the call's index.
+type Owners<'a> = BTreeMap<usize, Vec<&'a Operation<'a>>>;
+
+/// Like [`Increments::find_bad_update`], for one key's `calls` in the order they were served.
+fn find_bad_call<'a>(
+    exchanges: &Exchanges<'a>,
+    owners: &Owners<'a>,
+    calls: &[usize],
+) -> Option<(Option<&'a Operation<'a>>, Vec<usize>)> {
+    let messages = &exchanges.run.messages;
+    let positions: BTreeMap<usize, usize> = calls.iter().copied().zip(0..).collect();
+    // The key's number, and the call that wrote it.
+    let mut stored: Option<(i64, usize)> = None;
+
+    for (position, &call) in calls.iter().enumerate() {
+        if messages[call].kind() == "read" {
+            continue;
+        }
+        // A call can only be attributed to an increment if no other was open.
+        let add = match owners.get(&call).map(Vec::as_slice) {
+            Some(&[add]) if add.outcome == Completion::Ok && delta(add) != 0 => Some(add),
+            _ => None,
+        };
+
+        let before = stored;
+        let has_failed = exchanges.error(call).is_some();
+        let is_bad = if has_failed {
+            // A failure is harmless if the node tried again.
+            let is_retry = |later: &usize| *later > call && positions.get(later) > Some(&position);
+            let sent = add.map(|add| exchanges.sent_during(add, Duration::ZERO));
+            sent.is_some_and(|sent| !sent.iter().any(is_retry))
+        } else {
+            let new = number_in(&messages[call]);
+            stored = new.map(|new| (new, call));
+            let step = before.zip(new).map(|((old, _), new)| new.wrapping_sub(old));
+            match (add, step) {
+                (Some(add), Some(step)) => step != delta(add),
+                _ => exchanges.ledger().overwrites.contains_key(&call),
+            }
+        };
+        if !is_bad {
+            continue;
+        }
+
+        let writes = [Some(call), before.map(|(_, write)| write)];
+        let mut rows: Vec<usize> = writes.into_iter().flatten().collect();
+        if let Some(read) = find_last_read(messages, &calls[..position], messages[call].src) {
+            // The update was based on this read.
+            rows.push(read);
+            rows.extend(exchanges.reply(read));
+        }
+        if has_failed {
+            rows.extend(exchanges.reply(call));
+        }
+
+        // If several increments were open, their requests show that they overlap.
+        if add.is_none() {
+            let requests: BTreeSet<usize> = writes
+                .iter()
+                .flatten()
+                .filter_map(|write| owners.get(write))
+                .flatten()
+                .filter_map(|add| exchanges.of_operation(add)[0])
+                .collect();
+            rows.extend(requests.into_iter().take(2));
+        }
+        return Some((add, rows));
+    }
+    None
+}
+
+/// The last of `calls` that is a read by `node`.
+fn find_last_read(messages: &[Message<'_>], calls: &[usize], node: Party) -> Option<usize> {
+    calls
+        .iter()
+        .copied()
+        .rfind(|&call| messages[call].kind() == "read" && messages[call].src == node)
+}
+
 impl<'a> Increments<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Increments<'a> {
         let wrong = problems.contradictions().iter().filter_map(|found| {
@@ -142,69 +221,16 @@ impl<'a> Increments<'a> {
         exchanges: &Exchanges<'a>,
         keys: &[Key],
     ) -> Option<(Option<&'a Operation<'a>>, Vec<usize>)> {
-        let (messages, ledger) = (&self.run.messages, exchanges.ledger());
-        // The increments that were open during each call.
-        let mut owners: BTreeMap<usize, Vec<&Operation<'_>>> = BTreeMap::new();
+        let ledger = exchanges.ledger();
+        let mut owners = Owners::new();
         for add in &self.adds {
             for index in exchanges.sent_during(add, Duration::ZERO) {
                 owners.entry(index).or_default().push(add);
             }
         }
-        let find_in = |calls: &Vec<usize>| {
-            let positions: BTreeMap<usize, usize> = calls.iter().copied().zip(0..).collect();
-            let mut stored: Option<(i64, usize)> = None;
-            for (position, &call) in calls.iter().enumerate() {
-                if messages[call].kind() == "read" {
-                    continue;
-                }
-                let add = match owners.get(&call).map(Vec::as_slice) {
-                    Some(&[add]) if add.outcome == Completion::Ok && delta(add) != 0 => Some(add),
-                    _ => None,
-                };
-                let (before, has_failed) = (stored, exchanges.error(call).is_some());
-                let is_bad = if has_failed {
-                    let is_retry =
-                        |later: &usize| *later > call && positions.get(later) > Some(&position);
-                    let sent = add.map(|add| exchanges.sent_during(add, Duration::ZERO));
-                    sent.is_some_and(|sent| !sent.iter().any(is_retry))
-                } else {
-                    let new = number_in(&messages[call]);
-                    stored = new.map(|new| (new, call));
-                    let step = before.zip(new).map(|((old, _), new)| new.wrapping_sub(old));
-                    match (add, step) {
-                        (Some(add), Some(step)) => step != delta(add),
-                        _ => ledger.overwrites.contains_key(&call),
-                    }
-                };
-                if is_bad {
-                    // The read that the update was based on.
-                    let is_basis = |read: &&usize| {
-                        messages[**read].kind() == "read"
-                            && messages[**read].src == messages[call].src
-                    };
-                    let basis = calls[..position].iter().rfind(is_basis).copied();
-                    let rows = [
-                        Some(call),
-                        before.map(|(_, write)| write),
-                        basis,
-                        basis.and_then(|read| exchanges.reply(read)),
-                    ];
-                    let error = exchanges.reply(call).filter(|_| has_failed);
-                    // If several increments were open, their requests show that they overlap.
-                    let writes = rows[..2].iter().flatten().filter(|_| add.is_none());
-                    let open = writes.filter_map(|write| owners.get(write)).flatten();
-                    let requests: BTreeSet<usize> = open
-                        .filter_map(|add| exchanges.of_operation(add)[0])
-                        .collect();
-                    let overlapping = requests.into_iter().take(2);
-                    let rows = rows.into_iter().flatten().chain(error);
-                    return Some((add, Vec::from_iter(rows.chain(overlapping))));
-                }
-            }
-            None
-        };
+
         keys.iter()
-            .filter_map(|key| find_in(ledger.calls.get(key)?))
+            .filter_map(|key| find_bad_call(exchanges, &owners, ledger.calls.get(key)?))
             .min_by_key(|(_, rows)| rows[0])
     }
 
@@ -260,6 +286,49 @@ impl<'a> Increments<'a> {
         }
     }
 
+    /// The witness for the increment whose number is `item`.
+    fn witness_increment(&self, item: &str) -> Result<Witness<'a>, String> {
+        let index = item.parse::<usize>().ok().and_then(|n| n.checked_sub(1));
+        let Some(&add) = index.and_then(|index| self.adds.get(index)) else {
+            return Err(format!(
+                "there is no increment {item}: they are numbered 1 to {}, and a node's name \
+                 stands for its last read",
+                self.adds.len()
+            ));
+        };
+        let title = format!("increment {item} ({:+})", delta(add));
+        Ok(Witness::new(title, outcome(self.run, add), vec![add]))
+    }
+
+    /// Adds the messages and increments that best explain the node's wrong read.
+    fn add_cause(&self, witness: &mut Witness<'a>, node: usize, exchanges: &Exchanges<'a>) {
+        let focus = &mut witness.focus;
+        let Some(&read) = focus.operations.first() else {
+            return;
+        };
+        focus.followed = self.find_keys(exchanges, read);
+
+        // Stale replies are the cause only if they account for the whole error.
+        let (stale, lag) = self.find_stale_reads(exchanges, focus);
+        let expected: i64 = self.acknowledged().map(delta).sum();
+        let is_explained =
+            lag != 0 && sum(read).and_then(|sum| sum.checked_add(lag)) == Some(expected);
+
+        if is_explained {
+            focus.messages = stale;
+        } else if let Some((add, rows)) = self.find_bad_update(exchanges, &focus.followed) {
+            focus.messages = rows;
+            witness.add_context(add);
+        } else {
+            focus.messages = stale;
+            self.add_last_deliveries(witness, exchanges);
+            if let Some(add) = self.find_divergence(node) {
+                witness.add_context(Some(add));
+                witness.focus.values.push(delta(add).to_string());
+            }
+        }
+    }
+
     fn describe_sums(&self, node: usize) -> Vec<String> {
         let count = self.run.nodes.len();
         let nodes: BTreeSet<usize> = (0..count.min(MAX_NODES)).chain([node]).collect();
@@ -298,17 +367,9 @@ impl<'a> Items<'a> for Increments<'a> {
 
     fn witness(&self, item: &str, exchanges: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let Some(node) = self.run.nodes.iter().position(|name| name == item) else {
-            let index = item.parse::<usize>().ok().and_then(|n| n.checked_sub(1));
-            let Some(&add) = index.and_then(|index| self.adds.get(index)) else {
-                return Err(format!(
-                    "there is no increment {item}: they are numbered 1 to {}, and a node's name \
-                     stands for its last read",
-                    self.adds.len()
-                ));
-            };
-            let title = format!("increment {item} ({:+})", delta(add));
-            return Ok(Witness::new(title, outcome(self.run, add), vec![add]));
+            return self.witness_increment(item);
         };
+
         let title = format!("{item}'s last read");
         let Some((_, found)) = self.wrong.iter().find(|(other, _)| *other == node) else {
             let read = self
@@ -320,30 +381,10 @@ impl<'a> Items<'a> for Increments<'a> {
             };
             return Ok(Witness::new(title, summary, vec![read]));
         };
+
         let mut witness = Witness::from_contradiction(self.run, title, found);
         witness.focus.facts = self.describe_sums(node);
-        let focus = &mut witness.focus;
-        let Some(&read) = focus.operations.first() else {
-            return Ok(witness);
-        };
-        focus.followed = self.find_keys(exchanges, read);
-        let (stale, lag) = self.find_stale_reads(exchanges, focus);
-        let expected: i64 = self.acknowledged().map(delta).sum();
-        let is_explained =
-            lag != 0 && sum(read).and_then(|sum| sum.checked_add(lag)) == Some(expected);
-        if is_explained {
-            focus.messages = stale;
-        } else if let Some((add, rows)) = self.find_bad_update(exchanges, &focus.followed) {
-            focus.messages = rows;
-            witness.add_context(add);
-        } else {
-            focus.messages = stale;
-            self.add_last_deliveries(&mut witness, exchanges);
-            if let Some(add) = self.find_divergence(node) {
-                witness.add_context(Some(add));
-                witness.focus.values.push(delta(add).to_string());
-            }
-        }
+        self.add_cause(&mut witness, node, exchanges);
         Ok(witness)
     }
 }

@@ -159,6 +159,28 @@ impl<'a> Logs<'a> {
         let operations = [Some(send), first, lacking.map(|(_, poll)| poll)];
         Witness::new(title, summary, operations.into_iter().flatten().collect())
     }
+
+    /// The witness for a message that a poll returned, but that no client sent to this key.
+    fn witness_unknown_message(
+        &self,
+        key: &str,
+        message: &str,
+        found: &Contradiction,
+    ) -> Witness<'a> {
+        let title = format!("message {message} of key {key}");
+        let mut witness = Witness::from_contradiction(self.run, title, found);
+
+        // Show the last send to this key, and the last send of this number to any key.
+        let same_message = self.by_message.get(&message.parse().ok());
+        for sends in [self.sends.get(key), same_message].into_iter().flatten() {
+            let earlier = sends.partition_point(|send| send.begun < found.operations[0].begun);
+            witness.add_context(sends[..earlier].last().copied());
+        }
+
+        witness.focus.keys.push(key.into());
+        witness.focus.values.push(message.into());
+        witness
+    }
 }
 
 impl<'a> Items<'a> for Logs<'a> {
@@ -196,25 +218,19 @@ impl<'a> Items<'a> for Logs<'a> {
             witness.anomaly = Some(AnomalyKind::ForgottenCommit);
             return Ok(witness);
         }
+
         if let Some(found) = self.anomalies.get(item)
             && let Some((key, message)) = item.split_once('/')
             && found.kind == AnomalyKind::UnknownMessage
         {
-            let title = format!("message {message} of key {key}");
-            let mut witness = Witness::from_contradiction(self.run, title, found);
-            // Show the last send to this key, and the last send of this number to any key.
-            let same_message = self.by_message.get(&message.parse().ok());
-            for sends in [self.sends.get(key), same_message].into_iter().flatten() {
-                let earlier = sends.partition_point(|send| send.begun < found.operations[0].begun);
-                witness.add_context(sends[..earlier].last().copied());
-            }
-            witness.focus.keys.push(key.into());
-            witness.focus.values.push(message.into());
-            return Ok(witness);
+            return Ok(self.witness_unknown_message(key, message, found));
         }
+
+        // Any other item must be a message that a client sent.
         let find = || {
             let (key, message) = item.split_once('/')?;
-            let (sends, message) = (self.sends.get(key)?, message.parse().ok()?);
+            let sends = self.sends.get(key)?;
+            let message = message.parse().ok()?;
             let has_message = |send: &&Operation<'_>| message_of(send) == Some(message);
             Some((key, message, sends, sends.iter().position(has_message)?))
         };
@@ -224,6 +240,7 @@ impl<'a> Items<'a> for Logs<'a> {
                 "no client sent {item}; a message is called KEY/MESSAGE, such as {example}"
             ));
         };
+
         let title = format!("message {message} of key {key}");
         let mut witness = match self.anomalies.get(item) {
             Some(found) => Witness::from_contradiction(self.run, title, found),
@@ -236,6 +253,7 @@ impl<'a> Items<'a> for Logs<'a> {
         if witness.anomaly.is_some() && sends.iter().any(|send| offset_of(send).is_some()) {
             witness.focus.facts.push(describe_offsets(key, sends));
         }
+
         let focus = &mut witness.focus;
         let others = focus.operations.iter().filter_map(|each| message_of(each));
         let messages = [message].into_iter().chain(others);

@@ -10,7 +10,7 @@ use hubcast::json::Json;
 
 use super::{Items, Witness, outcome};
 use crate::explain::causes::replay::replay;
-use crate::explain::causes::timeline::Exchanges;
+use crate::explain::causes::timeline::{Exchanges, Focus};
 use crate::recording::reader::{Operation, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::transactions::models::Cycle;
@@ -138,6 +138,7 @@ impl<'a> Items<'a> for Transactions<'a> {
                 "there is no transaction {item}: they are called T0 to T{last}"
             ));
         };
+
         let mut witness = match self.find_violation(transaction) {
             Some((model, found)) => {
                 let mut witness = Witness::from_contradiction(self.run, item.into(), found);
@@ -155,34 +156,40 @@ impl<'a> Items<'a> for Transactions<'a> {
                 Witness::new(item.into(), summary, vec![transaction])
             }
         };
-        // The conflict involves the keys that the transactions share.
-        let focus = &mut witness.focus;
-        let operations = &focus.operations;
-        for (key, value) in operations.iter().flat_map(|each| steps(each)) {
-            let users = operations
-                .iter()
-                .filter(|each| steps(each).any(|(other, _)| other == key));
-            if users.count() >= operations.len().min(2) {
-                focus.keys.push(key.to_string());
-                focus.values.extend(value.map(|value| value.to_string()));
-            }
-        }
-        // A value that one of them wrote and another read is the best evidence.
-        let is_read = |value: &String| {
-            let replies = operations
-                .iter()
-                .filter_map(|each| each.answer.get("shown"));
-            let mut steps = replies.filter_map(Json::as_array).flatten();
-            steps.any(|step| match step.as_array() {
-                Some([kind, key, read]) if kind.as_str() == Some("r") => {
-                    focus.keys.contains(&key.to_string()) && read.to_string() == *value
-                }
-                _ => false,
-            })
-        };
-        if focus.values.iter().any(is_read) {
-            focus.values.retain(is_read);
-        }
+
+        focus_on_conflict(&mut witness.focus);
         Ok(witness)
+    }
+}
+
+/// Picks the keys and values that the timeline should follow.
+fn focus_on_conflict(focus: &mut Focus<'_>) {
+    // The conflict involves the keys that the transactions share.
+    let operations = &focus.operations;
+    for (key, value) in operations.iter().flat_map(|each| steps(each)) {
+        let users = operations
+            .iter()
+            .filter(|each| steps(each).any(|(other, _)| other == key));
+        if users.count() >= operations.len().min(2) {
+            focus.keys.push(key.to_string());
+            focus.values.extend(value.map(|value| value.to_string()));
+        }
+    }
+
+    // A value that one of them wrote and another read is the best evidence.
+    let is_read = |value: &String| {
+        let replies = operations
+            .iter()
+            .filter_map(|each| each.answer.get("shown"));
+        let mut steps = replies.filter_map(Json::as_array).flatten();
+        steps.any(|step| match step.as_array() {
+            Some([kind, key, read]) if kind.as_str() == Some("r") => {
+                focus.keys.contains(&key.to_string()) && read.to_string() == *value
+            }
+            _ => false,
+        })
+    };
+    if focus.values.iter().any(is_read) {
+        focus.values.retain(is_read);
     }
 }
