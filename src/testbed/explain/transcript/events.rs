@@ -45,17 +45,19 @@ impl Tracer<'_> {
         let name = cluster::name(node);
         Some(match event {
             Event::Suspect(peer, _) => {
-                let for_peer = |event: &Event| match event {
+                // The reason is a separate event in the same turn.
+                let (awaited, ms) = turn.iter().find_map(|event| match event {
                     Event::NoAnswer(to, awaited, ms) if to == peer => Some((*awaited, *ms)),
                     _ => None,
-                };
-                let (awaited, ms) = turn.iter().find_map(for_peer)?;
+                })?;
                 let seconds = ms as f64 / 1e3;
                 format!("{name} marks {peer} as suspect: no {awaited} for {seconds:.2} s")
             }
             Event::Healthy(peer) => {
                 format!("{name} marks {peer} as healthy: it replied, so queued items are sent")
             }
+
+            // Loss, and the ways around it.
             Event::Hole(peer, missing, _) => {
                 format!("{name} reports a gap to {peer}: offset {missing} is missing and overdue")
             }
@@ -63,6 +65,8 @@ impl Tracer<'_> {
                 self.describe_resend(node, peer, *offset, *items, turn)
             }
             Event::StandIn(peer) => describe_backup_link(node, peer),
+
+            // Restarts and catching up.
             Event::Restarted(peer) => {
                 format!("{name} detects a restart of {peer}: its epoch is higher than before")
             }
@@ -84,6 +88,8 @@ impl Tracer<'_> {
                 "{name} begins incarnation {epoch}, because {peer} has seen {named}: {name}'s clock \
                  was set back"
             ),
+
+            // The latency target.
             Event::PromiseBroken(within, network) => format!(
                 "{name} cannot meet its target: a round trip takes {network} ms and the latency \
                  target is {within} ms"
@@ -105,19 +111,22 @@ impl Tracer<'_> {
         items: usize,
         turn: &[Event],
     ) -> String {
-        let for_peer = |event: &Event| match event {
-            Event::ResendCause(to, cause) if to == peer => Some(*cause),
-            _ => None,
-        };
-        let cause = turn.iter().find_map(for_peer).unwrap_or_default();
-        let (name, peer_index) = (
-            cluster::name(node),
-            cluster::index(peer).unwrap_or_default(),
-        );
+        let name = cluster::name(node);
+        let peer_index = cluster::index(peer).unwrap_or_default();
+        let cause = turn
+            .iter()
+            .find_map(|event| match event {
+                Event::ResendCause(to, cause) if to == peer => Some(*cause),
+                _ => None,
+            })
+            .unwrap_or_default();
+
         if !self.is_suspect(node, peer_index) {
-            let healthy = |event: &Event| matches!(event, Event::Healthy(p) if p == peer);
+            let has_recovered = turn
+                .iter()
+                .any(|event| matches!(event, Event::Healthy(to) if to == peer));
             let cause = match cause {
-                _ if turn.iter().any(healthy) => format!("probably lost while {peer} was suspect"),
+                _ if has_recovered => format!("probably lost while {peer} was suspect"),
                 // A probe to a healthy neighbour is just a ping, so there is no cause to report.
                 ResendCause::Backoff => format!("to ping {peer}"),
                 cause => describe_cause(cause, peer),
@@ -125,6 +134,8 @@ impl Tracer<'_> {
             let items = plural(items, "item");
             return format!("{name} retransmits {items} to {peer}, from offset {offset} ({cause})");
         }
+
+        // A retransmission to a suspect is a probe: it tests whether the link works again.
         let is_resend = |event: &Event| matches!(event, Event::Resent(to, ..) if to == peer);
         // A leaf that received nothing would start round-robin probes, but it usually gets a reply.
         let next = if node == 0 || cause == ResendCause::RoundRobin {
@@ -136,6 +147,7 @@ impl Tracer<'_> {
             let seconds = (at - self.simulation.cluster.now()).as_secs_f64();
             format!("; next probe in {seconds:.2} s")
         });
+
         let cause = describe_cause(cause, peer);
         format!("{name} probes {peer} from offset {offset} ({cause}){next}")
     }

@@ -61,26 +61,36 @@ pub fn describe(items: &[Json<'_>], hop: usize) -> String {
     join(items.iter().map(describe), "; ")
 }
 
+/// The items whose contents are not shown: the field that identifies each, and its description.
+const FIXED_DESCRIPTIONS: [(&str, &str); 9] = [
+    ("hello", "hello"),
+    ("admit", "a request for admission"),
+    ("gaps", "its gaps"),
+    ("ping", "ping"),
+    ("pong", "pong"),
+    ("way_back", "the way back"),
+    ("answers", "the reply for its client"),
+    ("index", "a part of a long message"),
+    ("receipt", "a receipt"),
+];
+
+/// Describes one item, which is recognised by the fields that it has.
 fn describe_item(item: &Json<'_>) -> String {
     let int = |name: &str| item.get(name).and_then(Json::as_int).unwrap_or_default();
-    let (term, commit) = (int("term"), int("commit"));
+    let term = int("term");
+    let commit = int("commit");
+
     if item.get("entry").is_some() {
         return format!("result {}:[{}]", int("offset"), int("msg"));
     }
-    let words = [
-        ("hello", "hello"),
-        ("admit", "a request for admission"),
-        ("gaps", "its gaps"),
-        ("ping", "ping"),
-        ("pong", "pong"),
-        ("way_back", "the way back"),
-        ("answers", "the reply for its client"),
-        ("index", "a part of a long message"),
-        ("receipt", "a receipt"),
-    ];
-    if let Some((_, words)) = words.iter().find(|(field, _)| item.get(field).is_some()) {
+
+    if let Some((_, words)) = FIXED_DESCRIPTIONS
+        .iter()
+        .find(|(field, _)| item.get(field).is_some())
+    {
         return (*words).into();
     }
+
     if let Some(command) = item.get("propose") {
         return format!("command {}", values(std::slice::from_ref(command)));
     }
@@ -102,6 +112,7 @@ fn describe_item(item: &Json<'_>) -> String {
             commands => format!("command {}, {ack}", values(commands)),
         };
     }
+
     match item.get("term") {
         // Either a vote request from the term's leader or a log request from another voter.
         Some(_) => format!("question, term {term}"),

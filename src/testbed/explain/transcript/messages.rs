@@ -100,6 +100,8 @@ impl Tracer<'_> {
             self.describe_log_events(node, &events);
             return Ok(());
         }
+
+        // Some effects are not logged, and only show by comparing the node before and after.
         let towards = if node == 0 {
             Direction::Leaves
         } else {
@@ -108,6 +110,7 @@ impl Tracer<'_> {
         let previous_flush = self.forecast_flush(node, towards);
         let was_measured = src.is_none_or(|src| self.is_measured(node, src));
         let suspect = src.filter(|src| self.is_suspect(node, *src));
+
         let events = self.simulation.deliver(node, line)?;
         if let Some(src) = suspect.filter(|src| self.is_suspect(node, *src)) {
             let words = format!(
@@ -115,55 +118,86 @@ impl Tracer<'_> {
             );
             self.line(Style::Bold, &[(node, '!')], &words);
         }
-        // Sub-millisecond changes would not show up in the printed times.
-        let has_moved = |at: &Instant| {
-            previous_flush
-                .is_none_or(|before| before.max(*at) - before.min(*at) >= Duration::from_millis(1))
-        };
+
         let next_flush = self.forecast_flush(node, towards);
         let has_departed = events.contains(&Event::Departs(towards));
         if node == 0 && previous_flush.is_none() {
             self.announcements.clear();
         } else if node == 0 && next_flush.is_none() && !has_departed {
             // The batch will send nothing after all.
-            for (sentence, text) in self.announcements.drain(..).rev() {
-                self.transcript.sentences.remove(sentence);
-                self.transcript.text.drain(text);
-            }
+            self.retract_announcements();
         }
-        if let Some(at) = next_flush.filter(has_moved) {
-            let at = self.clock(at);
-            // The wait is the difference between the printed times.
-            let wait =
-                (at * 1e3).round() - (self.clock(self.simulation.cluster.now()) * 1e3).round();
-            let words = match (towards, previous_flush, src) {
-                (Direction::Leaves, None, _) => {
-                    format!("n{node} starts a batch, which departs at {at:.3} s (in {wait} ms)")
-                }
-                (Direction::Hub, None, _) => {
-                    format!("n{node} holds the value until {at:.3} s, in time for n0's next batch")
-                }
-                (_, Some(_), src) => {
-                    let sender = src.map_or("the client".into(), cluster::name);
-                    let is_sample =
-                        !was_measured && src.is_some_and(|src| self.is_measured(node, src));
-                    let reason = if is_sample {
-                        format!("{sender}'s ack gave a round-trip sample")
-                    } else {
-                        format!("{sender}'s message changes the schedule")
-                    };
-                    format!("n{node}'s batch now departs at {at:.3} s (in {wait} ms): {reason}")
-                }
+
+        if let Some(at) = next_flush
+            && previous_flush.is_none_or(|before| differ_visibly(before, at))
+        {
+            let words = match previous_flush {
+                None => self.describe_new_batch(node, at),
+                Some(_) => self.describe_moved_batch(node, at, src, was_measured),
             };
-            let (sentence, start) = (self.transcript.sentences.len(), self.transcript.text.len());
-            self.line(Style::Plain, &[(node, '[')], &words);
-            if node == 0 {
-                self.announcements
-                    .push((sentence, start..self.transcript.text.len()));
-            }
+            self.announce_batch(node, &words);
         }
+
         self.describe_events(node, events);
         Ok(())
+    }
+
+    /// Says that a node has begun to hold values, which it will send `at` that time.
+    fn describe_new_batch(&self, node: usize, at: Instant) -> String {
+        let wait = self.printed_wait(at);
+        let at = self.clock(at);
+        if node == 0 {
+            format!("n{node} starts a batch, which departs at {at:.3} s (in {wait} ms)")
+        } else {
+            format!("n{node} holds the value until {at:.3} s, in time for n0's next batch")
+        }
+    }
+
+    /// Says why a message from `src` moved a batch's departure. `was_measured` is whether the node
+    /// knew the round trip to `src` before that message.
+    fn describe_moved_batch(
+        &self,
+        node: usize,
+        at: Instant,
+        src: Option<usize>,
+        was_measured: bool,
+    ) -> String {
+        let sender = src.map_or("the client".into(), cluster::name);
+        let is_sample = !was_measured && src.is_some_and(|src| self.is_measured(node, src));
+        let reason = if is_sample {
+            format!("{sender}'s ack gave a round-trip sample")
+        } else {
+            format!("{sender}'s message changes the schedule")
+        };
+
+        let wait = self.printed_wait(at);
+        let at = self.clock(at);
+        format!("n{node}'s batch now departs at {at:.3} s (in {wait} ms): {reason}")
+    }
+
+    /// The milliseconds until `at`. Both times are rounded first, so the printed figures add up.
+    fn printed_wait(&self, at: Instant) -> f64 {
+        let now = self.simulation.cluster.now();
+        (self.clock(at) * 1e3).round() - (self.clock(now) * 1e3).round()
+    }
+
+    /// Adds a sentence about a pending batch. The hub's sentences can be retracted later.
+    fn announce_batch(&mut self, node: usize, words: &str) {
+        let sentence = self.transcript.sentences.len();
+        let start = self.transcript.text.len();
+        self.line(Style::Plain, &[(node, '[')], words);
+        if node == 0 {
+            self.announcements
+                .push((sentence, start..self.transcript.text.len()));
+        }
+    }
+
+    /// Removes the sentences about the hub's batch, last first so that the positions stay valid.
+    fn retract_announcements(&mut self) {
+        for (sentence, text) in self.announcements.drain(..).rev() {
+            self.transcript.sentences.remove(sentence);
+            self.transcript.text.drain(text);
+        }
     }
 
     /// Describes a message as `src` sends it. The network may drop it right away.
@@ -172,33 +206,29 @@ impl Tracer<'_> {
             let words = format!("n{src} sends an invalid message");
             return self.line(Style::Dropped, &[(src, 'x')], &words);
         };
+
         let dest = packet.dest;
         packet.index = self.transcript.messages.len();
         if packet.kind == Kind::Delta && packet.end.is_some() && !self.has_new_items(&packet) {
             packet.kind = Kind::Retransmission;
         }
-        if !packet.items.is_empty() {
-            self.transcript.flushes.insert((src, self.last_event));
-        }
-        self.transcript.messages.push(Transfer {
-            src,
-            dest,
-            kind: packet.kind,
-            values: packet.items.clone(),
-            sent: self.last_event,
-            end: None,
-        });
-        let watched = if packet.asks_to_watch {
-            !self.watching.insert((src, dest))
+        self.begin_transfer(&packet);
+
+        let watched = self.watching.contains(&(src, dest));
+        if packet.asks_to_watch {
+            self.watching.insert((src, dest));
         } else {
-            self.watching.remove(&(src, dest))
-        };
+            self.watching.remove(&(src, dest));
+        }
+
+        // The reason depends on which items are new, so the stream's end advances after it.
         let reason = self.describe_reason(&packet, watched);
         let mut words = format!("n{src} sends n{dest} {}{reason}", packet.description);
         if let Some(end) = packet.end {
             let stream_end = self.stream_ends.entry((src, dest)).or_default();
             *stream_end = end.max(*stream_end);
         }
+
         let mut style = packet.style;
         if is_lost {
             words += "; the network drops it";
@@ -211,6 +241,22 @@ impl Tracer<'_> {
         if !is_lost {
             self.packets.insert(id, packet);
         }
+    }
+
+    /// Records that a message was sent.
+    fn begin_transfer(&mut self, packet: &Packet) {
+        let Packet { src, dest, .. } = *packet;
+        if !packet.items.is_empty() {
+            self.transcript.flushes.insert((src, self.last_event));
+        }
+        self.transcript.messages.push(Transfer {
+            src,
+            dest,
+            kind: packet.kind,
+            values: packet.items.clone(),
+            sent: self.last_event,
+            end: None,
+        });
     }
 
     /// Records that a message arrived or was dropped.
@@ -226,14 +272,17 @@ impl Tracer<'_> {
     /// Explains why a node sent a message with no items, or returns an empty string if it has some.
     /// `watched` is true if the receiver was watching the sender.
     fn describe_reason(&self, packet: &Packet, watched: bool) -> String {
-        let (src, dest) = (packet.src, packet.dest);
+        let Packet { src, dest, .. } = *packet;
         let is_sample =
             packet.is_probe && self.has_new_items(packet) && !self.is_suspect(src, dest);
         let is_probed =
             matches!(self.cause, Cause::Message { from, is_probe: true } if from == dest);
+
+        // A message does not say why it was sent, so the first reason that fits is taken.
         match self.cause {
             _ if !packet.is_bare_ack && is_sample => " (samples the round trip)".into(),
             _ if !packet.is_bare_ack => String::new(),
+
             // Leaves only talk to each other while some node cannot reach the hub.
             _ if packet.is_probe && 0 < dest && dest < src && packet.is_cut_off => {
                 " (looks for a backup hub)".into()
@@ -251,6 +300,8 @@ impl Tracer<'_> {
                 " (delayed ack; the reply will measure the round trip)".into()
             }
             _ if packet.is_probe => format!(" (checks that n{dest} is alive)"),
+
+            // The rest are acks that ask for no reply.
             _ if is_probed => " (answers the probe)".into(),
             Cause::Message { from, .. } if from == dest => " (immediate ack)".into(),
             Cause::Message { .. } if src > 0 && dest > 0 && !packet.needs_link => {
@@ -268,4 +319,9 @@ impl Tracer<'_> {
             ),
         }
     }
+}
+
+/// Whether two times are far enough apart to show in a transcript, which prints milliseconds.
+fn differ_visibly(one: Instant, other: Instant) -> bool {
+    one.max(other) - one.min(other) >= Duration::from_millis(1)
 }

@@ -51,8 +51,7 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
     let message = Message::read(&json)?;
     let kind = message.kind()?;
     let dest = cluster::index(message.dest).ok_or("its destination is not a node")?;
-    // The `need` version is odd while the sender needs the link.
-    let is_needed = |version: u64| version % 2 == 1;
+
     let values = message
         .body
         .get("values")
@@ -76,30 +75,55 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
         },
         ..Packet::default()
     };
+
     if kind == "census" {
         packet.description = format!("cluster {}", message.body.text("cluster")?);
     } else if is_log {
         packet.description = describe(values, dest);
     } else if kind == "sync" {
-        packet.is_probe = message.body.flag("probe")?;
-        let need = message.body.optional("need", Fields::count)?;
-        packet.needs_link = need.is_some_and(is_needed);
-        let have = message.body.list("have", "a range", |range| {
-            let (first, last) = read_pair(range)?;
-            Some(format!("{first}-{last}"))
-        })?;
-        packet.description = format!("sync [{}]", have.join(" "));
+        read_digest(&mut packet, &message)?;
     } else {
-        let segment = Segment::read(kind, message.body)?;
-        packet.description = describe_segment(&segment);
-        packet.is_bare_ack = segment.items.is_empty() && segment.missing.is_empty();
-        packet.is_probe = segment.probe;
-        packet.needs_link = is_needed(segment.need);
-        packet.asks_to_watch = segment.watch;
-        packet.is_cut_off = message.body.get("group").is_some();
-        packet.names_unreached = message.body.get("unreached").is_some();
-        packet.items = segment.items;
+        read_segment(&mut packet, kind, &message)?;
     }
+    describe_flags(&mut packet);
+    Ok(packet)
+}
+
+/// Fills in `packet` from a digest, which lists the ranges of values that its sender has.
+fn read_digest(packet: &mut Packet, message: &Message<'_>) -> Result<(), String> {
+    packet.is_probe = message.body.flag("probe")?;
+    let need = message.body.optional("need", Fields::count)?;
+    packet.needs_link = need.is_some_and(is_needed);
+
+    let have = message.body.list("have", "a range", |range| {
+        let (first, last) = read_pair(range)?;
+        Some(format!("{first}-{last}"))
+    })?;
+    packet.description = format!("sync [{}]", have.join(" "));
+    Ok(())
+}
+
+/// Fills in `packet` from a segment, which carries a link's items and acks.
+fn read_segment(packet: &mut Packet, kind: &str, message: &Message<'_>) -> Result<(), String> {
+    let segment = Segment::read(kind, message.body)?;
+    packet.description = describe_segment(&segment);
+    packet.is_bare_ack = segment.items.is_empty() && segment.missing.is_empty();
+    packet.is_probe = segment.probe;
+    packet.needs_link = is_needed(segment.need);
+    packet.asks_to_watch = segment.watch;
+    packet.is_cut_off = message.body.get("group").is_some();
+    packet.names_unreached = message.body.get("unreached").is_some();
+    packet.items = segment.items;
+    Ok(())
+}
+
+/// The `need` version is odd while the sender needs the link.
+fn is_needed(version: u64) -> bool {
+    version % 2 == 1
+}
+
+/// Appends the flags that are set to the description.
+fn describe_flags(packet: &mut Packet) {
     if packet.is_probe {
         packet.description.push_str(", probe");
     }
@@ -110,7 +134,6 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
     if packet.asks_to_watch && packet.is_bare_ack {
         packet.description.push_str(", watch");
     }
-    Ok(packet)
 }
 
 /// Describes a segment: its first offset, items, ack and reported gaps.

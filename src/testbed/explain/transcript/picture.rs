@@ -33,6 +33,9 @@ const LINE_HEIGHT: u64 = 20;
 /// The height that represents one network delay. Rows grow beyond this only to fit text.
 const LATENCY_HEIGHT: u64 = 56;
 
+/// The shortest time that [`LATENCY_HEIGHT`] may stand for, since a story may have no latency.
+const MIN_LATENCY_MICROS: u64 = 20_000;
+
 /// An upper bound on the average character width, even in a wide font.
 const CHAR_WIDTH: usize = 8;
 
@@ -64,78 +67,30 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let messages = &transcript.messages;
     let pitch = PITCH.min(LANES_WIDTH / (story.nodes - 1).max(1));
     let text_x = FIRST_LANE + pitch * (story.nodes - 1) + 72;
-    let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
-    for message in messages {
-        let end = message.end.map(|(at, _)| at);
-        for at in [Some(message.sent), end].into_iter().flatten() {
-            rows.entry(at.as_micros()).or_default();
-        }
-    }
-    let sentences = &transcript.sentences;
-    for sentence in sentences.iter().filter(|each| each.message.is_none()) {
-        let lines = wrap(&sentence.words, (WIDTH - text_x - 8) / CHAR_WIDTH);
-        let row = rows.entry(sentence.at.as_micros()).or_default();
-        row.extend(lines);
-    }
+    let rows = collect_rows(transcript, (WIDTH - text_x - 8) / CHAR_WIDTH);
+    let latency = (story.latency.as_micros() as u64).max(MIN_LATENCY_MICROS);
+
+    // The story's opening comment is the title.
     let comments = story.text.lines().map_while(|line| line.strip_prefix('#'));
     let title: Vec<&str> = comments.map(str::trim).collect();
     let title = wrap(&title.join(" "), (WIDTH - 40) / 9);
+
     let mut picture = Picture {
         out: String::new(),
         rows: BTreeMap::new(),
         pitch,
     };
-    let mut y = 40 + LINE_HEIGHT * title.len() as u64;
-    for (index, line) in title.iter().enumerate() {
-        let style = "font-weight=\"600\" font-size=\"17\"";
-        picture.text(20, 30 + LINE_HEIGHT * index as u64, style, line);
-    }
-    let top = y;
-    for node in 0..story.nodes {
-        let style = "text-anchor=\"middle\" font-weight=\"600\"";
-        picture.text(picture.lane(node), y, style, &format!("n{node}"));
-    }
-    y += LINE_HEIGHT + 4;
-    let latency = (story.latency.as_micros() as u64).max(20_000);
-    let mut previous: Option<(u64, u64)> = None;
-    for (&at, words) in &rows {
-        if let Some((previous_at, lines)) = previous {
-            let drawn = (at - previous_at).saturating_mul(LATENCY_HEIGHT) / latency;
-            y += drawn.min(LATENCY_HEIGHT).max(LINE_HEIGHT * lines.max(1));
-            if at - previous_at > latency * 3 / 2 {
-                picture.text(40, y - 12, "fill=\"#58616b\"", "\u{22EE}");
-                y += LINE_HEIGHT / 2;
-            }
-        }
-        previous = Some((at, words.len() as u64));
-        picture.rows.insert(Instant::from_micros(at), y);
-        let clock = format!("{:.3} s", at as f64 / 1e6);
-        picture.text(12, y + 5, "fill=\"#58616b\"", &clock);
-        for (index, line) in words.iter().enumerate() {
-            picture.text(text_x, y + 5 + LINE_HEIGHT * index as u64, "", line);
-        }
-    }
-    let bottom = y + LINE_HEIGHT * previous.map_or(1, |(_, lines)| lines.max(1));
+    let top = picture.draw_heading(&title, story.nodes);
+    let bottom = picture.draw_rows(&rows, top, text_x, latency);
     picture.draw_lanes(story, top + 8, bottom);
     picture.draw_batch_waits(transcript);
     let labels = picture.draw_messages(messages, latency);
-    picture.draw_marks(sentences);
+    picture.draw_marks(&transcript.sentences);
     for ((node, y), values) in labels {
-        let mut text = spaced(&values);
-        if text.len() > 8 {
-            text = format!("{} values", values.len());
-        }
-        let (x, anchor) = match node {
-            0 => (picture.lane(0) - 13, "end"),
-            _ => (picture.lane(node) + 13, "start"),
-        };
-        let style = format!(
-            "text-anchor=\"{anchor}\" fill=\"#0072b2\" stroke=\"#fff\" stroke-width=\"4\" \
-             paint-order=\"stroke\" font-weight=\"600\""
-        );
-        picture.text(x, y + 5, &style, &text);
+        picture.draw_values(node, y, &values);
     }
     let height = picture.draw_legend(messages, bottom + 16);
+
     let label = escape_html(&title.join(" "));
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{WIDTH}\" height=\"{height}\" \
@@ -147,12 +102,97 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     )
 }
 
+/// The lines of text at each time, in microseconds. A message gets rows for its arrow, but no text.
+fn collect_rows(transcript: &Transcript, columns: usize) -> BTreeMap<u64, Vec<String>> {
+    let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
+    for message in &transcript.messages {
+        let end = message.end.map(|(at, _)| at);
+        for at in [Some(message.sent), end].into_iter().flatten() {
+            rows.entry(at.as_micros()).or_default();
+        }
+    }
+
+    let sentences = &transcript.sentences;
+    for sentence in sentences.iter().filter(|each| each.message.is_none()) {
+        let lines = wrap(&sentence.words, columns);
+        let row = rows.entry(sentence.at.as_micros()).or_default();
+        row.extend(lines);
+    }
+    rows
+}
+
 /// The style of a message's line.
 fn stroke(colour: &str, dashes: &str) -> String {
     format!("stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"")
 }
 
 impl Picture {
+    /// Draws the title and the nodes' names. Returns the names' y position.
+    fn draw_heading(&mut self, title: &[String], nodes: usize) -> u64 {
+        let y = 40 + LINE_HEIGHT * title.len() as u64;
+        for (index, line) in title.iter().enumerate() {
+            let style = "font-weight=\"600\" font-size=\"17\"";
+            self.text(20, 30 + LINE_HEIGHT * index as u64, style, line);
+        }
+
+        for node in 0..nodes {
+            let style = "text-anchor=\"middle\" font-weight=\"600\"";
+            self.text(self.lane(node), y, style, &format!("n{node}"));
+        }
+        y
+    }
+
+    /// Places the rows below `top`, and draws their times and text. Returns the y position of
+    /// their end. `latency` is in microseconds.
+    fn draw_rows(
+        &mut self,
+        rows: &BTreeMap<u64, Vec<String>>,
+        top: u64,
+        text_x: usize,
+        latency: u64,
+    ) -> u64 {
+        let mut y = top + LINE_HEIGHT + 4;
+        let mut previous: Option<(u64, u64)> = None;
+        for (&at, words) in rows {
+            if let Some((previous_at, lines)) = previous {
+                // Time is to scale up to one latency. Dots mark a much longer pause.
+                let drawn = (at - previous_at).saturating_mul(LATENCY_HEIGHT) / latency;
+                y += drawn.min(LATENCY_HEIGHT).max(LINE_HEIGHT * lines.max(1));
+                if at - previous_at > latency * 3 / 2 {
+                    self.text(40, y - 12, "fill=\"#58616b\"", "\u{22EE}");
+                    y += LINE_HEIGHT / 2;
+                }
+            }
+            previous = Some((at, words.len() as u64));
+            self.rows.insert(Instant::from_micros(at), y);
+
+            let clock = format!("{:.3} s", at as f64 / 1e6);
+            self.text(12, y + 5, "fill=\"#58616b\"", &clock);
+            for (index, line) in words.iter().enumerate() {
+                self.text(text_x, y + 5 + LINE_HEIGHT * index as u64, "", line);
+            }
+        }
+        y + LINE_HEIGHT * previous.map_or(1, |(_, lines)| lines.max(1))
+    }
+
+    /// Labels a lane with values, or with their number if they do not fit.
+    fn draw_values(&mut self, node: usize, y: u64, values: &[i64]) {
+        let mut text = spaced(values);
+        if text.len() > 8 {
+            text = format!("{} values", values.len());
+        }
+
+        let (x, anchor) = match node {
+            0 => (self.lane(0) - 13, "end"),
+            _ => (self.lane(node) + 13, "start"),
+        };
+        let style = format!(
+            "text-anchor=\"{anchor}\" fill=\"#0072b2\" stroke=\"#fff\" stroke-width=\"4\" \
+             paint-order=\"stroke\" font-weight=\"600\""
+        );
+        self.text(x, y + 5, &style, &text);
+    }
+
     fn text(&mut self, x: usize, y: u64, style: &str, words: &str) {
         let (words, space) = (escape_html(words), if style.is_empty() { "" } else { " " });
         self.out += &format!("<text x=\"{x}\" y=\"{y}\"{space}{style}>{words}</text>\n");

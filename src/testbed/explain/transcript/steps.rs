@@ -15,6 +15,7 @@ impl Tracer<'_> {
             Action::Add(..) | Action::Read(_) | Action::Txn(..) => return,
             Action::Commit(..) | Action::Committed(_) => return,
             Action::Lose(..) | Action::LoseEither(..) | Action::End => return,
+
             Action::Isolate(node) => {
                 let words = format!("PARTITION: n{node} is cut off from all other nodes");
                 (*node, words)
@@ -27,6 +28,7 @@ impl Tracer<'_> {
                 let words = format!("CUT: n{one} and n{other} cannot reach each other");
                 (*one, words)
             }
+
             Action::HealNode(node) => {
                 let words = format!("HEAL: n{node} is reconnected to the other nodes");
                 (*node, words)
@@ -36,11 +38,13 @@ impl Tracer<'_> {
                 (*one, words)
             }
             Action::Heal => {
+                // The step names no node, so its mark goes to the one with the most cut links.
                 let count = |node: usize| self.cut.iter().filter(|(src, _)| *src == node).count();
                 let node = (0..self.story.nodes).max_by_key(|node| count(*node));
                 let words = "HEAL: all links are restored; the nodes are not notified";
                 (node.unwrap_or_default(), words.into())
             }
+
             Action::Kill(node) => {
                 let journal = if self.story.has_journals {
                     ", but not its journal"
@@ -52,6 +56,7 @@ impl Tracer<'_> {
             }
             Action::Start(node) => (*node, format!("START: n{node} restarts")),
         };
+
         step.change_cuts(self.story.nodes, &mut self.cut);
         self.line(Style::Bold, &[(node, '#')], &words);
     }
