@@ -44,8 +44,11 @@ impl LineFile {
         let Some(remaining) = self.remaining else {
             return Ok(());
         };
+
         let mut line = Vec::new();
         event.encode(now, &mut line);
+
+        // The first line that does not fit becomes the marker, which ends the file.
         self.remaining = remaining.checked_sub(line.len() as u64);
         if self.remaining.is_none() {
             line.clear();
@@ -78,9 +81,12 @@ impl Recording {
     pub fn create(dir: &Path) -> Result<Recording, Failure> {
         let to_failure = &cannot_write(dir);
         super::cleanup::clear(dir).map_err(to_failure)?;
+
+        // Do not recreate a scratch directory that is being removed on exit.
         let guard = super::scratch::delay_removal();
         fs::create_dir_all(dir.join("node-logs")).map_err(to_failure)?;
         drop(guard);
+
         Ok(Recording {
             messages: LineFile::create(&dir.join(MESSAGES)).map_err(to_failure)?,
             history: LineFile::create(&dir.join(HISTORY)).map_err(to_failure)?,
@@ -91,6 +97,7 @@ impl Recording {
         })
     }
 
+    /// Appends an event: a client operation to [`HISTORY`], and anything else to [`MESSAGES`].
     pub fn record(&mut self, now: Instant, event: RunEvent<'_, &[u8]>) -> Result<(), Failure> {
         let file = match event {
             RunEvent::Operation { .. } => &mut self.history,
@@ -104,6 +111,7 @@ impl Recording {
         self.record(now, RunEvent::Send { id, message })
     }
 
+    /// Records a change to some nodes, such as a kill or a restart.
     pub fn record_nodes(
         &mut self,
         now: Instant,
@@ -113,6 +121,7 @@ impl Recording {
     ) -> Result<(), Failure> {
         // A restarted node's values are recorded again, even if unchanged.
         self.values.retain(|node, _| !nodes.contains(node));
+
         let event = RunEvent::Nodes {
             change,
             kind,
@@ -178,6 +187,7 @@ impl Recording {
         shown: Option<Vec<i64>>,
         fields: impl FnOnce(&mut Object<'_>),
     ) -> Result<(), Failure> {
+        // `record_operation` borrows all of `self`, so the encoder moves out for the call.
         let mut reads = std::mem::take(&mut self.reads);
         let result = self.record_operation(now, client, Stage::Ok, |line| {
             fields(line);
@@ -194,6 +204,7 @@ impl Recording {
         self.messages.remaining.is_none() || self.history.remaining.is_none()
     }
 
+    /// Writes out the buffered lines, so that the files can be read back.
     pub fn flush(&mut self) -> Result<(), Failure> {
         self.messages.out.flush().map_err(Failure::cannot_write)?;
         self.history.out.flush().map_err(Failure::cannot_write)
