@@ -68,9 +68,31 @@ fn stalls(options: &Options) -> String {
     format!("up to {} every {}", millis(length), seconds(interval))
 }
 
+/// What executes the run, and with which seed.
+fn mode(options: &Options) -> String {
+    let mut seed = format!("seed {}", options.seed);
+    if options.chooses_seed() {
+        seed += ", chosen to separate nodes";
+    }
+
+    if options.maelstrom {
+        "on Maelstrom".into()
+    } else if options.virtual_time {
+        format!("simulated, {seed}")
+    } else {
+        seed
+    }
+}
+
 /// The line that introduces a run in the terminal, followed by a blank line.
 pub fn headline(options: &Options, layout: Layout) -> String {
-    let (network, faults, nodes) = (&options.network, &options.faults, &options.nodes);
+    let Options {
+        network,
+        faults,
+        nodes,
+        ..
+    } = options;
+
     let size = plural(nodes.count, "node");
     let mut parts = vec![format!("{}: {size}", options.workload.name())];
     if let Some(name) = nodes.bin.as_ref().and_then(|bin| bin.file_name()) {
@@ -83,6 +105,7 @@ pub fn headline(options: &Options, layout: Layout) -> String {
         });
     }
     parts.push(load(options));
+
     if network.loss > 0.0 {
         parts.push(format!("{} loss", percent(network.loss)));
     }
@@ -100,23 +123,16 @@ pub fn headline(options: &Options, layout: Layout) -> String {
         let names = faults.types.iter().map(|it| format!("{}s", it.name()));
         parts.push(format!("with {}", list(names)));
     }
-    parts.extend(nodes.volatile.then(|| "no journals".into()));
+
+    if nodes.volatile {
+        parts.push("no journals".into());
+    }
     if !nodes.args.is_empty() {
         parts.push(format!("node options: {}", nodes.args.join(" ")));
     }
-    let mut seed = format!("seed {}", options.seed);
-    if options.chooses_seed() {
-        seed += ", chosen to separate nodes";
-    }
-    let mode = if options.maelstrom {
-        "on Maelstrom".into()
-    } else if options.virtual_time {
-        format!("simulated, {seed}")
-    } else {
-        seed
-    };
+
     let last = parts.len() - 1;
-    parts[last] += &format!(" ({mode})");
+    parts[last] += &format!(" ({})", mode(options));
     layout.list(&parts) + "\n"
 }
 

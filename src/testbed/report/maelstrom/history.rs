@@ -166,6 +166,7 @@ impl Processes {
         else {
             return None;
         };
+
         let current = self.current.entry(client).or_insert_with(|| Client {
             process: client,
             operation: String::new(),
@@ -180,6 +181,7 @@ impl Processes {
         if step == Stage::Invoke {
             current.begun = entry.time;
         }
+
         let shown = self.reads.decode(client, line);
         let is_read = matches!(current.operation.as_str(), "read" | "assign");
         let (kind, error) = match step {
@@ -191,6 +193,7 @@ impl Processes {
             Stage::Timeout => ("info", Some(Edn::word(":net-timeout"))),
             Stage::Info | Stage::Replaced => ("info", line.get("code").map(|_| error(line))),
         };
+
         let event = Op {
             time: entry.time.as_micros() as i64,
             kind,
@@ -205,6 +208,9 @@ impl Processes {
             shown,
             error,
         };
+
+        // `info` means that the operation may still take effect. A Jepsen process has only one
+        // open operation, so the client continues as a new process.
         if kind == "info" {
             current.process += self.clients;
         }

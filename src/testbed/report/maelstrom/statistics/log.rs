@@ -54,6 +54,7 @@ pub struct KafkaStats {
 
 impl KafkaStats {
     pub fn handle_event(&mut self, event: &Op, line: &Json<'_>) {
+        // Jepsen counts in nanoseconds.
         let time = event.time * 1000;
         match (event.kind, event.operation.as_str()) {
             ("invoke", _) => self.processes.entry(event.process).or_default().begun = time,
@@ -70,29 +71,35 @@ impl KafkaStats {
                 let offset = |key: &str| process.offsets.get(key).copied().unwrap_or(-1);
                 process.offsets = keys.map(|key| (key.to_owned(), offset(key))).collect();
             }
-            ("ok", "send") => {
-                self.last_reply = time;
-                let number = |name| line.get(name).and_then(Json::as_int);
-                let key = line.get("key").and_then(Json::as_str);
-                if let (Some(key), Some(message)) = (key, number("msg")) {
-                    let topic = self.topics.entry(key.to_owned()).or_default();
-                    if !topic.polled.contains(&message) {
-                        topic.unseen.insert(message);
-                    }
-                    topic.record_offset(number("offset"), time);
-                }
-            }
-            ("ok", "poll") => {
-                self.last_reply = time;
-                let shown = line.get("msgs").and_then(Json::as_object);
-                for (key, entries) in shown.unwrap_or_default() {
-                    let entries = entries.as_array().unwrap_or_default();
-                    self.handle_entries(event.process, time, key, entries);
-                }
-                self.measure_lag(event.process);
-            }
+            ("ok", "send") => self.handle_send(time, line),
+            ("ok", "poll") => self.handle_poll(event.process, time, line),
             _ => {}
         }
+    }
+
+    /// Records an acknowledged send. A poll may have returned its message already.
+    fn handle_send(&mut self, time: i64, line: &Json<'_>) {
+        self.last_reply = time;
+        let number = |name| line.get(name).and_then(Json::as_int);
+        let key = line.get("key").and_then(Json::as_str);
+        if let (Some(key), Some(message)) = (key, number("msg")) {
+            let topic = self.topics.entry(key.to_owned()).or_default();
+            if !topic.polled.contains(&message) {
+                topic.unseen.insert(message);
+            }
+            topic.record_offset(number("offset"), time);
+        }
+    }
+
+    /// Records a successful poll.
+    fn handle_poll(&mut self, process: usize, time: i64, line: &Json<'_>) {
+        self.last_reply = time;
+        let shown = line.get("msgs").and_then(Json::as_object);
+        for (key, entries) in shown.unwrap_or_default() {
+            let entries = entries.as_array().unwrap_or_default();
+            self.handle_entries(process, time, key, entries);
+        }
+        self.measure_lag(process);
     }
 
     /// Records that a process polled these entries.
