@@ -15,6 +15,17 @@ pub const NOT_IN_MEMORY: &str = "--virtual runs hubcast in memory, so it cannot 
      --maelstrom; leave --virtual out to test the program of --bin. (The exception is broadcast \
      with --bin target/release/flood or target/release/star, unless that names a file of your own.)";
 
+/// Turns each `--name=value` into two arguments.
+fn split_attached_values(args: &[String]) -> Vec<String> {
+    args.iter()
+        .flat_map(|arg| {
+            let parts = if arg.starts_with("--") { 2 } else { 1 };
+            arg.splitn(parts, '=')
+        })
+        .map(String::from)
+        .collect()
+}
+
 impl Options {
     /// Applies command-line arguments to these options.
     ///
@@ -32,6 +43,8 @@ impl Options {
             Ok(())
         })?;
         nodes.apply(&mut self)?;
+
+        // Whatever is not a run option goes to the nodes, but hubcast takes only options.
         if self.nodes.bin.is_none()
             && let Some(word) = words.first()
         {
@@ -39,25 +52,20 @@ impl Options {
         }
         self.nodes.args = [&words, &node_options, trailing].concat();
         if self.nodes.bin.is_none() {
-            // Other code looks up hubcast's options by name, so split `--name=value`.
-            let parts = |arg: &str| if arg.starts_with("--") { 2 } else { 1 };
-            self.nodes.args = self
-                .nodes
-                .args
-                .iter()
-                .flat_map(|arg| arg.splitn(parts(arg), '='))
-                .map(String::from)
-                .collect();
+            // Other code looks up hubcast's options by name.
+            self.nodes.args = split_attached_values(&self.nodes.args);
         } else {
             // Another program may not recognise these, so tell the user they were passed on.
             words.extend(node_options);
         }
         self.nodes.words = words;
+
         if let Some(group) = workloads::entry(self.workload).group
             && !self.load.has_concurrency
         {
             self.load.concurrency = Concurrency::EachNode(group.clients);
         }
+
         self.check_time()?;
         self.check_faults()?;
         self.check_clients()?;

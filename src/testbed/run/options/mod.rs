@@ -128,34 +128,8 @@ impl Options {
             has_seed: false,
             virtual_time: false,
             maelstrom: false,
-            load: LoadOptions {
-                time_limit: match job {
-                    Job::Crash => Duration::from_secs(30),
-                    Job::Test => Duration::from_secs(60),
-                    _ => Duration::from_secs(20),
-                },
-                rate: if is_test { 5.0 } else { 100.0 },
-                concurrency: Concurrency::EachNode(1),
-                has_concurrency: false,
-                keys: workloads::KeyDistribution::default(),
-                steps: Vec::new(),
-                warm_up: Duration::ZERO,
-                quiet: Duration::from_secs(10),
-            },
-            faults: FaultOptions {
-                types: match job {
-                    Job::Partition => vec![FaultType::Partition],
-                    Job::Crash => FaultType::ALL.to_vec(),
-                    _ => Vec::new(),
-                },
-                interval: match job {
-                    Job::Partition => PARTITION_INTERVAL,
-                    Job::Crash => CRASH_INTERVAL,
-                    _ => NEMESIS_INTERVAL,
-                },
-                stall_every: STALL_EVERY,
-                ..FaultOptions::default()
-            },
+            load: default_load(job),
+            faults: default_faults(job),
             nodes: NodeOptions {
                 count: if is_test { 5 } else { 25 },
                 names: is_test.then(|| (1..=5).map(|index| format!("n{index}")).collect()),
@@ -179,8 +153,10 @@ impl Options {
         }
     }
 
+    /// The arguments that each node is started with.
     pub fn program_args(&self) -> Vec<String> {
         let mut args = Vec::new();
+
         // hubcast's default is broadcast, and other programs may not support the option.
         let is_hubcast = self
             .nodes
@@ -191,6 +167,7 @@ impl Options {
         if is_hubcast && !is_given && !self.is_broadcast() {
             args.extend([WORKLOAD, self.workload.name()].map(String::from));
         }
+
         args.extend_from_slice(&self.nodes.args);
         if let Some(dir) = &self.nodes.data_dir {
             args.extend([DATA_DIR.into(), dir.clone()]);
@@ -198,11 +175,15 @@ impl Options {
         args
     }
 
+    /// The nodes' names: those that were set, or else `n0`, `n1` and so on.
     pub fn node_ids(&self) -> Vec<String> {
-        let default = || (0..self.nodes.count).map(cluster::name).collect();
-        self.nodes.names.clone().unwrap_or_else(default)
+        match &self.nodes.names {
+            Some(names) => names.clone(),
+            None => (0..self.nodes.count).map(cluster::name).collect(),
+        }
     }
 
+    /// The number of clients in the whole cluster.
     pub fn clients(&self) -> usize {
         match self.load.concurrency {
             Concurrency::All(clients) => clients,
@@ -216,6 +197,7 @@ impl Options {
         Some(self.rules.consistency.unwrap_or(workload_default))
     }
 
+    /// Creates the generator of the clients' operations.
     pub fn create_load(&self) -> Box<dyn Load> {
         let models = self.consistency().unwrap_or_default();
         workloads::create(self.workload, models, self.load.keys, self.nodes.count)
@@ -258,10 +240,13 @@ impl Options {
     /// The value of `--data-dir` in the node's arguments, if any.
     pub fn given_data_dir(&self) -> Option<&str> {
         let mut args = self.nodes.args.iter().map(String::as_str);
-        match args.find_map(|arg| {
+        let after_name = args.find_map(|arg| {
             arg.strip_prefix(DATA_DIR)
                 .filter(|rest| !rest.starts_with('-'))
-        })? {
+        })?;
+
+        // Either `--data-dir DIR` or `--data-dir=DIR`.
+        match after_name {
             "" => args.next(),
             rest => rest.strip_prefix('='),
         }
@@ -276,6 +261,40 @@ impl Options {
 
     fn may_kill_nodes(&self) -> bool {
         self.job == Job::Crash || self.faults.types.contains(&FaultType::Kill)
+    }
+}
+
+fn default_load(job: Job) -> LoadOptions {
+    LoadOptions {
+        time_limit: match job {
+            Job::Crash => Duration::from_secs(30),
+            Job::Test => Duration::from_secs(60),
+            _ => Duration::from_secs(20),
+        },
+        rate: if job == Job::Test { 5.0 } else { 100.0 },
+        concurrency: Concurrency::EachNode(1),
+        has_concurrency: false,
+        keys: workloads::KeyDistribution::default(),
+        steps: Vec::new(),
+        warm_up: Duration::ZERO,
+        quiet: Duration::from_secs(10),
+    }
+}
+
+fn default_faults(job: Job) -> FaultOptions {
+    FaultOptions {
+        types: match job {
+            Job::Partition => vec![FaultType::Partition],
+            Job::Crash => FaultType::ALL.to_vec(),
+            _ => Vec::new(),
+        },
+        interval: match job {
+            Job::Partition => PARTITION_INTERVAL,
+            Job::Crash => CRASH_INTERVAL,
+            _ => NEMESIS_INTERVAL,
+        },
+        stall_every: STALL_EVERY,
+        ..FaultOptions::default()
     }
 }
 

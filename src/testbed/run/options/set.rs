@@ -64,6 +64,8 @@ impl Options {
             "--nodes" => nodes.set_list(arg)?,
             "--nodes-file" => nodes.read_file(arg)?,
             "-n" => nodes.add_single(arg)?,
+
+            // The load.
             "--time-limit" => self.load.time_limit = arg.seconds(1.0)?,
             "--test-count" => self.test_count = arg.integer(1, u32::MAX as u64)?,
             "--rate" => self.load.rate = arg.number(0.0, 100_000.0)?,
@@ -78,6 +80,8 @@ impl Options {
                 self.load.keys.max_writes = arg.integer(1, u32::MAX as u64)?
             }
             "--max-txn-length" => self.load.keys.max_steps = arg.integer(1, 1000)?,
+
+            // The network.
             "--latency" => self.network.latency = Duration::from_millis(arg.integer(0, 60_000)?),
             "--latency-dist" => {
                 let all = Distribution::ALL.map(|dist| (dist.name(), dist));
@@ -87,6 +91,8 @@ impl Options {
             "--duplicate" => self.network.duplicate = arg.number(0.0, 1.0)?,
             "--service-ms" => self.network.service = arg.millis()?,
             "--topology" => self.nodes.topology = arg.one_of(Topology::ALL)?,
+
+            // The faults.
             "--nemesis" => {
                 self.faults.types = arg
                     .some_of(|| FaultType::ALL.map(|fault_type| (fault_type.name(), fault_type)))?;
@@ -99,18 +105,13 @@ impl Options {
             "--stall-ms" => self.faults.stall = arg.millis()?,
             "--stall-every" => self.faults.stall_every = arg.seconds(0.001)?,
             "--volatile" => self.nodes.volatile = true,
-            "--availability" if arg.value == "total" => self.rules.availability = 1.0,
-            "--availability" => {
-                self.rules.availability = arg.number(0.0, 1.0).map_err(|_| {
-                    UsageError(format!(
-                        "--availability takes total or a fraction from 0 to 1, such as 0.9, not '{}'",
-                        arg.value
-                    ))
-                })?;
-            }
+
+            // How the run is executed and judged.
+            "--availability" => self.rules.availability = parse_availability(arg)?,
             "--consistency-models" => self.rules.consistency = Some(Consistency::parse(arg.value)?),
             "--quiet" => self.load.quiet = arg.seconds(0.0)?,
             "--virtual" => self.virtual_time = true,
+            "--maelstrom" => self.maelstrom = true,
             "--seed" => {
                 self.seed = arg.integer(0, u64::MAX)?;
                 self.has_seed = true;
@@ -118,13 +119,22 @@ impl Options {
             "--bin" => self.nodes.bin = Some(Program::resolve(arg.text()?)),
             "--strict" => self.rules.strict = true,
             "--accidents" => self.rules.quirks = Some(arg.one_of([("yes", true), ("no", false)])?),
+
+            // The output.
             "--log-net-send" => self.output.log_net_send = true,
             "--log-net-recv" => self.output.log_net_recv = true,
             "--log-stderr" => self.output.log_stderr = true,
             "--verbose" => self.output.verbose = true,
-            "--maelstrom" => self.maelstrom = true,
+
             _ => arg.unhandled(),
         }
+
+        self.remember_typed(arg);
+        Ok(())
+    }
+
+    /// Keeps an option for the command that reproduces the run.
+    fn remember_typed(&mut self, arg: Arg<'_>) {
         // The command that reproduces a run adds its own seed and covers just that run. `workload`
         // and `test` put the workload first.
         let is_leading_workload = arg.name == "-w" && matches!(self.job, Job::Workload | Job::Test);
@@ -136,13 +146,26 @@ impl Options {
                     .map(String::from),
             );
         }
-        Ok(())
     }
+}
+
+/// Parses the fraction of operations that must succeed. `total` means all of them.
+fn parse_availability(arg: Arg<'_>) -> Result<f64, UsageError> {
+    if arg.value == "total" {
+        return Ok(1.0);
+    }
+    arg.number(0.0, 1.0).map_err(|_| {
+        UsageError(format!(
+            "--availability takes total or a fraction from 0 to 1, such as 0.9, not '{}'",
+            arg.value
+        ))
+    })
 }
 
 /// All values that `--nemesis-kind` accepts, without duplicates.
 fn fault_kinds() -> Vec<&'static str> {
-    let (partitions, mut victims) = (FaultType::Partition.kinds(), FaultType::Kill.kinds());
+    let partitions = FaultType::Partition.kinds();
+    let mut victims = FaultType::Kill.kinds();
     victims.retain(|kind| !partitions.contains(kind));
     [partitions, victims].concat()
 }
