@@ -30,6 +30,15 @@ pub const KILL: c_int = 9;
 /// SIGQUIT, the same on every Unix.
 const QUIT: c_int = 3;
 
+/// SIGINT, the same on every Unix.
+const INTERRUPT: c_int = 2;
+
+/// SIGTERM, the same on every Unix.
+const TERMINATE: c_int = 15;
+
+/// The file descriptor of stderr.
+const STDERR: c_int = 2;
+
 /// Signal numbers differ between Linux and macOS or the BSDs.
 const IS_LINUX: bool = cfg!(any(target_os = "linux", target_os = "android"));
 
@@ -51,7 +60,7 @@ extern "C" fn store_signal(number: c_int) {
 
 /// SIGINT (Ctrl-C), SIGQUIT (Ctrl-\\) and SIGTERM. A shell ignores the first two for a script's
 /// background jobs, but they must still be able to stop a run.
-const STOP_REQUESTS: [c_int; 3] = [2, 3, 15];
+const STOP_REQUESTS: [c_int; 3] = [INTERRUPT, QUIT, TERMINATE];
 
 /// Other fatal signals that do not indicate a crash: SIGHUP, SIGALRM, SIGXCPU, SIGXFSZ, SIGVTALRM,
 /// SIGPROF, SIGUSR1 and SIGUSR2.
@@ -75,9 +84,11 @@ const IGNORED: usize = 1;
 pub fn store_signals() {
     let handler = store_signal as extern "C" fn(c_int) as usize;
     for number in STOP_REQUESTS.into_iter().chain(OTHER_FATAL) {
+        // std cannot install a signal handler.
         // SAFETY: the handler only stores to an atomic, which is async-signal-safe.
         unsafe {
-            if signal(number, handler) == IGNORED && OTHER_FATAL.contains(&number) {
+            let previous = signal(number, handler);
+            if previous == IGNORED && OTHER_FATAL.contains(&number) {
                 signal(number, IGNORED);
             }
         }
@@ -102,6 +113,7 @@ pub fn die_of(number: i32) -> ! {
 }
 
 fn raise_unhandled(number: c_int) {
+    // std can neither restore a signal's default action nor raise it.
     // SAFETY: neither call accesses this process's memory, and both are async-signal-safe.
     unsafe {
         signal(number, DEFAULT);
@@ -112,19 +124,16 @@ fn raise_unhandled(number: c_int) {
 /// Installs an abort handler that kills every [`Group`] and writes `exit_message` to stderr.
 pub fn handle_abort(exit_message: String) {
     static EXIT_MESSAGE: OnceLock<String> = OnceLock::new();
+
     // This must neither allocate nor block: the aborting thread may hold any lock.
     extern "C" fn on_abort(number: c_int) {
-        let try_groups = |_| {
-            GROUPS
-                .try_lock()
-                .inspect_err(|_| thread::sleep(Duration::from_millis(1)))
-                .ok()
-        };
         if let Some(text) = EXIT_MESSAGE.get() {
+            // std's stderr takes a lock, which a signal handler must not do.
             // SAFETY: the pointer and length come from a string that is never dropped.
-            unsafe { write(2, text.as_ptr().cast(), text.len()) };
+            unsafe { write(STDERR, text.as_ptr().cast(), text.len()) };
         }
-        let Some(groups) = (0..100).find_map(try_groups) else {
+
+        let Some(groups) = try_live_groups() else {
             // This thread may be starting a node. abort(3) ends the process anyway, and the
             // watchdog handles external signals.
             return store_signal(number);
@@ -132,11 +141,14 @@ pub fn handle_abort(exit_message: String) {
         for &id in groups.iter() {
             signal_group(id, KILL);
         }
+
         // No other thread may start a node now.
         std::mem::forget(groups);
         raise_unhandled(number);
     }
+
     let _ = EXIT_MESSAGE.set(exit_message);
+    // std has no hook for an abort.
     // SAFETY: the handler only uses atomics and async-signal-safe system calls.
     unsafe { signal(ABORT, on_abort as extern "C" fn(c_int) as usize) };
 }
@@ -154,20 +166,34 @@ fn live_groups() -> MutexGuard<'static, BTreeSet<u32>> {
     GROUPS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Like [`live_groups`], but gives up after about 100 ms, since this thread may hold the lock.
+fn try_live_groups() -> Option<MutexGuard<'static, BTreeSet<u32>>> {
+    for _ in 0..100 {
+        match GROUPS.try_lock() {
+            Ok(groups) => return Some(groups),
+            Err(_) => thread::sleep(Duration::from_millis(1)),
+        }
+    }
+    None
+}
+
 /// Like [`store_signals`], but also bounds how long a signal can go unhandled, since checkers and
 /// explanations do not poll for it. After [`GRACE`], a watchdog kills every [`Group`], calls
 /// `exit_message` with the signal's number, and exits with status 1.
 pub fn store_signals_with_watchdog(exit_message: fn(i32)) {
     static WATCHDOG: Once = Once::new();
     store_signals();
+
     let watch = move || {
         let number = wait_for_signal();
         thread::sleep(GRACE);
+
         // While this lock is held, no group is started or reaped.
         let groups = live_groups();
         for &id in groups.iter() {
             signal_group(id, KILL);
         }
+
         // Writing to stderr may block.
         let printer = thread::Builder::new().spawn(move || exit_message(number));
         for _ in 0..8 {
@@ -177,6 +203,7 @@ pub fn store_signals_with_watchdog(exit_message: fn(i32)) {
         }
         std::process::exit(1);
     };
+
     // If no thread can be spawned, starting the nodes fails too, and says why.
     WATCHDOG.call_once(|| drop(thread::Builder::new().spawn(watch)));
 }
@@ -184,6 +211,7 @@ pub fn store_signals_with_watchdog(exit_message: fn(i32)) {
 /// Sends a signal to a [`Group`] whose leader has not been reaped.
 fn signal_group(id: u32, number: c_int) {
     if let Ok(id @ 2..) = c_int::try_from(id) {
+        // std can only kill a single child. A negated ID addresses the whole group.
         // SAFETY: kill(2) does not access this process's memory. The ID is never 0, 1 or negative,
         // which would target other processes, and cannot be reused until the leader is reaped.
         unsafe { kill(-id, number) };
@@ -193,18 +221,27 @@ fn signal_group(id: u32, number: c_int) {
 /// Sends SIGTERM to this process. After [`store_signals`], that lets a run stop its nodes first.
 pub fn terminate_self() {
     if let Ok(id) = c_int::try_from(std::process::id()) {
+        // std cannot send SIGTERM.
         // SAFETY: kill(2) does not access this process's memory, and the ID is its own.
-        unsafe { kill(id, 15) };
+        unsafe { kill(id, TERMINATE) };
     }
 }
 
 /// How many unread bytes are in this pipe. `None` if the OS cannot tell: on macOS and the BSDs this
 /// only works on the read end.
 pub fn pipe_length(pipe: &File) -> Option<usize> {
+    if !IS_LINUX {
+        return None;
+    }
+
     let mut length: c_int = 0;
+    // std cannot count a pipe's bytes without reading them.
     // SAFETY: FIONREAD stores an integer at this address, and the file is open during the call.
-    let result = IS_LINUX.then(|| unsafe { ioctl(pipe.as_raw_fd(), PIPE_LENGTH, &mut length) });
-    usize::try_from(length).ok().filter(|_| result == Some(0))
+    let status = unsafe { ioctl(pipe.as_raw_fd(), PIPE_LENGTH, &mut length) };
+    if status != 0 {
+        return None;
+    }
+    usize::try_from(length).ok()
 }
 
 /// A child process that leads its own process group.
@@ -280,6 +317,7 @@ impl Group {
     /// Sends SIGQUIT to a process that has just been seen in this group.
     pub fn quit(&self, member: u32) {
         if let (None, Ok(id @ 2..)) = (self.status, c_int::try_from(member)) {
+            // std cannot send SIGQUIT, or signal a process that is not its child.
             // SAFETY: kill(2) does not access this process's memory.
             unsafe { kill(id, QUIT) };
         }
