@@ -32,6 +32,7 @@ fn columns(stream: &impl AsRawFd) -> usize {
     }
     // `struct winsize`: rows, columns, and the same in pixels.
     let mut size = [0_u16; 4];
+    // std cannot ask for a terminal's size.
     // SAFETY: this request writes one `struct winsize`, which has the layout of `size`.
     let status = unsafe { ioctl(stream.as_raw_fd(), TIOCGWINSZ, size.as_mut_ptr()) };
     match (status, size[1]) {

@@ -34,8 +34,8 @@ pub fn parse_with_words<'a>(
     args: &'a [String],
     mut set: impl FnMut(Arg<'_>) -> Result<(), UsageError>,
 ) -> Result<(Vec<String>, &'a [String]), UsageError> {
-    let reject = |text| Err(UsageError(text));
-    let (mut words, mut rest) = (Vec::new(), args);
+    let mut words = Vec::new();
+    let mut rest = args;
     while let Some((arg, after)) = rest.split_first() {
         rest = after;
         if arg == "--" {
@@ -45,48 +45,22 @@ pub fn parse_with_words<'a>(
             words.push(arg.clone());
             continue;
         }
+
         let (name, attached) = split_option(specs, arg);
         let Some(spec) = find_option(specs, name) else {
-            if find_option(NODE_OPTIONS, name).is_some() {
-                return reject(format!(
-                    "{name} is a node option, which only efficient, partition, crash, workload \
-                     and test take"
-                ));
-            }
-            let options = specs.iter().map(|spec| spec.long);
-            let hint = find_similar(&format!("--{}", name.trim_start_matches('-')), options)
-                .map_or("see --help".into(), |name| format!("did you mean {name}?"));
-            return reject(format!("unknown option '{name}'; {hint}"));
+            return Err(unknown_option(specs, name));
         };
-        let value = match (attached, spec.takes_value, rest.split_first()) {
-            (Some(value), true, _) => value,
-            // Maelstrom accepts this too.
-            (Some("true"), false, _) => "",
-            (Some(value), false, _) => {
-                return reject(format!("{name} takes no value, not '{value}'"));
-            }
-            (None, false, _) => "",
-            // In most programs, `--quiet` means something else.
-            (None, true, next)
-                if name == "--quiet" && next.is_none_or(|(next, _)| next.starts_with('-')) =>
-            {
-                return reject(
-                    "--quiet does not silence the output; it takes the seconds to wait before \
-                     the final reads, as in --quiet 10"
-                        .into(),
-                );
-            }
-            (None, true, None) => return reject(format!("{name} needs a value; see --help")),
-            // An unset shell variable disappears: `--bin $NODE --rate 10`.
-            (None, true, Some((next, _))) if next == "--" || find_option(specs, next).is_some() => {
-                return reject(format!(
-                    "{name} needs a value, but is followed by {next}; is a shell variable unset?"
-                ));
-            }
-            (None, true, Some((value, after))) => {
-                rest = after;
+
+        let value = match attached {
+            Some(value) if spec.takes_value => value,
+            None if spec.takes_value => {
+                let value = next_value(specs, name, rest)?;
+                rest = &rest[1..];
                 value
             }
+            // Maelstrom accepts `--flag=true` too.
+            None | Some("true") => "",
+            Some(value) => return Err(UsageError(format!("{name} takes no value, not '{value}'"))),
         };
         set(Arg {
             name: spec.short.unwrap_or(spec.long),
@@ -94,6 +68,44 @@ pub fn parse_with_words<'a>(
         })?;
     }
     Ok((words, rest))
+}
+
+/// The error for an option that is not in `specs`, with a hint at what was meant.
+fn unknown_option(specs: &[Spec], name: &str) -> UsageError {
+    if find_option(NODE_OPTIONS, name).is_some() {
+        return UsageError(format!(
+            "{name} is a node option, which only efficient, partition, crash, workload \
+             and test take"
+        ));
+    }
+
+    let options = specs.iter().map(|spec| spec.long);
+    let hint = find_similar(&format!("--{}", name.trim_start_matches('-')), options)
+        .map_or("see --help".into(), |name| format!("did you mean {name}?"));
+    UsageError(format!("unknown option '{name}'; {hint}"))
+}
+
+/// The value of option `name`: the first argument in `rest`, unless the value was left out.
+fn next_value<'a>(specs: &[Spec], name: &str, rest: &'a [String]) -> Result<&'a str, UsageError> {
+    // In most programs, `--quiet` means something else.
+    if name == "--quiet" && rest.first().is_none_or(|next| next.starts_with('-')) {
+        return Err(UsageError(
+            "--quiet does not silence the output; it takes the seconds to wait before \
+             the final reads, as in --quiet 10"
+                .into(),
+        ));
+    }
+    let Some(next) = rest.first() else {
+        return Err(UsageError(format!("{name} needs a value; see --help")));
+    };
+
+    // An unset shell variable disappears: `--bin $NODE --rate 10`.
+    if next == "--" || find_option(specs, next).is_some() {
+        return Err(UsageError(format!(
+            "{name} needs a value, but is followed by {next}; is a shell variable unset?"
+        )));
+    }
+    Ok(next)
 }
 
 /// Splits a command line before `--`, which starts the nodes' arguments.
