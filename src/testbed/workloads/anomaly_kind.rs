@@ -50,8 +50,8 @@ pub enum AnomalyKind {
     LostMessage,
     /// Like [`LostMessage`](Self::LostMessage), but no poll reached that offset.
     UnseenMessage,
-    /// Like [`UnseenMessage`](Self::UnseenMessage), but the last poll for its key did not succeed.
-    /// Cites its send and that poll.
+    /// Like [`UnseenMessage`](Self::UnseenMessage), but the last poll for its key did not succeed,
+    /// or had not reached it yet. Cites its send and that poll.
     UnpolledMessage,
     /// A node lists a committed offset lower than one it previously acknowledged or listed.
     ForgottenCommit,

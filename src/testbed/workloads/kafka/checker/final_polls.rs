@@ -43,23 +43,34 @@ impl FinalPolls {
     /// Reports messages that are missing from a node's final polls.
     pub fn check(&self, keys: &BTreeMap<i64, KeyLog>, problems: &mut Problems) {
         for (node, returned) in &self.returned {
-            let mut missing = Vec::new();
+            if self.interrupted.contains(node) {
+                continue;
+            }
+
+            let (mut missing, mut unreached) = (Vec::new(), 0);
             for (key, log) in keys {
-                for message in log.required_messages() {
-                    if returned
-                        .get(key)
-                        .is_none_or(|returned| !returned.contains(message))
-                    {
+                let is_returned =
+                    |message| returned.get(key).is_some_and(|it| it.contains(message));
+                for message in log.required_messages().filter(|it| !is_returned(*it)) {
+                    if log.is_unreached(message, Some(node)) {
+                        unreached += 1;
+                    } else {
                         missing.push(format!("{message} of key {key}"));
                     }
                 }
             }
-            if !missing.is_empty() && !self.interrupted.contains(node) {
+
+            if !missing.is_empty() {
                 problems.add_stricter(format!(
                     "{node} is missing {} that {} acknowledged or seen: {}",
                     plural(missing.len(), "message"),
                     was_or_were(missing.len()),
                     name_some(&missing)
+                ));
+            } else if unreached > 0 {
+                let messages = plural(unreached, "message");
+                problems.add_stricter(format!(
+                    "{node}'s final polls ran out of time with {messages} to go"
                 ));
             }
         }

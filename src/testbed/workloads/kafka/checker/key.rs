@@ -22,6 +22,17 @@ pub struct KeyLog {
     polls: BTreeMap<i64, OperationId>,
     /// The polls that have not succeeded, with their requested offsets.
     open_polls: BTreeMap<OperationId, i64>,
+    /// Each client's last successful poll.
+    last_polls: BTreeMap<usize, LastPoll>,
+}
+
+/// How far a client has read a log.
+#[derive(Debug)]
+struct LastPoll {
+    node: String,
+    begun: Mark,
+    /// The offset that it would poll next; `None` if the node had nothing more to return.
+    next: Option<i64>,
 }
 
 /// The history of one message.
@@ -141,6 +152,31 @@ impl KeyLog {
         self.polls.insert(from, poll);
     }
 
+    /// Records the offset that a client would poll `next`; `None` if it has reached the end.
+    pub fn set_progress(&mut self, poll: &Operation, next: Option<i64>) {
+        let last = LastPoll {
+            node: poll.node.clone(),
+            begun: poll.begun,
+            next,
+        };
+        self.last_polls.insert(poll.client, last);
+    }
+
+    /// Whether the clients at `node`, or at all nodes, were still advancing towards a message when
+    /// they stopped polling. If one found the end of the log first, or got past it, it is missing.
+    pub fn is_unreached(&self, message: i64, node: Option<&str>) -> bool {
+        let sent = &self.messages[&message];
+        let offset = sent.offsets.first().map(|(offset, _)| *offset);
+
+        let mut polls = self
+            .last_polls
+            .values()
+            .filter(|poll| Some(poll.begun) > sent.known)
+            .filter(|poll| node.is_none_or(|node| node == poll.node))
+            .peekable();
+        polls.peek().is_some() && polls.all(|poll| poll.next.is_some() && poll.next <= offset)
+    }
+
     /// Inserts an entry reported by `operation`, and checks that neither the message nor the offset
     /// was already assigned elsewhere.
     fn insert(&mut self, operation: OperationId, key: i64, entry: Entry, problems: &mut Problems) {
@@ -194,26 +230,19 @@ impl KeyLog {
                 continue;
             }
             let offset = sent.offsets[0].0;
-            let higher = self.highest_polled.filter(|polled| *polled > offset);
-            let poll = self.polls.range(..=offset).next_back();
-            let mut failed = self
-                .open_polls
-                .iter()
-                .rev()
-                .take_while(|(open, _)| Some(*open) > poll.map(|(_, id)| id));
-            if higher.is_none()
-                && let Some((&poll, _)) = failed.find(|(_, from)| **from <= offset)
-            {
+
+            if let Some((poll, reason)) = self.explain_unpolled(message, offset) {
                 let text = format!(
-                    "message {message} of key {key} was acknowledged but never polled: the last \
-                     poll that asked for it, or that poll's commit, did not succeed"
+                    "message {message} of key {key} was acknowledged but never polled: {reason}"
                 );
                 let (item, kind) = (item(key, message), AnomalyKind::UnpolledMessage);
                 problems.add_about(Contradiction::new(item, kind, [sent.sent], poll, text));
                 verdict.never_read += 1;
                 continue;
             }
+
             // Jepsen only calls a message unseen if no poll got past it.
+            let higher = self.highest_polled.filter(|polled| *polled > offset);
             let kind = higher.map_or(AnomalyKind::UnseenMessage, |_| AnomalyKind::LostMessage);
             let higher = higher.map_or(String::new(), |polled| {
                 format!(", although polls reached offset {polled}")
@@ -222,6 +251,8 @@ impl KeyLog {
                 "message {message} is lost: it was acknowledged at offset {offset} of key {key}, \
                  but no poll returned it{higher}"
             );
+
+            let poll = self.polls.range(..=offset).next_back();
             let poll = poll.filter(|(_, poll)| Some(poll.begun) > sent.known);
             let last = poll.map_or(sent.sent, |(_, poll)| *poll);
             let item = item(key, message);
@@ -229,6 +260,35 @@ impl KeyLog {
             problems.add_about(found);
             verdict.lost.push(message);
         }
+    }
+
+    /// Why the polls do not show that a message at `offset` is lost, and the last poll that asked
+    /// for it. `None` if they do.
+    fn explain_unpolled(&self, message: i64, offset: i64) -> Option<(OperationId, String)> {
+        if self.highest_polled > Some(offset) {
+            return None;
+        }
+
+        let succeeded = self.polls.range(..=offset).next_back().map(|(_, id)| id);
+        let failed = self
+            .open_polls
+            .iter()
+            .rev()
+            .take_while(|(open, _)| Some(*open) > succeeded)
+            .find(|(_, from)| **from <= offset);
+        if let Some((&poll, _)) = failed {
+            let reason = "the last poll that asked for it, or that poll's commit, did not succeed";
+            return Some((poll, reason.into()));
+        }
+
+        if self.highest_polled == Some(offset) || !self.is_unreached(message, None) {
+            return None;
+        }
+        let reason = format!(
+            "the final polls were still advancing, but ran out of time before offset {offset}; \
+             return more messages per poll, or reply sooner"
+        );
+        Some((*succeeded?, reason))
     }
 
     /// Reports messages that a poll returned even though their send was rejected.

@@ -14,7 +14,8 @@
 //! These are the rules of Maelstrom's `kafka` workload (`jepsen.tests.kafka`):
 //!
 //! - Unseen messages and lost writes: no poll returns an acknowledged message, even though the
-//!   final polls read every log from the start.
+//!   final polls read every log from the start. If they run out of time first, the run fails too,
+//!   but the message is not called lost.
 //! - Inconsistent offsets: two messages share an offset.
 //! - Duplicates: one message has two offsets.
 //! - Nonmonotonic polls, nonmonotonic sends and skips: see [`order`].
@@ -74,6 +75,8 @@ pub struct KafkaChecker {
     final_polls: FinalPolls,
     /// The largest number of entries returned for one key in a single reply.
     longest: usize,
+    /// The largest number of requested entries in a single reply, across its keys.
+    largest_reply: usize,
     problems: Problems,
 }
 
@@ -161,6 +164,31 @@ impl KafkaChecker {
                 log.add_end(end, poll.begun);
             }
             self.longest = self.longest.max(entries.len());
+        }
+        self.record_progress(poll, requested, returned);
+    }
+
+    /// Records for each requested key whether another poll might have returned more.
+    fn record_progress(&mut self, poll: &Operation, requested: &Offsets, returned: &Entries) {
+        let new_offsets = |key: &i64| {
+            let from = requested[key];
+            let entries = returned.get(key).into_iter().flatten();
+            entries
+                .map(|(offset, _)| *offset)
+                .filter(move |offset| *offset >= from)
+        };
+
+        // A node that limits the size of its replies may have had no room for a key.
+        let size = requested.keys().flat_map(new_offsets).count();
+        let may_be_full = size > 0 && size == self.largest_reply;
+        self.largest_reply = self.largest_reply.max(size);
+
+        for (key, &from) in requested {
+            let next = match new_offsets(key).max() {
+                Some(highest) => Some(highest.saturating_add(1)),
+                None => may_be_full.then_some(from),
+            };
+            self.keys.entry(*key).or_default().set_progress(poll, next);
         }
     }
 

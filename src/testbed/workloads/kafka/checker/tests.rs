@@ -110,12 +110,50 @@ fn contradictions_name_the_conflicting_operations() {
 fn an_unpolled_message_is_lost_even_at_the_end_of_the_log() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
+    poll(&mut log, 110, "n1", 2, &[]);
+    // A slower client is no excuse.
+    poll(&mut log, 120, "n2", 0, &THREE[..1]);
     let verdict = log.verdict();
     assert_eq!(
         verdict.problems.select(&[Rule::Maelstrom]),
         ["message 12 is lost: it was acknowledged at offset 2 of key 1, but no poll returned it"]
     );
     assert_eq!(verdict.lost, [12]);
+}
+
+#[test]
+fn a_message_that_the_polls_have_not_reached_fails_but_is_not_lost() {
+    let mut log = acknowledged(3);
+    poll(&mut log, 100, "n1", 0, &THREE[..2]);
+    log.handle_final_poll("n1", &key_1(&THREE[..2]));
+
+    let verdict = log.verdict();
+    verdict.problems.select(&[Rule::Maelstrom])[0].assert_contains("out of time before offset 2");
+    problems(&log)[1].assert_contains("ran out of time with 1 message to go");
+    assert_eq!(verdict.lost, []);
+}
+
+#[test]
+fn polls_that_repeat_old_entries_are_not_advancing() {
+    let mut log = acknowledged(3);
+    poll(&mut log, 100, "n1", 0, &THREE[..2]);
+    poll(&mut log, 110, "n1", 2, &THREE[..2]);
+    assert_eq!(log.verdict().lost, [12]);
+}
+
+#[test]
+fn a_key_is_lost_only_if_the_reply_had_room_for_it() {
+    for (limit, lost) in [(1, vec![]), (2, vec![50])] {
+        let mut log = acknowledged(3);
+        send(&mut log, 49, SENDER, 2, (0, 50));
+
+        for (at, entries) in (100..).zip(THREE.chunks(limit)) {
+            let poll = Operation::new(Kind::Poll).at("n1", at);
+            let from = Offsets::from([(1, entries[0].0), (2, 0)]);
+            log.handle_poll_ok(&poll, &from, &key_1(entries));
+        }
+        assert_eq!(log.verdict().lost, lost);
+    }
 }
 
 #[test]
