@@ -30,7 +30,8 @@ fn place(comment: &str) -> String {
 fn expect_waits(name: &str, args: &str, waits: &[(&str, &str)]) -> String {
     let stdout = run(1, name, args).stdout;
     for (reason, comment) in waits {
-        stdout.assert_contains(&format!(" in {reason} {}\n", place(comment)));
+        let clauses = stdout.replace(", ", "\n");
+        clauses.assert_contains(&format!(" in {reason} {}\n", place(comment)));
     }
     stdout.assert_lacks(&place("idle"));
     // The goroutines take the place of the message rows.
@@ -117,6 +118,31 @@ fn another_program_gets_no_sigquit_but_its_repeated_error_is_quoted() {
     let stdout = run(1, "not-go", &args).stdout;
     stdout.assert_contains("n0 logged 6 errors like this: cannot encode 1\n");
     read("not-go/target/runs/test-echo/node-logs/n0.log").assert_lacks("SIGQUIT");
+}
+
+#[test]
+fn a_panic_that_the_process_survives_is_quoted_whatever_the_verdict() {
+    let panic = r#"printf "thread 'a' panicked at a.rs:3:5:\nno peers\n" >&2"#;
+    let wrong = shell_node(r#"*) body='"type":"echo_ok","echo":"wrong"' ;;"#);
+
+    for (status, node) in [(0, echo_node()), (1, wrong)] {
+        let node = write_node("survives", &format!("{panic}\n{node}"));
+        let args = format!("test -w echo --node-count 1 --time-limit 1 --rate 20 --bin {node}");
+        let stdout = run(status, "survives", &args).stdout;
+        stdout.assert_contains("n0 logged an uncaught error: panic: no peers (at a.rs:3)\n");
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_node_that_still_replies_has_its_stuck_gossip_named() {
+    let Some(node) = build("stuck-gossip", &[]) else {
+        return;
+    };
+    let options = "--node-count 2 --time-limit 2 --rate 20 --quiet 1";
+    let args = format!("test -w broadcast {options} --bin {node}");
+    let stdout = run(1, "stuck-gossip", &args).stdout;
+    stdout.assert_contains(&place("never unlocked"));
 }
 
 /// The node replies at once, but after more output than the testbed can read in time.

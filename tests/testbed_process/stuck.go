@@ -52,6 +52,9 @@ func gossip(bug string) {
 	ticker := time.NewTicker(20 * time.Millisecond)
 	for {
 		<-ticker.C // idle
+		if bug == "stuck-gossip" {
+			peersLock.Lock() // never unlocked
+		}
 		if bug == "lock-order" {
 			peersLock.Lock()
 			valuesLock.Lock() // peers, then values

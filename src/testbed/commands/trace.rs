@@ -203,7 +203,11 @@ fn run_with_program(
         text += &fill(&format!("Not shown: {omitted} more traces. To see one:"));
         text += &format!("  {command} {dir} ITEM\n");
     }
-    let error = result.describe_repeated_error().filter(|_| !passed);
+    let error = if passed {
+        result.describe_uncaught_exception()
+    } else {
+        result.describe_logged_error()
+    };
     for finding in result.describe_stuck_goroutines().into_iter().chain(error) {
         text += &Layout::for_stdout(&options).paragraph(0, 0, &finding);
     }

@@ -10,7 +10,7 @@ use super::Explanation;
 use super::diagram::{self, Sentence};
 use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
 use crate::recording::reader::{LogLine, Recorded};
-use crate::sim::nodes::{diagnosis::is_fatal, is_echo};
+use crate::sim::nodes::diagnosis::{is_fatal, select_evidence};
 use crate::support::terminal::{self, Style};
 use crate::support::words::{duration, list, plural, seconds};
 
@@ -161,8 +161,7 @@ impl Explanation {
         let nodes: BTreeSet<usize> = self.marked_nodes().collect();
         let mut lines = Vec::new();
         for node in nodes {
-            let mut log: Vec<&LogLine> = run.read_log(node).iter().collect();
-            log.retain(|line| !is_echo(&line.text));
+            let mut log = select_evidence(run.read_log(node), |line| &line.text);
             if let Some(word) = &self.word {
                 log.retain(|line| has_word(&line.text, word));
             }
@@ -254,10 +253,10 @@ impl Recorded<'_> {
         for (node, name) in self.nodes.iter().enumerate() {
             let is_hidden = |line: &&LogLine| {
                 !line.text.trim().is_empty()
-                    && !is_echo(&line.text)
                     && !shown.contains(&(line.at, &*self.describe_log_line(node, line).words))
             };
-            let hidden = self.read_log(node).iter().filter(is_hidden).count();
+            let log = select_evidence(self.read_log(node), |line| &line.text);
+            let hidden = log.into_iter().filter(is_hidden).count();
             count += hidden;
             files.extend((hidden > 0).then(|| format!("{name}.log")));
         }

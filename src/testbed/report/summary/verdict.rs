@@ -96,21 +96,6 @@ impl ExplainedRun {
         cause.timeline.as_ref().filter(|_| !is_replaced)
     }
 
-    /// The paragraphs about stuck goroutines and a repeated error.
-    pub(super) fn findings_in_stderr(&self, layout: Layout) -> Vec<Part> {
-        if self.is_failure_due_to_delay() {
-            return Vec::new();
-        }
-        // Next to other evidence, they may be beside the point.
-        let is_main = self.causes.first().is_none_or(|cause| cause.is_hang);
-        let rank = if is_main { Rank::Cause } else { Rank::Detail };
-        self.describe_stuck_goroutines()
-            .into_iter()
-            .chain(self.describe_repeated_error())
-            .map(|text| rank.of(layout.paragraph(2, 2, &text)))
-            .collect()
-    }
-
     pub(super) fn trace_commands(&self) -> impl Iterator<Item = String> {
         self.causes_to_show()
             .iter()

@@ -13,6 +13,7 @@ impl ExplainedRun {
     /// Warnings to show even if the run passes, one sentence each.
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::from_iter(self.describe_race());
+        warnings.extend(self.describe_uncaught_exception().filter(|_| !self.fails()));
         warnings.extend(self.describe_excess_messages());
         let is_delayed = self.was_delayed() && !self.counts.timeouts.is_empty();
         if is_delayed && !self.fails() {

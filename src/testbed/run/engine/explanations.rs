@@ -92,11 +92,17 @@ impl Engine<'_> {
         }
     }
 
-    /// Whether requests went unanswered in a run that fails, or that could not check the final
-    /// state. A story's verdict is not known yet.
+    /// Whether the run fails for more than a limit, or could not check the final state. A story's
+    /// verdict is not known yet, so any sign of trouble counts.
     pub(super) fn needs_goroutines(&self, result: &RunResult) -> bool {
-        let last = result.counts.timeouts.last();
-        last.is_some_and(|last| result.fails() || last.is_final || self.is_story())
+        match result.counts.timeouts.last() {
+            Some(last) => result.fails() || last.is_final || self.is_story(),
+            None if self.is_story() => {
+                let rules = [Rule::Maelstrom, Rule::Stricter];
+                result.verdict.problems.first(&rules).is_some()
+            }
+            None => result.fails() && !result.missed_only_limits(),
+        }
     }
 
     /// Closes the nodes' stdin, and records any buffered replies they then flush.

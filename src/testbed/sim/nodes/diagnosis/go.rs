@@ -6,12 +6,10 @@
 //!         /home/me/node/broadcast.go:27 +0x25
 //! ```
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::path::Path;
 
+use super::go_waits;
 use crate::support::terminal::strip_controls;
-use crate::support::words::plural;
 
 /// The top-level packages of the standard library that a node may be waiting in.
 const STANDARD: [&str; 24] = [
@@ -44,18 +42,18 @@ const STANDARD: [&str; 24] = [
 /// The first words of the lines that start a dump.
 const DUMP_STARTS: [&str; 3] = ["SIGQUIT: ", "fatal error: ", "panic: "];
 
-/// How many different places are counted, and how many are reported.
+/// How many different places are counted.
 const MAX_PLACES: usize = 1000;
-const MAX_REPORTED: usize = 6;
 
-/// The largest source file that is searched for a timer, in bytes.
-const MAX_SOURCE: u64 = 1 << 20;
+/// How many of the user's frames are kept of each stack.
+const MAX_FRAMES: usize = 10;
 
 /// A line in a source file.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Location {
-    path: String,
-    line: usize,
+pub struct Location {
+    pub path: String,
+    /// Counted from 1.
+    pub line: usize,
 }
 
 impl Location {
@@ -65,18 +63,6 @@ impl Location {
             line: rest.split(' ').next()?.parse().ok()?,
             path: format!("{stem}.go"),
         })
-    }
-
-    /// Whether the source line waits for a timer. A dump shows that as an ordinary receive.
-    fn is_timer(&self) -> bool {
-        let path = Path::new(&self.path);
-        let is_source = path
-            .metadata()
-            .is_ok_and(|it| it.is_file() && it.len() <= MAX_SOURCE);
-        let source = is_source.then(|| std::fs::read_to_string(path).ok());
-        let source = source.flatten().unwrap_or_default().to_lowercase();
-        let line = source.lines().nth(self.line.saturating_sub(1));
-        line.is_some_and(|line| line.contains("tick") || line.contains("time"))
     }
 }
 
@@ -103,9 +89,9 @@ struct Stack {
     is_main: bool,
     /// The function whose location comes next.
     function: String,
-    /// The first frame in the user's own code.
-    location: Option<Location>,
-    /// The method of `sync` or of a library that this frame called.
+    /// The frames in the user's own code.
+    frames: Vec<Location>,
+    /// The method of `sync` or of a library that the first of them called.
     callee: Option<String>,
     /// How many named functions of the user's are on the stack.
     depth: usize,
@@ -133,8 +119,10 @@ impl Stack {
                 .iter()
                 .any(|it| name.contains(it));
             self.depth += usize::from(!is_wrapper && !is_creator);
-            self.location.get_or_insert(location);
-        } else if self.location.is_none() && !is_creator {
+            if self.frames.is_empty() || !is_creator && self.frames.len() < MAX_FRAMES {
+                self.frames.push(location);
+            }
+        } else if self.frames.is_empty() && !is_creator {
             if let Some(method) = name.strip_prefix("sync.(*") {
                 self.callee = Some(method.replace(')', ""));
             } else if name.ends_with(".SyncRPC") {
@@ -143,41 +131,61 @@ impl Stack {
         }
     }
 
-    /// How likely it is that this goroutine is part of a hang; `None` if it is not.
-    fn suspicion(&self) -> Option<Suspicion> {
-        let is_sync = self.callee.as_ref().is_some_and(|it| it != "SyncRPC");
-        let is_waiting_for_all = self.is_main && self.callee.as_deref() == Some("WaitGroup.Wait");
-        let is_idle = ["chan receive", "select", "sleep", "running", "runnable"];
-        match self.heading.as_str() {
-            _ if is_waiting_for_all => None,
-            reason if is_sync || reason.starts_with("chan send") || reason.contains("nil chan") => {
-                Some(Suspicion::Stuck)
-            }
-            reason if !is_idle.contains(&reason) => None,
-            _ if self.has_request || self.callee.is_some() => Some(Suspicion::Stuck),
-            _ if self.is_range => None,
-            reason if reason == "chan receive" || self.depth > 1 => Some(Suspicion::MayHoldLock),
-            _ => Some(Suspicion::MayBeLoop),
+    fn suspicion(&self) -> Suspicion {
+        let reason = self.heading.as_str();
+        let is_blocked = reason.starts_with("chan send") || reason.contains("nil chan");
+        let ordinary = ["chan receive", "select", "sleep", "running", "runnable"];
+
+        match self.callee.as_deref() {
+            Some("WaitGroup.Wait") if self.is_main => Suspicion::Idle,
+            Some("Cond.Wait") if !self.has_request => Suspicion::MayHoldLock,
+            Some(_) => Suspicion::Stuck,
+            None if is_blocked => Suspicion::Stuck,
+            None if !ordinary.contains(&reason) => Suspicion::Idle,
+            None if self.has_request => Suspicion::Stuck,
+            None if self.is_range => Suspicion::Idle,
+            None if reason == "chan receive" && !self.is_main => Suspicion::MayAwaitReply,
+            None if reason == "chan receive" || self.depth > 1 => Suspicion::MayHoldLock,
+            None => Suspicion::MayBeLoop,
         }
     }
 }
 
+/// How likely it is that a goroutine is part of a hang, going by its stack alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Suspicion {
+pub enum Suspicion {
     /// It waits for a lock or a full channel, or in the middle of a request.
     Stuck,
+    /// It receives without a timeout: its next job, or a reply that may never come.
+    MayAwaitReply,
     /// It waits as an idle loop might, but it could be what stuck goroutines are waiting for.
     MayHoldLock,
     /// It waits at the top of its own function, as tickers and event loops do.
     MayBeLoop,
+    /// It waits for input.
+    Idle,
 }
 
 /// A place where goroutines wait.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
-    location: Location,
-    reason: String,
-    suspicion: Suspicion,
+pub struct Place {
+    /// The frames in the user's code, innermost first. Never empty.
+    pub frames: Vec<Location>,
+    /// What they wait in, such as "chan send" or "Mutex.Lock".
+    pub reason: String,
+    pub suspicion: Suspicion,
+}
+
+impl Place {
+    /// The innermost line of the user's code.
+    pub fn location(&self) -> &Location {
+        &self.frames[0]
+    }
+
+    /// Whether the goroutines wait for a mutex.
+    pub fn is_on_lock(&self) -> bool {
+        self.reason.ends_with("Lock")
+    }
 }
 
 /// The goroutines in the last dump.
@@ -218,7 +226,7 @@ impl Goroutines {
             (None, Some(stack)) => {
                 stack.read_line(line);
                 if *stacks == 1 && stack.heading == "running" {
-                    self.crash_site.clone_from(&stack.location);
+                    self.crash_site = stack.frames.first().cloned();
                 }
             }
         }
@@ -227,12 +235,11 @@ impl Goroutines {
 
     fn end_stack(&mut self) {
         let stack = self.current.take().unwrap_or_default();
-        if let Some((suspicion, location)) = stack.suspicion().zip(stack.location)
-            && self.places.len() < MAX_PLACES
-        {
+        let suspicion = stack.suspicion();
+        if !stack.frames.is_empty() && self.places.len() < MAX_PLACES {
             let reason = strip_controls(&stack.callee.unwrap_or(stack.heading));
             let place = Place {
-                location,
+                frames: stack.frames,
                 reason,
                 suspicion,
             };
@@ -254,33 +261,18 @@ impl Goroutines {
         self.crash_site.as_ref().map(Location::to_string)
     }
 
-    /// One line for each place where goroutines are stuck, the most crowded first. A node has at
-    /// most one idle loop per peer in one place, so more than `nodes` are not idle loops.
-    pub fn describe(&self, nodes: usize) -> Vec<String> {
+    /// Whether any goroutine waits for a lock or a full channel, and so for its own node.
+    pub fn has_local_wait(&self) -> bool {
+        self.places
+            .keys()
+            .any(|place| place.is_on_lock() || place.reason == "chan send")
+    }
+
+    /// See [`go_waits::describe`].
+    pub fn describe(&self, max_idle: usize) -> Vec<String> {
         let mut all = self.clone();
         all.end_stack();
-        let mut places: Vec<(Place, usize)> = all.places.into_iter().collect();
-        let is_stuck =
-            |(place, count): &(Place, usize)| place.suspicion == Suspicion::Stuck || *count > nodes;
-        let is_any_stuck = places.iter().any(is_stuck);
-        places.retain(|each| {
-            let may_hold_lock = each.0.suspicion == Suspicion::MayHoldLock;
-            is_stuck(each) || is_any_stuck && may_hold_lock && !each.0.location.is_timer()
-        });
-        places.sort_by_key(|(_, count)| Reverse(*count));
-        if places.len() > MAX_REPORTED {
-            // The crowds show the symptom, and the lone goroutines the cause.
-            places.drain(MAX_REPORTED / 2..places.len() - MAX_REPORTED / 2);
-        }
-        let describe = |(place, count): &(Place, usize)| {
-            let (goroutines, location) = (plural(*count, "goroutine"), &place.location);
-            let ending = if *count == 1 { "s" } else { "" };
-            match place.reason.as_str() {
-                "running" | "runnable" => format!("{goroutines} run{ending} at {location}"),
-                reason => format!("{goroutines} wait{ending} in {reason} at {location}"),
-            }
-        };
-        places.iter().map(describe).collect()
+        go_waits::describe(&all.places, max_idle)
     }
 }
 
@@ -317,7 +309,7 @@ impl Races {
 
     /// Names both accesses and their lines; `None` if there was no report.
     pub fn describe(&self) -> Option<String> {
-        let describe = |stack: &Stack| match &stack.location {
+        let describe = |stack: &Stack| match stack.frames.first() {
             Some(location) => format!("{} at {location}", stack.heading),
             None => format!("{} in a library", stack.heading),
         };

@@ -1,11 +1,18 @@
-//! What a node's stderr says about its bugs: a crash, a data race, a repeated error, or stuck
-//! [goroutines](go).
+//! What a node's stderr says about its bugs: a crash, an [exception](traces), a data race, a
+//! repeated error, or stuck [goroutines](go).
 //!
 //! Stderr is read as it arrives, because the log on disk may lose its middle. Memory is bounded.
 
+mod echoes;
+mod exception;
+mod frames;
 mod go;
+mod go_source;
+mod go_waits;
 #[cfg(test)]
 mod tests;
+mod traces;
+mod vocabulary;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -14,9 +21,13 @@ use std::path::Path;
 
 use hubcast::message::clip;
 
-use super::node_log::is_echo;
 use crate::support::terminal::strip_controls;
+use echoes::{is_continuation, is_echo, may_continue, remove_echoes};
+pub use exception::{Exception, Severity};
 use go::{Goroutines, Races};
+use traces::{Role, Traces};
+pub use vocabulary::is_fatal;
+use vocabulary::{is_error_word, split_words};
 
 /// How many trailing bytes of stderr to keep, and how many of any one line. A ten-line stack trace
 /// is 1 kB.
@@ -28,43 +39,33 @@ const TAIL_LINES: usize = 10;
 /// How many bytes of each line are searched. This leaves room for a long path.
 const MAX_SEARCHED: usize = 500;
 
+/// How many lines of one log entry are searched.
+const MAX_ENTRY: usize = 30;
+
 /// How many different errors are counted. When there are more, the rare ones make room.
 const MAX_ERRORS: usize = 100;
 
 /// How often an error must be logged to be worth quoting.
 const MIN_REPEATS: usize = 5;
 
-/// The words that mark a log line as an error.
-const ERROR_WORDS: [&str; 16] = [
-    "err",
-    "error",
-    "exception",
-    "failed",
-    "failure",
-    "cannot",
-    "unable",
-    "couldn",
-    "invalid",
-    "unsupported",
-    "unexpected",
-    "unknown",
-    "exceeded",
-    "timeout",
-    "timed",
-    "panic",
-];
+/// How the lines start that Node.js prints after any fatal error.
+const FOOTERS: [&str; 2] = ["Node.js v", "(Use `node --trace-uncaught"];
 
 /// The findings in one node's stderr.
 #[derive(Clone, Debug, Default)]
 pub struct Diagnosis {
-    /// The last complete lines. Of a Go program's stacks, only the first is kept.
+    /// The last complete lines. Of a Go program's stacks, only the first is kept, and of other
+    /// stack traces only the user's frames.
     tail: Vec<u8>,
     /// The start of a line that has no newline yet.
     partial: Vec<u8>,
+    /// The lines of a log entry that may not be complete yet.
+    entry: Vec<String>,
     /// Each error's count and first line, keyed by its words.
     errors: BTreeMap<String, (usize, String)>,
     /// Whether the last line announced an error, which is on this one.
     is_error_next: bool,
+    traces: Traces,
     races: Races,
     goroutines: Goroutines,
 }
@@ -95,38 +96,73 @@ impl Diagnosis {
     }
 
     fn read_line(&mut self, bytes: &[u8]) {
-        let line = String::from_utf8_lossy(&bytes[..bytes.len().min(MAX_SEARCHED)]);
-        if !self.goroutines.read_line(&line) {
-            self.tail.extend(bytes.iter().chain(b"\n"));
-        } else if self.goroutines.is_in_first_stack() {
-            self.tail
-                .extend(go::abbreviate(&line).bytes().chain(*b"\n"));
+        let mut line = String::from_utf8_lossy(&bytes[..bytes.len().min(MAX_SEARCHED)]);
+        if bytes.contains(&b'\x1b') {
+            line = strip_controls(&line).into();
         }
+
+        if self.goroutines.read_line(&line) {
+            if self.goroutines.is_in_first_stack() {
+                self.add_to_tail(go::abbreviate(&line).as_bytes());
+            }
+            return;
+        }
+
+        let role = self.traces.read_line(&line);
+        if role != Role::OtherFrame {
+            self.add_to_tail(bytes);
+        }
+        if role == Role::Text && !self.races.read_line(&line) && !self.goroutines.has_dump() {
+            self.add_to_entry(&line);
+        }
+    }
+
+    fn add_to_tail(&mut self, line: &[u8]) {
+        self.tail.extend_from_slice(line);
+        self.tail.push(b'\n');
+
         if self.tail.len() > 2 * MAX_TAIL {
             let excess = self.tail.len() - MAX_TAIL;
             let rest = self.tail[excess..].iter().position(|&byte| byte == b'\n');
             self.tail.drain(..=excess + rest.unwrap_or_default());
         }
-        if !self.races.read_line(&line) && !self.goroutines.has_dump() {
-            self.count_error(&line);
+    }
+
+    fn add_to_entry(&mut self, line: &str) {
+        if self
+            .entry
+            .last()
+            .is_some_and(|last| !is_continuation(last, line))
+        {
+            self.end_entry();
         }
+
+        self.entry.truncate(MAX_ENTRY);
+        self.entry.push(line.into());
+        if !may_continue(line) {
+            self.end_entry();
+        }
+    }
+
+    fn end_entry(&mut self) {
+        let lines = std::mem::take(&mut self.entry);
+        let lines: Vec<&str> = lines.iter().map(|line| line.trim()).collect();
+        self.count_error(&lines.join(" "));
     }
 
     fn count_error(&mut self, line: &str) {
         // Maelstrom's Go library logs the request, and then the handler's error.
         let announces = line.contains("Exception handling maelstrom.");
         let is_announced = std::mem::replace(&mut self.is_error_next, announces);
+
         // A message that is merely logged may well contain an error.
         let text = line.split('{').next().filter(|text| !text.is_empty());
-        let words = || {
-            let words = text.unwrap_or(line).split(|c: char| !c.is_alphabetic());
-            words.filter(|word| !word.is_empty())
-        };
-        let is_marker = |word: &str| ERROR_WORDS.iter().any(|it| it.eq_ignore_ascii_case(word));
-        let is_error = is_announced || words().any(is_marker) || is_fatal(line);
+        let words = || split_words(text.unwrap_or(line));
+        let is_error = is_announced || words().any(is_error_word) || is_fatal(line);
         if announces || !is_error || line.contains("<nil>") || is_echo(line) {
             return;
         }
+
         let key = words().collect::<Vec<_>>().join(" ");
         if self.errors.len() == MAX_ERRORS && !self.errors.contains_key(&key) {
             // Misra and Gries's algorithm, so counts are lower bounds from here on.
@@ -137,9 +173,15 @@ impl Diagnosis {
         self.errors.entry(key).or_insert_with(first).0 += 1;
     }
 
-    /// Takes over the data races of the node's previous process.
+    /// Takes over the data races and exceptions of the node's previous process.
     pub fn inherit(&mut self, previous: &Diagnosis) {
         self.races.clone_from(&previous.races);
+        self.traces.inherit(&previous.traces);
+    }
+
+    /// The exception or panic that is most likely to be a bug, if the node logged a stack trace.
+    pub fn exception(&self) -> Option<Exception> {
+        self.traces.worst()
     }
 
     /// The count and first line of the most frequent error, if the node logged one over and over.
@@ -154,10 +196,15 @@ impl Diagnosis {
         self.races.describe()
     }
 
-    /// Where the goroutines were stuck when a Go program dumped them, one line per place. `nodes`
-    /// is the size of the cluster.
-    pub fn stuck_goroutines(&self, nodes: usize) -> Vec<String> {
-        self.goroutines.describe(nodes)
+    /// Where the goroutines were stuck when a Go program dumped them, one line per place. Up to
+    /// `max_idle` goroutines in one place may be idle loops, such as one for each peer.
+    pub fn stuck_goroutines(&self, max_idle: usize) -> Vec<String> {
+        self.goroutines.describe(max_idle)
+    }
+
+    /// Whether a dumped goroutine waits for a lock or a full channel, and so for its own node.
+    pub fn has_local_wait(&self) -> bool {
+        self.goroutines.has_local_wait()
     }
 
     /// Whether a Go program has crashed while running the user's code.
@@ -173,56 +220,59 @@ impl Diagnosis {
         if text.is_empty() {
             return "; it wrote nothing to stderr".into();
         }
-        let lines: Vec<String> = text.lines().filter(|it| !is_echo(it)).map(clip).collect();
+
+        let is_footer = |line: &str| FOOTERS.iter().any(|start| line.starts_with(start));
+        let lines: Vec<&str> = text
+            .lines()
+            .filter(|line| !line.is_empty() && !is_footer(line))
+            .collect();
+        let lines = remove_echoes(&lines, |line| line);
+        let lines: Vec<String> = lines.into_iter().map(|line| clip(line)).collect();
+        let earlier = self.describe_earlier_exception(has_ended);
         let Some(last_line) = lines.last() else {
-            return "; its stderr ends with copies of messages only".into();
+            return format!("; its stderr ends with copies of messages only{earlier}");
         };
-        let crash = lines.iter().rposition(|line| is_fatal(line));
-        let mut from = lines.len().saturating_sub(TAIL_LINES);
-        let clause = match crash {
+
+        let crash = lines.iter().rposition(|line| has_ended && is_fatal(line));
+        let clause = match (self.traces.last(), crash) {
             _ if !has_ended => String::new(),
-            Some(crash) => {
-                from = from.min(crash);
-                let mut error = lines[crash].trim().to_owned();
-                if let Some(next) = lines.get(crash + 1).filter(|_| error.ends_with(':')) {
-                    // Rust prints the location first, and the reason on the next line.
-                    error += &format!(" {}", next.trim());
-                }
-                error.extend(self.goroutines.crash_site().map(|at| format!(" (at {at})")));
-                format!("; {error}")
-            }
-            None => format!("; it last logged: {}", last_line.trim()),
+            (Some(exception), _) => format!("; {exception}"),
+            (None, Some(crash)) => format!("; {}", self.describe_crash(&lines[crash..])),
+            (None, None) => format!("; it last logged: {}", last_line.trim()),
         };
         if has_ended && lines.len() == 1 {
-            return clause;
+            return clause + &earlier;
         }
+
+        let from = lines.len().saturating_sub(TAIL_LINES);
+        let from = crash.map_or(from, |crash| crash.min(from));
         let quoted = lines[from..lines.len().min(from + TAIL_LINES)].join("\n  ");
-        format!("{clause}\nfrom its stderr:\n  {quoted}")
+        format!("{clause}{earlier}\nfrom its stderr:\n  {quoted}")
+    }
+
+    /// The fatal error that `lines` start with.
+    fn describe_crash(&self, lines: &[String]) -> String {
+        let mut error = lines[0].trim().to_owned();
+        if let Some(reason) = lines.get(1).filter(|_| error.ends_with(':')) {
+            error += &format!(" {}", reason.trim());
+        }
+        error.extend(self.goroutines.crash_site().map(|at| format!(" (at {at})")));
+        error
+    }
+
+    /// A line about an exception that the process survived; empty if there is none.
+    fn describe_earlier_exception(&self, has_ended: bool) -> String {
+        let fatal = self.traces.last().filter(|_| has_ended);
+        self.exception()
+            .filter(|it| it.severity() < Severity::Routine)
+            .filter(|it| fatal.is_none_or(|fatal| !fatal.is_like(it)))
+            .map_or(String::new(), |it| format!("\nit had logged {it}"))
     }
 }
 
-/// Whether a line of stderr names the error that ended the program: `panic: ...` in Go, `TypeError:
-/// ...` in JavaScript and Python, `Exception in thread ...` in Java, and the like.
-pub fn is_fatal(line: &str) -> bool {
-    /// Prefixes used by languages that do not name an error type.
-    const PREFIXES: [&str; 6] = [
-        "panic: ",
-        "fatal error: ",
-        "Fatal error: ",
-        "terminate called ",
-        "Exception in thread ",
-        "** (",
-    ];
-    let line = line.trim_start();
-    let line = line.strip_prefix("Caused by: ").unwrap_or(line);
-    // A name such as `java.io.IOException` or `KeyError`, alone or before a colon.
-    let name = line.split(": ").next().unwrap_or(line);
-    let name = name.strip_prefix("Uncaught ").unwrap_or(name);
-    let is_name = name
-        .chars()
-        .all(|c| c.is_alphanumeric() || "._:".contains(c));
-    let is_ruby = line.ends_with("Error)");
-    let is_rust = line.starts_with("thread '") && line.contains(" panicked at ");
-    let is_named = is_name && (name.ends_with("Error") || name.ends_with("Exception"));
-    is_rust || is_ruby || is_named || PREFIXES.iter().any(|start| line.starts_with(start))
+/// The lines of a log that can be evidence: all but the copies of messages, and the goroutine dump
+/// that the testbed asked for. `text_of` returns a line's text.
+pub fn select_evidence<T>(log: &[T], text_of: impl Fn(&T) -> &str) -> Vec<&T> {
+    let dump = log.iter().position(|line| text_of(line) == "SIGQUIT: quit");
+    remove_echoes(&log[..dump.unwrap_or(log.len())], text_of)
 }

@@ -1,5 +1,6 @@
 use super::*;
 use crate::test_text::Text;
+use crate::tests::in_scratch_dir;
 
 fn diagnose(stderr: &str) -> Diagnosis {
     let mut diagnosis = Diagnosis::default();
@@ -137,4 +138,154 @@ fn recognises_crash_messages_in_many_languages() {
     ] {
         assert!(!is_fatal(line), "{line:?} should not count as a crash");
     }
+}
+
+/// Describes goroutines that wait in this source.
+fn stuck_in(source: &str, stacks: &[String]) -> String {
+    in_scratch_dir(|dir| {
+        std::fs::create_dir_all(dir).unwrap();
+        std::fs::write(dir.join("node.go"), source).unwrap();
+        stuck(&[stacks.concat().replace("/my src", dir.to_str().unwrap())]).join("\n")
+    })
+}
+
+const GO_SOURCE: &str = "func gossip() {
+    for {
+        job := <-s.jobs
+        mu.Lock()
+        if job == nil {
+            mu.Unlock()
+            continue
+        }
+        time.Sleep(pause)
+        mu.Unlock()
+        time.Sleep(pause)
+        <-ack
+    }
+}
+func add() {
+    s.jobs <- job
+}";
+
+#[test]
+fn the_holder_of_a_lock_is_reported_however_many_places_wait() {
+    let wait_at = |line| {
+        let frame = format!("main.read@{line}");
+        stack(9, "semacquire", &["sync.(*Mutex).Lock@5", &frame])
+    };
+    let mut stacks: Vec<String> = (20..30).map(wait_at).collect();
+    stacks.push(stack(7, "sleep", &["main.gossip@9"]));
+    stacks.push(stack(8, "sleep", &["main.gossip@11"]));
+
+    let text = stuck_in(GO_SOURCE, &stacks);
+    text.assert_ends_with("1 goroutine waits in sleep at node.go:9, after Lock at node.go:4");
+    text.assert_lacks("node.go:11");
+    assert_eq!(text.lines().count(), 6);
+}
+
+#[test]
+fn the_receiver_of_a_full_channel_is_reported() {
+    let stacks = [
+        stack(7, "sleep", &["main.gossip@11"]),
+        stack(8, "chan send", &["main.add@16"]),
+    ];
+    stuck_in(GO_SOURCE, &stacks).assert_ends_with("sleep at node.go:11");
+}
+
+#[test]
+fn a_wait_for_a_reply_is_reported_but_not_one_for_the_next_job() {
+    let stacks = ["main.gossip@3", "main.gossip@12"].map(|at| stack(7, "chan receive", &[at]));
+    let expected = "1 goroutine waits in chan receive at node.go:12";
+    assert_eq!(stuck_in(GO_SOURCE, &stacks), expected);
+}
+
+/// Each sample starts with a line that has the expected severity and summary.
+#[test]
+fn a_stack_trace_is_reduced_to_its_error_and_the_users_line() {
+    for sample in include_str!("traces.txt").split("=== ").skip(1) {
+        let (expected, trace) = sample.split_once('\n').unwrap();
+        let found = diagnose(&format!("{trace}{}", "all is well\n".repeat(100)));
+        let found = found.exception().expect(expected);
+        assert_eq!(format!("{:?}: {found}", found.severity()), expected);
+
+        let crash = diagnose(trace).describe_last_lines(true);
+        crash.assert_starts_with(&format!("; {found}\n"));
+        for library in ["/lib/python", "java.base", "node:internal", "core::"] {
+            crash.assert_lacks(library);
+        }
+    }
+}
+
+#[test]
+fn a_crash_also_quotes_the_panic_that_led_to_it() {
+    let stderr = "thread 'a' panicked at src/a.rs:3:5:\nno peers\n\
+                  thread 'main' panicked at src/main.rs:9:1:\npoisoned\n";
+    diagnose(stderr)
+        .describe_last_lines(true)
+        .assert_starts_with(
+            "; panic: poisoned (at src/main.rs:9)\nit had logged panic: no peers (at src/a.rs:3)\n",
+        );
+}
+
+#[test]
+fn one_uncaught_exception_outranks_many_logged_ones() {
+    let logged = |line| format!("java.io.IOException\n\tat A.f(A.java:{line})\n");
+    let mut stderr: String = (1..50).map(logged).collect();
+    stderr += &format!("Exception in thread \"t\" {}{}", logged(77), logged(1));
+
+    let found = diagnose(&stderr).exception().unwrap();
+    assert_eq!(found.to_string(), "java.io.IOException (at A.java:77)");
+}
+
+fn count_evidence(log: &str) -> usize {
+    select_evidence(&Vec::from_iter(log.lines()), |line| line).len()
+}
+
+#[test]
+fn a_copy_of_a_message_is_neither_an_error_nor_evidence() {
+    for copy in [
+        r#"2026/12/25 09:00:00 Received {c1 n1 {"type":"error"}}"#,
+        r#"[INPUT] {"body":{"code":0,"text":"timed out","type":"error"},"src":"n1"}"#,
+        r#"{"level":"info","msg":"in","line":"{\"type\":\"error\"}"}"#,
+        r#"→ Message { src: "n1", dst: "n2", body: Error { code: 20 } }"#,
+        r#"{:src "n1", :body {:type "error"}}"#,
+        "ERROR:root:Received {'type': 'read'}",
+        "got error reply {'type': 'error', 'code': 20}",
+        "Message(src='n1', dest='n2', body=Body(type='error'))",
+        "INFO: Message[src=n1, dest=n2, body=Error[code=20]]",
+        "got Broadcast { message: 11 }",
+        "handling map[code:20 text:unknown key type:error]",
+        "msg: {lin-kv n1 [123 34 11]}",
+        "msg: &{Src:c1 Dest:n1 Body:[123 34]} err=<nil>",
+        "INFO message src=n1 dest=n2 type=error",
+        "got {\n  src: 'c1',\n  body: {\n    type: 'error',\n    code: 1\n  }\n}",
+        "[src/main.rs:9:5] m = Message {\n    src: \"n1\",\n    body: Error(\n        1,\n    ),\n}",
+        "{'body': {'text': 'failed',\n          'type': 'error'},\n 'src': 'n1'}",
+    ] {
+        let log = format!("{copy}\nstored 11\n").repeat(6);
+        assert_eq!(count_evidence(&log), 6, "{copy}");
+        assert_eq!(diagnose(&log).repeated_error(), None, "{copy}");
+    }
+}
+
+#[test]
+fn a_complaint_about_a_message_is_evidence_and_so_is_state() {
+    for line in [
+        r#"no handler for {"type":"sync"}"#,
+        r#"error sending {"type":"sync"}"#,
+        r#"sending {"type":"sync"}: deadline exceeded"#,
+        r#"{"level":"error","type":"sync","msg":"queue is full"}"#,
+        r#"parsing gave ("invalid type: null", line: 1)"#,
+        "RPCError: {'type': 'error'}",
+        "sending {11, 12}",
+        "pending: {'n1': [11]}",
+        "11 goes to [n1 n2 n3]",
+    ] {
+        assert_eq!(count_evidence(line), 1, "{line}");
+    }
+}
+
+#[test]
+fn a_requested_goroutine_dump_is_not_evidence() {
+    assert_eq!(count_evidence("got 11\nSIGQUIT: quit\ngoroutine 11"), 1);
 }

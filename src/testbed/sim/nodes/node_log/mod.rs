@@ -22,28 +22,6 @@ const MAX_LOG: u64 = 16 << 20;
 /// parts.
 const MAX_LINE: u64 = 64 << 10;
 
-/// Whether a log line merely echoes a message. Maelstrom's libraries log every message.
-pub fn is_echo(line: &str) -> bool {
-    const VERBS: &str = "received receiving recv got sent sending send message msg in out info debug \
-                         request reply replying response handling to from n c t z";
-    let Some((prefix, message)) = line.split_once('{') else {
-        return false;
-    };
-    // The single letters are part of an ISO 8601 timestamp.
-    let is_verb = |word: &str| VERBS.split(' ').any(|verb| verb.eq_ignore_ascii_case(word));
-    let mut words = prefix.split(|c: char| !c.is_alphabetic());
-    [
-        "\"type\"",
-        "'type'",
-        "\"src\"",
-        "\"msg_id\"",
-        "\"in_reply_to\"",
-    ]
-    .iter()
-    .any(|field| message.contains(field))
-        && words.all(|word| word.is_empty() || is_verb(word))
-}
-
 /// The path of a node's log in a run's directory.
 pub fn log_path(dir: &Path, node: &str) -> PathBuf {
     dir.join("node-logs").join(format!("{node}.log"))

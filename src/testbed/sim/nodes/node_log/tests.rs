@@ -106,12 +106,3 @@ fn excerpts_keep_the_first_and_last_lines_after_a_given_time() {
         assert!(log_warnings(dir, &["n0".into()]).is_empty());
     });
 }
-
-#[test]
-fn detects_log_lines_that_only_echo_a_message() {
-    let logged = |text| format!("2026/12/25 09:00:00 {text}");
-    assert!(is_echo(&logged(r#"Received {c1 n1 {"type":"read"}}"#)));
-    assert!(is_echo(&logged(r#"Sent {"src":"n1","dest":"c1"}"#)));
-    assert!(!is_echo(r#"no handler for {"type":"sync"}"#));
-    assert!(!is_echo("sending {11, 12}"));
-}

@@ -5,12 +5,19 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufReader, Read};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::time::SystemTime;
 
+use crate::sim::nodes::locked;
 use crate::sim::nodes::stalls::list_processes;
 
 /// The header of a Go binary's build information starts with 0xff and these bytes, followed by the
 /// pointer size. It is aligned to 16 bytes. See Go's `debug/buildinfo`.
 const BUILD_INFO: &[u8] = b" Go buildinf:";
+
+/// Whether each binary is Go's, by path and modification time. An interpreter can have 100 MB to
+/// search, and `torture` asks after every failed play.
+static KNOWN: Mutex<BTreeMap<(PathBuf, Option<SystemTime>), bool>> = Mutex::new(BTreeMap::new());
 
 fn is_go_binary(path: &Path) -> bool {
     let Ok(mut file) = File::open(path).map(BufReader::new) else {
@@ -37,11 +44,16 @@ pub fn find_go_processes(groups: &[u32], program: &Path) -> Vec<(u32, u32)> {
     if processes.is_empty() {
         processes.extend(groups.iter().map(|&id| (id, id, program.into())));
     }
-    let mut known = BTreeMap::new();
+
+    let mut known = locked(&KNOWN);
     processes.retain(|(.., path)| {
         let binary = path.read_link().unwrap_or(path.clone());
+        let modified = path.metadata().and_then(|file| file.modified()).ok();
         // `go run` is a Go program too, but not the node.
-        !binary.ends_with("go/bin/go") && *known.entry(binary).or_insert_with(|| is_go_binary(path))
+        !binary.ends_with("go/bin/go")
+            && *known
+                .entry((binary, modified))
+                .or_insert_with(|| is_go_binary(path))
     });
     processes
         .into_iter()

@@ -1,0 +1,109 @@
+//! An exception or a panic, reduced to its message and the user's line.
+
+use std::fmt;
+
+use super::vocabulary::has_any_word;
+use crate::support::terminal::strip_controls;
+
+/// How many characters of a message are quoted.
+const MAX_MESSAGE: usize = 140;
+
+/// Parts of the messages that a correct node logs on a faulty network, in lower case.
+const ROUTINE: [&str; 3] = ["timeout", "timed out", "rpc"];
+
+/// Types that are bugs, even if the message names a variable called `timeout`.
+const BUGS: &str =
+    "TypeError NameError AttributeError KeyError ReferenceError NullPointerException";
+
+/// How likely an exception is to be a bug, most likely first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    /// The runtime says that it ended a thread or a task.
+    Uncaught,
+    /// It has a stack trace, which the program itself may have printed.
+    Logged,
+    /// The same, but about a failed request.
+    Routine,
+}
+
+/// One link in a chain of exceptions.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Throw {
+    /// The type and the message.
+    pub text: String,
+    /// The innermost line of the user's code.
+    pub place: Option<String>,
+    /// The innermost function of the user's, for a trace without lines.
+    pub function: Option<String>,
+}
+
+impl Throw {
+    pub fn new(text: &str) -> Throw {
+        Throw {
+            text: text.into(),
+            ..Throw::default()
+        }
+    }
+}
+
+impl fmt::Display for Throw {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = strip_controls(&self.text);
+        match text.char_indices().nth(MAX_MESSAGE) {
+            Some((end, _)) => write!(f, "{}...", &text[..end])?,
+            None => f.write_str(&text)?,
+        }
+
+        match (&self.place, &self.function) {
+            (Some(place), _) => write!(f, " (at {place})"),
+            (None, Some(function)) => write!(f, " (in {function})"),
+            (None, None) => Ok(()),
+        }
+    }
+}
+
+/// An exception or a panic. Displays as `KeyError: 'n1' (at node.py:12)`.
+#[derive(Clone, Debug, Default)]
+pub struct Exception {
+    pub(super) last: Throw,
+    /// The exception that started the chain, if there is one.
+    pub(super) root: Option<Throw>,
+    pub(super) is_uncaught: bool,
+    /// How many more of its type were thrown at the same line.
+    pub repeats: usize,
+}
+
+impl Exception {
+    /// How likely it is to be a bug.
+    pub fn severity(&self) -> Severity {
+        let text = self.last.text.to_lowercase();
+        if self.is_uncaught {
+            Severity::Uncaught
+        } else if ROUTINE.iter().any(|part| text.contains(part)) && !has_any_word(&text, BUGS) {
+            Severity::Routine
+        } else {
+            Severity::Logged
+        }
+    }
+
+    /// Whether both have the same type, line and fate.
+    pub(super) fn is_like(&self, other: &Exception) -> bool {
+        let [own_type, other_type] = [self, other].map(|it| it.last.text.split(':').next());
+        own_type == other_type
+            && self.last.place == other.last.place
+            && self.is_uncaught == other.is_uncaught
+    }
+}
+
+impl fmt::Display for Exception {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let last = &self.last;
+        match &self.root {
+            None => write!(f, "{last}"),
+            Some(root) if !last.text.contains(&root.text) => write!(f, "{last}, after {root}"),
+            // A wrapper only repeats its cause.
+            Some(root) if root.place.is_some() => write!(f, "{root}"),
+            Some(_) => write!(f, "{last}"),
+        }
+    }
+}

@@ -1,0 +1,283 @@
+//! Finds the stack traces of Python, Rust, JavaScript and Java in a stream of lines.
+//!
+//! Python lists frames from the outside in, and then names the exception. The others name it first,
+//! and list frames from the inside out. Other threads may log in the middle of either.
+
+use std::collections::VecDeque;
+
+use super::echoes::is_echo;
+use super::exception::{Exception, Throw};
+use super::frames::Frame;
+use super::vocabulary::{is_exception_name, is_fatal, split_words};
+
+/// How many different exceptions are kept.
+const MAX_EXCEPTIONS: usize = 20;
+
+/// How many lines before a trace are searched for its heading.
+const MAX_HEADING: usize = 6;
+
+/// How many lines other threads may log between a fatal exception and the end of the process.
+const MAX_AFTERMATH: usize = 50;
+
+/// What runtimes and last-resort handlers say before an uncaught exception, in lower case.
+const UNCAUGHT: [&str; 8] = [
+    "exception in thread ",
+    "exception ignored in thread",
+    "exception was never retrieved",
+    "exception in callback",
+    "exception calling callback",
+    "uncaught",
+    "unhandled rejection",
+    "unhandledrejection",
+];
+
+/// What a line of stderr is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// Part of a frame in the user's code.
+    OwnFrame,
+    /// Part of a frame that is not worth quoting.
+    OtherFrame,
+    /// Anything else.
+    Text,
+}
+
+impl Role {
+    fn of(frame: &Frame) -> Role {
+        match frame {
+            Frame::Own(_) => Role::OwnFrame,
+            Frame::Library => Role::OtherFrame,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+enum State {
+    #[default]
+    Other,
+    /// In a Python traceback, whose latest frame has this role.
+    Traceback(Role),
+    /// Between the place of a Rust panic and its reason.
+    PanicReason,
+    /// After the reason, where a backtrace may follow.
+    Backtrace,
+}
+
+/// The exceptions in one node's stderr.
+#[derive(Clone, Debug, Default)]
+pub struct Traces {
+    /// The exceptions before the current one, by severity and then by age.
+    earlier: Vec<Exception>,
+    /// The latest exception. Its text is empty until it is known.
+    current: Exception,
+    state: State,
+    /// The last few lines since the latest line of a trace.
+    recent: VecDeque<String>,
+    /// For how many more lines the current exception can explain an exit.
+    aftermath: usize,
+}
+
+impl Traces {
+    /// Reads the next line, which must have no colour codes.
+    pub fn read_line(&mut self, line: &str) -> Role {
+        let role = self
+            .read_python(line)
+            .or_else(|| self.read_rust(line))
+            .or_else(|| self.read_frame(line));
+        if let Some(role) = role {
+            self.recent.clear();
+            self.aftermath = MAX_AFTERMATH;
+            return role;
+        }
+
+        self.aftermath = if is_fatal(line) {
+            0
+        } else {
+            self.aftermath.saturating_sub(1)
+        };
+        if self.recent.len() == MAX_HEADING {
+            self.recent.pop_front();
+        }
+        self.recent.push_back(line.into());
+        Role::Text
+    }
+
+    fn read_python(&mut self, line: &str) -> Option<Role> {
+        if line.ends_with("Traceback (most recent call last):") {
+            self.begin_traceback(line);
+            return Some(Role::Text);
+        }
+        let State::Traceback(role) = &mut self.state else {
+            return None;
+        };
+
+        // An exception group is drawn with a margin.
+        let line = line.trim_start().strip_prefix("| ").unwrap_or(line);
+        let throw = &mut self.current.last;
+        if let Some(frame) = Frame::parse_python(line) {
+            *role = Role::of(&frame);
+            throw.place = frame.into_own().or(throw.place.take());
+        }
+        if line.contains('^') && line.trim_matches([' ', '^', '~']).is_empty() {
+            // Once the source line is wrapped, these marks point at nothing.
+            return Some(Role::OtherFrame);
+        }
+        if line.starts_with(' ') {
+            return Some(*role);
+        }
+        if !is_python_exception(line) {
+            return None;
+        }
+
+        throw.text = line.into();
+        self.state = State::Other;
+        Some(Role::Text)
+    }
+
+    fn begin_traceback(&mut self, line: &str) {
+        let is_chained = self
+            .recent
+            .iter()
+            .any(|it| it.contains("he above exception"));
+        let is_in_group = line.trim_start().starts_with('|');
+        if is_chained {
+            let previous = std::mem::take(&mut self.current.last);
+            self.current.root.get_or_insert(previous);
+        } else if !is_in_group {
+            self.begin("");
+        }
+        self.state = State::Traceback(Role::Text);
+    }
+
+    fn read_rust(&mut self, line: &str) -> Option<Role> {
+        if line.contains("thread '")
+            && let Some((_, rest)) = line.split_once(" panicked at ")
+        {
+            self.begin_panic(rest);
+            return Some(Role::Text);
+        }
+
+        let throw = &mut self.current.last;
+        match self.state {
+            State::PanicReason => {
+                throw.text = format!("panic: {line}");
+                self.state = State::Backtrace;
+                Some(Role::Text)
+            }
+            State::Backtrace if line.starts_with("note: Some details") => Some(Role::OtherFrame),
+            State::Backtrace if self.aftermath > 0 => {
+                let frame = Frame::parse_rust_function(line)?;
+                throw.function = throw.function.take().or(frame.into_own());
+                Some(Role::OtherFrame)
+            }
+            _ => None,
+        }
+    }
+
+    /// Begins a panic, given the text after "panicked at".
+    fn begin_panic(&mut self, rest: &str) {
+        // Before Rust 1.73, the reason came first.
+        let place = if let Some((reason, place)) = rest.rsplit_once("', ") {
+            self.begin(&format!("panic: {}", reason.trim_start_matches('\'')));
+            self.state = State::Backtrace;
+            place
+        } else {
+            self.begin("panic");
+            self.state = State::PanicReason;
+            rest.trim_end_matches(':')
+        };
+
+        self.current.is_uncaught = true;
+        self.current.last.place = Frame::parse_place(place).and_then(Frame::into_own);
+    }
+
+    /// Reads a frame that starts with "at". Only then is it clear that a heading came before.
+    fn read_frame(&mut self, line: &str) -> Option<Role> {
+        let frame = Frame::parse_at(line)?;
+        let role = Role::of(&frame);
+
+        let heading = self.recent.iter().rev().find_map(|line| {
+            let is_cause = line.contains("Caused by: ") || line.contains("[cause]: ");
+            Some((find_exception(line)?.to_owned(), is_cause))
+        });
+        match heading {
+            Some((text, true)) => self.current.root = Some(Throw::new(&text)),
+            Some((text, false)) => self.begin(&text),
+            None if self.aftermath == 0 => return None,
+            None => {}
+        }
+
+        let throw = self.current.root.as_mut().unwrap_or(&mut self.current.last);
+        throw.place = throw.place.take().or(frame.into_own());
+        Some(role)
+    }
+
+    fn begin(&mut self, text: &str) {
+        let heading = self.recent.make_contiguous().join("\n").to_lowercase();
+        let next = Exception {
+            last: Throw::new(text),
+            is_uncaught: UNCAUGHT.iter().any(|phrase| heading.contains(phrase)),
+            ..Exception::default()
+        };
+
+        let finished = std::mem::replace(&mut self.current, next);
+        add(&mut self.earlier, finished);
+        self.state = State::Other;
+    }
+
+    /// Takes over the worst exception of the node's previous process.
+    pub fn inherit(&mut self, previous: &Traces) {
+        add(&mut self.earlier, previous.worst().unwrap_or_default());
+    }
+
+    /// The first of the most severe exceptions, since later ones are often its consequences.
+    pub fn worst(&self) -> Option<Exception> {
+        let mut all = self.earlier.clone();
+        add(&mut all, self.current.clone());
+        all.into_iter().next()
+    }
+
+    /// The exception that stderr ends with, if any.
+    pub fn last(&self) -> Option<&Exception> {
+        Some(&self.current).filter(|it| self.aftermath > 0 && !it.last.text.is_empty())
+    }
+}
+
+/// Counts an exception in a list that is sorted by severity, unless it has no text.
+fn add(all: &mut Vec<Exception>, new: Exception) {
+    if let Some(known) = all.iter_mut().find(|known| known.is_like(&new)) {
+        known.repeats += 1 + new.repeats;
+    } else if !new.last.text.is_empty() {
+        all.push(new);
+        all.sort_by_key(Exception::severity);
+        all.truncate(MAX_EXCEPTIONS);
+    }
+}
+
+/// Whether a line can end a traceback, as `queue.Empty` and `KeyError: 1` can.
+fn is_python_exception(line: &str) -> bool {
+    let name = line.split(": ").next().unwrap_or(line);
+    let is_name = name
+        .chars()
+        .all(|c| c.is_alphanumeric() || "._<>".contains(c));
+    let is_class = name.contains('.') || name.starts_with(char::is_uppercase);
+    is_name && is_class && name.contains(char::is_lowercase) && !is_echo(line)
+}
+
+/// The part of a heading from the exception's type on; `None` if the line is not a heading.
+fn find_exception(line: &str) -> Option<&str> {
+    if let Some((_, thread)) = line.split_once("Exception in thread \"") {
+        return Some(thread.split_once("\" ")?.1).filter(|text| !text.is_empty());
+    }
+    if let Some(cause) = line.strip_prefix("Caused by: ") {
+        return Some(cause);
+    }
+    let is_heading = split_words(line).any(is_exception_name) && !line.contains("Suppressed: ");
+    if !is_heading || is_echo(line) {
+        return None;
+    }
+
+    let word_starts = line.match_indices(' ').map(|(at, _)| at + 1);
+    let mut endings = [0].into_iter().chain(word_starts).map(|at| &line[at..]);
+    Some(endings.find(|it| is_fatal(it)).unwrap_or(line).trim())
+}
