@@ -38,6 +38,9 @@ fn a_node_that_never_retries_fails_with_a_replayable_story() {
         lines < 24,
         "expected under 24 lines, got {lines}:\n{output}"
     );
+    let (before_replays, _) = output.split_once("Replaying").unwrap();
+    before_replays.assert_contains_all(&["'away' failed: ", "rerun: "]);
+
     let verbose = run(1, &dir, "torture -w broadcast --bin flood --verbose");
     for part in [
         ", with 60 s of silence",

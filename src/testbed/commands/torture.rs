@@ -1,8 +1,11 @@
 //! `torture`: runs the [torture test](crate::torture) and reports the first failure. With `--bin`,
 //! it tortures the user's [node] instead.
 
+mod news;
 mod node;
 mod plays;
+mod report;
+mod verdict;
 
 use std::cell::Cell;
 use std::collections::BTreeMap;

@@ -1,6 +1,7 @@
 //! Plays stories against a user's node in parallel.
 
-use std::collections::VecDeque;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -47,8 +48,8 @@ pub struct Finding {
     pub evidence: Vec<Part>,
     /// The same with a diagram and nothing left out. May be empty.
     pub trace: String,
-    /// Whether it is a warning about a data race.
-    pub is_race: bool,
+    /// Whether it is a warning about a data race or an uncaught exception.
+    pub is_from_stderr: bool,
     pub symptom: Symptom,
     /// Whether the story's fault dropped any message.
     pub had_fault: bool,
@@ -72,6 +73,9 @@ pub enum Symptom {
     /// Something that is allowed, but probably not intended.
     Warning,
 }
+
+/// The plays that have ended, by their story's index. One that passed has no finding.
+pub type Ended = BTreeMap<usize, Option<Finding>>;
 
 /// Plays stories with one program, each in a new subdirectory of `dir`.
 pub struct Player<'a> {
@@ -119,8 +123,18 @@ impl Player<'_> {
         }
     }
 
+    /// Plays a story `count` times, and returns the findings.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Player::play_all`].
+    pub fn replay(&self, story: &BuiltIn, count: usize) -> Result<Vec<Finding>, Failure> {
+        let findings = self.play_all("replay", &vec![story.clone(); count], &mut |_| Ok(()))?;
+        Ok(findings.into_iter().flatten().collect())
+    }
+
     /// Plays all `stories` and returns each one's finding. `label` identifies the round in the
-    /// progress line and in directory names.
+    /// progress line and in directory names. `report` is called whenever a play ends.
     ///
     /// Nodes mostly sleep, except at startup, so each story waits until the previous story's nodes
     /// are set up.
@@ -132,14 +146,22 @@ impl Player<'_> {
         &self,
         label: &str,
         stories: &[BuiltIn],
+        report: &mut dyn FnMut(&Ended) -> Result<(), Failure>,
     ) -> Result<Vec<Option<Finding>>, Failure> {
+        // The simplest story gives the first news, and the longest decides when the round ends.
         let mut waiting: Vec<usize> = (0..stories.len()).collect();
-        waiting.sort_by_key(|&index| std::cmp::Reverse(stories[index].duration()));
-        let longest = waiting
-            .first()
-            .map_or(Duration::ZERO, |&index| stories[index].duration());
+        waiting.sort_by_key(|&index| {
+            let story = &stories[index];
+            (story.name != stories[0].name, Reverse(story.duration()))
+        });
         let mut waiting = VecDeque::from(waiting);
-        let mut findings: Vec<Option<Finding>> = stories.iter().map(|_| None).collect();
+        let longest = stories
+            .iter()
+            .map(BuiltIn::duration)
+            .max()
+            .unwrap_or_default();
+
+        let mut findings = Ended::new();
         let started = Instant::now();
         let ended = thread::scope(|scope| {
             let mut running: Vec<Running<'_>> = Vec::new();
@@ -151,8 +173,9 @@ impl Player<'_> {
                 let busy: usize = running.iter().map(|play| nodes(play.index)).sum();
                 for play in running.extract_if(.., |play| play.thread.is_finished()) {
                     let ended = play.thread.join();
-                    findings[play.index] =
-                        ended.expect("a play should fail with an error, not a panic")?;
+                    let finding = ended.expect("a play should fail with an error, not a panic")?;
+                    findings.insert(play.index, finding);
+                    report(&findings)?;
                 }
                 check_for_signal()?;
                 if let Some(&index) = waiting.front()
@@ -183,7 +206,7 @@ impl Player<'_> {
             Ok(())
         });
         terminal::clear_progress();
-        ended.map(|()| findings)
+        ended.map(|()| findings.into_values().collect())
     }
 
     /// Plays one story, and sets `has_begun` once its nodes are set up.
@@ -259,7 +282,7 @@ impl Finding {
             summary,
             evidence: Vec::new(),
             trace: String::new(),
-            is_race: false,
+            is_from_stderr: false,
             symptom,
             had_fault: true,
         }
@@ -272,11 +295,13 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
     let mut run = files.parse();
     let problems = ending::check_ending(&story.parsed, &run, findings(result)).problems;
     if problems.is_empty() {
-        let race = result.describe_race();
-        let is_race = race.is_some();
-        let warning = race.or_else(|| ending::find_stale_commit(&run));
+        let logged = result
+            .describe_race()
+            .or_else(|| result.describe_uncaught_exception());
+        let is_from_stderr = logged.is_some();
+        let warning = logged.or_else(|| ending::find_stale_commit(&run));
         return Ok(warning.map(|it| Finding {
-            is_race,
+            is_from_stderr,
             ..Finding::new(Symptom::Warning, it)
         }));
     }

@@ -1,0 +1,64 @@
+//! Decides what can be told while stories are still playing.
+
+use super::plays::{Ended, Finding, Symptom};
+use crate::torture::stories::BuiltIn;
+
+/// The simplest story that has failed so far.
+pub struct News<'a> {
+    /// The story's index.
+    pub index: usize,
+    pub finding: &'a Finding,
+    /// Whether all simpler stories have ended, so that none can take its place.
+    pub is_settled: bool,
+}
+
+/// The failure to tell; `None` if there is none, or if a story that is as simple is about to end.
+pub fn find_news<'a>(stories: &[BuiltIn], ended: &'a Ended) -> Option<News<'a>> {
+    let failures = ended
+        .iter()
+        .filter_map(|(index, finding)| Some((*index, finding.as_ref()?)))
+        .filter(|(_, it)| !matches!(it.symptom, Symptom::Delayed | Symptom::Warning));
+    let (first, _) = failures.clone().next()?;
+    let is_same_story = |index: usize| stories[index].name == stories[first].name;
+
+    let shortest_rival = (0..stories.len())
+        .filter(|&index| index < first || is_same_story(index))
+        .filter(|index| !ended.contains_key(index))
+        .map(|index| stories[index].duration())
+        .min();
+    if shortest_rival.is_some_and(|rival| rival <= stories[first].duration()) {
+        return None;
+    }
+
+    let (index, finding) = failures
+        .filter(|(index, _)| is_same_story(*index))
+        .min_by_key(|(_, finding)| finding.symptom as u8)?;
+    Some(News {
+        index,
+        finding,
+        is_settled: shortest_rival.is_none(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use hubcast::workload::Name;
+
+    use super::*;
+    use crate::support::failure::Failure;
+    use crate::torture::stories::for_workload;
+
+    #[test]
+    fn a_failure_is_told_without_waiting_for_longer_stories() {
+        let stories = for_workload(Name::Broadcast);
+        let tell = |passed: &[usize], failed| {
+            let mut ended: Ended = passed.iter().map(|index| (*index, None)).collect();
+            ended.insert(failed, Some(Finding::abort(&Failure::died(0))));
+            find_news(&stories, &ended).map(|news| (stories[news.index].name, news.is_settled))
+        };
+
+        assert_eq!(tell(&[], 0), Some(("one", true)));
+        assert_eq!(tell(&[], 1), None);
+        assert_eq!(tell(&[0, 1, 2, 3], 5), Some(("unheard", false)));
+    }
+}

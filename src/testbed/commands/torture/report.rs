@@ -1,0 +1,184 @@
+//! Prints what `torture --bin` finds, as it finds it. The evidence comes first, and leaves room on
+//! the screen for the verdict.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::news::find_news;
+use super::plays::{Ended, Finding};
+use super::verdict::{Verdict, describe_verdict};
+use crate::commands::print;
+use crate::recording::writer::cannot_write;
+use crate::support::args::caller::{self, quote_path};
+use crate::support::failure::Failure;
+use crate::support::screen::{self, Part, Rank};
+use crate::support::terminal::{self, fill};
+use crate::torture::stories::BuiltIn;
+
+/// How much the user has been told about a failure.
+#[derive(Clone, Copy, PartialEq)]
+enum Told {
+    Nothing,
+    Summary,
+    /// The evidence of the story with this index.
+    Evidence(usize),
+}
+
+/// The output of one command.
+pub struct Report<'a> {
+    stories: &'a [BuiltIn],
+    /// Where failed stories are saved.
+    dir: &'a Path,
+    /// The program, quoted for the shell.
+    bin: &'a str,
+    is_verbose: bool,
+    told: Told,
+    /// How many printed lines must stay on the screen.
+    used: usize,
+    /// What is printed along with the verdict.
+    pub parts: Vec<Part>,
+}
+
+impl<'a> Report<'a> {
+    /// Starts a report about the program `bin`, which saves failed stories in `dir`.
+    pub fn new(stories: &'a [BuiltIn], dir: &'a Path, bin: &'a str, is_verbose: bool) -> Self {
+        Report {
+            stories,
+            dir,
+            bin,
+            is_verbose,
+            told: Told::Nothing,
+            used: 0,
+            parts: Vec::new(),
+        }
+    }
+
+    /// Prints wrapped text at once.
+    pub fn print(&mut self, text: &str) {
+        terminal::clear_progress();
+        print(text);
+        self.used += screen::height(text);
+    }
+
+    /// Tells of the simplest failure among the plays that have ended, unless that has been done.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if the story cannot be saved.
+    pub fn tell_news(&mut self, ended: &Ended) -> Result<(), Failure> {
+        let Some(news) = find_news(self.stories, ended) else {
+            return Ok(());
+        };
+        let (story, finding) = (&self.stories[news.index], news.finding);
+        let summary = fill(&format!("'{}' failed: {}", story.name, finding.summary));
+
+        match (self.told, news.is_settled) {
+            (Told::Nothing, false) => {
+                self.print(&summary);
+                self.told = Told::Summary;
+            }
+            (Told::Nothing | Told::Summary, true) => {
+                let mut parts = vec![Rank::Verdict.of(summary)];
+                parts.extend_from_slice(&finding.evidence);
+                parts.extend(self.save_story(story)?);
+
+                // One more line announces the replays.
+                let verdict = describe_verdict(Verdict::Broken(0), story, finding);
+                let reserved = screen::height(&verdict) + 1;
+                self.print(&screen::fit(&parts, self.used + reserved, false));
+                self.told = Told::Evidence(news.index);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Adds the story that the verdict is about, unless it is on the screen already.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if the story cannot be saved.
+    pub fn add_story(&mut self, story: &BuiltIn, finding: &Finding) -> Result<(), Failure> {
+        if let Told::Evidence(index) = self.told
+            && self.stories[index].parsed == story.parsed
+            && !self.is_verbose
+        {
+            return Ok(());
+        }
+
+        let lines = story.parsed.text.lines();
+        let listing: String = lines.map(|line| format!("  {line}\n")).collect();
+        self.parts.push(Rank::Verbose.of(format!("\n{listing}")));
+
+        if self.is_verbose && !finding.trace.is_empty() {
+            self.add_evidence(&[Rank::Verbose.of(&finding.trace)]);
+        } else {
+            self.add_evidence(&finding.evidence);
+        }
+        self.parts.extend(self.save_story(story)?);
+        Ok(())
+    }
+
+    /// Adds the evidence for the verdict. Any earlier evidence may scroll away.
+    pub fn add_evidence(&mut self, evidence: &[Part]) {
+        if matches!(self.told, Told::Evidence(_)) {
+            self.used = 0;
+        }
+        self.parts.push(Rank::Verdict.of("\n"));
+        self.parts.extend_from_slice(evidence);
+    }
+
+    /// Prints the parts that fit, and the verdict.
+    pub fn finish(mut self, verdict: String) {
+        self.parts.push(Rank::Verdict.of(verdict));
+        print(&screen::fit(&self.parts, self.used, self.is_verbose));
+    }
+
+    /// Saves a story, and returns the commands that replay it.
+    fn save_story(&self, story: &BuiltIn) -> Result<[Part; 2], Failure> {
+        let file = choose_story_file(self.dir, story.name, self.stories);
+        fs::write(&file, &story.parsed.text).map_err(cannot_write(&file))?;
+
+        let hubcast = caller::adapt_text("./run.sh");
+        let args = format!("{} --bin {}", quote_path(&file), self.bin);
+        Ok([
+            Rank::Verdict.of(format!("rerun:  {hubcast} trace {args}\n")),
+            Rank::Detail.of(format!("watch:  {hubcast} play {args}\n")),
+        ])
+    }
+}
+
+/// Where to save a story: `<name>.story`, or a numbered file if the user has edited that one.
+fn choose_story_file(dir: &Path, name: &str, stories: &[BuiltIn]) -> PathBuf {
+    let is_unedited = |text: String| stories.iter().any(|each| each.parsed.text == text);
+    let mut file = dir.join(format!("{name}.story"));
+    let mut number = 1;
+    while file.exists() && !fs::read_to_string(&file).is_ok_and(is_unedited) {
+        number += 1;
+        file = dir.join(format!("{name}-{number}.story"));
+    }
+    file
+}
+
+#[cfg(test)]
+mod tests {
+    use hubcast::workload::Name;
+
+    use super::*;
+    use crate::tests::in_scratch_dir;
+    use crate::torture::stories;
+
+    #[test]
+    fn an_edited_story_is_not_overwritten() {
+        in_scratch_dir(|dir| {
+            fs::create_dir_all(dir).unwrap();
+            let stories = stories::for_workload(Name::Kafka);
+            let saved = dir.join("one.story");
+            fs::write(&saved, &stories[0].parsed.text).unwrap();
+            let choose = || choose_story_file(dir, "one", &stories);
+            assert_eq!(choose(), saved);
+            fs::write(&saved, "nodes 2").unwrap();
+            assert_eq!(choose(), dir.join("one-2.story"));
+        });
+    }
+}
