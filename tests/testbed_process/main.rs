@@ -8,6 +8,7 @@ mod text;
 mod blame;
 mod explanations;
 mod faulty_nodes;
+mod input;
 mod interruptions;
 mod maelstrom;
 mod old_journals;

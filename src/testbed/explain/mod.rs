@@ -81,6 +81,7 @@ impl ExplainedRun {
             return this;
         };
         if files.size() > MAX_EXPLAINED {
+            this.causes = Vec::from_iter(causes::unanalysed_flood(&this.counts, &command));
             this.result.verdict.notes.push(format!(
                 "the messages were not analysed, because the recording has {} MB and the limit is \
                  {} MB; use a shorter --time-limit, or {trace}",
@@ -104,7 +105,7 @@ impl ExplainedRun {
 
     fn find_causes(&mut self, run: &Recorded<'_>, command: &str) {
         self.causes = causes::causes(run, &self.verdict.problems.items(), command);
-        let lacks_successes = self.lacks_successes();
+        let lacks_successes = self.lacks_successes() && self.input_cause().is_none();
         if self.causes.is_empty()
             && let Some((check, problem)) = self.result.leading_violation()
         {
@@ -116,6 +117,11 @@ impl ExplainedRun {
             cause.timeline.take_if(|_| !self.causes.is_empty());
             self.causes.push(cause);
         }
+    }
+
+    /// The first cause, if it is that a node stopped reading or that the nodes were flooded.
+    pub fn input_cause(&self) -> Option<&Cause> {
+        self.causes.first().filter(|cause| cause.is_about_input())
     }
 
     /// The problems that the causes do not explain.

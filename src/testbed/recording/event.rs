@@ -20,6 +20,8 @@
 //! {"t":950000,"event":"kill","kind":"minority","nodes":[3,7]}
 //! {"t":990000,"event":"stop-reading","node":3,"why":"late-reply","id":95}
 //! {"t":999000,"event":"stall","node":3,"end":420000,"length":60000}
+//! {"t":999000,"event":"unread-input","node":3,"read_until":301000,"unread":6}
+//! {"t":999000,"event":"flood","pattern":"loop","src":"n0","dest":"n1","copies":4100,...}
 //! ```
 //!
 //! Readers must skip unknown events.
@@ -29,6 +31,8 @@ use std::time::Duration;
 use hubcast::json::{self, Json, Object};
 use hubcast::time::Instant;
 
+use super::flood::Flood;
+use crate::sim::nodes::intake::StoppedReader;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::network::DropReason;
 
@@ -64,6 +68,10 @@ pub enum RunEvent<'a, Payload> {
     StopReading { node: usize, trigger: Trigger },
     /// The machine starved a node or the testbed. Stalls are recorded at the end of the run.
     Stall(Stall),
+    /// A node had stopped reading its stdin. Recorded at the end of a run with timeouts.
+    UnreadInput(StoppedReader),
+    /// The run's first flood, recorded at its end.
+    Flood(Flood),
     /// The testbed closed every node's stdin.
     InputEnd,
     /// All nodes are ready, and the story begins.
@@ -154,6 +162,8 @@ impl<Payload> RunEvent<'_, Payload> {
             RunEvent::Nodes { change, .. } => change.name(),
             RunEvent::StopReading { .. } => "stop-reading",
             RunEvent::Stall(_) => "stall",
+            RunEvent::UnreadInput(_) => "unread-input",
+            RunEvent::Flood(_) => "flood",
             RunEvent::InputEnd => "input-end",
             RunEvent::Begin => "begin",
             RunEvent::Values { .. } => "values",
@@ -233,6 +243,12 @@ impl RunEvent<'_, &[u8]> {
                 object.int("end", stall.end.as_micros() as i64);
                 object.int("length", stall.time.as_micros() as i64);
             }
+            RunEvent::UnreadInput(stop) => {
+                object.int("node", stop.node as i64);
+                object.int("read_until", stop.read_until.as_micros() as i64);
+                object.int("unread", stop.unread as i64);
+            }
+            RunEvent::Flood(flood) => flood.encode(object),
             RunEvent::Values { node, values } => {
                 object.int("node", *node as i64);
                 object.list("values", values.iter().copied(), json::encode_int);
@@ -312,6 +328,12 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
                 end: Instant::from_micros(count("end")?),
                 time: Duration::from_micros(count("length")?),
             }),
+            "unread-input" => RunEvent::UnreadInput(StoppedReader {
+                node: node()?,
+                read_until: Instant::from_micros(count("read_until")?),
+                unread: index(line.get("unread")?)?,
+            }),
+            "flood" => RunEvent::Flood(Flood::decode(line)?),
             "input-end" => RunEvent::InputEnd,
             "begin" => RunEvent::Begin,
             "values" => RunEvent::Values {

@@ -13,6 +13,7 @@
 pub mod cleanup;
 mod encoded;
 pub mod event;
+pub mod flood;
 pub mod reader;
 pub mod scratch;
 pub mod shown;

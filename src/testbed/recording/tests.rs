@@ -8,8 +8,10 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::event::{NodeChange, RunEvent, Stage, Trigger};
+use super::flood::{Flood, Pattern};
 use super::reader::{Files, Outage, Unread};
 use super::stream::Stream;
+use crate::sim::nodes::intake::StoppedReader;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::network::DropReason;
 use crate::tests::in_scratch_dir;
@@ -67,6 +69,20 @@ fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<RunEvent<'st
             end: Instant::from_micros(4),
             time: Duration::from_micros(3),
         }),
+        RunEvent::UnreadInput(StoppedReader {
+            node: 1,
+            read_until: Instant::from_micros(4),
+            unread: 6,
+        }),
+        RunEvent::Flood(Flood {
+            pattern: Pattern::Loop,
+            src: "n0".into(),
+            dest: "n1".into(),
+            excerpt: "copy".into(),
+            first: 7,
+            copies: 900,
+            period: Instant::from_micros(3)..Instant::from_micros(4),
+        }),
         RunEvent::InputEnd,
         RunEvent::Begin,
         RunEvent::Values {
@@ -93,6 +109,8 @@ const LINES: &str = r#"{"t":5,"event":"send","id":7,"message":{"src": "n0"}}
 {"t":5,"event":"stop-reading","node":1,"why":"late-reply","id":7}
 {"t":5,"event":"stop-reading","node":1,"why":"malformed","line":"\"hi","problem":"not JSON"}
 {"t":5,"event":"stall","node":1,"end":4,"length":3}
+{"t":5,"event":"unread-input","node":1,"read_until":4,"unread":6}
+{"t":5,"event":"flood","pattern":"loop","src":"n0","dest":"n1","excerpt":"copy","first":7,"copies":900,"start":3,"end":4}
 {"t":5,"event":"input-end"}
 {"t":5,"event":"begin"}
 {"t":5,"event":"values","node":1,"values":[-2,3]}

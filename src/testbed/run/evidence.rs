@@ -7,7 +7,7 @@
 use hubcast::workload::Name;
 
 use super::options::{Job, Options};
-use super::result::{RunResult, Validity, deciding, silence};
+use super::result::{KindCounts, RunResult, Validity, deciding, silence};
 use crate::sim::world::nemesis::FaultType;
 use crate::support::words::list;
 use crate::workloads::Role;
@@ -34,10 +34,25 @@ pub fn require(result: &mut RunResult) {
         return;
     }
     gaps.append(&mut result.verdict.warnings);
+    if gaps.is_empty() && result.counts.timeouts_in_flood() > 0 {
+        gaps.push("requests timed out during a flood".into());
+    }
+
     if !gaps.is_empty() {
+        // A valid run shows these as notes, and they may be the reason for the gaps.
+        let mut unusable = result.unusable_replies();
+        unusable.retain(|reply| !is_quoted(result, &gaps, reply));
+        gaps.extend(unusable);
+
         (result.validity, result.lacks_evidence) = (Validity::NotValid, true);
         result.problems = gaps;
     }
+}
+
+/// Whether one of the `gaps` already gives this unusable reply as its cause.
+fn is_quoted(result: &RunResult, gaps: &[String], reply: &str) -> bool {
+    let mut causes = result.counts.kinds.iter().map(KindCounts::cause);
+    causes.any(|cause| reply.starts_with(&cause) && gaps.iter().any(|gap| gap.ends_with(&cause)))
 }
 
 /// Reports nodes whose final state was never checked.

@@ -118,7 +118,16 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
     format!("{count} of {total} {kinds} requests to {nodes} {what}{partitions}.")
 }
 
-/// Says how many of these operations began during a partition; empty if the run had none.
+/// Whether a partition was in place at any time during an operation.
+fn overlaps_partition(run: &Recorded<'_>, operation: &Operation<'_>) -> bool {
+    let (begun, ended) = (operation.begun, operation.ended.unwrap_or(operation.begun));
+    run.partitions
+        .iter()
+        .any(|each| each.start <= ended.time && each.end.is_none_or(|end| begun.time <= end))
+}
+
+/// Says how many of these operations began during a partition, unless some failed without one.
+/// Empty if the run had none.
 fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> String {
     if run.partitions.is_empty() {
         return String::new();
@@ -135,6 +144,15 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
     let Some(first) = during.first().map(|index| run.partitions[*index]) else {
         return ", none sent during a partition".into();
     };
+
+    let healthy = operations
+        .iter()
+        .filter(|each| !overlaps_partition(run, each))
+        .count();
+    if healthy > 0 {
+        return format!(", {healthy} of them while no link was cut");
+    }
+
     let share = if during.len() == operations.len() {
         "all".into()
     } else {

@@ -15,6 +15,7 @@
 //! | [`operation`] | the operation that triggers any other problem |
 //! | [`timeline`] | the messages surrounding a set of operations, for any protocol |
 //! | [`unanswered`] | requests without a reply, and nodes that stop replying |
+//! | [`input`] | nodes that stop reading, and floods |
 //! | [`availability`] | operations that did not succeed, by reason |
 //! | [`replay`] | reruns the workload's checker on the recorded history |
 //! | [`diagram`], [`text`] | an explanation as text: a space-time diagram with sentences |
@@ -23,6 +24,7 @@ pub mod availability;
 pub mod diagram;
 pub mod ending;
 mod fields;
+mod input;
 mod item_index;
 mod operation;
 pub mod replay;
@@ -40,6 +42,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::recording::reader::Recorded;
+use crate::run::result::Counts;
 use crate::support::args::caller::quote;
 use crate::support::words::list;
 use crate::workloads::{CheckId, ProblemId};
@@ -270,6 +273,12 @@ pub fn unsuccessful_operations(run: &Recorded<'_>, command: &str) -> Option<Caus
     availability::explain(run).map(|explanation| Cause::new(explanation, command))
 }
 
+/// The cause for timeouts in a flood whose recording is too large to analyse.
+pub fn unanalysed_flood(counts: &Counts, command: &str) -> Option<Cause> {
+    let explanation = input::summarize_flood(counts.flood.as_ref()?, counts.timeouts_in_flood())?;
+    Some(Cause::new(explanation, command))
+}
+
 /// Groups explanations by failure. Known failures come first, sorted by frequency.
 /// `describe_others` describes the rest of a group.
 fn group_by_failure(
@@ -326,6 +335,21 @@ impl Cause {
         self.failure == unanswered::IGNORED
     }
 
+    /// Whether a node stopped reading or the nodes were flooded, which explains the timeouts.
+    pub fn is_about_input(&self) -> bool {
+        self.failure == input::STOPPED || self.is_flood()
+    }
+
+    /// Whether requests timed out in a flood.
+    pub fn is_flood(&self) -> bool {
+        self.failure == input::FLOODED
+    }
+
+    /// The reason and the other items that it applies to, without a title or a full stop.
+    pub fn headline(&self) -> String {
+        format!("{}{}", self.why.trim_end_matches('.'), self.others)
+    }
+
     fn is_known(&self) -> bool {
         self.kind != CauseKind::Unknown
     }
@@ -342,9 +366,10 @@ impl Cause {
 impl std::fmt::Display for Cause {
     /// Says what went wrong, how many items were affected, and why.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.rule() {
-            Some((_, rule)) => write!(f, "{rule}{}.", self.others),
-            None => write!(f, "{}{}: {}", self.title, self.others, self.why),
+        if self.rule().is_some() || self.is_about_input() {
+            write!(f, "{}.", self.headline())
+        } else {
+            write!(f, "{}{}: {}", self.title, self.others, self.why)
         }
     }
 }

@@ -4,6 +4,8 @@
 //! The testbed's own actions come first. Once it stops reading a node, that node and any nodes
 //! waiting on it appear silent, so nothing else is reported. A request that timed out during a
 //! kill, a pause or a long stall of the machine is not held against the node either.
+//!
+//! What happened to the nodes' [`input`] replaces all that, since it is why the replies were late.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,10 +13,10 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 
-use super::Explanation;
 use super::availability::Reason;
 use super::diagram::Sentence;
 use super::timeline::{Exchanges, Focus, count_kinds};
+use super::{Explanation, input};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, Unread};
 use crate::support::words::{duration, plural, seconds};
@@ -75,6 +77,24 @@ pub fn find_silences(run: &Recorded<'_>) -> Vec<Silence> {
     if run.is_truncated {
         return Vec::new();
     }
+
+    // A malformed line is a bug of its own, and may leave other nodes waiting or retrying forever.
+    let is_malformed = |unread: &Unread| matches!(unread.trigger, Trigger::Malformed { .. });
+    let explanations = input::explain(run);
+    if explanations.is_empty() || run.unread.iter().any(is_malformed) {
+        return examine_replies(run);
+    }
+
+    let silence = |explanation| Silence {
+        is_total: true,
+        since: None,
+        explanation,
+    };
+    explanations.into_iter().map(silence).collect()
+}
+
+/// The silences that the nodes' output alone shows, earliest first.
+fn examine_replies(run: &Recorded<'_>) -> Vec<Silence> {
     let exchanges = OnceCell::new();
     let requests = |node| Requests::new(run, &exchanges, node);
     let mut silences: Vec<Silence> = if run.unread.is_empty() {

@@ -181,6 +181,15 @@ impl<'a> Recorded<'a> {
                     end: self.since_begin(stall.end),
                     ..stall
                 }),
+                RunEvent::UnreadInput(mut stop) if stop.node < self.nodes.len() => {
+                    stop.read_until = self.since_begin(stop.read_until);
+                    self.stopped_readers.push(stop);
+                }
+                RunEvent::Flood(mut flood) => {
+                    flood.period.start = self.since_begin(flood.period.start);
+                    flood.period.end = self.since_begin(flood.period.end);
+                    self.flood = Some(flood);
+                }
                 RunEvent::InputEnd => self.input_ended = Some(now),
                 RunEvent::Truncated => self.is_truncated = true,
                 _ => {}

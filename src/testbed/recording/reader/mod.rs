@@ -16,7 +16,9 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use super::event::{Trigger, client_number};
+use super::flood::Flood;
 use super::shown::Shown;
+use crate::sim::nodes::intake::StoppedReader;
 use crate::sim::nodes::read_log;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::network::DropReason;
@@ -52,6 +54,10 @@ pub struct Recorded<'a> {
     pub unread: Vec<Unread>,
     /// When the machine starved a node or the testbed.
     pub stalls: Vec<Stall>,
+    /// The nodes that had stopped reading their stdin, where the testbed could measure that.
+    pub stopped_readers: Vec<StoppedReader>,
+    /// The first flood that the nodes caused.
+    pub flood: Option<Flood>,
     /// Indices into [`Recorded::operations`] where the testbed replaced a client.
     pub replaced_clients: Vec<usize>,
     /// When the nodes' stdin was closed. Any later output had been stuck in a buffer.

@@ -63,6 +63,11 @@ impl ExplainedRun {
             evidence = self.show_cause(first, sentence, layout);
         }
         evidence.extend(self.quote_stderr(layout));
+        let warnings = self
+            .describe_flood()
+            .into_iter()
+            .chain(self.describe_unchecked_replies());
+        evidence.extend(warnings.map(|text| Rank::Cause.of(layout.warning(&text))));
         evidence.extend(self.closing_paragraphs(layout));
         let others = (1..causes.len()).filter_map(|index| self.describe_cause(index, layout));
         evidence.extend(others.map(|text| Rank::Verbose.of(text)));

@@ -66,7 +66,8 @@ impl ExplainedRun {
     /// Whether the run has a problem that a delay alone could cause.
     fn has_delay_symptoms(&self) -> bool {
         let has_timeouts = !self.counts.timeouts.is_empty() && self.lacks_successes();
-        has_timeouts || !self.verdict.lost.is_empty()
+        let is_explained = self.counts.flood.is_some() || self.input_cause().is_some();
+        !is_explained && (has_timeouts || !self.verdict.lost.is_empty())
     }
 
     /// Describes the number of stalls and the worst one; `None` if there were none.

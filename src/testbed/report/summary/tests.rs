@@ -2,6 +2,8 @@ use super::*;
 use crate::cli::run_options;
 use crate::commands::series::efficient;
 use crate::explain::ExplainedRun;
+use crate::explain::causes::unanalysed_flood;
+use crate::recording::flood::{Flood, Pattern};
 use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, Fault, Outcome, RunResult, Timeout, Validity};
 use crate::sim::nodes::stalls::Stall;
@@ -363,4 +365,47 @@ fn a_timeout_is_inconclusive_only_if_the_machine_held_it_up() {
             .add_anomaly(Rule::Maelstrom, AnomalyKind::DuplicateId, "twice".into());
     });
     assert_eq!([floods, is_wrong], [Outcome::Fail; 2]);
+}
+
+#[test]
+fn a_flood_fails_however_busy_the_machine_is() {
+    let period = Instant::from_millis(1000)..Instant::from_millis(6000);
+    let mut counts = Counts::default();
+    counts.stalls.push(stall(None, 5000, 3000));
+    counts.timeouts.push(Timeout {
+        node: 0,
+        period: period.clone(),
+        is_final: false,
+    });
+    let mut run = explain(&Options::new(Job::Test), counts, Verdict::default());
+    run.result.validity = Validity::NotValid;
+    assert_eq!(run.outcome(), Outcome::Inconclusive);
+
+    run.result.counts.flood = Some(Flood {
+        pattern: Pattern::Repeat,
+        src: "n0".into(),
+        dest: "n1".into(),
+        excerpt: "copy".into(),
+        first: 1,
+        copies: 3000,
+        period,
+    });
+    run.causes = Vec::from_iter(unanalysed_flood(&run.counts, "trace"));
+
+    let expected = "FAIL: n0 floods n1: it sent `copy` 3000 times; 1 request timed out\n";
+    run.verdict_text(BRIEF).assert_starts_with(expected);
+    assert!(!run.may_be_repeated());
+}
+
+#[test]
+fn a_run_that_proves_too_little_keeps_the_warning_that_says_why() {
+    let mut verdict = Verdict::default();
+    verdict.problems.add_stricter("T1 read no integer".into());
+    let options = run_options("test -w txn-rw-register --bin ./node");
+    let mut run = explain(&options, Counts::default(), verdict);
+    run.result.validity = Validity::NotValid;
+    run.result.lacks_evidence = true;
+
+    let evidence = run.brief(BRIEF, BRIEF).evidence;
+    assert_eq!(evidence[0].text, "warning: T1 read no integer\n");
 }

@@ -130,8 +130,9 @@ impl ExplainedRun {
         }
         notes.extend(self.unusable_replies());
         let stricter = self.stricter_notes();
-        // A passing run shows these as warnings instead.
-        if self.fails() {
+        // A passing run shows these as warnings instead. Next to the reason for all timeouts, they
+        // are details.
+        if self.fails() && (layout.is_verbose || self.input_cause().is_none()) {
             let label = |note| format!("stricter than Maelstrom: {note}");
             notes.extend(stricter.iter().map(label));
         }

@@ -54,10 +54,16 @@ impl ExplainedRun {
     pub fn verdict_text(&self, layout: Layout) -> String {
         let outcome = self.outcome();
         let (summary, problems) = self.reasons();
+        let mut warnings = self.warnings();
+        if self.fails() && self.input_cause().is_some() && !layout.is_verbose {
+            // What the run could not check follows from the verdict.
+            warnings.retain(|warning| !self.verdict.warnings.contains(warning));
+        }
+
         let mut text: String = self
             .stall_warning()
             .into_iter()
-            .chain(self.warnings())
+            .chain(warnings)
             .map(|warning| layout.warning(&warning))
             .collect();
         text += &layout.labeled(outcome.style(), outcome.label(), &summary);
@@ -120,7 +126,8 @@ impl ExplainedRun {
     /// Formats a cause as a paragraph, unless the verdict already quotes it.
     pub(super) fn describe_cause(&self, index: usize, layout: Layout) -> Option<String> {
         let (_, quoted) = self.ranked_problems();
-        (quoted != Some(index)).then(|| layout.paragraph(2, 2, &self.causes[index].to_string()))
+        let is_quoted = quoted == Some(index) || self.causes[index].is_about_input();
+        (!is_quoted).then(|| layout.paragraph(2, 2, &self.causes[index].to_string()))
     }
 
     pub(super) fn closing_paragraphs(&self, layout: Layout) -> Vec<Part> {
@@ -139,7 +146,7 @@ impl ExplainedRun {
             .as_ref()
             .filter(|_| self.exceeds_message_limit());
         paragraphs.extend(breakdown.map(|it| Rank::Detail.of(indented(&it.to_string()))));
-        if self.is_failure_due_to_delay() {
+        if self.is_failure_due_to_delay() || self.input_cause().is_some() {
             return paragraphs;
         }
         if self.lacks_evidence && self.is_available() {
@@ -175,6 +182,11 @@ impl ExplainedRun {
             failures.push("no value became stable, so there is no latency to check".into());
         }
         failures.extend(self.describe_excesses(Outcome::Fail));
+
+        if let Some(cause) = self.input_cause() {
+            failures.retain(|failure| !self.counts.unread_nodes.contains(failure));
+            failures.insert(0, cause.headline());
+        }
         failures
     }
 

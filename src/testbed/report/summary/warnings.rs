@@ -8,12 +8,14 @@ use crate::run::options::Job;
 use crate::run::result::Validity;
 use crate::sim::world::nemesis::FaultType;
 use crate::support::words::{duration, plural};
+use crate::workloads::Rule;
 
 impl ExplainedRun {
     /// Warnings to show even if the run passes, one sentence each.
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::from_iter(self.describe_race());
         warnings.extend(self.describe_uncaught_exception().filter(|_| !self.fails()));
+        warnings.extend(self.describe_flood());
         warnings.extend(self.describe_excess_messages());
         let is_delayed = self.was_delayed() && !self.counts.timeouts.is_empty();
         if is_delayed && !self.fails() {
@@ -22,7 +24,9 @@ impl ExplainedRun {
             warnings.extend(self.causes.iter().map(Cause::to_string));
             warnings.extend(self.describe_stuck_goroutines());
         }
-        warnings.extend(self.describe_slow_clients());
+        if self.input_cause().is_none() {
+            warnings.extend(self.describe_slow_clients());
+        }
         // The sentences above already cover the nodes that were ignored.
         let is_said = |text: &&String| {
             self.counts.unread_nodes.contains(text) && (is_delayed || !self.causes.is_empty())
@@ -70,8 +74,29 @@ impl ExplainedRun {
         })
     }
 
+    /// Describes a flood that is not already reported as the cause of timeouts.
+    pub(super) fn describe_flood(&self) -> Option<String> {
+        let flood = self.counts.flood.as_ref()?;
+        (!self.causes.iter().any(Cause::is_flood)).then(|| flood.to_string())
+    }
+
+    /// What only the stricter rules object to, in a run that fails with nothing to show for it. That
+    /// may be why it proves too little.
+    pub(super) fn describe_unchecked_replies(&self) -> Vec<String> {
+        let is_unexplained = self.validity == Validity::NotValid && self.causes.is_empty();
+        if is_unexplained && !self.options.is_strict() {
+            self.verdict.problems.select(&[Rule::Stricter])
+        } else {
+            Vec::new()
+        }
+    }
+
     /// Warns if the nodes send far more messages than any protocol needs.
     pub(super) fn describe_excess_messages(&self) -> Option<String> {
+        if self.counts.flood.is_some() || self.input_cause().is_some() {
+            return None;
+        }
+
         let nodes = self.options.nodes.count as f64;
         let (count, all) = (self.messages_per_op?, nodes * (nodes - 1.0));
         self.has_excess_messages().then(|| {

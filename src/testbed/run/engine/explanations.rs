@@ -17,6 +17,48 @@ use hubcast::message::clip;
 const COMMON_LINE_LIMIT: usize = 64 << 10;
 
 impl Engine<'_> {
+    /// Records a flood and, if replies are missing, the nodes that have stopped reading. `failure`
+    /// is what ended the run early, if anything did.
+    pub(super) fn record_input(&mut self, failure: Option<&Failure>) -> Result<(), Failure> {
+        let now = self.host.now();
+        self.counts.flood = self.transport.floods.first().cloned();
+        if let Some(flood) = self.counts.flood.clone() {
+            self.recording.record(now, RunEvent::Flood(flood))?;
+        }
+
+        let lacks_replies = match failure {
+            Some(failure) => failure.kind == FailureKind::NoReply,
+            None => !self.counts.timeouts.is_empty(),
+        };
+        if lacks_replies {
+            self.counts.stopped_readers = self.host.stopped_readers();
+        }
+        for &stop in &self.counts.stopped_readers {
+            self.recording.record(now, RunEvent::UnreadInput(stop))?;
+        }
+        Ok(())
+    }
+
+    /// Says that the node which aborted the run had stopped reading, or else that there was a flood.
+    fn describe_input(&self, node: usize) -> Option<String> {
+        let Some(stop) = self
+            .counts
+            .stopped_readers
+            .iter()
+            .find(|it| it.node == node)
+        else {
+            return self.counts.flood.as_ref().map(ToString::to_string);
+        };
+
+        let last_line = String::from_utf8_lossy(&self.faults.slots[node].last_line);
+        Some(format!(
+            "{} stopped reading stdin and left {} unread, ending with {}",
+            self.node_ids[node],
+            plural(stop.unread, "message"),
+            clip(last_line.trim_end())
+        ))
+    }
+
     /// Adds context to a node's failure: how it exited, what Maelstrom would do, and the first
     /// problem that preceded it.
     pub(super) fn explain_failure(&mut self, failure: Failure) -> Failure {
@@ -60,6 +102,13 @@ impl Engine<'_> {
             && !text.contains(first)
         {
             text += &format!("\nthe first problem before that: {first}");
+        }
+
+        if let Some(input) = self.describe_input(node) {
+            text = match failure.kind {
+                FailureKind::Died | FailureKind::MalformedLine => format!("{text}\n{input}"),
+                _ => format!("{input}\n{text}"),
+            };
         }
         Failure { text, ..failure }
     }

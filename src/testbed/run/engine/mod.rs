@@ -19,6 +19,7 @@ mod effects;
 mod events;
 mod explanations;
 mod faults;
+mod floods;
 mod inbox;
 pub mod interactive_steps;
 mod lines;
@@ -163,6 +164,7 @@ impl<'a> Engine<'a> {
         let result = self.run_phases();
         self.progress.clear();
         self.record_stalls()?;
+        self.record_input(result.as_ref().err())?;
         if let Err(failure) = result {
             self.recording.flush()?;
             return Err(self.explain_failure(failure));

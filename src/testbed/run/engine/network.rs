@@ -2,6 +2,7 @@
 
 use super::clients::Request;
 use super::events::{Packet, Queued};
+use super::floods::Sent;
 use super::inbox::Arrival;
 use super::lines::malformed;
 use super::requests::{write_fields, write_members};
@@ -55,6 +56,7 @@ impl Engine<'_> {
             // As in Maelstrom, partitions apply to `src`, not to the actual sender.
             let (writer, src) = (src, sender_index.unwrap_or(src));
             self.count_message(now, src, dest, body);
+            self.watch_for_flood(now, writer, dest, body);
             self.note_misdirected_reply(src, dest, body);
             self.note_unrequested_reply(writer, dest, body);
             let line = if json.get("id").is_some() {
@@ -177,6 +179,22 @@ impl Engine<'_> {
             self.recording.record(now, RunEvent::Stale { id })?;
         }
         Ok(())
+    }
+
+    /// Checks whether the message that is about to be transmitted is part of a flood. Runs of
+    /// hubcast's own nodes are spared the cost.
+    fn watch_for_flood(&mut self, at: Instant, src: usize, dest: usize, body: &Json<'_>) {
+        if self.options.nodes.bin.is_some() {
+            let id = self.transport.last_id() + 1;
+            let sent = Sent {
+                id,
+                at,
+                src,
+                dest,
+                body,
+            };
+            self.transport.floods.add(sent, self.counts.ops);
+        }
     }
 
     /// Counts a message between servers. As in Maelstrom, services are servers, too.

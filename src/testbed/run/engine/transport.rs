@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::effects::Effects;
 use super::events::Packet;
+use super::floods::Floods;
 use super::inbox::Inbox;
 use super::replies::type_of;
 use crate::run::options::Options;
@@ -27,6 +28,7 @@ pub struct Transport {
     pub services: Services,
     /// The story's faults that have not dropped a message yet.
     pub effects: Effects,
+    pub floods: Floods,
     /// One per server. Only used with Maelstrom's quirks.
     pub inboxes: Vec<Inbox>,
     nodes: usize,
@@ -59,6 +61,7 @@ impl Transport {
             network: Network::new(names.len(), options.network, options.seed),
             services,
             effects: Effects::default(),
+            floods: Floods::new(names.clone(), options.nodes.count, options.workload),
             inboxes: names.iter().map(|_| Inbox::default()).collect(),
             nodes: options.nodes.count,
             indices: names.iter().cloned().zip(0..).collect(),

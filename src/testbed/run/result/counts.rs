@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use crate::recording::flood::Flood;
 use crate::sim::nodes::diagnosis::Diagnosis;
+use crate::sim::nodes::intake::StoppedReader;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::FaultType;
 use crate::workloads::{Kind, Problems, Role};
@@ -157,6 +159,10 @@ pub struct Counts {
     pub stalls: Vec<Stall>,
     /// The periods when the testbed could not keep up with the nodes' output.
     pub backlogs: Vec<Range<Instant>>,
+    /// The first flood that the nodes caused.
+    pub flood: Option<Flood>,
+    /// The nodes that had stopped reading their stdin. Only measured if replies are missing.
+    pub stopped_readers: Vec<StoppedReader>,
     /// When the final requests began.
     pub final_start: Instant,
     /// What each node has said on stderr. Empty for nodes in memory.
@@ -182,6 +188,17 @@ impl Counts {
 
     pub fn kinds_with(&self, role: Role) -> impl Iterator<Item = &KindCounts> {
         self.kinds.iter().filter(move |kind| kind.role == role)
+    }
+
+    /// How many requests timed out during a flood.
+    pub fn timeouts_in_flood(&self) -> usize {
+        let Some(flood) = &self.flood else {
+            return 0;
+        };
+        self.timeouts
+            .iter()
+            .filter(|it| flood.may_delay(&it.period))
+            .count()
     }
 
     /// Whether the load crashes clients on purpose. Each crash counts as an unsuccessful operation.

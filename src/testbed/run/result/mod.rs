@@ -49,7 +49,8 @@ pub struct RunResult {
     pub messages_per_op: Option<f64>,
     /// The [`QUANTILES`] of the stable latency in milliseconds; `None` if no value became stable.
     pub stable_latency: Option<[u64; 5]>,
-    /// The possible impact of stalls; `None` if they could not have delayed any value.
+    /// The possible impact of stalls; `None` if they could not have delayed any value, or if the
+    /// nodes caused a flood.
     pub stall_effect: Option<StallEffect>,
     /// The fraction of operations that succeeded; `None` if there were no operations, or if
     /// Maelstrom checked this itself.
@@ -89,7 +90,8 @@ impl RunResult {
             messages_per_op: (counts.ops > 0)
                 .then(|| counts.server.total as f64 / counts.ops as f64),
             stable_latency: quantiles(&verdict.stable_latencies()),
-            stall_effect: StallEffect::new(options, &counts.stalls, &verdict),
+            stall_effect: StallEffect::new(options, &counts.stalls, &verdict)
+                .filter(|_| counts.flood.is_none()),
             availability: (all > 0).then(|| ok as f64 / all as f64),
             verdict,
             counts,

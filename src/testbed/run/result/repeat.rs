@@ -16,6 +16,9 @@ const UNCHECKED: [AnomalyKind; 3] = [
 impl RunResult {
     /// Whether slowness can explain everything that is wrong with the run.
     pub fn may_be_repeated(&self) -> bool {
+        if self.counts.flood.is_some() {
+            return false;
+        }
         self.missed_only_limits() || (self.is_failure_due_to_delay() && self.has_only_timeouts())
     }
 

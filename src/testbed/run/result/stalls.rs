@@ -86,7 +86,7 @@ impl RunResult {
                 && stall.start() < period.end
         });
         let stalled: Duration = stalls.map(|stall| stall.time).sum();
-        // Nodes that flood the testbed cause the backlog themselves.
+        // Nodes that send this much cause the backlog themselves.
         if self.has_excess_messages() && stalled < MIN_RECOVERY {
             return stalled;
         }
@@ -97,12 +97,16 @@ impl RunResult {
 
     /// Whether the machine can explain the run's missing replies: it held up the late reply after
     /// which a node was ignored, or else every request that timed out. If there are none, it must
-    /// have held up the messages before the final reads.
+    /// have held up the messages before the final reads. It never excuses a flood.
     pub fn was_delayed(&self) -> bool {
         let counts = &self.counts;
         if self.options.maelstrom {
             return counts.has_late_reply && self.has_low_load();
         }
+        if counts.flood.is_some() {
+            return false;
+        }
+
         let is_delayed = |timeout: &Timeout| self.delay_of(timeout) >= MIN_RECOVERY;
         let rules = Rule::deciding(self.options.is_strict());
         let problems = &self.verdict.problems;

@@ -7,12 +7,14 @@
 //! | [`lesson`], [`sans_io`] | the lesson's nodes in memory |
 //! | [`simulation`] | adapts in-memory nodes to [`Host`] |
 //! | [`diagnosis`] | crashes, races and stuck goroutines in a node's stderr |
+//! | [`intake`] | how far a process has read its stdin |
 //! | [`memory_limit`] | diagnoses `ulimit -v` errors |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
 pub mod cluster;
 pub mod diagnosis;
 pub mod disk;
+pub mod intake;
 pub mod lesson;
 pub mod memory_limit;
 mod node_log;
@@ -35,6 +37,7 @@ use diagnosis::Diagnosis;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 pub use node_log::{NodeLog, log_path, log_warnings, read_log, read_log_since};
+use intake::StoppedReader;
 use stalls::Stall;
 
 /// A run's nodes and clock.
@@ -107,6 +110,11 @@ pub trait Host {
 
     /// The periods when the testbed could not keep up with the nodes' output.
     fn backlogs(&self) -> Vec<Range<Instant>> {
+        Vec::new()
+    }
+
+    /// The nodes that have stopped reading their stdin. Empty where that cannot be measured.
+    fn stopped_readers(&mut self) -> Vec<StoppedReader> {
         Vec::new()
     }
 

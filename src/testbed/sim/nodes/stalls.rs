@@ -42,6 +42,9 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 /// whether the nodes were busy.
 const SAMPLES: usize = 25;
 
+/// A node that gets this much CPU time within [`SAMPLES`] samples is busy rather than starved.
+const BUSY_TIME: Duration = Duration::from_millis(50);
+
 /// A period in which the testbed or a node was waiting for a CPU.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stall {
@@ -252,6 +255,66 @@ pub fn list_processes() -> impl Iterator<Item = (u32, u32)> {
     })
 }
 
+/// Those of these process groups that the machine is not holding up: they sleep, or they get CPU
+/// time. Watches them for up to a second. Empty without `/proc`.
+pub fn find_unhindered(groups: &[u32]) -> Vec<u32> {
+    let measure = |&group: &u32| (group, Activity::of(group));
+    let mut doubtful: Vec<(u32, Activity)> = groups.iter().map(measure).collect();
+    let mut unhindered = Vec::new();
+
+    for _ in 0..SAMPLES {
+        let cleared = doubtful.extract_if(.., |(group, before)| {
+            Activity::of(*group).is_unhindered_since(before)
+        });
+        unhindered.extend(cleared.map(|(group, _)| group));
+
+        if doubtful.is_empty() {
+            break;
+        }
+        thread::sleep(SAMPLE_INTERVAL);
+    }
+    unhindered
+}
+
+/// What the threads of a process group are doing.
+#[derive(Debug, Default)]
+struct Activity {
+    /// Each thread's state, as the letter that `ps` shows.
+    states: String,
+    /// Their total CPU time.
+    used: Duration,
+}
+
+impl Activity {
+    fn of(group: u32) -> Activity {
+        let mut activity = Activity::default();
+        for (process, _) in list_processes().filter(|(_, other)| *other == group) {
+            for thread in list_numeric_entries(&format!("/proc/{process}/task")) {
+                let dir = format!("/proc/{process}/task/{thread}");
+                let stat = std::fs::read_to_string(format!("{dir}/stat")).unwrap_or_default();
+                activity.states.extend(parse_state(&stat));
+
+                let [ran, _] = read_times(&format!("{dir}/schedstat")).unwrap_or_default();
+                activity.used += Duration::from_nanos(ran);
+            }
+        }
+        activity
+    }
+
+    fn is_unhindered_since(&self, before: &Activity) -> bool {
+        // Any other thread waits for a CPU, a disk, a debugger or SIGCONT.
+        let is_asleep =
+            self.states.contains('S') && self.states.chars().all(|it| "SZ".contains(it));
+        is_asleep || self.used >= before.used + BUSY_TIME
+    }
+}
+
+/// Extracts the state from a `stat` file.
+fn parse_state(stat: &str) -> Option<char> {
+    let (_, rest) = stat.rsplit_once(')')?;
+    rest.trim_start().chars().next()
+}
+
 /// Extracts the process group from a `stat` file.
 fn parse_group(stat: &str) -> Option<u32> {
     // The name in parentheses may contain anything. State, parent and group follow it.
@@ -359,6 +422,20 @@ mod tests {
     }
 
     #[test]
+    fn a_starved_or_stopped_node_is_told_from_a_sleeping_or_busy_one() {
+        let is_unhindered = |states: &str, used| {
+            let (states, used) = (states.into(), ms(used));
+            Activity { states, used }.is_unhindered_since(&Activity::default())
+        };
+
+        assert!(is_unhindered("SS", 0));
+        assert!(is_unhindered("SR", 200));
+        assert!(!is_unhindered("SR", 3));
+        assert!(!is_unhindered("ST", 0));
+        assert!(!is_unhindered("", 0));
+    }
+
+    #[test]
     fn cpu_time_includes_child_processes() {
         if read_times("/proc/self/schedstat").is_none() {
             return crate::test_skip::skip("this system has no scheduler statistics");
@@ -381,6 +458,7 @@ mod tests {
     fn parses_proc_files_with_any_process_name() {
         let stat = "4711 (a node) of (mine)) S 1 4700 4700 0 -1";
         assert_eq!(parse_group(stat), Some(4700));
+        assert_eq!(parse_state(stat), Some('S'));
         assert_eq!(parse_group("nonsense"), None);
         assert_eq!(parse_times("1200345 88000 17\n"), Some([1_200_345, 88_000]));
         assert_eq!(parse_times(""), None);

@@ -11,6 +11,7 @@
 //! 150 cut    200 heal    300 kill 1    400 start 1
 //! ```
 
+mod input;
 pub mod sample;
 
 use super::*;
@@ -288,6 +289,13 @@ fn unsuccessful_operations_are_counted_by_reason_node_and_partition() {
         "2 of 3 read requests to n0 timed out, all sent during the partition from 0.100 s to \
          0.500 s. 1 of 1 read requests to n1 timed out because the testbed killed the node."
     );
+}
+
+#[test]
+fn errors_that_also_occur_without_a_partition_are_not_tied_to_it() {
+    let text = "50 c0 n0 read []\n100 cut\n200 c0 n0 read ?\n500 heal\n700 c0 n0 read ?";
+    let expected = "2 of 3 read requests to n0 timed out, 1 of them while no link was cut.";
+    assert_eq!(explanation(text, "errors").conclusion, expected);
 }
 
 #[test]

@@ -103,6 +103,16 @@ impl Timeline {
         }
     }
 
+    /// The rows for just these messages, which are indices into [`Recorded::messages`].
+    pub fn rows_of(
+        exchanges: &Exchanges<'_>,
+        focus: &Focus<'_>,
+        shown: &BTreeSet<usize>,
+    ) -> Vec<Sentence> {
+        let describe = |&index: &usize| describe_message(exchanges, focus, shown, index);
+        shown.iter().map(describe).collect()
+    }
+
     /// Builds a timeline from the `shown` messages. `excess` counts the operations that did not
     /// fit.
     fn from_messages(
@@ -115,8 +125,7 @@ impl Timeline {
         let (Some(&first), Some(&last)) = (shown.first(), shown.last()) else {
             return Timeline::default();
         };
-        let describe = |&index: &usize| describe_message(exchanges, focus, shown, index);
-        let mut rows: Vec<Sentence> = shown.iter().map(describe).collect();
+        let mut rows = Timeline::rows_of(exchanges, focus, shown);
         let period = [first, last].map(|index| run.messages[index].sent.time);
         let mut faults = describe_faults(run, shown, period);
         let hidden_faults = faults.len().saturating_sub(MAX_FAULTS);

@@ -19,6 +19,7 @@ mod go_programs;
 mod hints;
 mod log;
 mod process;
+mod readers;
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -29,6 +30,7 @@ use std::thread;
 use std::time::Duration;
 
 use super::diagnosis::Diagnosis;
+use super::intake::StoppedReader;
 use super::stalls::{Stall, Watch, describe_waits};
 use super::{Host, NodeLog, is_reply, locked, log_path, log_warnings, memory_limit, signals};
 use crate::support::failure::{Failure, FailureKind, describe_path};
@@ -44,8 +46,7 @@ use process::{End, EventKind, PartialLine, Process, StdoutEvent};
 /// How many lines may be queued for the engine, across all nodes.
 const MAX_EVENTS: usize = 256;
 
-/// How many bytes may be queued for one node. A healthy node reads immediately, so one this far
-/// behind has stopped reading.
+/// How many bytes may be queued for one node. A healthy node reads immediately.
 const MAX_UNREAD: usize = 64 << 20;
 
 /// How long a node has to exit after EOF before it is killed. An interpreter on a busy machine
@@ -85,6 +86,8 @@ pub struct Processes {
     caught_up_at: Instant,
     /// The periods in which it never did.
     backlogs: Vec<Range<Instant>>,
+    /// When the nodes' stdin pipes were last sampled.
+    sampled_at: Instant,
     // The remaining fields are for restarting nodes.
     sender: SyncSender<StdoutEvent>,
     program: PathBuf,
@@ -123,6 +126,7 @@ impl Processes {
             watch: Watch::start(started),
             caught_up_at: Instant::ZERO,
             backlogs: Vec::new(),
+            sampled_at: Instant::ZERO,
             sender,
             program: program.to_owned(),
             args: with_absolute_paths(args),
@@ -185,15 +189,18 @@ impl Host for Processes {
     }
 
     fn send(&mut self, index: usize, line: &[u8]) -> Result<(), Failure> {
+        let now = self.now();
         let node = &mut self.nodes[index];
         let mut line = line.to_vec();
         line.push(b'\n');
         if node.pipes.unread.fetch_add(line.len(), Ordering::Relaxed) > MAX_UNREAD {
-            let text = format!("is not reading its stdin: more than {MAX_UNREAD} bytes are queued");
+            let text =
+                format!("is not keeping up with its stdin: over {MAX_UNREAD} bytes are queued");
             return Err(Failure::of(index, text));
         }
         // If the writer thread is gone, so is the node, which `wait` will report.
         if let Some(input) = &node.input {
+            node.intake.add_line(now, line.len());
             let _ = input.send(line);
         }
         Ok(())
@@ -204,6 +211,8 @@ impl Host for Processes {
             if let Some(number) = signals::signal_received() {
                 return Err(Failure::new(format!("interrupted by signal {number}")));
             }
+            self.sample_inputs_if_due();
+
             let time = (until - self.now()).min(SIGNAL_INTERVAL);
             let event = match self.next_event(time) {
                 Some(event) => event,
@@ -246,11 +255,13 @@ impl Host for Processes {
 
     fn pause(&mut self, index: usize) -> Result<(), Failure> {
         self.nodes[index].group.pause();
+        self.nodes[index].is_paused = true;
         Ok(())
     }
 
     fn resume(&mut self, index: usize) -> Result<(), Failure> {
         self.nodes[index].group.resume();
+        self.nodes[index].is_paused = false;
         Ok(())
     }
 
@@ -260,6 +271,10 @@ impl Host for Processes {
 
     fn backlogs(&self) -> Vec<Range<Instant>> {
         self.backlogs.clone()
+    }
+
+    fn stopped_readers(&mut self) -> Vec<StoppedReader> {
+        self.find_stopped_readers()
     }
 
     fn diagnoses(&self) -> Vec<Diagnosis> {

@@ -14,6 +14,7 @@ use std::time::Duration;
 use super::log::StderrSink;
 use super::{EXIT_DELAY, EXIT_TIMEOUT, wait_for};
 use crate::sim::nodes::diagnosis::Diagnosis;
+use crate::sim::nodes::intake::Intake;
 use crate::sim::nodes::locked;
 use crate::sim::nodes::signals::{self, Group};
 use hubcast::stdio::{self, Line, Lines};
@@ -34,6 +35,9 @@ pub struct Process {
     /// Owned by the writer thread.
     stdin: Weak<File>,
     pub pipes: Arc<Pipes>,
+    pub intake: Intake,
+    /// Whether the testbed has paused it.
+    pub is_paused: bool,
     /// Whether the node's stderr was open when it was killed; `None` until then.
     was_running: Option<bool>,
 }
@@ -125,6 +129,8 @@ impl Process {
             input: Some(input),
             stdin: Arc::downgrade(&stdin),
             pipes: Arc::default(),
+            intake: Intake::default(),
+            is_paused: false,
             was_running: None,
         };
         // The threads exit when their pipes close.
@@ -173,6 +179,14 @@ impl Process {
             Ok(status) => End::Exited(status.to_string()),
             Err(error) => End::Exited(format!("exit status unknown: {error}")),
         }
+    }
+
+    /// How many bytes of its stdin the node has read, at least. `None` if the OS cannot tell, or the
+    /// pipe is closed.
+    pub fn input_position(&self) -> Option<usize> {
+        let pipe = self.stdin.upgrade()?;
+        let written = self.pipes.written.load(Ordering::Relaxed);
+        Some(written.saturating_sub(signals::pipe_length(&pipe)?))
     }
 
     /// Whether the node has input but has read none of it. `false` if the OS cannot tell.
