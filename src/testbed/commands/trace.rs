@@ -177,6 +177,7 @@ fn run_with_program(
     let (mut text, mut explanations) = (String::new(), Vec::new());
     let mut findings = transcript::findings(&result);
     findings.warnings.extend(result.describe_race());
+    findings.warnings.extend(result.describe_flood());
     let (verdict, passed) = check_expectation(story, &run, findings);
     let (items, omitted) = (!passed)
         .then(|| find_failed_item(&result, &run))
@@ -294,6 +295,7 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
         let problems = problems.join("; ");
         // A stall can make a value or a reply late, but it cannot make a reply wrong.
         let has_failures = run.operations.iter().any(|it| it.outcome != Completion::Ok);
+        let stall = stall.filter(|_| run.flood.is_none());
         let verdict = match stall.filter(|_| has_failures || !find_missing(run).is_empty()) {
             Some(stall) => {
                 let text = format!(

@@ -299,7 +299,9 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
             .describe_race()
             .or_else(|| result.describe_uncaught_exception());
         let is_from_stderr = logged.is_some();
-        let warning = logged.or_else(|| ending::find_stale_commit(&run));
+        let warning = logged
+            .or_else(|| result.describe_flood())
+            .or_else(|| ending::find_stale_commit(&run));
         return Ok(warning.map(|it| Finding {
             is_from_stderr,
             ..Finding::new(Symptom::Warning, it)
@@ -307,7 +309,8 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
     }
     let symptom = find_symptom(story, result, &run);
     let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
-    if symptom != Symptom::WrongReply && (was_suspended || result.was_delayed()) {
+    let is_excusable = symptom != Symptom::WrongReply && result.counts.flood.is_none();
+    if is_excusable && (was_suspended || result.was_delayed()) {
         let summary = result.describe_delay();
         return Ok(Some(Finding::new(Symptom::Delayed, summary)));
     }
@@ -323,6 +326,11 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
         result.show_cause(&cause, Some(sentence), layout)
     });
     evidence.extend(stderr);
+    evidence.extend(
+        result
+            .describe_flood()
+            .map(|it| Rank::Cause.of(layout.warning(&it))),
+    );
     Ok(Some(Finding {
         evidence,
         trace,
@@ -349,6 +357,7 @@ fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> S
     } else if story.parsed.workload == Name::Broadcast
         || story.parsed.latency.is_zero()
         || !run.has_server_traffic()
+        || result.input_cause().is_some()
         || !result.counts.problems.unusable_replies().is_empty()
         || run.operations.iter().any(is_definite)
     {

@@ -75,7 +75,7 @@ impl ExplainedRun {
     }
 
     /// Describes a flood that is not already reported as the cause of timeouts.
-    pub(super) fn describe_flood(&self) -> Option<String> {
+    pub fn describe_flood(&self) -> Option<String> {
         let flood = self.counts.flood.as_ref()?;
         (!self.causes.iter().any(Cause::is_flood)).then(|| flood.to_string())
     }

@@ -36,8 +36,8 @@ use crate::support::failure::Failure;
 use diagnosis::Diagnosis;
 use hubcast::json::Json;
 use hubcast::time::Instant;
-pub use node_log::{NodeLog, log_path, log_warnings, read_log, read_log_since};
 use intake::StoppedReader;
+pub use node_log::{NodeLog, log_path, log_warnings, read_log, read_log_since};
 use stalls::Stall;
 
 /// A run's nodes and clock.
