@@ -8,6 +8,8 @@
 //! {"t":105210,"client":"c3","event":"ok","op":"read","ranges":[[0,4],[7,7]]}
 //! ```
 //!
+//! Once a client has been replaced, its `invoke` events also have a `src`: its name in messages.
+//!
 //! `messages.jsonl` holds everything else:
 //!
 //! ```text

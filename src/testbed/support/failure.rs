@@ -25,6 +25,8 @@ pub enum FailureKind {
     NoReply,
     /// A node wrote a line that is not a message.
     MalformedLine,
+    /// A node sent another reply to the client of its `init`, which no longer exists.
+    ClosedClient,
     /// The user ended a `play` session.
     SessionEnded,
     Other,

@@ -1,6 +1,7 @@
 //! End-to-end tests: [`misbehaving`] checks the testbed's verdicts on buggy nodes, and
 //! [`scenarios`] runs whole hubcast clusters.
 
+mod clients;
 mod latency_target;
 mod layers;
 mod lines;

@@ -12,7 +12,7 @@ use hubcast::time::Instant;
 
 use super::body::Body;
 use super::{Completion, Message, Operation, Outage, Partition, Party, Recorded, Unread};
-use crate::recording::event::{NodeChange, RunEvent, Stage, text_of};
+use crate::recording::event::{NodeChange, RunEvent, Stage, client_number, text_of};
 use crate::recording::shown::ReadDecoder;
 use crate::recording::stream::{Span, Stream};
 use crate::recording::{HISTORY, MESSAGES};
@@ -115,7 +115,9 @@ fn copy_details(line: &Json<'_>) -> Json<'static> {
         .as_object()
         .unwrap_or_default()
         .iter()
-        .filter(|(name, _)| !["t", "client", "event", "op", "ranges", "added"].contains(&&**name))
+        .filter(|(name, _)| {
+            !["t", "client", "src", "event", "op", "ranges", "added"].contains(&&**name)
+        })
         .map(|(name, value)| (name.to_string().into(), value.to_static()))
         .collect();
     members.shrink_to_fit();
@@ -286,6 +288,7 @@ impl<'a> Recorded<'a> {
                 open.insert(client, self.operations.len());
                 self.operations.push(Operation {
                     client,
+                    src: client_number(text_of(details, "src")).unwrap_or(client),
                     kind: text_of(details, "op").into(),
                     node: None,
                     begun: now,
@@ -318,6 +321,11 @@ impl<'a> Recorded<'a> {
         for (index, operation) in self.operations.iter().enumerate().rev() {
             waiting.entry(operation.client).or_default().push(index);
         }
+        let client_at: BTreeMap<usize, usize> = self
+            .operations
+            .iter()
+            .map(|op| (op.src, op.client))
+            .collect();
         // Each client's current operation.
         let mut current: BTreeMap<usize, usize> = BTreeMap::new();
         for message in &self.messages {
@@ -325,7 +333,8 @@ impl<'a> Recorded<'a> {
             match (message.src, message.dest) {
                 // In a story, these share a timestamp with the first operations.
                 _ if ["init", "topology"].contains(&message.kind()) => {}
-                (Party::Client(client), Party::Node(node)) => {
+                (Party::Client(src), Party::Node(node)) => {
+                    let client = *client_at.get(&src).unwrap_or(&src);
                     let Some(waiting) = waiting.get_mut(&client) else {
                         continue;
                     };
@@ -346,7 +355,8 @@ impl<'a> Recorded<'a> {
                         self.operations[current[&client]].node = Some(node);
                     }
                 }
-                (Party::Node(_), Party::Client(client)) => {
+                (Party::Node(_), Party::Client(dest)) => {
+                    let client = *client_at.get(&dest).unwrap_or(&dest);
                     let Some(operation) = current.get(&client) else {
                         continue;
                     };

@@ -98,6 +98,8 @@ pub struct Message<'a> {
 #[derive(Debug)]
 pub struct Operation<'a> {
     pub client: usize,
+    /// The client's number in messages, which changes whenever the client is replaced.
+    pub src: usize,
     /// The request type, such as `broadcast`.
     pub kind: String,
     /// The node that got the request; `None` if there was no request.

@@ -172,8 +172,16 @@ impl ExplainedRun {
                 Job::Efficient => "efficient".into(),
                 _ => format!("--availability {}", options.availability_name()),
             };
+            // An invalid run has listed this among its problems.
+            let why = self
+                .counts
+                .kinds
+                .iter()
+                .find_map(|kind| kind.unmatched.as_ref())
+                .filter(|_| self.validity == Validity::Valid)
+                .map_or(String::new(), |why| format!(": {why}"));
             failures.push(format!(
-                "{rule} requires {} of operations to succeed, but {} did",
+                "{rule} requires {} of operations to succeed, but {} did{why}",
                 percent(options.rules.availability),
                 percent(share)
             ));

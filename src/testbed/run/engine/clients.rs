@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
+use super::addresses::{Address, Addresses, Purpose, RequestId};
+use super::probe::FirstRequests;
 use crate::run::options::{Job, Options};
 use crate::support::rng::Rng;
 use crate::workloads::{Load, Mark, Operation, Repetition};
@@ -39,30 +41,36 @@ impl Request {
 }
 
 /// A client. It sends one request at a time, always to the same node.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Client {
-    /// The `msg_id` of the last request.
-    pub last_msg_id: i64,
+    /// Where its operations currently come from.
+    pub address: Address,
     /// How many final requests the client has sent.
     pub final_requests: usize,
     /// The last reply that did not match the pending request, with the reason.
     pub unmatched: Option<String>,
-    /// Send times of the requests that Maelstrom's client would have abandoned, by `msg_id`.
-    pub abandoned: BTreeMap<i64, Instant>,
+}
+
+/// A request that has neither completed nor timed out.
+#[derive(Debug)]
+pub struct Pending {
+    pub id: RequestId,
+    pub request: Request,
 }
 
 /// All clients of a run. Every node has at least one, to send it `init` and `topology`.
-///
-/// Each node also has two special clients, numbered after these: one for the observer, and one that
-/// sends `init` after a restart.
 #[derive(Debug)]
 pub struct Clients {
     all: Vec<Client>,
+    pub addresses: Addresses,
+    /// Send times of the requests whose client Maelstrom would have closed.
+    pub abandoned: BTreeMap<RequestId, Instant>,
+    pub first_requests: FirstRequests,
     nodes: usize,
     /// How many clients run operations (`--concurrency`).
     workers: usize,
     /// Each client's request, until it completes or is abandoned.
-    pending: BTreeMap<usize, Request>,
+    pending: BTreeMap<usize, Pending>,
     /// The clients that are waiting to retry their final request.
     paused: BTreeSet<usize>,
     /// Whose turn it is to start an operation. The nemesis comes after the last worker.
@@ -81,8 +89,23 @@ pub struct Clients {
 impl Clients {
     pub fn new(options: &Options) -> Clients {
         let count = options.clients().max(options.nodes.count);
+        let mut addresses = Addresses::default();
+        let all = (0..count)
+            .map(|client| Client {
+                address: addresses.open(Purpose::Operations { client }),
+                final_requests: 0,
+                unmatched: None,
+            })
+            .collect();
+        for node in 0..options.nodes.count {
+            addresses.open(Purpose::Observer { node });
+        }
+
         Clients {
-            all: (0..count).map(|_| Client::default()).collect(),
+            all,
+            addresses,
+            abandoned: BTreeMap::new(),
+            first_requests: FirstRequests::default(),
             nodes: options.nodes.count,
             workers: options.clients(),
             pending: BTreeMap::new(),
@@ -96,7 +119,7 @@ impl Clients {
         }
     }
 
-    /// The number of ordinary clients.
+    /// The number of clients.
     pub fn len(&self) -> usize {
         self.all.len()
     }
@@ -105,20 +128,14 @@ impl Clients {
         client % self.nodes
     }
 
-    /// The client that the observer uses to read from this node.
-    pub fn observer_of(&self, node: usize) -> usize {
-        self.len() + node
+    /// The address from which the observer reads this node.
+    pub fn observer_of(&self, node: usize) -> Address {
+        Address(self.len() + node)
     }
 
-    /// The client that sends `init` to this node after a restart.
-    pub fn restart_client_of(&self, node: usize) -> usize {
-        self.len() + self.nodes + node
-    }
-
-    /// Looks up an ordinary or special client by name.
-    pub fn find(&self, name: &str) -> Option<usize> {
-        let index = name.strip_prefix('c')?.parse().ok()?;
-        (index < self.len() + 2 * self.nodes).then_some(index)
+    /// Gives a client a new address, so that its node takes it for a new client.
+    pub fn readdress(&mut self, client: usize) {
+        self[client].address = self.addresses.open(Purpose::Operations { client });
     }
 
     /// Allocates the next position in the history.
@@ -130,18 +147,30 @@ impl Clients {
         }
     }
 
-    pub fn begin_request(&mut self, client: usize, msg_id: i64, request: Request) {
-        self[client].last_msg_id = msg_id;
-        self[client].unmatched = None;
-        self.pending.insert(client, request);
+    /// Picks the address and `msg_id` for a client's next request.
+    pub fn create_id(&mut self, client: usize, request: &Request) -> RequestId {
+        match request {
+            Request::Init => self.addresses.first_request(Purpose::Init { client }),
+            Request::Topology => self.addresses.first_request(Purpose::Topology { client }),
+            _ => self.addresses.next_request(self.all[client].address),
+        }
     }
 
-    /// Takes the client's pending request, if it has this `msg_id`.
-    pub fn end_request(&mut self, client: usize, msg_id: i64) -> Option<Request> {
-        if self[client].last_msg_id != msg_id {
+    pub fn begin_request(&mut self, client: usize, id: RequestId, request: Request) {
+        self[client].unmatched = None;
+        self.pending.insert(client, Pending { id, request });
+    }
+
+    /// Takes the client's pending request, if it has this `id`.
+    pub fn end_request(&mut self, client: usize, id: RequestId) -> Option<Request> {
+        if self.pending_of(client)?.id != id {
             return None;
         }
-        self.pending.remove(&client)
+        self.pending.remove(&client).map(|pending| pending.request)
+    }
+
+    pub fn pending_of(&self, client: usize) -> Option<&Pending> {
+        self.pending.get(&client)
     }
 
     /// Cancels the `selected` clients' pending requests.
@@ -149,10 +178,10 @@ impl Clients {
         self.pending.retain(|&client, _| !selected(client));
     }
 
-    pub fn pending_at(&self, node: usize) -> impl Iterator<Item = (usize, &Request)> {
+    pub fn pending_at(&self, node: usize) -> impl Iterator<Item = (usize, &Pending)> {
         self.pending
             .iter()
-            .map(|(&client, request)| (client, request))
+            .map(|(&client, pending)| (client, pending))
             .filter(move |&(client, _)| self.node_of(client) == node)
     }
 

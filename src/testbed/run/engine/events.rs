@@ -1,5 +1,6 @@
 //! Engine events and their handlers.
 
+use super::addresses::RequestId;
 use super::{Engine, PROGRESS_INTERVAL, Phase};
 use crate::sim::story::Action;
 use crate::support::failure::Failure;
@@ -16,7 +17,7 @@ pub enum Queued {
     /// The load's next operation is due.
     NextOperation,
     /// A request times out, unless it has completed.
-    ClientTimeout { client: usize, msg_id: i64 },
+    ClientTimeout { client: usize, id: RequestId },
     /// A fault begins or ends.
     Nemesis,
     /// The warm-up is over.
@@ -90,8 +91,8 @@ impl Engine<'_> {
                     self.begin_due_operation(due)?;
                 }
             }
-            Queued::ClientTimeout { client, msg_id } => {
-                self.handle_client_timeout(now, client, msg_id)?;
+            Queued::ClientTimeout { client, id } => {
+                self.handle_client_timeout(now, client, id)?;
             }
             Queued::Nemesis => {
                 if self.phase == Phase::Load {

@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use super::addresses::Purpose;
 use super::clients::Request;
 use super::events::{Packet, Queued};
 use super::replies::{type_of, unexpected};
@@ -288,8 +289,9 @@ impl Engine<'_> {
             return Ok(());
         }
         slot.needs_init = false;
-        let client = self.clients.restart_client_of(node);
-        let line = self.encode_request(client, node, incarnation, &Request::Init);
+        let purpose = Purpose::Restart { node, incarnation };
+        let id = self.clients.addresses.first_request(purpose);
+        let line = self.encode_request(id, node, &Request::Init);
         let timeout = Queued::InitTimeout { node, incarnation };
         self.queue.schedule(now + INIT_TIMEOUT, timeout);
         self.log_send(now, &line);
@@ -310,10 +312,10 @@ impl Engine<'_> {
         &mut self,
         now: Instant,
         node: usize,
-        in_reply_to: i64,
+        incarnation: i64,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
-        if !self.faults.slots[node].awaits_init_ok(in_reply_to) {
+        if !self.faults.slots[node].awaits_init_ok(incarnation) {
             return Ok(());
         }
         if type_of(body) != Some("init_ok") {
@@ -321,8 +323,9 @@ impl Engine<'_> {
         }
         // hubcast has no use for a topology.
         if self.is_story() && self.options.nodes.bin.is_some() && self.load.profile().has_topology {
-            let client = self.clients.restart_client_of(node);
-            let line = self.encode_request(client, node, in_reply_to + 1, &Request::Topology);
+            let purpose = Purpose::Restart { node, incarnation };
+            let id = self.clients.addresses.first_request(purpose);
+            let line = self.encode_request(id, node, &Request::Topology);
             self.write_to(node, &line)?;
         }
         self.deliver_buffered(now, node)

@@ -70,8 +70,11 @@ impl Engine<'_> {
     /// Whether to continue without the failed node, as Maelstrom would.
     fn can_continue_after(&self, failure: &Failure) -> bool {
         let has_begun = !matches!(self.phase, Phase::Init | Phase::Topology);
-        let is_malformed = failure.kind == FailureKind::MalformedLine;
-        is_malformed && has_begun && self.options.job == Job::Test && self.options.has_quirks()
+        let kills_reader = matches!(
+            failure.kind,
+            FailureKind::MalformedLine | FailureKind::ClosedClient
+        );
+        kills_reader && has_begun && self.options.job == Job::Test && self.options.has_quirks()
     }
 
     /// Ignores all further output from a node, as Maelstrom would. `reason` is a sentence.
@@ -128,7 +131,25 @@ impl Engine<'_> {
         if json.get("id").is_some_and(|id| !is_integer(id)) {
             return Err(malformed(src, "id must be an integer if present", line));
         }
-        self.handle_message(now, src, line, &json)
+
+        match self.with_empty_body(&json) {
+            Some(json) => self.handle_message(now, src, json.to_string().as_bytes(), &json),
+            None => self.handle_message(now, src, line, &json),
+        }
+    }
+
+    /// If a message to a server has a null or missing body, returns it with `{}`, as Maelstrom
+    /// delivers it.
+    fn with_empty_body<'a>(&self, message: &Json<'a>) -> Option<Json<'a>> {
+        if message.get("body").is_some_and(|body| *body != Json::Null) {
+            return None;
+        }
+        self.transport.find(message.get("dest")?.as_str()?)?;
+
+        let mut members = message.as_object()?.to_vec();
+        members.retain(|(key, _)| key != "body");
+        members.push(("body".into(), Json::Object(Vec::new())));
+        Some(Json::Object(members))
     }
 
     /// Notes any text after a message, which Maelstrom ignores.

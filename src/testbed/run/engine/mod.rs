@@ -14,6 +14,7 @@
 //! **State.** [`Clients`], [`Transport`], [`Faults`] and [`Observations`] each own their state and
 //! do no I/O. The engine's methods connect them to the host, the recording and the event [`Queue`].
 
+mod addresses;
 mod clients;
 mod effects;
 mod events;
@@ -23,10 +24,12 @@ mod floods;
 mod inbox;
 pub mod interactive_steps;
 mod lines;
+mod matching;
 mod net_log;
 mod network;
 mod observations;
 mod phases;
+mod probe;
 mod progress;
 mod replies;
 mod requests;
@@ -169,6 +172,7 @@ impl<'a> Engine<'a> {
             self.recording.flush()?;
             return Err(self.explain_failure(failure));
         }
+        self.explain_ignored_operations();
         let mut verdict = self.load.verdict();
         self.explain_stale_reads(&mut verdict);
         if self.is_story() {

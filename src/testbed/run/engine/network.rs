@@ -35,12 +35,12 @@ impl Engine<'_> {
         };
         let sender = json.get("src").and_then(Json::as_str).unwrap_or_default();
         let sender_index = self.transport.find(sender);
-        if sender_index.is_none() && self.clients.find(sender).is_none() {
+        if sender_index.is_none() && self.clients.addresses.find(sender).is_none() {
             let is_early = body.get("in_reply_to").is_none()
                 && self
                     .clients
                     .pending_at(src)
-                    .any(|(_, request)| matches!(request, Request::Init));
+                    .any(|(_, pending)| matches!(pending.request, Request::Init));
             return Err(malformed(if is_early {
                 "it was sent before the reply to init, and src is not the node's name"
             } else {
@@ -68,7 +68,7 @@ impl Engine<'_> {
             };
             return self.transmit(now, writer, (src, dest), line);
         }
-        let Some(client) = self.clients.find(dest) else {
+        let Some(address) = self.clients.addresses.find(dest) else {
             let services = services::NAMES.join(", ");
             return Err(malformed(&format!(
                 "dest is not a node, client or service ({services})"
@@ -76,7 +76,7 @@ impl Engine<'_> {
         };
         self.log_send(now, line);
         self.log_recv(now, line);
-        if client < self.clients.len() {
+        if self.clients.addresses.purpose(address).client().is_some() {
             let is_maelstrom_request = !matches!(self.phase, Phase::Extra | Phase::Stats);
             self.counts.client_messages += u64::from(is_maelstrom_request);
             let id = self.transport.next_id();
@@ -92,7 +92,7 @@ impl Engine<'_> {
             self.recording
                 .record_send(now, id, short.as_deref().unwrap_or(line))?;
         }
-        self.handle_reply(now, src, client, body)
+        self.handle_reply(now, src, address, body)
     }
 
     /// Writes a line to a node, with an `id` in the envelope as in Maelstrom.

@@ -136,7 +136,7 @@ impl Engine<'_> {
         msg_id: i64,
         fields: impl FnOnce(&mut Object<'_>),
     ) -> Vec<u8> {
-        let observer = format!("c{}", self.clients.observer_of(node));
+        let observer = self.clients.observer_of(node).to_string();
         cluster::line(&observer, &self.node_ids[node], |body| {
             body.word("type", kind);
             body.int("msg_id", msg_id);

@@ -1,10 +1,11 @@
-//! Handles replies to clients.
+//! Completes a request, given the reply that [matches](super::matching) it.
 
+use super::addresses::{Address, RequestId};
 use super::clients::Request;
+use super::probe::DUPLICATES_HINT;
 use super::requests::write_operation;
 use super::{Engine, Phase};
-use crate::recording::event::{Stage, Trigger};
-use crate::run::result::Timeout;
+use crate::recording::event::Stage;
 use crate::support::failure::Failure;
 use crate::workloads::errors::find_error;
 use crate::workloads::{Operation, entry};
@@ -13,170 +14,11 @@ use hubcast::message::clip;
 use hubcast::time::Instant;
 
 impl Engine<'_> {
-    /// Handles a message from node `src` to a client.
-    pub(super) fn handle_reply(
-        &mut self,
-        now: Instant,
-        src: usize,
-        client: usize,
-        body: &Json<'_>,
-    ) -> Result<(), Failure> {
-        if self.phase == Phase::Stats {
-            self.add_link_counters(src, body);
-            return Ok(());
-        }
-
-        let name = &self.node_ids[src];
-        let Some(in_reply_to) = body
-            .get("in_reply_to")
-            .filter(|number| **number != Json::Null)
-        else {
-            let why = "which has no in_reply_to, so the client cannot match it to a request";
-            let text = format!("{name} sent c{client} {}, {why}", clip(&body.to_string()));
-            self.note_unmatched_reply(client, text);
-            return Ok(());
-        };
-        let Some(in_reply_to) = in_reply_to.as_int() else {
-            let why = "which is not an integer, so the client cannot match it to a request";
-            let text = format!("{name} replied with in_reply_to {in_reply_to}, {why}");
-            self.note_unmatched_reply(client, text);
-            return Ok(());
-        };
-        if client == self.clients.observer_of(src) {
-            if self.is_story() {
-                self.observations.open_polls.remove(&src);
-                return self.record_snapshot(now, src, body);
-            }
-            self.handle_observation(now, src, in_reply_to, body);
-            return Ok(());
-        }
-        if client == self.clients.restart_client_of(src) {
-            return self.handle_init_ok_after_restart(now, src, in_reply_to, body);
-        }
-        if client >= self.clients.len() {
-            self.counts.problems.add_stricter(format!(
-                "{name} replied to c{client}, which never sent it a request"
-            ));
-            return Ok(());
-        }
-        let expected = self.clients.node_of(client);
-        if expected != src {
-            // Maelstrom's clients check only `in_reply_to`, not the sender.
-            let expected = &self.node_ids[expected];
-            let text = format!("{name} replied to c{client}, whose request went to {expected}");
-            self.counts.problems.add_stricter(text);
-        }
-        if !(1..=self.clients[client].last_msg_id).contains(&in_reply_to) {
-            let why = "which matches none of the client's requests";
-            let text = format!("{name} replied with in_reply_to {in_reply_to}, {why}");
-            self.note_unmatched_reply(client, text);
-            return Ok(());
-        }
-        if let Some(request) = self.clients.end_request(client, in_reply_to) {
-            return self.complete_request(now, client, request, body);
-        }
-        // The client has abandoned the request, or this is a second reply.
-        if let Some(&request_time) = self.clients[client].abandoned.get(&in_reply_to) {
-            self.handle_late_reply(now, src, client, request_time, body)?;
-        }
-        Ok(())
-    }
-
-    /// Notes a reply that the client cannot match to its request.
-    #[track_caller]
-    fn note_unmatched_reply(&mut self, client: usize, text: String) {
-        if client < self.clients.len() {
-            self.clients[client].unmatched = Some(text.clone());
-        }
-        self.counts.problems.add_unusable_reply(text);
-    }
-
-    /// Notes a reply that was sent to a server instead of the waiting client.
-    ///
-    /// Nodes may send each other, and themselves, the same request types with any `msg_id`. So the
-    /// only definite bugs are a node replying to itself unasked, and an `init_ok` or `topology_ok`
-    /// sent to any server.
-    pub(super) fn note_misdirected_reply(&mut self, src: usize, dest: usize, body: &Json<'_>) {
-        let Some(slot) = self.faults.slots.get_mut(src) else {
-            // Services reply correctly.
-            return;
-        };
-        let Some(kind) = type_of(body).and_then(|kind| kind.strip_suffix("_ok")) else {
-            slot.has_called_itself |= dest == src;
-            return;
-        };
-        let is_to_itself = dest == src && !slot.has_called_itself;
-        if !is_to_itself && !["init", "topology"].contains(&kind) {
-            return;
-        }
-        let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
-        let waiting: Vec<usize> = self
-            .clients
-            .pending_at(src)
-            .filter(|&(client, request)| {
-                request.kind() == kind && in_reply_to == Some(self.clients[client].last_msg_id)
-            })
-            .map(|(client, _)| client)
-            .collect();
-        for client in waiting {
-            let (name, dest) = (&self.node_ids[src], self.transport.name(dest));
-            let text =
-                format!("{name} sent its {kind}_ok to {dest}, but the request came from c{client}");
-            self.note_unmatched_reply(client, text);
-        }
-    }
-
-    /// Handles a reply to a client that Maelstrom has closed. This kills Maelstrom's reader thread
-    /// for the node, so the node's later messages are all dropped.
-    fn handle_late_reply(
-        &mut self,
-        now: Instant,
-        node: usize,
-        client: usize,
-        request_time: Instant,
-        body: &Json<'_>,
-    ) -> Result<(), Failure> {
-        // A node that was paused or down could not have replied sooner, but Maelstrom makes no
-        // allowance for pauses.
-        let slot = &self.faults.slots[node];
-        let pause_note = if slot.was_up_since(request_time) {
-            ""
-        } else if self.options.has_all_quirks() && slot.was_alive_since(request_time) {
-            " (a pause delayed the reply)"
-        } else {
-            return Ok(());
-        };
-        let name = &self.node_ids[node];
-        let kind = type_of(body).unwrap_or("a message");
-        let after = (now - request_time).as_secs_f64();
-        let text = format!(
-            "{name} sent c{client} its {kind} for a request made {after:.1} s earlier, when the client had \
-             already given up{pause_note}"
-        );
-        if self.options.has_quirks() {
-            let id = self.transport.last_id();
-            if self.counts.unread_nodes.is_empty() {
-                let (period, is_final) = (request_time..now, false);
-                self.counts.late_reply = Some(Timeout {
-                    node,
-                    period,
-                    is_final,
-                });
-            }
-            self.ignore_node(now, node, &text, Trigger::LateReply { id })?;
-        } else {
-            let consequence = "Maelstrom would stop reading its output";
-            self.counts
-                .problems
-                .add_stricter(format!("{text}; {consequence}"));
-        }
-        Ok(())
-    }
-
     /// Accumulates a node's link counters if this is its reply to `stats`.
-    fn add_link_counters(&mut self, src: usize, body: &Json<'_>) {
+    pub(super) fn add_link_counters(&mut self, src: usize, address: Address, body: &Json<'_>) {
         let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
-        let request = in_reply_to.and_then(|id| self.clients.end_request(src, id));
+        let id = in_reply_to.map(|msg_id| RequestId { address, msg_id });
+        let request = id.and_then(|id| self.clients.end_request(src, id));
         if request.is_some()
             && let Some(Json::Object(totals)) = body.get("totals")
         {
@@ -187,7 +29,7 @@ impl Engine<'_> {
         }
     }
 
-    fn complete_request(
+    pub(super) fn complete_request(
         &mut self,
         now: Instant,
         client: usize,
@@ -207,7 +49,7 @@ impl Engine<'_> {
                     counts.outcomes.indeterminate += 1;
                     let reason = || format!("{} {why}", first.node);
                     counts.refused.get_or_insert_with(reason);
-                    self.load.handle_replacement(client);
+                    self.replace_client(client);
                     self.handle_rejected_reply(now, &first, &why, body)?;
                     self.end_if_final(&first, false)?;
                 } else {
@@ -308,7 +150,7 @@ impl Engine<'_> {
         match result {
             Ok(()) => self.record_success(now, &operation, body)?,
             Err(why) => {
-                self.load.handle_replacement(operation.client);
+                self.replace_client(operation.client);
                 self.handle_rejected_reply(now, &operation, &why, body)?;
             }
         }
@@ -425,7 +267,19 @@ fn wrong_type(kind: &str, body: &Json<'_>) -> String {
         None => "a reply without a type".into(),
         Some(other) => format!("the type {other}"),
     };
-    format!("sent {sent} where {kind}_ok was expected")
+    format!(
+        "sent {sent} where {kind}_ok was expected{}",
+        describe_repeat(body)
+    )
+}
+
+/// A remark for a wrong reply that belongs to an earlier client's `msg_id` 1; otherwise empty.
+fn describe_repeat(body: &Json<'_>) -> String {
+    if type_of(body) == Some("init_ok") && body.get("in_reply_to") == Some(&Json::Int(1)) {
+        format!(" (if that is a cached reply: {DUPLICATES_HINT})")
+    } else {
+        String::new()
+    }
 }
 
 /// Whether a value is an integer of any size, like Maelstrom's `s/Int`. Some nodes start their
@@ -463,5 +317,8 @@ pub(super) fn unexpected(body: &Json<'_>, kind: &str) -> String {
         None => ", which has no type,",
         Some(_) => "",
     };
-    format!("replied with {body}{without_type} where {kind}_ok was expected")
+    format!(
+        "replied with {body}{without_type} where {kind}_ok was expected{}",
+        describe_repeat(body)
+    )
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::addresses::{Address, RequestId};
 use super::clients::Request;
 use super::events::Queued;
 use super::inbox::Arrival;
@@ -60,7 +61,7 @@ impl Engine<'_> {
         let end = match operation.local_end {
             Some(LocalEnd::Crash) => {
                 counts.outcomes.indeterminate += 1;
-                self.load.handle_replacement(client);
+                self.replace_client(client);
                 Stage::Replaced
             }
             _ => {
@@ -125,6 +126,8 @@ impl Engine<'_> {
             operation.is_final = is_final && !self.has_transcript;
             operation.begun = self.clients.create_mark(now);
         }
+
+        let id = self.clients.create_id(client, &request);
         let timeout = match &request {
             Request::Init => INIT_TIMEOUT,
             Request::Topology | Request::Extra(_) => CLIENT_TIMEOUT,
@@ -132,30 +135,19 @@ impl Engine<'_> {
                 self.counts.of(request.kind).begun += 1;
                 self.counts.of(request.kind).timeout
             }
-            Request::Operation(operation) => {
-                self.recording
-                    .record_operation(now, client, Stage::Invoke, |line| {
-                        write_operation(operation, line)
-                    })?;
-                self.load.handle_begin(operation);
-                self.counts.ops += 1;
-                self.counts.of(operation.kind).begun += 1;
-                match self.phase {
-                    Phase::Final => CLIENT_TIMEOUT,
-                    _ => self.counts.of(operation.kind).timeout,
-                }
-            }
+            Request::Operation(operation) => self.begin_operation(operation, id.address)?,
             Request::Stats => STATS_TIMEOUT,
         };
-        let msg_id = self.clients[client].last_msg_id + 1;
         self.queue
-            .schedule(now + timeout, Queued::ClientTimeout { client, msg_id });
-        let line = self.encode_request(client, node, msg_id, &request);
+            .schedule(now + timeout, Queued::ClientTimeout { client, id });
+
+        let line = self.encode_request(id, node, &request);
         let is_maelstrom_request = !matches!(request, Request::Extra(_) | Request::Stats);
         self.counts.client_messages += u64::from(is_maelstrom_request);
-        self.clients.begin_request(client, msg_id, request);
-        let id = self.transport.next_id();
-        self.recording.record_send(now, id, &line)?;
+        self.clients.begin_request(client, id, request);
+
+        self.recording
+            .record_send(now, self.transport.next_id(), &line)?;
         self.log_send(now, &line);
         if self.options.has_quirks() {
             return self.put_in_inbox(now, node, now, Arrival::Request(line));
@@ -163,16 +155,35 @@ impl Engine<'_> {
         self.deliver_line(now, node, None, line)
     }
 
-    pub(super) fn encode_request(
-        &self,
-        client: usize,
-        node: usize,
-        msg_id: i64,
-        request: &Request,
-    ) -> Vec<u8> {
-        cluster::line(&format!("c{client}"), &self.node_ids[node], |body| {
+    /// Counts and records the start of an operation. Returns how long its client will wait.
+    fn begin_operation(
+        &mut self,
+        operation: &Operation,
+        src: Address,
+    ) -> Result<Duration, Failure> {
+        let client = operation.client;
+        self.recording
+            .record_operation(operation.begun.time, client, Stage::Invoke, |line| {
+                write_operation(operation, line);
+                if src != Address(client) {
+                    line.text("src", &src.to_string());
+                }
+            })?;
+
+        self.load.handle_begin(operation);
+        self.counts.ops += 1;
+        self.counts.of(operation.kind).begun += 1;
+
+        Ok(match self.phase {
+            Phase::Final => CLIENT_TIMEOUT,
+            _ => self.counts.of(operation.kind).timeout,
+        })
+    }
+
+    pub(super) fn encode_request(&self, id: RequestId, node: usize, request: &Request) -> Vec<u8> {
+        cluster::line(&id.address.to_string(), &self.node_ids[node], |body| {
             body.word("type", request.kind());
-            body.int("msg_id", msg_id);
+            body.int("msg_id", id.msg_id);
             match request {
                 Request::Init => cluster::write_names(body, node, &self.node_ids),
                 Request::Topology => self.write_topology(body),
@@ -188,6 +199,9 @@ impl Engine<'_> {
     fn write_topology(&self, body: &mut Object<'_>) {
         let (nodes, topology) = (self.node_ids.len(), self.options.nodes.topology);
         body.object("topology", |object| {
+            if topology.is_empty(nodes) {
+                return;
+            }
             for (index, name) in self.node_ids.iter().enumerate() {
                 let neighbours = topology.neighbours(nodes, index);
                 json::list(object.any_field(name), neighbours, |other, out| {
@@ -202,35 +216,58 @@ impl Engine<'_> {
         &mut self,
         now: Instant,
         client: usize,
-        msg_id: i64,
+        id: RequestId,
     ) -> Result<(), Failure> {
-        let node = self.clients.node_of(client);
-        let Some(request) = self.clients.end_request(client, msg_id) else {
+        let Some(request) = self.clients.end_request(client, id) else {
             return Ok(());
         };
+        let node = self.clients.node_of(client);
         let kind = request.kind();
         let unmatched = self.clients[client].unmatched.take();
-        let operation = match request {
-            Request::Operation(operation) => operation,
+
+        match request {
+            Request::Operation(operation) => {
+                if id.msg_id == 1 && unmatched.is_none() && !self.is_story() {
+                    self.clients
+                        .first_requests
+                        .ignored
+                        .insert(node, operation.clone());
+                }
+                self.time_out_operation(now, &operation, kind, unmatched)
+            }
             Request::FollowUp(request, first, _) => {
                 self.counts.of(request.kind).outcomes.indeterminate += 1;
-                first
+                self.time_out_operation(now, &first, kind, unmatched)
             }
             Request::Extra(_) => {
                 self.note_final_timeout(node, kind, "");
-                return Ok(());
+                Ok(())
             }
-            Request::Stats => return Ok(()),
-            Request::Init => return Err(no_reply(node, kind, INIT_TIMEOUT, unmatched.as_ref())),
+            Request::Stats => Ok(()),
+            Request::Init => Err(no_reply(node, kind, INIT_TIMEOUT, unmatched.as_ref())),
             Request::Topology => {
-                return Err(no_reply(node, kind, CLIENT_TIMEOUT, unmatched.as_ref()));
+                let why = unmatched.or_else(|| self.probe_msg_id(node, &request));
+                Err(no_reply(node, kind, CLIENT_TIMEOUT, why.as_ref()))
             }
-        };
+        }
+    }
+
+    /// Ends an operation whose request of type `kind` got no reply, or only an `unmatched` one.
+    fn time_out_operation(
+        &mut self,
+        now: Instant,
+        operation: &Operation,
+        kind: &str,
+        unmatched: Option<String>,
+    ) -> Result<(), Failure> {
+        let client = operation.client;
+        let node = self.clients.node_of(client);
         self.counts.timeouts.push(Timeout {
             node,
             period: operation.begun.time..now,
             is_final: self.phase == Phase::Final,
         });
+
         let counts = self.counts.of(operation.kind);
         if counts.unmatched.is_none() {
             counts.unmatched.clone_from(&unmatched);
@@ -239,8 +276,9 @@ impl Engine<'_> {
             counts.outcomes.failed += 1;
         } else {
             counts.outcomes.indeterminate += 1;
-            self.abandon(&operation);
+            self.abandon(operation);
         }
+
         if self.phase == Phase::Final {
             let detail = match unmatched {
                 Some(reply) => format!(": {reply}"),
@@ -251,7 +289,7 @@ impl Engine<'_> {
         self.recording
             .record_operation(now, client, Stage::Timeout, |_| ())?;
         if self.phase == Phase::Final {
-            self.end_final_request(&operation, false)?;
+            self.end_final_request(operation, false)?;
         }
         self.begin_waiting_operation()
     }
@@ -266,11 +304,21 @@ impl Engine<'_> {
     /// client and continues with a new one.
     pub(super) fn abandon(&mut self, operation: &Operation) {
         if !self.load.profile().has_reusable_clients {
-            let client = &mut self.clients[operation.client];
-            let msg_id = client.last_msg_id;
-            client.abandoned.insert(msg_id, operation.begun.time);
+            let address = self.clients[operation.client].address;
+            let id = self.clients.addresses.last_request(address);
+            self.clients.abandoned.insert(id, operation.begun.time);
         }
-        self.load.handle_replacement(operation.client);
+        self.replace_client(operation.client);
+    }
+
+    /// Starts a client afresh after an unknown outcome or a crash.
+    pub(super) fn replace_client(&mut self, client: usize) {
+        self.load.handle_replacement(client);
+
+        // A story's clients keep their names, so that a reader can follow them.
+        if !self.load.profile().has_reusable_clients && !self.is_story() {
+            self.clients.readdress(client);
+        }
     }
 }
 

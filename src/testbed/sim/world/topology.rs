@@ -32,6 +32,11 @@ impl Topology {
             .map_or(String::new(), |(name, _)| name.into())
     }
 
+    /// Whether the message lists no node at all. Maelstrom sends `{}` for a line of one node.
+    pub fn is_empty(self, nodes: usize) -> bool {
+        self == Topology::Line && nodes == 1
+    }
+
     /// The neighbours of node `index` in a cluster of `n` nodes.
     pub fn neighbours(self, n: usize, index: usize) -> Vec<usize> {
         let previous = index.checked_sub(1);

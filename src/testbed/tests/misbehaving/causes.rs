@@ -44,7 +44,7 @@ const CASES: &[Case] = &[
         bug: Sends(&["init_ok"], send_to_n0),
         runs: &[maelstrom(ALL, "test -w echo --node-count 1").fails_with(&[
             "n0 did not reply to init within 10 s: n0 sent its init_ok to n0, but the request came \
-             from c0",
+             from c2",
         ])],
     },
     Case {

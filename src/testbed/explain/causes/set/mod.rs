@@ -295,7 +295,7 @@ impl<'a> Spread<'a> {
     }
 
     fn describe_request(&self) -> Sentence {
-        let (client, origin) = (self.operation.client, self.name(self.origin));
+        let (client, origin) = (self.operation.src, self.name(self.origin));
         let status = match (self.operation.outcome, self.operation.duration()) {
             (Completion::Ok, Some(Duration::ZERO)) => "acknowledged immediately".into(),
             (Completion::Ok, Some(time)) => format!("acknowledged after {}", duration(time)),

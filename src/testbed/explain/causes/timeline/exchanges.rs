@@ -70,7 +70,7 @@ impl<'a> Exchanges<'a> {
 
     /// The client's request, and the node's reply or whatever else it sent the client meanwhile.
     pub fn of_operation(&self, operation: &Operation<'_>) -> [Option<usize>; 2] {
-        let (messages, client) = (&self.run.messages, Party::Client(operation.client));
+        let (messages, client) = (&self.run.messages, Party::Client(operation.src));
         let begun = operation.begun;
         let request = self
             .between(begun.time, begun.time)
@@ -94,7 +94,7 @@ impl<'a> Exchanges<'a> {
         if operation.outcome == Completion::Ok || self.run.messages[reply].kind() != "poll_ok" {
             return Vec::new();
         }
-        let client = Party::Client(operation.client);
+        let client = Party::Client(operation.src);
         let commit = (reply..self.between(ended.time, ended.time).end)
             .find(|&index| self.run.messages[index].src == client);
         let reply = commit.and_then(|commit| self.reply(commit));

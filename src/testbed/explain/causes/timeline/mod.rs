@@ -333,7 +333,7 @@ fn describe_local_reply(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Option<
         .iter()
         .all(|message| message.src != Party::Node(node) || !message.is_between_servers());
     let (name, at) = (&run.nodes[node], seconds(operation.begun.time));
-    let request = format!("c{}'s {} at {at}", operation.client, operation.kind);
+    let request = format!("c{}'s {} at {at}", operation.src, operation.kind);
     (is_silent && run.has_server_traffic()).then(|| {
         format!("{name} sent no message to a node or service between {request} and its reply.")
     })

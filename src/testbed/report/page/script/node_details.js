@@ -64,7 +64,7 @@ const itemDetails = item => {
   const [origin, start] = own[0];
   const name = nodeName(origin);
   const rows = own.map(([node, t, message]) => {
-    let source = isNumbered ? 'created here, or first seen here' : `its client c${node}`;
+    let source = isNumbered ? 'created here, or first seen here' : 'its client';
     if (message >= 0) {
       const text = `${kindName(message)} from ${nodeName(messages.src[message])}`;
       source = textButton(text, () => pickMessage(message));

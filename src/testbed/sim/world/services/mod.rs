@@ -320,8 +320,8 @@ fn text_of(body: &Json<'_>, name: &str) -> String {
     field(body, name).to_string()
 }
 
-/// Sorts and deduplicates object members, so that equal objects serialise identically. Non-integer
-/// numbers are compared as text.
+/// Makes equal values serialise identically: sorts and deduplicates object members, and spells each
+/// float in one way. As in Clojure, a float never equals an integer.
 fn normalize(json: &Json<'_>) -> Json<'static> {
     match json {
         Json::Array(elements) => Json::Array(elements.iter().map(normalize).collect()),
@@ -331,6 +331,10 @@ fn normalize(json: &Json<'_>) -> Json<'static> {
             let by_name: BTreeMap<Cow<'static, str>, _> = members.iter().map(normal).collect();
             Json::Object(by_name.into_iter().collect())
         }
+        Json::Number(text) if text.contains(['.', 'e', 'E']) => match text.parse::<f64>() {
+            Ok(float) if float.is_finite() => Json::Number(format!("{float:?}").into()),
+            _ => json.to_static(),
+        },
         other => other.to_static(),
     }
 }

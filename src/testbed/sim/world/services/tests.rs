@@ -306,3 +306,19 @@ fn replies_depend_only_on_the_seed_and_the_requests() {
     assert_eq!(history(1), history(1));
     assert_ne!(history(1), history(2));
 }
+
+#[test]
+fn floats_are_compared_by_value_and_never_equal_integers() {
+    let history = [
+        (r#"{"type":"write","key":0.50,"value":[1.50]}"#, WRITE_OK),
+        (
+            r#"{"type":"cas","key":0.5,"from":[15e-1],"to":1e3}"#,
+            CAS_OK,
+        ),
+        (
+            r#"{"type":"cas","key":0.5,"from":1000,"to":0}"#,
+            r#"{"type":"error","code":22,"text":"current value 1000.0 is not 1000"}"#,
+        ),
+    ];
+    check_replies("lin-kv", &history);
+}

@@ -44,7 +44,7 @@ pub struct Order {
 /// Where two messages were seen in a particular order.
 #[derive(Debug)]
 struct Sighting {
-    /// The node that was polled, or the client that sent them.
+    /// The node that was polled, or "one client" for two sends.
     name: String,
     operation: OperationId,
     /// The client's previous poll, if it returned the first message.
@@ -67,9 +67,8 @@ impl Sighting {
 impl Order {
     pub fn add_send(&mut self, last: &LastMessages, send: OperationId, key: i64, message: i64) {
         if let Some(&before) = last.sent.get(&key) {
-            let name = format!("c{}", send.client);
             self.add_pair((Pair::Sends, before, message), || {
-                Sighting::new(&name, send)
+                Sighting::new("one client", send)
             });
         }
     }

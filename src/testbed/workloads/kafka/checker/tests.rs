@@ -304,7 +304,7 @@ fn sends_from_one_client_must_get_increasing_offsets() {
     let all = [(0, 10), (1, 11), (2, 13), (3, 12)];
     poll(&mut log, 100, "n2", 0, &all);
     log.verdict().assert_problems(&[
-        "c1 sent message 12 to key 1 before message 13, but their offsets are 3 and 2",
+        "one client sent message 12 to key 1 before message 13, but their offsets are 3 and 2",
     ]);
 }
 

@@ -176,7 +176,7 @@ const addLines = lines => {
   for (const event of lines) {
     if (event.event === 'unpolled') run.isInferred = true;
     // Only the first one is sure to come from the testbed.
-    if (!run.topology && run.workload === 'broadcast' && event.message?.body.type === 'topology' && event.message.src === 'c0')
+    if (!run.topology && run.workload === 'broadcast' && event.message?.body.type === 'topology' && event.message.src.startsWith('c'))
       run.topology = linksOf(event.message.body.topology);
     if (event.event === 'begin') run.zero = event.t / 1000;
     const at = Math.round(event.t - run.zero * 1000) / 1000;

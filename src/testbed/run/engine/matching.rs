@@ -1,0 +1,269 @@
+//! Matches a node's reply to a client's request, or says why it matches none.
+
+use super::addresses::{Address, Purpose, RequestId};
+use super::clients::Request;
+use super::replies::type_of;
+use super::{Engine, Phase};
+use crate::recording::event::Trigger;
+use crate::run::result::Timeout;
+use crate::support::failure::{Failure, FailureKind};
+use hubcast::json::Json;
+use hubcast::message::clip;
+use hubcast::time::Instant;
+
+/// A reply that would have completed a request, had it gone to the right client.
+struct Misdirected {
+    /// The client that is still waiting.
+    client: usize,
+    /// What the node did, worded to follow its name.
+    text: String,
+}
+
+impl Engine<'_> {
+    /// Handles a message from node `src` to a client's address.
+    pub(super) fn handle_reply(
+        &mut self,
+        now: Instant,
+        src: usize,
+        address: Address,
+        body: &Json<'_>,
+    ) -> Result<(), Failure> {
+        if self.phase == Phase::Stats {
+            self.add_link_counters(src, address, body);
+            return Ok(());
+        }
+        let Some(msg_id) = self.read_in_reply_to(src, address, body) else {
+            return Ok(());
+        };
+
+        match self.clients.addresses.purpose(address) {
+            Purpose::Init { client }
+            | Purpose::Topology { client }
+            | Purpose::Operations { client } => {
+                self.match_reply(now, src, client, RequestId { address, msg_id }, body)?;
+            }
+            Purpose::Observer { node } if node == src && self.is_story() => {
+                self.observations.open_polls.remove(&src);
+                self.record_snapshot(now, src, body)?;
+            }
+            Purpose::Observer { node } if node == src => {
+                self.handle_observation(now, src, msg_id, body);
+            }
+            Purpose::Restart { node, incarnation } if node == src => {
+                if self
+                    .clients
+                    .addresses
+                    .has_sent(RequestId { address, msg_id })
+                {
+                    self.handle_init_ok_after_restart(now, src, incarnation, body)?;
+                }
+            }
+            _ => {
+                let name = &self.node_ids[src];
+                let text = format!("{name} replied to {address}, which never sent it a request");
+                self.counts.problems.add_stricter(text);
+            }
+        }
+        Ok(())
+    }
+
+    /// A reply's `in_reply_to`. If that is not an integer, notes the problem instead.
+    fn read_in_reply_to(&mut self, src: usize, address: Address, body: &Json<'_>) -> Option<i64> {
+        let name = &self.node_ids[src];
+        let client = self.clients.addresses.purpose(address).client();
+
+        match body.get("in_reply_to") {
+            Some(Json::Int(msg_id)) => return Some(*msg_id),
+            None | Some(Json::Null) => {
+                let why = "which has no in_reply_to, so the client cannot match it to a request";
+                let text = format!("{name} sent {address} {}, {why}", clip(&body.to_string()));
+                self.note_unmatched_reply(client, text);
+            }
+            Some(other) => {
+                let why = "which is not an integer, so the client cannot match it to a request";
+                let text = format!("{name} replied with in_reply_to {other}, {why}");
+                self.note_unmatched_reply(client, text);
+            }
+        }
+        None
+    }
+
+    /// Handles a reply to one of `client`'s addresses, present or past.
+    fn match_reply(
+        &mut self,
+        now: Instant,
+        src: usize,
+        client: usize,
+        id: RequestId,
+        body: &Json<'_>,
+    ) -> Result<(), Failure> {
+        let node = self.clients.node_of(client);
+        if node != src {
+            // Maelstrom's clients check only `in_reply_to`, not the sender.
+            self.counts.problems.add_stricter(format!(
+                "{} replied to {}, whose request went to {}",
+                self.node_ids[src], id.address, self.node_ids[node]
+            ));
+        }
+
+        if let Some(request) = self.clients.end_request(client, id) {
+            if id.msg_id == 1 && matches!(request, Request::Operation(_)) {
+                self.clients.first_requests.answered.insert(node);
+            }
+            return self.complete_request(now, client, request, body);
+        }
+        if let Some(&request_time) = self.clients.abandoned.get(&id) {
+            return self.handle_late_reply(now, src, id.address, request_time, body);
+        }
+        self.handle_stray_reply(src, client, id, body)
+    }
+
+    /// Handles a reply that nobody at its address is waiting for.
+    fn handle_stray_reply(
+        &mut self,
+        src: usize,
+        client: usize,
+        id: RequestId,
+        body: &Json<'_>,
+    ) -> Result<(), Failure> {
+        let addresses = &self.clients.addresses;
+        let purpose = addresses.purpose(id.address);
+        let was_requested = addresses.has_sent(id);
+        if was_requested && matches!(purpose, Purpose::Operations { .. }) {
+            // A second reply is harmless, and so is a late one to a client that is still open.
+            return Ok(());
+        }
+
+        let name = &self.node_ids[src];
+        let dest = addresses.describe(id.address);
+        let pending = self.clients.pending_of(client);
+        let awaited = pending.filter(|pending| pending.id.address == id.address);
+        if let Some(awaited) = awaited {
+            let text = format!(
+                "{name} replied with in_reply_to {}, but {}'s {} had msg_id {}; copy each \
+                 request's msg_id into in_reply_to",
+                id.msg_id,
+                id.address,
+                awaited.request.kind(),
+                awaited.id.msg_id
+            );
+            self.note_unmatched_reply(Some(client), text);
+            return Ok(());
+        }
+
+        let (waiting, text) = match self.find_misdirected(src, &dest, body) {
+            Some(Misdirected { client, text }) => (Some(client), text),
+            None if was_requested => return Ok(()),
+            None => {
+                let why = "which matches none of that client's requests";
+                (
+                    None,
+                    format!("replied to {dest} with in_reply_to {}, {why}", id.msg_id),
+                )
+            }
+        };
+        if matches!(purpose, Purpose::Init { .. }) && self.options.has_quirks() {
+            return Err(Failure::of(src, text).with_kind(FailureKind::ClosedClient));
+        }
+        self.note_unmatched_reply(waiting, format!("{name} {text}"));
+        Ok(())
+    }
+
+    /// Notes a reply that cannot be matched to a request, as the reason if `client` times out.
+    #[track_caller]
+    fn note_unmatched_reply(&mut self, client: Option<usize>, text: String) {
+        if let Some(client) = client {
+            self.clients[client].unmatched = Some(text.clone());
+        }
+        self.counts.problems.add_unusable_reply(text);
+    }
+
+    /// Looks for a request to node `src` that this reply fits, although it was sent to `dest`.
+    fn find_misdirected(&self, src: usize, dest: &str, body: &Json<'_>) -> Option<Misdirected> {
+        let kind = type_of(body)?.strip_suffix("_ok")?;
+        let in_reply_to = body.get("in_reply_to")?.as_int()?;
+        let (client, pending) = self.clients.pending_at(src).find(|(_, pending)| {
+            pending.request.kind() == kind && pending.id.msg_id == in_reply_to
+        })?;
+
+        let text = format!(
+            "sent its {kind}_ok to {dest}, but the request came from {}; send each reply to its \
+             request's src",
+            pending.id.address
+        );
+        Some(Misdirected { client, text })
+    }
+
+    /// Notes a reply that was sent to a server instead of the waiting client.
+    ///
+    /// Nodes may send each other, and themselves, the same request types with any `msg_id`. So the
+    /// only definite bugs are a node replying to itself unasked, and an `init_ok` or `topology_ok`
+    /// sent to any server.
+    pub(super) fn note_misdirected_reply(&mut self, src: usize, dest: usize, body: &Json<'_>) {
+        let Some(slot) = self.faults.slots.get_mut(src) else {
+            // Services reply correctly.
+            return;
+        };
+        let Some(kind) = type_of(body).and_then(|kind| kind.strip_suffix("_ok")) else {
+            slot.has_called_itself |= dest == src;
+            return;
+        };
+        let is_to_itself = dest == src && !slot.has_called_itself;
+        if !is_to_itself && !["init", "topology"].contains(&kind) {
+            return;
+        }
+
+        if let Some(reply) = self.find_misdirected(src, self.transport.name(dest), body) {
+            let text = format!("{} {}", self.node_ids[src], reply.text);
+            self.note_unmatched_reply(Some(reply.client), text);
+        }
+    }
+
+    /// Handles a reply to a client that Maelstrom has closed. This kills Maelstrom's reader thread
+    /// for the node, so the node's later messages are all dropped.
+    fn handle_late_reply(
+        &mut self,
+        now: Instant,
+        node: usize,
+        client: Address,
+        request_time: Instant,
+        body: &Json<'_>,
+    ) -> Result<(), Failure> {
+        // A node that was paused or down could not have replied sooner, but Maelstrom makes no
+        // allowance for pauses.
+        let slot = &self.faults.slots[node];
+        let pause_note = if slot.was_up_since(request_time) {
+            ""
+        } else if self.options.has_all_quirks() && slot.was_alive_since(request_time) {
+            " (a pause delayed the reply)"
+        } else {
+            return Ok(());
+        };
+
+        let name = &self.node_ids[node];
+        let kind = type_of(body).unwrap_or("a message");
+        let after = (now - request_time).as_secs_f64();
+        let text = format!(
+            "{name} sent {client} its {kind} for a request made {after:.1} s earlier, when the client had \
+             already given up{pause_note}"
+        );
+        if self.options.has_quirks() {
+            let id = self.transport.last_id();
+            if self.counts.unread_nodes.is_empty() {
+                let (period, is_final) = (request_time..now, false);
+                self.counts.late_reply = Some(Timeout {
+                    node,
+                    period,
+                    is_final,
+                });
+            }
+            self.ignore_node(now, node, &text, Trigger::LateReply { id })?;
+        } else {
+            let consequence = "Maelstrom would stop reading its output";
+            self.counts
+                .problems
+                .add_stricter(format!("{text}; {consequence}"));
+        }
+        Ok(())
+    }
+}

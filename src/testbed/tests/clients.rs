@@ -1,0 +1,176 @@
+//! The clients' names and `msg_id`s, and the nodes that make wrong assumptions about them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+use super::in_scratch_dir;
+use super::lines::{addresses, field, int, send, text};
+use crate::cli::run_options;
+use crate::explain::ExplainedRun;
+use crate::recording::reader::{Files, Party, Recorded};
+use crate::recording::writer::Recording;
+use crate::sim::nodes::sans_io::{Node, SansIoHost};
+use crate::test_text::Text;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+enum Habit {
+    #[default]
+    Correct,
+    CountsReplies,
+    RepliesToSenderOf(&'static str),
+    DropsSeenIds,
+    Ignores(&'static str),
+    RepliesTwice,
+    SendsNoBody,
+}
+
+/// A node for challenges 1 to 3a.
+#[derive(Default)]
+struct Beginner {
+    habit: Habit,
+    received: i64,
+    seen_ids: BTreeSet<i64>,
+    /// The first sender of each message type.
+    senders: BTreeMap<String, String>,
+    values: Vec<i64>,
+}
+
+impl Node for Beginner {
+    fn handle_line(&mut self, _: Instant, line: &[u8], out: &mut Vec<u8>) {
+        let message = Json::parse(line).unwrap();
+        let [mut client, name] = addresses(&message);
+        let kind = text(field(&message, "type"));
+        let mut id = int(field(&message, "msg_id"));
+        self.received += 1;
+        self.senders.entry(kind.clone()).or_insert(client.clone());
+
+        match self.habit {
+            _ if client == name => return,
+            Habit::CountsReplies => id = self.received,
+            Habit::RepliesToSenderOf(kind) => {
+                client = self.senders.get(kind).cloned().unwrap_or(client)
+            }
+            Habit::DropsSeenIds if !self.seen_ids.insert(id) => return,
+            Habit::Ignores(ignored) if kind == ignored => return,
+            Habit::SendsNoBody => {
+                out.extend(b"{\"src\":\"n0\",\"dest\":\"n0\"}\n");
+                out.extend(b"{\"src\":\"n0\",\"dest\":\"n0\",\"body\":null}\n");
+            }
+            _ => {}
+        }
+
+        let mut reply = format!(r#""type":"{kind}_ok","in_reply_to":{id}"#);
+        match kind.as_str() {
+            "echo" => reply += &format!(r#","echo":{}"#, field(&message, "echo")),
+            "generate" => reply += &format!(r#","id":"{name}-{}""#, self.received),
+            "read" => reply += &format!(r#","messages":{:?}"#, self.values),
+            "broadcast" => self.values.push(int(field(&message, "message"))),
+            _ => {}
+        }
+        send(out, &name, &client, &reply);
+        if self.habit == Habit::RepliesTwice {
+            send(out, &name, &client, &reply);
+        }
+    }
+}
+
+const WORKLOADS: [&str; 3] = ["echo", "unique-ids --availability total", "broadcast"];
+
+/// Tests one node, and hands the recording to `inspect`. The error is what the user would read.
+fn run_and_inspect(habit: Habit, workload: &str, inspect: fn(&Recorded<'_>)) -> Result<(), String> {
+    let options = run_options(&format!(
+        "test -w {workload} --bin node --node-count 1 --time-limit 20"
+    ));
+    let mut host = SansIoHost::new(1, move || {
+        Box::new(Beginner {
+            habit,
+            ..Beginner::default()
+        })
+    });
+
+    in_scratch_dir(|dir| {
+        let ended = crate::run::run(&options, &mut host, Recording::create(dir).unwrap(), false);
+        inspect(&Files::read(dir).unwrap().parse());
+
+        let (result, _) = ended.map_err(|failure| failure.text)?;
+        if result.passes() {
+            return Ok(());
+        }
+        Err(ExplainedRun::new(result, dir).verdict_line())
+    })
+}
+
+fn run(habit: Habit, workload: &str) -> Result<(), String> {
+    run_and_inspect(habit, workload, |_| ())
+}
+
+#[test]
+fn wrong_assumptions_about_clients_fail_with_the_reason() {
+    for (habit, reason) in [
+        (
+            Habit::CountsReplies,
+            "had msg_id 1; copy each request's msg_id",
+        ),
+        (
+            Habit::RepliesToSenderOf("init"),
+            "to c2 (the client that sent init), but the request came from c",
+        ),
+        (Habit::DropsSeenIds, "by src and msg_id together"),
+    ] {
+        for workload in WORKLOADS {
+            run(habit, workload).unwrap_err().assert_contains(reason);
+        }
+    }
+
+    let verdict = run(Habit::RepliesToSenderOf("topology"), "broadcast").unwrap_err();
+    verdict.assert_contains("to c3 (the client that sent topology)");
+}
+
+#[test]
+fn habits_that_maelstrom_tolerates_pass() {
+    for habit in [Habit::Correct, Habit::RepliesTwice, Habit::SendsNoBody] {
+        for workload in WORKLOADS {
+            assert_eq!(run(habit, workload), Ok(()), "{habit:?} in {workload}");
+        }
+    }
+}
+
+#[test]
+fn a_missing_handler_is_not_blamed_on_msg_id() {
+    for (kind, workload) in [("topology", "broadcast"), ("echo", "echo")] {
+        run(Habit::Ignores(kind), workload)
+            .unwrap_err()
+            .assert_lacks("msg_id");
+    }
+}
+
+#[test]
+fn a_replaced_client_has_a_new_name_and_counts_from_1() {
+    let verdict = run_and_inspect(Habit::Ignores("echo"), "echo", |run| {
+        let echoes: Vec<_> = run
+            .messages
+            .iter()
+            .filter(|it| it.kind() == "echo")
+            .collect();
+        for (index, src) in [0, 3, 4].into_iter().enumerate() {
+            assert_eq!(echoes[index].src, Party::Client(src));
+            assert_eq!(echoes[index].body.get("msg_id"), Some(&Json::Int(1)));
+
+            let operation = &run.operations[index];
+            assert_eq!((operation.client, operation.src), (0, src));
+            assert_eq!(operation.begun, echoes[index].sent);
+        }
+    });
+    assert!(verdict.is_err());
+}
+
+#[test]
+fn a_line_of_one_node_has_an_empty_topology() {
+    let verdict = run_and_inspect(Habit::Correct, "broadcast --topology line", |run| {
+        let topology = run.messages.iter().find_map(|it| it.body.get("topology"));
+        assert_eq!(topology.unwrap().to_string(), "{}");
+    });
+    assert_eq!(verdict, Ok(()));
+}
