@@ -43,6 +43,30 @@ fn a_missing_value_after_a_suspension_is_inconclusive() {
 }
 
 #[test]
+fn an_interrupted_run_is_not_called_a_failure() {
+    let dir = empty_dir("no-verdict");
+    let started = dir.join("started");
+    let node = write_node(
+        "no-verdict",
+        &format!(": >{}; cat >/dev/null", quote(&started)),
+    );
+    let child = spawn_with_pipes(installed(
+        &dir,
+        &format!("test -w echo --node-count 1 --bin {node}"),
+    ));
+    wait_until(|| started.exists());
+    send_signal("-INT", child.id());
+
+    wait(child).printed().assert_lacks("FAIL");
+    read("no-verdict/store/index.html").assert_contains("interrupted<");
+    let report = read("no-verdict/store/latest/report.html");
+    report.assert_contains(r#""outcome":"INTERRUPTED""#);
+    report.assert_lacks("FAIL:");
+    let traced = run_command(0, installed(&dir, "trace -w g-counter"));
+    traced.stdout.assert_lacks("which failed");
+}
+
+#[test]
 fn no_node_outlives_a_fatal_signal() {
     for signal in ["-QUIT", "-ALRM", "-USR1", "-XCPU", "-ABRT"] {
         let dir = empty_dir(&format!("fatal{signal}"));

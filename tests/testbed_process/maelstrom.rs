@@ -253,3 +253,77 @@ fn a_signal_stops_maelstrom_and_its_nodes() {
         pids().split_whitespace().for_each(wait_for_exit);
     }
 }
+
+/// A stub whose run is valid, with `ok` of 1000 broadcasts succeeding, and with this history.
+fn stub_with_history(ok: u32, history: &str) -> String {
+    let counts = format!(":count 1000, :ok-count {ok}, :fail-count {}", 1000 - ok);
+    let stats = format!("{{:stats {{:count 2000, :by-f {{:broadcast {{{counts}}}}}}}, :net");
+    let results = MAELSTROM.replace("{:net", &stats);
+    format!("{results}cat > store/latest/history.edn <<'END'\n{history}\nEND\n")
+}
+
+#[test]
+fn a_valid_run_on_maelstrom_that_proves_too_little_fails() {
+    let refusal = r#"{:type :fail, :f :broadcast, :error [:temporarily-unavailable "busy"]}"#;
+    let final_reads = "{:type :ok, :process 2, :f :read, :final? true}\n\
+                       {:type :fail, :process 1, :f :read, :final? true}";
+    for (ok, history, reason) in [
+        (
+            50,
+            refusal,
+            r#"too few to check the node: the first error was ["temporarily-unavailable","busy"]"#,
+        ),
+        (1000, final_reads, "no final read succeeded on n1,"),
+    ] {
+        let script = stub_with_history(ok, history);
+        for (status, command) in [(1, "partition"), (0, "test -w broadcast")] {
+            let args = format!("{command} --node-count 2");
+            let stdout = run_on_stub(status, "jvm-evidence", &args, &script).stdout;
+            stdout.unwrapped().assert_contains(reason);
+        }
+    }
+    run_on_stub(0, "jvm-evidence", "crash", &stub_with_history(1000, ""));
+}
+
+#[test]
+fn a_reply_that_maelstrom_rejects_is_shown_as_json() {
+    let message = r"... but instead received\n\n{:a nil}\n\nThis is malformed because:\n\n{:a disallowed-key, :type missing-required-key}";
+    let operation = format!(r#"{{:f :broadcast, :error "", :exception {{:cause "{message}"}}}}"#);
+    let crash = format!("printf '{message}'; exit 255");
+    for (status, script) in [(0, stub_with_history(999, &operation)), (1, crash)] {
+        let output = run_on_stub(status, "jvm-rejected", "partition", &script).printed();
+        output.unwrapped().assert_contains(
+            r#"{"a":null}, because the field a is not allowed and the field type is missing"#,
+        );
+    }
+}
+
+#[test]
+fn logging_options_work_on_maelstrom() {
+    let log = r#"echo 'INFO [12:00] n0 stderr - maelstrom.process hello'
+echo 'INFO [12:00] n0 stdout - maelstrom.net :send #maelstrom.net.message.Message{:src "n0"}'"#;
+    let args = "efficient --log-stderr --log-net-send";
+    let stderr = run_on_stub(0, "jvm-logs", args, &format!("{log}{MAELSTROM}")).stderr;
+    assert_eq!(stderr, "n0: hello\nnet: send {\"src\":\"n0\"}\n");
+}
+
+#[test]
+fn trace_and_picture_point_to_maelstroms_own_files() {
+    // The second run reuses the directory of the first, whose recording must not be traced.
+    let dir = empty_dir("jvm-trace");
+    run_command(0, testbed(&dir, "challenges 3a --virtual"));
+    let mut command = testbed(&dir, "challenges 3a");
+    command.env("MAELSTROM", write_bin("jvm-trace", MAELSTROM));
+    run_command(0, command)
+        .stdout
+        .assert_contains("3a/store/latest/");
+
+    for args in [
+        "trace 3",
+        "trace target/runs/challenges/3a",
+        "picture target/runs/challenges/3a",
+    ] {
+        let stderr = run_command(2, testbed(&dir, args)).stderr.unwrapped();
+        stderr.assert_contains_all(&["on the real Maelstrom", "3a/store/latest"]);
+    }
+}

@@ -205,9 +205,11 @@ pub fn with_maelstrom(mut options: Options) -> Result<Options, Failure> {
 /// Executes a run in `dir`, and adds it to the list of runs.
 pub fn execute(options: &Options, dir: &RunDir) -> Result<ExplainedRun, Failure> {
     let result = execute_in(options, &dir.path);
-    let verdict = result
-        .as_ref()
-        .map_or("FAIL", |result| result.outcome().label());
+    let verdict = match &result {
+        Ok(result) => result.outcome().label(),
+        Err(_) if signals::signal_received().is_some() => report::INTERRUPTED,
+        Err(_) => "FAIL",
+    };
     let listed = Listed {
         verdict: verdict.into(),
         program: describe_program(options.nodes.bin.as_deref()),
@@ -250,13 +252,8 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
         super::handle_signals();
         let _node_files = NodeFiles::watch(dir);
         let mut nodes = start_nodes(options, &program, dir)?;
-        let finished =
-            run(options, &mut nodes, recording, show_progress).inspect_err(|failure| {
-                // Scripts print the tail of this log. As in Maelstrom, there is no results file.
-                let _ = std::fs::write(dir.join("jepsen.log"), format!("{failure}\n"));
-                // The report shows the run up to the failure.
-                let _ = page::write_failure(options, &failure.text, dir);
-            })?;
+        let finished = run(options, &mut nodes, recording, show_progress)
+            .inspect_err(|failure| write_early_end(options, failure, dir))?;
         // Whatever the nodes log when their stdin closes is not part of the run.
         let explained = explain(finished);
         nodes.stop();
@@ -270,6 +267,19 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
         .map_err(Failure::cannot_write)?;
     check_for_signal()?;
     Ok(explained)
+}
+
+/// Reports a run up to the point where it ended. As in Maelstrom, there is no results file. Errors
+/// are ignored, because `failure` matters more.
+fn write_early_end(options: &Options, failure: &Failure, dir: &Path) {
+    if let Err(interruption) = check_for_signal() {
+        let _ = page::write_interruption(options, &interruption.text, dir);
+        return;
+    }
+
+    // Scripts print the tail of this log.
+    let _ = std::fs::write(dir.join("jepsen.log"), format!("{failure}\n"));
+    let _ = page::write_failure(options, &failure.text, dir);
 }
 
 fn write_results(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {
@@ -299,7 +309,10 @@ fn report_path(dir: &Path) -> String {
 }
 
 fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<ExplainedRun, Failure> {
+    let program = find_node(&options)?;
+
     // `./run.sh` reuses the run's directory, and Maelstrom deletes nothing.
+    cleanup::clear(dir).map_err(Failure::cannot_write)?;
     if options.needs_data_dir() {
         let data = dir.join("data");
         if data.is_symlink() {
@@ -310,9 +323,8 @@ fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<ExplainedRun, Fa
             cleanup::delete_journal(&data, &node);
         }
     }
-    // The list of runs takes its figures from this file.
-    let _ = std::fs::remove_file(dir.join("results.json"));
-    let result = ExplainedRun::from(maelstrom::run(&options, &find_node(&options)?, dir)?);
+
+    let result = ExplainedRun::from(maelstrom::run(&options, &program, dir)?);
     write_results(&result, dir)?;
     Ok(result)
 }

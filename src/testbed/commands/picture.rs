@@ -80,7 +80,10 @@ pub fn main(options: &Picture) -> Result<String, Failure> {
 }
 
 fn read_scene(run: &Path, title: String, options: &Picture) -> Result<Scene, Failure> {
-    let files = Files::read(&caller::find_path(run)).map_err(Failure::usage)?;
+    let dir = caller::find_path(run);
+    super::maelstrom::require_recording(&dir).map_err(Failure::usage)?;
+
+    let files = Files::read(&dir).map_err(Failure::usage)?;
     let recorded = files.parse();
     let mut flights = find_flights(&recorded, options.values)
         .map_err(|why| Failure::new(format!("{}: {why}", run.display())))?;

@@ -14,7 +14,7 @@ use hubcast::workload::Name;
 
 use super::play::saved_page;
 use super::stories::{find_failed_item, items, read_story, story_options};
-use super::{bin_option, job, open_run_dir, print};
+use super::{bin_option, job, maelstrom, open_run_dir, print};
 use crate::explain::causes;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::ending::{
@@ -321,6 +321,7 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
 fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, String> {
     let path = caller::find_path(Path::new(first));
     if path.is_dir() || item.is_some() {
+        maelstrom::require_recording(&path)?;
         return trace_in_run(&path, item.map(String::as_str)).map(Some);
     }
     if path.exists() || first.ends_with(".story") {
@@ -335,6 +336,7 @@ fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, Stri
             caller::adapt_text("./run.sh efficient --virtual")
         ));
     };
+    maelstrom::require_recording(&newest)?;
     trace_in_run(&newest, Some(first)).map(Some).map_err(|error| {
         format!(
             "cannot trace {first} in the latest run, {}: {error}. No story file has that name either",
@@ -351,10 +353,15 @@ fn trace_in_run(dir: &Path, item: Option<&str>) -> Result<String, String> {
     Ok(run.describe_interference() + &causes::explain(&run, item)?.text(&run))
 }
 
-/// Whether this run failed or was aborted before producing results.
+/// Whether this run has a failure to trace. An interrupted run has none.
 fn has_failed(run: &Path) -> bool {
+    if maelstrom::find_log(run).is_some() {
+        return false;
+    }
+
     let Ok(results) = fs::read(run.join("results.json")) else {
-        return true;
+        // Only an aborted run has a log without results.
+        return run.join("jepsen.log").exists();
     };
     Json::parse(results.trim_ascii())
         .is_ok_and(|json| json.get("verdict").and_then(Json::as_str) == Some("FAIL"))
@@ -364,7 +371,8 @@ fn has_failed(run: &Path) -> bool {
 fn find_newest_run(dir: &Path) -> Option<PathBuf> {
     /// Collects the runs in and under `dir`, each with its end time.
     fn add_runs(dir: &Path, depth: usize, runs: &mut Vec<(SystemTime, PathBuf)>) {
-        let time = fs::metadata(dir.join("history.jsonl")).and_then(|file| file.modified());
+        let log = maelstrom::find_log(dir).unwrap_or(dir.join("history.jsonl"));
+        let time = fs::metadata(log).and_then(|file| file.modified());
         runs.extend(time.map(|time| (time, dir.to_owned())));
         // This skips links such as `store/latest`, which are aliases.
         for child in cleanup::subdirectories(dir) {

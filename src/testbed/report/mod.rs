@@ -7,3 +7,6 @@ pub mod settings;
 pub mod store;
 pub mod style;
 pub mod summary;
+
+/// Stands in for the verdict of a run that was stopped by a signal.
+pub const INTERRUPTED: &str = "INTERRUPTED";

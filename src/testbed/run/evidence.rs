@@ -132,6 +132,10 @@ fn dropped_broadcasts(result: &RunResult) -> Option<String> {
 
 /// Reports a run that ended before it could kill a node.
 fn missing_kills(result: &RunResult) -> Option<String> {
+    // The real Maelstrom's faults are not counted.
+    if result.options.maelstrom {
+        return None;
+    }
     let has_killed = result
         .counts
         .faults

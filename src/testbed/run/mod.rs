@@ -8,7 +8,7 @@
 //! | [`result`] | counts, limits and the verdict |
 
 pub mod engine;
-mod evidence;
+pub mod evidence;
 pub mod observer;
 pub mod options;
 pub mod result;

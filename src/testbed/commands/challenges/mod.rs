@@ -231,8 +231,11 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
         return Ok(true);
     }
     challenges.check_programs()?;
+    let mut report = "report.html";
     for run in challenges.runnable() {
-        job::with_maelstrom(run.options(challenges)?)?;
+        if job::with_maelstrom(run.options(challenges)?)?.maelstrom {
+            report = "store/latest/";
+        }
     }
     let dir = open_run_dir("challenges", "challenges")?;
     let mut children = Children::new(&dir.path, challenges.runnable().len());
@@ -242,13 +245,13 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
             program: describe_program(challenges.program_for(run.number()).as_deref()),
         };
         dir.link_report(run.id, &listed)?;
-        let report_path = dir.path.join(run.id).join("report.html");
+        let report_path = dir.path.join(run.id).join(report);
         Ok(report_path.exists().then_some(report_path))
     };
     let print = |text: &str| print(&job::shorten_paths(text, &dir.path));
     let all_reports = caller::is_hubcast()
         .then(|| crate::report::store::index_path(&caller::runs_dir()))
         .flatten()
-        .unwrap_or_else(|| dir.path.join("*/report.html"));
+        .unwrap_or_else(|| dir.path.join("*").join(report));
     scoreboard::run(challenges, &mut children, link_report, &all_reports, print)
 }

@@ -5,7 +5,7 @@ use std::process::ExitStatus;
 
 use hubcast::message::clip;
 
-use super::unread;
+use super::{rejected, unread};
 use crate::run::options::Options;
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::support::failure::Failure;
@@ -33,6 +33,12 @@ pub fn describe(
     }
     let dir = path.parent().unwrap_or(path);
     let mut failure = find_crashed_node(options, log, dir).unwrap_or_else(|| {
+        // Replies that it rejects during the load do not end the run.
+        let fatal = log.rsplit_once("Here's why:").map_or(log, |(_, why)| why);
+        if let Some(reply) = rejected::describe_in_text(fatal) {
+            return Failure::new(format!("{reply}; it {what} ({status})"));
+        }
+
         let mut lines: Vec<&str> = log.lines().collect();
         lines.retain(|line| !line.starts_with("\tat ") && !line.trim().is_empty());
         let reason = lines.iter().rposition(|line| line.ends_with("Here's why:"));

@@ -1,9 +1,13 @@
 //! Runs the same options on the real Maelstrom.
 //!
 //! Maelstrom checks the run and writes `results.edn`. The testbed [reads](results) that file, so
-//! the report looks the same either way.
+//! the report looks the same either way, and a valid run needs the same [`evidence`].
 
 mod crash;
+mod edn;
+mod history;
+mod log;
+mod rejected;
 mod results;
 mod unread;
 
@@ -14,17 +18,22 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use super::{check_for_signal, handle_signals, own_program, programs_on_path};
+use crate::recording::MESSAGES;
 use crate::report::store::MAELSTROM_LOG;
+use crate::run::evidence;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::log_path;
 use crate::sim::nodes::processes::with_absolute_paths;
 use crate::sim::nodes::signals::Group;
+use crate::sim::world::nemesis::FaultType;
 use crate::sim::world::network::Distribution;
 use crate::support::args::caller;
 use crate::support::failure::{Failure, describe_path};
 use crate::support::terminal;
+use history::History;
+use log::Follower;
 
 /// The environment variable that holds the path of the real Maelstrom.
 const ENV_VAR: &str = "MAELSTROM";
@@ -92,15 +101,22 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
     option("--time-limit", &load.time_limit.as_secs_f64().ceil());
     option("--rate", &load.rate);
     option("--latency", &network.latency.as_millis());
-    option("--latency-dist", &network.latency_dist.name());
+    // At 0 ms all distributions are the same, but the exponential one crashes Maelstrom.
+    let distribution = if network.latency.is_zero() {
+        Distribution::Constant
+    } else {
+        network.latency_dist
+    };
+    option("--latency-dist", &distribution.name());
     if options.is_broadcast() {
         option("--topology", &options.nodes.topology.name());
     }
     if load.concurrency != defaults.load.concurrency {
         option("--concurrency", &load.concurrency.name());
     }
-    // `efficient` has its own rule for availability.
-    if options.rules.availability > 0.0 && options.job != Job::Efficient {
+    // The default of `efficient` is the testbed's own rule, which it applies to the results.
+    let is_own_rule = options.job == Job::Efficient && options.rules.availability == 1.0;
+    if options.rules.availability > 0.0 && !is_own_rule {
         option("--availability", &options.availability_name());
     }
     if let Some(models) = options.consistency() {
@@ -159,6 +175,7 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
     // Avoid picking up stale results if this run crashes.
     let latest = dir.join("store/latest");
     let _ = fs::remove_file(&latest);
+
     let output = dir.join(MAELSTROM_LOG);
     let log = fs::File::create(&output).map_err(io_failure)?;
     let mut command = Command::new(&maelstrom);
@@ -171,42 +188,131 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
         .stdin(Stdio::null())
         .stderr(log.try_clone().map_err(io_failure)?)
         .stdout(log);
+    let follower = Follower::open(&output).map_err(io_failure)?;
+
     handle_signals();
     let group = Group::start(&mut command).map_err(|error| {
         let path = maelstrom.display();
         Failure::new(format!("cannot start {path}: {error}; {HOW_TO_GET}"))
     })?;
-    let status = wait_with_progress(group, options.load.time_limit);
+    let status = wait_with_progress(group, options, follower);
     terminal::clear_progress();
-    let status = status?;
-    let log = fs::read(&output).map_err(io_failure)?;
+    read_run(options, dir, status?)
+}
+
+/// Reads what Maelstrom left in `dir` when it exited.
+fn read_run(options: &Options, dir: &Path, status: ExitStatus) -> Result<RunResult, Failure> {
+    let output = dir.join(MAELSTROM_LOG);
+    let log = fs::read(&output).map_err(Failure::cannot("read Maelstrom's log"))?;
     let log = String::from_utf8_lossy(&log);
     let failure = |what: &str| crash::describe(options, what, status, &log, &output);
-    let edn = fs::read_to_string(latest.join("results.edn"))
+
+    let latest = dir.join("store/latest");
+    let text = fs::read_to_string(latest.join("results.edn"))
         .map_err(|_| failure("produced no results"))?;
-    let mut result = results::read_results(options, &edn)
+    let results = edn::parse(&text).ok_or_else(|| failure("produced unreadable results"))?;
+    let history = History::read(options, &latest.join("history.edn"));
+    let mut result = results::read_results(options, &results, history)
         .ok_or_else(|| failure("produced unreadable results"))?;
-    result.verdict.warnings = unread::describe_unread_nodes(&log);
-    result.counts.has_late_reply = unread::has_late_reply(&log) && results::has_only_absences(&edn);
+
+    result.counts.has_late_reply =
+        unread::has_late_reply(&log) && results::has_only_absences(&results);
     let diagnose = |node: &String| Diagnosis::of_file(&log_path(&latest, node));
     result.counts.diagnoses = options.node_ids().iter().map(diagnose).collect();
+
+    apply_own_rules(&mut result, unread::describe_unread_nodes(&log));
     Ok(result)
 }
 
+/// Requires the evidence that the built-in testbed requires. Ignored nodes and rejected replies
+/// become warnings unless they are already among the reasons.
+fn apply_own_rules(result: &mut RunResult, unread_nodes: Vec<String>) {
+    // After a pause or a restart, even a correct node replies late and is ignored.
+    let faults = &result.options.faults.types;
+    if faults.iter().all(|fault| *fault == FaultType::Partition) {
+        result.counts.unread_nodes.clone_from(&unread_nodes);
+    }
+    if !result.counts.kinds.is_empty() {
+        evidence::require(result);
+    }
+
+    let rejections = result
+        .counts
+        .kinds
+        .iter()
+        .filter_map(|kind| kind.refused.clone());
+    for finding in unread_nodes.into_iter().chain(rejections) {
+        let mut said = result.problems.iter().chain(&result.verdict.warnings);
+        if !said.any(|text| text.contains(&finding)) {
+            result.verdict.warnings.push(finding);
+        }
+    }
+}
+
 /// Waits for Maelstrom to exit. On a signal, dropping the group kills the JVM and its nodes.
-fn wait_with_progress(mut group: Group, time_limit: Duration) -> Result<ExitStatus, Failure> {
+fn wait_with_progress(
+    mut group: Group,
+    options: &Options,
+    mut log: Follower,
+) -> Result<ExitStatus, Failure> {
     let started = Instant::now();
     loop {
         check_for_signal()?;
         let status = group.exit_status();
+
+        if options.logs_to_stderr() {
+            log.show_new_lines();
+        } else {
+            let fraction = started
+                .elapsed()
+                .div_duration_f64(options.load.time_limit + OVERHEAD);
+            let details = format!("{} s on Maelstrom", started.elapsed().as_secs());
+            terminal::draw_progress("running", fraction.min(0.99), &details);
+        }
+
         if let Some(status) = status.map_err(Failure::cannot("wait for Maelstrom"))? {
             return Ok(status);
         }
-        let fraction = started.elapsed().div_duration_f64(time_limit + OVERHEAD);
-        let details = format!("{} s on Maelstrom", started.elapsed().as_secs());
-        terminal::draw_progress("running", fraction.min(0.99), &details);
         std::thread::sleep(POLL_INTERVAL);
     }
+}
+
+/// The log of the run in `dir`, if the real Maelstrom made that run, with or without the testbed.
+pub fn find_log(dir: &Path) -> Option<PathBuf> {
+    if dir.join(MESSAGES).exists() {
+        return None;
+    }
+    [MAELSTROM_LOG, "jepsen.log"]
+        .map(|name| dir.join(name))
+        .into_iter()
+        .find(|log| log.exists())
+}
+
+/// Rejects a run of the real Maelstrom, for a command that reads a recording.
+///
+/// # Errors
+///
+/// If `dir` holds such a run. The error says where to look instead.
+pub fn require_recording(dir: &Path) -> Result<(), String> {
+    let Some(log) = find_log(dir) else {
+        return Ok(());
+    };
+
+    let files = [dir.join("store/latest"), dir.to_owned()]
+        .into_iter()
+        .find(|files| files.join("results.edn").exists());
+    let evidence = match files {
+        Some(files) => format!(
+            "messages.svg, history.txt and node-logs in {}",
+            files.display()
+        ),
+        None => log.display().to_string(),
+    };
+    Err(format!(
+        "{} was run on the real Maelstrom, which leaves no recording for trace or picture. See \
+         {evidence}, or repeat the run on the built-in testbed: drop --maelstrom and unset MAELSTROM",
+        dir.display()
+    ))
 }
 
 /// Whether the `MAELSTROM` variable selects the real Maelstrom.
@@ -280,6 +386,9 @@ mod tests {
             "--latency-dist constant --concurrency 2n --availability total \
              --consistency-models read-committed -- --workload txn-rw-register",
         );
+        let instant =
+            run_options("efficient --latency 0 --latency-dist exponential --availability 0.9");
+        args(&instant).assert_contains_all(&["--latency-dist constant", "--availability 0.9"]);
         crash.nodes.names = Some(vec!["a".into(), "b".into()]);
         args(&crash).assert_contains("--bin /x/hubcast --nodes a,b --time-limit");
     }

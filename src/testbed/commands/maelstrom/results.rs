@@ -1,231 +1,231 @@
-//! Reads Maelstrom's `results.edn`.
-//!
-//! EDN is Clojure's data notation. Metrics and failure reasons are looked up by keyword path.
+//! Turns Maelstrom's `results.edn`, [read as JSON](super::edn), into a run's result.
 
+use super::history::History;
+use crate::recording::event::array_of;
 use crate::run::options::Options;
-use crate::run::result::{Counts, RunResult, Validity};
-use crate::workloads::Verdict;
+use crate::run::result::{Counts, KindCounts, RunResult, Validity};
+use crate::workloads::{Kind, Role, Verdict};
+use hubcast::json::Json;
 use hubcast::message::clip;
-
-/// Reads the metrics from `results.edn`; `None` if they are not there.
-pub fn read_results(options: &Options, edn: &str) -> Option<RunResult> {
-    let tokens = tokens(edn);
-    let map = Map::new(&tokens)?;
-    let servers = map.get(":net")?.get(":servers")?;
-    let latency = |key: &str| {
-        let latencies = map.get(":workload")?.get(":stable-latencies")?;
-        Some(latencies.word(key)?.parse::<f64>().ok()? as u64)
-    };
-    let stable = ["0", "0.5", "0.95", "0.99", "1"].map(latency);
-    let is_complete = stable.iter().all(Option::is_some);
-    let validity = match map.word(":valid?")? {
-        "true" => Validity::Valid,
-        ":unknown" => Validity::Undecided,
-        _ => Validity::NotValid,
-    };
-    let messages_per_op = match servers.word(":msgs-per-op") {
-        Some(count) => Some(count.parse().ok()?),
-        // The run had no operations.
-        None => None,
-    };
-    let ops = || map.get(":stats")?.word(":count")?.parse().ok();
-    Some(RunResult {
-        counts: Counts {
-            ops: ops().unwrap_or_default(),
-            ..Counts::default()
-        },
-        validity,
-        problems: problems(map),
-        messages_per_op,
-        stable_latency: is_complete.then(|| stable.map(Option::unwrap_or_default)),
-        // Maelstrom has already checked availability, as part of `:valid?`.
-        ..RunResult::new(options, Counts::default(), Verdict::default())
-    })
-}
 
 /// The keys in Maelstrom's `:workload` map that explain a failure.
 const REASONS: [&str; 9] = [
-    ":lost",
-    ":duplicated",
-    ":errors",
-    ":bad-error-types",
-    ":anomaly-types",
-    ":not",
-    ":failures",
-    ":final-reads",
-    ":acceptable",
+    "lost",
+    "duplicated",
+    "errors",
+    "bad-error-types",
+    "anomaly-types",
+    "not",
+    "failures",
+    "final-reads",
+    "acceptable",
 ];
 
-/// Whether the workload's checker found no wrong replies, but at most missing data.
-pub fn has_only_absences(edn: &str) -> bool {
-    let tokens = tokens(edn);
-    let workload = Map::new(&tokens).and_then(|map| map.invalid_section(":workload"));
-    let mut wrong = [":duplicated", ":anomaly-types", ":failures"].into_iter();
-    workload.is_none_or(|workload| {
-        let errors = workload.value(":bad-error-types").unwrap_or_default();
-        let is_absence = |word: &&str| !word.starts_with(':') || *word == ":unseen";
-        errors.iter().all(is_absence) && wrong.all(|name| workload.value(name).is_none_or(is_empty))
-    })
+/// Reads Maelstrom's verdict and figures; `None` if they are not there.
+pub fn read_results(
+    options: &Options,
+    results: &Json<'_>,
+    mut history: History,
+) -> Option<RunResult> {
+    let servers = find(results, &["net", "servers"])?;
+    let validity = match results.get("valid?")? {
+        Json::Bool(true) => Validity::Valid,
+        word if word.as_str() == Some("unknown") => Validity::Undecided,
+        _ => Validity::NotValid,
+    };
+
+    if let Some(section) = results.get("exceptions") {
+        let classes = array_of(section, "exceptions").iter();
+        let examples = classes.filter_map(|class| class.get("example"));
+        history.failures.extend(examples.map(Json::to_static));
+    }
+
+    let mut counts = Counts {
+        ops: count_at(results, &["stats", "count"]),
+        kinds: read_kinds(options, results, &history),
+        ..Counts::default()
+    };
+    counts.server.total = count_at(servers, &["send-count"]);
+
+    let mut result = RunResult {
+        validity,
+        messages_per_op: number_at(servers, &["msgs-per-op"]),
+        stable_latency: read_latencies(results),
+        availability: number_at(results, &["availability", "ok-fraction"]),
+        counts,
+        ..RunResult::new(options, Counts::default(), Verdict::default())
+    };
+    result.verdict.never_read = count_at(results, &["workload", "never-read-count"]) as usize;
+    result.verdict.final_readers = history.final_readers;
+    result.problems = list_problems(results, &result);
+    Some(result)
 }
 
-fn is_empty(value: &[&str]) -> bool {
-    matches!(value, ["nil"] | [_, _] | ["#", _, _])
+fn find<'a>(json: &'a Json<'a>, path: &[&str]) -> Option<&'a Json<'a>> {
+    path.iter().try_fold(json, |json, key| json.get(key))
+}
+
+fn number_at(json: &Json<'_>, path: &[&str]) -> Option<f64> {
+    find(json, path)?.to_string().parse().ok()
+}
+
+/// The count at `path`, or 0 if there is none.
+fn count_at(json: &Json<'_>, path: &[&str]) -> u64 {
+    find(json, path).and_then(Json::as_count).unwrap_or(0)
+}
+
+/// One checker's results, unless they are marked valid.
+fn invalid_section<'a>(results: &'a Json<'a>, name: &str) -> Option<&'a Json<'a>> {
+    let section = results.get(name)?;
+    (*section.get("valid?")? != Json::Bool(true)).then_some(section)
+}
+
+fn read_latencies(results: &Json<'_>) -> Option<[u64; 5]> {
+    let mut latencies = [0; 5];
+    for (latency, quantile) in latencies.iter_mut().zip(["0", "0.5", "0.95", "0.99", "1"]) {
+        *latency = number_at(results, &["workload", "stable-latencies", quantile])? as u64;
+    }
+    Some(latencies)
+}
+
+/// The outcomes of each kind of operation; empty if Maelstrom did not count them.
+fn read_kinds(options: &Options, results: &Json<'_>, history: &History) -> Vec<KindCounts> {
+    let Some(by_function) = find(results, &["stats", "by-f"]) else {
+        return Vec::new();
+    };
+
+    let profile = options.create_load().profile();
+    let read = |kind: Kind| {
+        let function = match kind {
+            Kind::ListCommittedOffsets => "assign",
+            _ => kind.name(),
+        };
+        let error = history.describe_error(function);
+        let mut counts = KindCounts {
+            name: kind.name(),
+            role: kind.role(),
+            begun: count_at(by_function, &[function, "count"]),
+            refused: history.describe_rejection(function, profile),
+            error: Some(error.unwrap_or("see Maelstrom's history.txt".into())),
+            ..KindCounts::default()
+        };
+
+        counts.outcomes.ok = count_at(by_function, &[function, "ok-count"]);
+        counts.outcomes.failed = count_at(by_function, &[function, "fail-count"]);
+        counts.outcomes.indeterminate = count_at(by_function, &[function, "info-count"]);
+        if counts.outcomes.ok == counts.begun {
+            counts.error = None;
+        }
+        counts
+    };
+    profile.kinds().map(read).collect()
+}
+
+/// Whether the workload's checker found no wrong replies, but at most missing data.
+pub fn has_only_absences(results: &Json<'_>) -> bool {
+    let Some(workload) = invalid_section(results, "workload") else {
+        return true;
+    };
+
+    let mut errors = array_of(workload, "bad-error-types").iter();
+    let mut wrong = ["duplicated", "anomaly-types", "failures"].into_iter();
+    errors.all(|error| error.as_str() == Some("unseen"))
+        && wrong.all(|name| workload.get(name).is_none_or(is_empty))
+}
+
+fn is_empty(value: &Json<'_>) -> bool {
+    match value {
+        Json::Null => true,
+        Json::Array(elements) => elements.is_empty(),
+        Json::Object(members) => members.is_empty(),
+        _ => false,
+    }
 }
 
 /// The name of the exception that a checker threw. Jepsen stores it as a map or as a stack trace.
-fn find_exception<'a>(section: Map<'a>) -> Option<&'a str> {
-    let error = section.value(":error")?.iter();
-    let mut words = error.flat_map(|token| token.split(|c: char| !c.is_alphanumeric() && c != '.'));
-    words.find(|word| word.contains("Exception") || word.ends_with("Error"))
+fn find_exception(section: &Json<'_>) -> Option<String> {
+    section
+        .get("error")?
+        .to_string()
+        .split(|c: char| !c.is_alphanumeric() && c != '.')
+        .find(|word| word.contains("Exception") || word.ends_with("Error"))
+        .map(String::from)
 }
 
-/// The problems Maelstrom found, one sentence per section of its results.
-fn problems(results: Map<'_>) -> Vec<String> {
+/// The problems that Maelstrom found, one sentence each, with likely root causes first.
+fn list_problems(results: &Json<'_>, result: &RunResult) -> Vec<String> {
     let mut problems = Vec::new();
-    for (name, _) in results.entries() {
-        if let Some(exception) = results.invalid_section(name).and_then(find_exception) {
-            let name = name.trim_start_matches(':');
+    if result.validity == Validity::Valid {
+        return problems;
+    }
+
+    for kind in result.counts.kinds_with(Role::Required) {
+        if kind.begun > 0 && kind.outcomes.ok == 0 {
+            problems.push(format!(
+                "none of the {} {} operations succeeded: {}",
+                kind.begun,
+                kind.name,
+                kind.cause()
+            ));
+        } else {
+            problems.extend(kind.refused.clone());
+        }
+    }
+
+    for (name, _) in results.as_object().unwrap_or_default() {
+        if let Some(exception) = invalid_section(results, name).and_then(find_exception) {
             problems.push(format!(
                 "Maelstrom's {name} checker threw {exception}, so it reached no verdict"
             ));
         }
     }
-    let workload = results.invalid_section(":workload");
-    if let Some(workload) = workload.filter(|it| find_exception(*it).is_none()) {
-        let reasons: Vec<String> = REASONS
-            .iter()
-            .filter_map(|name| {
-                let value = workload.value(name).filter(|value| !is_empty(value))?;
-                let value = value.join(" ").replace("( ", "(").replace(" )", ")");
-                Some(format!("{} {}", name.trim_start_matches(':'), clip(&value)))
-            })
-            .collect();
-        problems.push(match reasons[..] {
-            [] => "the workload check failed; see results.edn".into(),
-            _ => format!("the workload check failed: {}", reasons.join(", ")),
-        });
-    }
-    let stats = results.invalid_section(":stats");
-    let kinds = stats.and_then(|stats| stats.get(":by-f"));
-    let names = kinds.into_iter().flat_map(Map::entries);
-    // kafka's `crash` operations replace a client. They never succeed, and Maelstrom ignores that.
-    for (name, _) in names.filter(|(name, _)| *name != ":crash") {
-        let kind = kinds.and_then(|kinds| kinds.invalid_section(name));
-        if let Some(count) = kind.and_then(|kind| kind.word(":count")) {
-            let name = name.trim_start_matches(':');
-            problems.push(format!("none of the {count} {name} operations succeeded"));
-        }
-    }
-    let availability = results.invalid_section(":availability");
-    if let Some(share) = availability.and_then(|part| part.word(":ok-fraction")) {
-        problems.push(format!(
-            "availability is too low: the fraction of successful operations is {share}"
-        ));
-    }
+
+    let workload = invalid_section(results, "workload");
+    problems.extend(
+        workload
+            .filter(|it| find_exception(it).is_none())
+            .map(describe_workload),
+    );
     problems
 }
 
-/// Splits EDN into brackets, strings and words. Commas are whitespace in EDN.
-fn tokens(edn: &str) -> Vec<&str> {
-    let mut tokens = Vec::new();
-    let mut rest = edn;
-    loop {
-        rest = rest.trim_start_matches(|c: char| c.is_whitespace() || c == ',');
-        let Some(first) = rest.chars().next() else {
-            return tokens;
+/// Says why the workload's checker did not accept the run.
+fn describe_workload(workload: &Json<'_>) -> String {
+    let verdict = match workload.get("valid?") {
+        Some(Json::Bool(_)) => "the workload check failed",
+        _ => "the workload check reached no verdict",
+    };
+
+    // The checker of `echo` reports each error as the four parts of a sentence.
+    let first_error = array_of(workload, "errors").first();
+    if let Some([_, sent, _, received]) = first_error.and_then(Json::as_array) {
+        return match received.get("echo") {
+            Some(_) => format!(
+                "{verdict}: the echo of {sent} got the reply {}",
+                clip(&received.to_string())
+            ),
+            None => format!("{verdict}: the echo of {sent} did not succeed"),
         };
-        let length = match first {
-            '{' | '}' | '(' | ')' | '[' | ']' => 1,
-            '"' => string_length(rest),
-            _ => rest
-                .find(|c: char| c.is_whitespace() || ",{}()[]\"".contains(c))
-                .unwrap_or(rest.len()),
-        };
-        let (token, after) = rest.split_at(length);
-        tokens.push(token);
-        rest = after;
-    }
-}
-
-fn string_length(text: &str) -> usize {
-    let mut is_escaped = false;
-    for (at, c) in text.char_indices().skip(1) {
-        match c {
-            '"' if !is_escaped => return at + 1,
-            _ => is_escaped = c == '\\' && !is_escaped,
-        }
-    }
-    text.len()
-}
-
-/// A map: the tokens between its braces.
-#[derive(Clone, Copy, Debug)]
-struct Map<'a>(&'a [&'a str]);
-
-impl<'a> Map<'a> {
-    /// `None` unless the tokens form one map.
-    fn new(tokens: &'a [&'a str]) -> Option<Map<'a>> {
-        match tokens {
-            ["{", inside @ .., "}"] => Some(Map(inside)),
-            _ => None,
-        }
     }
 
-    /// Yields each key and its value's tokens, stopping at the first malformed entry.
-    fn entries(self) -> impl Iterator<Item = (&'a str, &'a [&'a str])> {
-        let mut rest = self.0;
-        std::iter::from_fn(move || {
-            let key = rest.split_off_first()?;
-            let length = value_length(rest)?;
-            Some((*key, rest.split_off(..length)?))
+    let reasons: Vec<String> = REASONS
+        .iter()
+        .filter_map(|name| {
+            let value = workload.get(name).filter(|value| !is_empty(value))?;
+            Some(format!("{name} {}", clip(&value.to_string())))
         })
+        .collect();
+    match reasons[..] {
+        [] => format!("{verdict}; see results.edn"),
+        _ => format!("{verdict}: {}", reasons.join(", ")),
     }
-
-    /// The tokens of the value at `key`.
-    fn value(&self, key: &str) -> Option<&'a [&'a str]> {
-        Some(self.entries().find(|(name, _)| *name == key)?.1)
-    }
-
-    fn get(&self, key: &str) -> Option<Map<'a>> {
-        Map::new(self.value(key)?)
-    }
-
-    /// The map at `key`, unless it is marked valid.
-    fn invalid_section(&self, key: &str) -> Option<Map<'a>> {
-        let part = self.get(key)?;
-        (part.word(":valid?") != Some("true")).then_some(part)
-    }
-
-    fn word(&self, key: &str) -> Option<&'a str> {
-        match self.value(key)? {
-            [word] => Some(word),
-            _ => None,
-        }
-    }
-}
-
-/// The length of the first value, in tokens. A tag (`#jepsen.history.Op`) belongs to the value
-/// after it.
-fn value_length(tokens: &[&str]) -> Option<usize> {
-    let start = tokens.iter().position(|token| !token.starts_with('#'))?;
-    let mut depth = 0;
-    for (at, token) in tokens.iter().enumerate().skip(start) {
-        match *token {
-            "{" | "(" | "[" => depth += 1,
-            "}" | ")" | "]" => depth -= 1,
-            _ => {}
-        }
-        if depth == 0 {
-            return Some(at + 1);
-        }
-    }
-    None
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::options::Job;
+    use crate::cli::run_options;
+    use crate::commands::maelstrom::edn::parse;
 
     /// An excerpt from a real run's results.
     const RESULTS: &str = r#"{:perf {:latency-graph {:valid? true}, :valid? true},
@@ -248,7 +248,7 @@ mod tests {
 "#;
 
     fn read(edn: &str) -> Option<RunResult> {
-        read_results(&Options::new(Job::Efficient), edn)
+        read_results(&run_options("efficient"), &parse(edn)?, History::default())
     }
 
     #[test]
@@ -280,11 +280,12 @@ mod tests {
 
     #[test]
     fn kafka_crash_operations_are_not_reported_as_problems() {
-        let stats = ":stats {:valid? false, :by-f {:crash {:valid? false, :count 4}, \
-                     :poll {:valid? false, :count 9}, :send {:valid? true, :count 7}}} :workload {";
-        let edn = RESULTS.replace(":workload {", &format!("{stats}:valid? true, "));
-        let problems = read(&edn).unwrap().problems;
-        assert_eq!(problems, ["none of the 9 poll operations succeeded"]);
+        let edn = "{:stats {:by-f {:crash {:count 4}, :poll {:count 9}, \
+                   :send {:count 7, :ok-count 7}}}, :net {:servers {}}, :valid? false}";
+        let options = run_options("workload kafka");
+        let result = read_results(&options, &parse(edn).unwrap(), History::default());
+        let expected = "none of the 9 poll operations succeeded: see Maelstrom's history.txt";
+        assert_eq!(result.unwrap().problems, [expected]);
     }
 
     #[test]
@@ -300,9 +301,10 @@ mod tests {
     #[test]
     fn a_failed_run_reports_what_maelstrom_found() {
         let results = RESULTS
+            .replace("\n :valid? true", "\n :valid? false")
             .replace(":lost ()", ":lost (17 40)")
             .replace(":workload {", ":workload {:valid? false, ");
         let result = read(&results).unwrap();
-        assert_eq!(result.problems, ["the workload check failed: lost (17 40)"]);
+        assert_eq!(result.problems, ["the workload check failed: lost [17,40]"]);
     }
 }

@@ -21,7 +21,7 @@ const MAX_SAFE: i64 = (1 << 53) - 1;
 /// A name and a JSON value in the report's data.
 pub type Member = (&'static str, String);
 
-/// All the report's data, as a JSON object. `others` are the optional members.
+/// All the report's data, as a JSON object. `others` add members, or replace them.
 ///
 /// # Errors
 ///
@@ -58,6 +58,7 @@ pub fn data(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Resul
         ("has_all_lines", has_all_lines.to_string()),
         ("lines", string(&lines)),
     ]);
+    members.retain(|(name, _)| others.iter().all(|(other, _)| other != name));
     members.extend(others);
     let members: Vec<String> = members
         .iter()

@@ -31,6 +31,7 @@ use crate::explain::ExplainedRun;
 use crate::recording::MESSAGES;
 use crate::recording::event::{RunEvent, text_of};
 use crate::recording::stream::Stream;
+use crate::report::INTERRUPTED;
 use crate::report::style;
 use crate::run::options::Options;
 use crate::run::result::{Counts, KindCounts, RunResult};
@@ -83,8 +84,36 @@ pub fn write(result: &ExplainedRun, dir: &Path) -> io::Result<()> {
 ///
 /// If a file cannot be read or written.
 pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result<()> {
+    let result = recount(options, failure, dir)?;
+    // The report opens where the run ended.
+    let ended = vec![("has_failed", "true".into())];
+    fs::write(dir.join("report.html"), render(&result, dir, ended)?)
+}
+
+/// Writes `report.html` for a run that a signal stopped. It shows `reason` in place of a verdict.
+///
+/// # Errors
+///
+/// If a file cannot be read or written.
+pub fn write_interruption(options: &Options, reason: &str, dir: &Path) -> io::Result<()> {
+    let summary = format!("the run was {reason}, so nothing was checked");
+    let result = recount(options, &summary, dir)?;
+
+    let verdict = format!("{INTERRUPTED}: {summary}");
+    let members = vec![
+        ("outcome", string(INTERRUPTED)),
+        ("verdict", string(&verdict)),
+    ];
+    let data = data(&result, dir, members)?;
+
+    let page = fill(&data::program(options), &title(options), &verdict, &data);
+    fs::write(dir.join("report.html"), page)
+}
+
+/// The result of a run that ended early, for this `reason`.
+fn recount(options: &Options, reason: &str, dir: &Path) -> io::Result<ExplainedRun> {
     let mut counts = empty_counts(options);
-    counts.problems.add(failure.to_owned());
+    counts.problems.add(reason.to_owned());
     let nodes = options.node_ids();
     // The run's counts are gone, so recount from the recording.
     Stream::open(&dir.join(MESSAGES))?.for_each(|entry| {
@@ -101,10 +130,7 @@ pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result
         counts.server.total += u64::from(!is_client("src") && !is_client("dest"));
         Ok(())
     })?;
-    let result = ExplainedRun::from(RunResult::new(options, counts, Verdict::default()));
-    // The report opens where the run ended.
-    let ended = vec![("has_failed", "true".into())];
-    fs::write(dir.join("report.html"), render(&result, dir, ended)?)
+    Ok(RunResult::new(options, counts, Verdict::default()).into())
 }
 
 /// Zero counts for each kind of request in the workload.
@@ -122,11 +148,14 @@ fn empty_counts(options: &Options) -> Counts {
 /// Renders a run's report. `others` are the optional members of its data.
 fn render(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<String> {
     let options = &result.options;
-    let nodes = plural(options.nodes.count, "node");
-    let title = format!("{}, {nodes}, seed {}", options.title(), options.seed);
     let data = data(result, dir, others)?;
     let program = data::program(options);
-    Ok(fill(&program, &title, &result.text(), &data))
+    Ok(fill(&program, &title(options), &result.text(), &data))
+}
+
+fn title(options: &Options) -> String {
+    let nodes = plural(options.nodes.count, "node");
+    format!("{}, {nodes}, seed {}", options.title(), options.seed)
 }
 
 /// Fills in the template's placeholders. `data` is JSON.

@@ -13,6 +13,7 @@ use hubcast::json::Json;
 use super::MAELSTROM_LOG;
 use super::listing::{self, Listed};
 use crate::recording::cleanup;
+use crate::report::INTERRUPTED;
 use crate::report::style::{STYLESHEET, header};
 use crate::support::html::escape_html;
 use crate::support::words::plural;
@@ -225,6 +226,7 @@ fn verdict(dir: &Path, name: &str, listed: Option<&Listed>) -> String {
     let listed = listed.map(|listed| listed.verdict.as_str());
     let (class, text) = match (listed, read_final_validity(dir).as_deref()) {
         (Some(""), _) => ("soft", "story"),
+        (Some(INTERRUPTED), _) => ("soft", "interrupted"),
         (Some("PASS"), _) | (None, Some("true")) => ("badge", "PASS"),
         (Some("INCONCLUSIVE"), _) => ("badge inconclusive", "INCONCLUSIVE"),
         (Some(_), _) | (None, Some("false")) => ("badge bad", "FAIL"),

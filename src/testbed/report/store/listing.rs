@@ -27,7 +27,7 @@ const MAX_FIRST_LINE: u64 = 256;
 /// The list entry for a run, or for part of one, such as a challenge.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Listed {
-    /// `PASS`, `INCONCLUSIVE` or `FAIL`; empty for a story, which has no verdict.
+    /// `PASS`, `INCONCLUSIVE`, `FAIL` or `INTERRUPTED`; empty for a story, which has no verdict.
     pub verdict: String,
     /// The node program; empty for stories and entries from older versions.
     pub program: String,

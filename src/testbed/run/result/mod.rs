@@ -52,12 +52,11 @@ pub struct RunResult {
     /// The possible impact of stalls; `None` if they could not have delayed any value, or if the
     /// nodes caused a flood.
     pub stall_effect: Option<StallEffect>,
-    /// The fraction of operations that succeeded; `None` if there were no operations, or if
-    /// Maelstrom checked this itself.
+    /// The fraction of operations that succeeded; `None` if there were no operations.
     pub availability: Option<f64>,
     /// The checker's findings. Maelstrom keeps its own.
     pub verdict: Verdict,
-    /// Empty for a run of the real Maelstrom.
+    /// For a run of the real Maelstrom, little more than the outcomes of operations.
     pub counts: Counts,
 }
 

@@ -9,7 +9,7 @@ const showResults = () => {
   $('subtitle').textContent = document.title.replace(data.program + ': ', '');
   $('badge').textContent = data.outcome;
   $('badge').classList.toggle('bad', data.outcome === 'FAIL');
-  $('badge').classList.toggle('inconclusive', data.outcome === 'INCONCLUSIVE');
+  $('badge').classList.toggle('inconclusive', !['PASS', 'FAIL'].includes(data.outcome));
   const [headline, ...logLines] = summary.split('\n');
   $('verdict').textContent = capitalizeUnlessName(headline) + (/[.:]$/.test(headline) ? '' : '.');
   if (logLines.length)
