@@ -134,8 +134,8 @@ impl Tracer<'_> {
             return self.take_turn(node, line, None);
         }
         let events = self.simulation.deliver(node, line)?;
-        // The id of an `init` is the incarnation number. The first startup is not described.
-        if message.kind() == Ok("init") && id > 1 {
+        // The first startup is not described.
+        if message.kind() == Ok("init") && !self.initialised.insert(node) {
             self.describe_events(node, events);
         }
         Ok(())

@@ -145,6 +145,8 @@ struct Tracer<'a> {
     packets: BTreeMap<u64, Packet>,
     /// The nodes that are down and have a full queue.
     full_queues: BTreeSet<usize>,
+    /// The nodes that have had their first `init`.
+    initialised: BTreeSet<usize>,
     /// The values that clients sent to a node while it was down.
     queued_values: BTreeSet<i64>,
     /// The values of pending requests, by client and `msg_id`.
@@ -204,6 +206,7 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
         stream_ends: BTreeMap::new(),
         packets: BTreeMap::new(),
         full_queues: BTreeSet::new(),
+        initialised: BTreeSet::new(),
         queued_values: BTreeSet::new(),
         requests: BTreeMap::new(),
         accepted: BTreeSet::new(),

@@ -5,7 +5,6 @@ use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
 use super::addresses::{Address, Addresses, Purpose, RequestId};
-use super::probe::FirstRequests;
 use crate::run::options::{Job, Options};
 use crate::support::rng::Rng;
 use crate::workloads::{Load, Mark, Operation, Repetition};
@@ -56,6 +55,15 @@ pub struct Client {
 pub struct Pending {
     pub id: RequestId,
     pub request: Request,
+}
+
+/// How the nodes have treated operations with `msg_id` 1.
+#[derive(Debug, Default)]
+pub struct FirstRequests {
+    /// The nodes that have replied to one.
+    pub answered: BTreeSet<usize>,
+    /// For each node, one that got no reply of any kind.
+    pub ignored: BTreeMap<usize, Operation>,
 }
 
 /// All clients of a run. Every node has at least one, to send it `init` and `topology`.

@@ -170,6 +170,7 @@ impl<'a> Engine<'a> {
         self.record_input(result.as_ref().err())?;
         if let Err(failure) = result {
             self.recording.flush()?;
+            let failure = self.explain_ignored_topology(failure);
             return Err(self.explain_failure(failure));
         }
         self.explain_ignored_operations();

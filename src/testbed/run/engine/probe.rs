@@ -5,14 +5,13 @@
 //! is over, the node gets the request twice more: with `msg_id` 1, and with one that it cannot have
 //! seen. The result only explains timeouts that have already happened.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::Engine;
 use super::addresses::{Purpose, RequestId};
-use super::clients::Request;
-use crate::support::failure::Failure;
-use crate::workloads::Operation;
+use super::clients::{FirstRequests, Request};
+use super::{Engine, Phase};
+use crate::support::failure::{Failure, FailureKind};
 use hubcast::json::Json;
 
 /// How long to wait for the replies.
@@ -25,16 +24,19 @@ const UNUSED_MSG_ID: i64 = 1_000_000_000;
 pub const DUPLICATES_HINT: &str =
     "every client counts from msg_id 1, so recognise duplicates by src and msg_id together";
 
-/// How the nodes have treated operations with `msg_id` 1.
-#[derive(Debug, Default)]
-pub struct FirstRequests {
-    /// The nodes that have replied to one.
-    pub answered: BTreeSet<usize>,
-    /// For each node, one that got no reply of any kind.
-    pub ignored: BTreeMap<usize, Operation>,
-}
-
 impl Engine<'_> {
+    /// Probes a node that ended the run by ignoring `topology`, and adds the finding to `failure`.
+    pub(super) fn explain_ignored_topology(&mut self, mut failure: Failure) -> Failure {
+        if self.phase == Phase::Topology
+            && failure.kind == FailureKind::NoReply
+            && let Some(node) = failure.node
+            && let Some(why) = self.probe_msg_id(node, &Request::Topology)
+        {
+            failure.text += &format!(": {why}");
+        }
+        failure
+    }
+
     /// Probes a node that never replied to a client's first operation, and notes the finding.
     pub(super) fn explain_ignored_operations(&mut self) {
         let FirstRequests { answered, ignored } = std::mem::take(&mut self.clients.first_requests);
@@ -53,7 +55,7 @@ impl Engine<'_> {
     }
 
     /// Returns a sentence if the node replies to `request` only when its `msg_id` is new.
-    pub(super) fn probe_msg_id(&mut self, node: usize, request: &Request) -> Option<String> {
+    fn probe_msg_id(&mut self, node: usize, request: &Request) -> Option<String> {
         let is_heard = self.faults.is_up(node) && !self.outputs.ignored.contains_key(&node);
         if self.options.nodes.bin.is_none() || !is_heard {
             return None;

@@ -245,10 +245,7 @@ impl Engine<'_> {
             }
             Request::Stats => Ok(()),
             Request::Init => Err(no_reply(node, kind, INIT_TIMEOUT, unmatched.as_ref())),
-            Request::Topology => {
-                let why = unmatched.or_else(|| self.probe_msg_id(node, &request));
-                Err(no_reply(node, kind, CLIENT_TIMEOUT, why.as_ref()))
-            }
+            Request::Topology => Err(no_reply(node, kind, CLIENT_TIMEOUT, unmatched.as_ref())),
         }
     }
 
