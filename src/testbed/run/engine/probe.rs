@@ -2,7 +2,7 @@
 //!
 //! Every client counts from 1, so a node that drops "duplicates" by `msg_id` alone ignores each
 //! client's first request. In a recording, that looks just like a missing handler. So once the run
-//! is over, the node gets the request twice more: with `msg_id` 1, and with one that it cannot have
+//! is over, the node gets the request again: with `msg_id` 1, and with one that it cannot have
 //! seen. The result only explains timeouts that have already happened.
 
 use std::collections::BTreeSet;
@@ -79,7 +79,9 @@ impl Engine<'_> {
             address: self.clients.addresses.open(Purpose::Probe),
             msg_id: UNUSED_MSG_ID,
         };
-        for id in [seen, new] {
+
+        // With one on each side, the order of the requests cannot be what makes the difference.
+        for id in [seen, new, seen] {
             let line = self.encode_request(id, node, request);
             self.host.send(node, &self.transport.number_line(&line))?;
         }
