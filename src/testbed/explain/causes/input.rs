@@ -21,8 +21,8 @@ pub const FLOODED: &str = "timed out in a flood";
 /// How long a node may take to act on the last line that it read.
 const REACTION_TIME: Duration = Duration::from_secs(1);
 
-/// How many messages of a flood are shown.
-const FLOOD_ROWS: usize = 3;
+/// How many copies of a repeated message are shown.
+const FLOOD_ROWS: usize = 2;
 
 /// Explains each node that stopped reading, earliest first, or else the flood. Empty unless
 /// requests timed out meanwhile.

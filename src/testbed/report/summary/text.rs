@@ -3,9 +3,13 @@
 use super::Layout;
 use crate::explain::ExplainedRun;
 use crate::run::result::{Limits, Outcome, limits};
+use crate::support::screen::{self, Rank};
 use crate::support::terminal::Style;
 use crate::support::words::plural;
 use crate::workloads::Role;
+
+/// The lines that a command prints around the report: the settings, a path and a last line.
+const SURROUNDING_LINES: usize = 6;
 
 impl ExplainedRun {
     /// The full report, for files.
@@ -15,6 +19,10 @@ impl ExplainedRun {
 
     /// The report, which ends with the verdict.
     pub fn report(&self, layout: Layout) -> String {
+        if self.outcome() == Outcome::Fail && self.input_cause().is_some() && !layout.is_verbose {
+            return self.short_report(layout);
+        }
+
         let mut sections = Vec::new();
         // Maelstrom reports only the metrics.
         let has_counts = !self.options.maelstrom;
@@ -31,6 +39,21 @@ impl ExplainedRun {
         sections.push(self.verdict_text(layout));
         sections.retain(|section| !section.is_empty());
         sections.join("\n")
+    }
+
+    /// The report on one screen, for a failure whose one cause accounts for most of the rest.
+    fn short_report(&self, layout: Layout) -> String {
+        let brief = self.brief(layout, layout);
+
+        let mut parts = vec![
+            Rank::Verdict.of(self.metrics_table(layout) + "\n"),
+            Rank::Aside.of(self.summary(layout) + "\n"),
+        ];
+        parts.extend(brief.reasons);
+        parts.push(Rank::Verdict.of("\n"));
+        parts.extend(brief.evidence);
+
+        screen::fit(&parts, SURROUNDING_LINES, false)
     }
 
     /// The metrics, next to the limits that apply. Scripts look for the labels of the first three
@@ -130,9 +153,8 @@ impl ExplainedRun {
         }
         notes.extend(self.unusable_replies());
         let stricter = self.stricter_notes();
-        // A passing run shows these as warnings instead. Next to the reason for all timeouts, they
-        // are details.
-        if self.fails() && (layout.is_verbose || self.input_cause().is_none()) {
+        // A passing run shows these as warnings instead.
+        if self.fails() {
             let label = |note| format!("stricter than Maelstrom: {note}");
             notes.extend(stricter.iter().map(label));
         }

@@ -54,16 +54,10 @@ impl ExplainedRun {
     pub fn verdict_text(&self, layout: Layout) -> String {
         let outcome = self.outcome();
         let (summary, problems) = self.reasons();
-        let mut warnings = self.warnings();
-        if self.fails() && self.input_cause().is_some() && !layout.is_verbose {
-            // What the run could not check follows from the verdict.
-            warnings.retain(|warning| !self.verdict.warnings.contains(warning));
-        }
-
         let mut text: String = self
             .stall_warning()
             .into_iter()
-            .chain(warnings)
+            .chain(self.warnings())
             .map(|warning| layout.warning(&warning))
             .collect();
         text += &layout.labeled(outcome.style(), outcome.label(), &summary);
