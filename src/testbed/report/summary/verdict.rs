@@ -96,21 +96,6 @@ impl ExplainedRun {
         cause.timeline.as_ref().filter(|_| !is_replaced)
     }
 
-    /// The paragraphs about stuck goroutines and a repeated error.
-    pub(super) fn findings_in_stderr(&self, layout: Layout) -> Vec<Part> {
-        if self.is_failure_due_to_delay() {
-            return Vec::new();
-        }
-        // Next to other evidence, they may be beside the point.
-        let is_main = self.causes.first().is_none_or(|cause| cause.is_hang);
-        let rank = if is_main { Rank::Cause } else { Rank::Detail };
-        self.describe_stuck_goroutines()
-            .into_iter()
-            .chain(self.describe_repeated_error())
-            .map(|text| rank.of(layout.paragraph(2, 2, &text)))
-            .collect()
-    }
-
     pub(super) fn trace_commands(&self) -> impl Iterator<Item = String> {
         self.causes_to_show()
             .iter()
@@ -135,7 +120,8 @@ impl ExplainedRun {
     /// Formats a cause as a paragraph, unless the verdict already quotes it.
     pub(super) fn describe_cause(&self, index: usize, layout: Layout) -> Option<String> {
         let (_, quoted) = self.ranked_problems();
-        (quoted != Some(index)).then(|| layout.paragraph(2, 2, &self.causes[index].to_string()))
+        let is_quoted = quoted == Some(index) || self.causes[index].is_about_input();
+        (!is_quoted).then(|| layout.paragraph(2, 2, &self.causes[index].to_string()))
     }
 
     pub(super) fn closing_paragraphs(&self, layout: Layout) -> Vec<Part> {
@@ -154,7 +140,7 @@ impl ExplainedRun {
             .as_ref()
             .filter(|_| self.exceeds_message_limit());
         paragraphs.extend(breakdown.map(|it| Rank::Detail.of(indented(&it.to_string()))));
-        if self.is_failure_due_to_delay() {
+        if self.is_failure_due_to_delay() || self.input_cause().is_some() {
             return paragraphs;
         }
         if self.lacks_evidence && self.is_available() {
@@ -180,8 +166,16 @@ impl ExplainedRun {
                 Job::Efficient => "efficient".into(),
                 _ => format!("--availability {}", options.availability_name()),
             };
+            // An invalid run has listed this among its problems.
+            let why = self
+                .counts
+                .kinds
+                .iter()
+                .find_map(|kind| kind.unmatched.as_ref())
+                .filter(|_| self.validity == Validity::Valid)
+                .map_or(String::new(), |why| format!(": {why}"));
             failures.push(format!(
-                "{rule} requires {} of operations to succeed, but {} did",
+                "{rule} requires {} of operations to succeed, but {} did{why}",
                 percent(options.rules.availability),
                 percent(share)
             ));
@@ -190,6 +184,11 @@ impl ExplainedRun {
             failures.push("no value became stable, so there is no latency to check".into());
         }
         failures.extend(self.describe_excesses(Outcome::Fail));
+
+        if let Some(cause) = self.input_cause() {
+            failures.retain(|failure| !self.counts.unread_nodes.contains(failure));
+            failures.insert(0, cause.headline());
+        }
         failures
     }
 

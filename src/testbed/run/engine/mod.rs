@@ -14,18 +14,22 @@
 //! **State.** [`Clients`], [`Transport`], [`Faults`] and [`Observations`] each own their state and
 //! do no I/O. The engine's methods connect them to the host, the recording and the event [`Queue`].
 
+mod addresses;
 mod clients;
 mod effects;
 mod events;
 mod explanations;
 mod faults;
+mod floods;
 mod inbox;
 pub mod interactive_steps;
 mod lines;
+mod matching;
 mod net_log;
 mod network;
 mod observations;
 mod phases;
+mod probe;
 mod progress;
 mod replies;
 mod requests;
@@ -163,10 +167,13 @@ impl<'a> Engine<'a> {
         let result = self.run_phases();
         self.progress.clear();
         self.record_stalls()?;
+        self.record_input(result.as_ref().err())?;
         if let Err(failure) = result {
             self.recording.flush()?;
+            let failure = self.explain_ignored_topology(failure);
             return Err(self.explain_failure(failure));
         }
+        self.explain_ignored_operations();
         let mut verdict = self.load.verdict();
         self.explain_stale_reads(&mut verdict);
         if self.is_story() {

@@ -2,6 +2,7 @@
 
 use super::clients::Request;
 use super::events::{Packet, Queued};
+use super::floods::Sent;
 use super::inbox::Arrival;
 use super::lines::malformed;
 use super::requests::{write_fields, write_members};
@@ -34,12 +35,12 @@ impl Engine<'_> {
         };
         let sender = json.get("src").and_then(Json::as_str).unwrap_or_default();
         let sender_index = self.transport.find(sender);
-        if sender_index.is_none() && self.clients.find(sender).is_none() {
+        if sender_index.is_none() && self.clients.addresses.find(sender).is_none() {
             let is_early = body.get("in_reply_to").is_none()
                 && self
                     .clients
                     .pending_at(src)
-                    .any(|(_, request)| matches!(request, Request::Init));
+                    .any(|(_, pending)| matches!(pending.request, Request::Init));
             return Err(malformed(if is_early {
                 "it was sent before the reply to init, and src is not the node's name"
             } else {
@@ -55,6 +56,7 @@ impl Engine<'_> {
             // As in Maelstrom, partitions apply to `src`, not to the actual sender.
             let (writer, src) = (src, sender_index.unwrap_or(src));
             self.count_message(now, src, dest, body);
+            self.watch_for_flood(now, writer, dest, body);
             self.note_misdirected_reply(src, dest, body);
             self.note_unrequested_reply(writer, dest, body);
             let line = if json.get("id").is_some() {
@@ -66,7 +68,7 @@ impl Engine<'_> {
             };
             return self.transmit(now, writer, (src, dest), line);
         }
-        let Some(client) = self.clients.find(dest) else {
+        let Some(address) = self.clients.addresses.find(dest) else {
             let services = services::NAMES.join(", ");
             return Err(malformed(&format!(
                 "dest is not a node, client or service ({services})"
@@ -74,7 +76,7 @@ impl Engine<'_> {
         };
         self.log_send(now, line);
         self.log_recv(now, line);
-        if client < self.clients.len() {
+        if self.clients.addresses.purpose(address).client().is_some() {
             let is_maelstrom_request = !matches!(self.phase, Phase::Extra | Phase::Stats);
             self.counts.client_messages += u64::from(is_maelstrom_request);
             let id = self.transport.next_id();
@@ -90,7 +92,7 @@ impl Engine<'_> {
             self.recording
                 .record_send(now, id, short.as_deref().unwrap_or(line))?;
         }
-        self.handle_reply(now, src, client, body)
+        self.handle_reply(now, src, address, body)
     }
 
     /// Writes a line to a node, with an `id` in the envelope as in Maelstrom.
@@ -177,6 +179,22 @@ impl Engine<'_> {
             self.recording.record(now, RunEvent::Stale { id })?;
         }
         Ok(())
+    }
+
+    /// Checks whether the message that is about to be transmitted is part of a flood. Runs of
+    /// hubcast's own nodes are spared the cost.
+    fn watch_for_flood(&mut self, at: Instant, src: usize, dest: usize, body: &Json<'_>) {
+        if self.options.nodes.bin.is_some() {
+            let id = self.transport.last_id() + 1;
+            let sent = Sent {
+                id,
+                at,
+                src,
+                dest,
+                body,
+            };
+            self.transport.floods.add(sent, self.counts.ops);
+        }
     }
 
     /// Counts a message between servers. As in Maelstrom, services are servers, too.

@@ -49,14 +49,14 @@ pub struct RunResult {
     pub messages_per_op: Option<f64>,
     /// The [`QUANTILES`] of the stable latency in milliseconds; `None` if no value became stable.
     pub stable_latency: Option<[u64; 5]>,
-    /// The possible impact of stalls; `None` if they could not have delayed any value.
+    /// The possible impact of stalls; `None` if they could not have delayed any value, or if the
+    /// nodes caused a flood.
     pub stall_effect: Option<StallEffect>,
-    /// The fraction of operations that succeeded; `None` if there were no operations, or if
-    /// Maelstrom checked this itself.
+    /// The fraction of operations that succeeded; `None` if there were no operations.
     pub availability: Option<f64>,
     /// The checker's findings. Maelstrom keeps its own.
     pub verdict: Verdict,
-    /// Empty for a run of the real Maelstrom.
+    /// For a run of the real Maelstrom, little more than the outcomes of operations.
     pub counts: Counts,
 }
 
@@ -89,7 +89,8 @@ impl RunResult {
             messages_per_op: (counts.ops > 0)
                 .then(|| counts.server.total as f64 / counts.ops as f64),
             stable_latency: quantiles(&verdict.stable_latencies()),
-            stall_effect: StallEffect::new(options, &counts.stalls, &verdict),
+            stall_effect: StallEffect::new(options, &counts.stalls, &verdict)
+                .filter(|_| counts.flood.is_none()),
             availability: (all > 0).then(|| ok as f64 / all as f64),
             verdict,
             counts,
