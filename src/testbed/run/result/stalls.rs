@@ -1,4 +1,19 @@
 //! Estimates how much a busy machine affected a run's measurements and its verdict.
+//!
+//! A *stall* is a time in which a node or the testbed got no CPU. It may have delayed any value
+//! that was spreading then, or within [`MIN_RECOVERY`] after it (or the latency target, if that is
+//! longer). Those values are *affected*.
+//!
+//! - **Latency.** Stalls explain a missed limit if the unaffected values are within it. If most
+//!   values are affected, too few are left to tell. Stalls then explain any maximum, and a median
+//!   that is over by less than [`MAX_MEDIAN_STALLS`] times the longest stall.
+//! - **Messages.** For the affected share of the values, stalls explain one retransmission per
+//!   [`RETRY_INTERVAL`] of the longest stall.
+//! - **Timeouts.** The machine explains a timeout if it held the request up for a second: the
+//!   testbed or that node stalled, or the testbed was behind in reading the nodes' output. If a late
+//!   reply silenced a node, that must hold for this reply, and otherwise for every timeout.
+//!
+//! Nothing explains a wrong reply, or a backlog that the nodes cause by flooding.
 
 use std::ops::Range;
 use std::time::Duration;
