@@ -65,8 +65,8 @@ fn accepted_options(command: &str) -> Vec<Spec> {
     }
 }
 
-/// Replaces lookalike characters in option names. Also returns a note about what was replaced, or
-/// an empty string.
+/// Replaces lookalike characters in option names, such as a dash pasted from a web page. Also
+/// returns a note about what was replaced, or an empty string.
 pub fn fix_lookalikes(args: &[String]) -> (Vec<String>, String) {
     let Some((command, rest)) = args.split_first() else {
         return Default::default();
@@ -86,10 +86,13 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
     let Some((command, args)) = args.split_first() else {
         return show_help("help");
     };
+
+    // A `--help` after `--` is meant for the node.
     let mut own_args = args.iter().take_while(|arg| *arg != "--");
     if !command.starts_with('-') && own_args.any(|arg| arg == "--help" || arg == "-h") {
         return show_help(command);
     }
+
     match command.as_str() {
         "efficient" => parse_run(Options::new(Job::Efficient), args),
         "partition" => parse_run(Options::new(Job::Partition), args),
@@ -101,6 +104,7 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
             parse_with_shorthand(command, args, Torture::set, |_| "-w").map(Command::Torture)
         }
         "trace" => parse_trace(args),
+
         "frontier" | "scale" | "agreement" | "bench" if !args.is_empty() => reject(format!(
             "unexpected argument '{}': {command} takes no options",
             args[0]
@@ -109,18 +113,15 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
         "scale" => Ok(Command::Scale),
         "agreement" => Ok(Command::Agreement),
         "bench" => Ok(Command::Bench),
+
         "--help" | "-h" | "help" => {
             let topic = args.first().filter(|arg| !arg.starts_with('-'));
             show_help(topic.map_or("help", String::as_str))
         }
         "--version" | "-V" | "version" => Ok(Command::Help(VERSION.into())),
+
         "picture" => parse_picture(args),
-        "examples" => match parse_options(command, args, 1, |_| Ok(()))?.pop() {
-            Some(dir) if !dir.is_empty() => Ok(Command::Examples(dir.into())),
-            _ => reject(caller::adapt_text(
-                "examples needs a directory, as in ./run.sh examples lesson",
-            )),
-        },
+        "examples" => parse_examples(args),
         "play" => parse_with_shorthand(command, args, Play::set, play_option).map(Command::Play),
         "serve" => parse_with_shorthand(command, args, Serve::set, |_| "-p").map(Command::Serve),
         other => reject_command(other),
@@ -156,6 +157,7 @@ fn parse_workload(args: &[String]) -> Result<Command, UsageError> {
     let Some((_, workload)) = Name::ALL.into_iter().find(|(known, _)| known == name) else {
         return reject(format!("unknown workload '{name}'; choose from {names}"));
     };
+
     let mut defaults = Options::new(Job::Workload);
     defaults.workload = workload;
     let options = defaults.with(args)?;
@@ -183,6 +185,7 @@ fn parse_options(
 ) -> Result<Vec<String>, UsageError> {
     let specs = accepted_options(command);
     let (words, node_args) = args::parse_with_words(&specs, args, set)?;
+
     if let Some(word) = words.get(max_words) {
         return Err(args::unexpected_word(&specs, word));
     }
@@ -195,14 +198,15 @@ fn parse_options(
 /// Parses `challenges [ID]...` and its options. The IDs are combined with any `--only` list.
 fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     let mut challenges = Challenges::default();
-    let set = |arg: Arg<'_>| challenges.set(arg);
-    for word in parse_options("challenges", args, usize::MAX, set)? {
+    let words = parse_options("challenges", args, usize::MAX, |arg| challenges.set(arg))?;
+    for word in words {
         if !word.starts_with(|c: char| c.is_ascii_digit()) {
             let specs = accepted_options("challenges");
             return Err(args::unexpected_word(&specs, &word));
         }
         challenges.select(&word)?;
     }
+
     if challenges.virtual_time && (challenges.maelstrom || !challenges.has_nodes_in_memory()) {
         return reject(caller::adapt_text(options::NOT_IN_MEMORY));
     }
@@ -218,7 +222,8 @@ fn parse_with_shorthand<T: Default>(
     option_for: fn(&str) -> &'static str,
 ) -> Result<T, UsageError> {
     let mut options = T::default();
-    if let [value] = &parse_options(command, args, 1, |arg| set(&mut options, arg))?[..] {
+    let words = parse_options(command, args, 1, |arg| set(&mut options, arg))?;
+    if let [value] = &words[..] {
         let name = option_for(value);
         set(&mut options, Arg { name, value })?;
     }
@@ -235,8 +240,19 @@ fn parse_picture(args: &[String]) -> Result<Command, UsageError> {
             runs.len()
         ));
     }
+
     picture.runs = runs.iter().map(PathBuf::from).collect();
     Ok(Command::Picture(picture))
+}
+
+/// Parses `examples DIRECTORY`.
+fn parse_examples(args: &[String]) -> Result<Command, UsageError> {
+    match parse_options("examples", args, 1, |_| Ok(()))?.pop() {
+        Some(dir) if !dir.is_empty() => Ok(Command::Examples(dir.into())),
+        _ => reject(caller::adapt_text(
+            "examples needs a directory, as in ./run.sh examples lesson",
+        )),
+    }
 }
 
 /// Decides which option the argument in `play [FILE | WORKLOAD]` stands for.
@@ -249,6 +265,7 @@ fn play_option(word: &str) -> &'static str {
 fn parse_trace(args: &[String]) -> Result<Command, UsageError> {
     let mut trace = Trace::default();
     trace.words = parse_options("trace", args, usize::MAX, |arg| trace.set(arg))?;
+
     match (&trace.words[..], &trace.bin) {
         ([_, second, ..], Some(_)) => reject(format!(
             "unexpected argument '{second}': trace --bin takes one story file"

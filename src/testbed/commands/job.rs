@@ -23,6 +23,9 @@ use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path, with_path};
 use crate::support::terminal::Style;
 
+/// The permission bits that let a file's owner, its group or others execute it.
+const EXECUTE_BITS: u32 = 0o111;
+
 /// Runs a job `--test-count` times, and prints the reports. Returns whether to exit with status 0.
 /// As in Jepsen, the first failure ends the series.
 ///
@@ -39,19 +42,24 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
     if !options.nodes.words.is_empty() {
         print(&lookalikes::describe_words(OPTIONS, &options.nodes.words));
     }
+
     let runs = options.test_count;
     for index in 0..runs {
         if runs > 1 {
             let space = if index > 0 { "\n" } else { "" };
             print(&format!("{space}run {} of {runs}\n", index + 1));
         }
-        if !run_once(&options.nth_run(index), index + 1 == runs)? {
+
+        let is_last = index + 1 == runs;
+        let is_success = run_once(&options.nth_run(index), is_last)?;
+        if !is_success {
             return Ok(false);
         }
     }
     Ok(true)
 }
 
+/// Performs one run of a series, and prints its report. Returns whether to exit with status 0.
 fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     let layout = Layout::for_stdout(options);
     print(&settings::headline(options, layout));
@@ -59,6 +67,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         // Reject a bad path before creating a directory.
         find_node(options)?;
     }
+
     let old_journals = warn_about_old_journals(options, layout).unwrap_or_default();
     print(&old_journals);
     let dir = if options.maelstrom {
@@ -85,22 +94,34 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         // The next run is about to repoint `store/latest`.
         print(&text);
     }
+
     if !result.exits_successfully() {
         print(&old_journals);
     }
     if options.job == Job::Test {
-        if caller::is_maelstrom() {
-            // Maelstrom prints its results map, and scripts read figures from it.
-            let path = maelstrom::results_path(options, &dir.path);
-            let results = std::fs::read_to_string(&path)
-                .map_err(with_path(&path))
-                .map_err(Failure::cannot("read the results"))?;
-            print(&format!("\n{results}\n"));
-        }
-        // Scripts look for Maelstrom's verdict on the last line.
-        print(&format!("\n{}\n", last_line(&result)));
+        print_maelstrom_ending(options, &result, &dir.path)?;
     }
     Ok(result.exits_successfully())
+}
+
+/// Ends the output as `maelstrom test` does.
+fn print_maelstrom_ending(
+    options: &Options,
+    result: &ExplainedRun,
+    dir: &Path,
+) -> Result<(), Failure> {
+    if caller::is_maelstrom() {
+        // Maelstrom prints its results map, and scripts read figures from it.
+        let path = maelstrom::results_path(options, dir);
+        let results = std::fs::read_to_string(&path)
+            .map_err(with_path(&path))
+            .map_err(Failure::cannot("read the results"))?;
+        print(&format!("\n{results}\n"));
+    }
+
+    // Scripts look for Maelstrom's verdict on the last line.
+    print(&format!("\n{}\n", last_line(result)));
+    Ok(())
 }
 
 /// Whether the unoptimised build may be the only reason that a run did not pass.
@@ -139,14 +160,16 @@ fn warn_about_old_journals(options: &Options, layout: Layout) -> Option<String> 
     let directory = Path::new(options.given_data_dir()?);
     let has_journal = |node: &String| directory.join(format!("{node}.journal")).exists();
     // Virtual nodes keep their journals in memory.
-    (!options.virtual_time && options.node_ids().iter().any(has_journal)).then(|| {
-        let text = format!(
-            "{} holds journals from an earlier run. The checker takes their data for mistakes; \
-             use an empty --data-dir for each run",
-            caller::quote_path(directory)
-        );
-        layout.warning(&text)
-    })
+    if options.virtual_time || !options.node_ids().iter().any(has_journal) {
+        return None;
+    }
+
+    let text = format!(
+        "{} holds journals from an earlier run. The checker takes their data for mistakes; \
+         use an empty --data-dir for each run",
+        caller::quote_path(directory)
+    );
+    Some(layout.warning(&text))
 }
 
 /// If a node aborted the run, reports that as a failure, followed by `warning`. Other failures are
@@ -161,6 +184,7 @@ fn report_abort(
     let (Some(node), None) = (failure.node, signals::signal_received()) else {
         return Err(failure);
     };
+
     let summary = format!("{} aborted the run", options.node_ids()[node]);
     print(&layout.labeled(Style::Fail, "FAIL", &summary));
     print_error(&shorten_paths(&failure.text, dir));
@@ -195,7 +219,9 @@ pub fn shorten_paths(text: &str, dir: &Path) -> String {
 ///
 /// [`Failure`] if the run uses Maelstrom with options it does not support.
 pub fn with_maelstrom(mut options: Options) -> Result<Options, Failure> {
-    options.maelstrom |= !options.virtual_time && maelstrom::is_set();
+    if !options.virtual_time && maelstrom::is_set() {
+        options.maelstrom = true;
+    }
     if options.maelstrom {
         maelstrom::check_options(&options)?;
     }
@@ -205,6 +231,7 @@ pub fn with_maelstrom(mut options: Options) -> Result<Options, Failure> {
 /// Executes a run in `dir`, and adds it to the list of runs.
 pub fn execute(options: &Options, dir: &RunDir) -> Result<ExplainedRun, Failure> {
     let result = execute_in(options, &dir.path);
+
     let verdict = match &result {
         Ok(result) => result.outcome().label(),
         Err(_) if signals::signal_received().is_some() => report::INTERRUPTED,
@@ -215,6 +242,8 @@ pub fn execute(options: &Options, dir: &RunDir) -> Result<ExplainedRun, Failure>
         program: describe_program(options.nodes.bin.as_deref()),
     };
     let linked = dir.link_report("", &listed);
+
+    // The run's own failure matters more than a failure to list it.
     let result = result.map_err(|failure| match failure.node {
         Some(_) if dir.path.join("report.html").exists() => Failure {
             text: format!("{failure}\nreport: {}", report_path(&dir.path)),
@@ -231,6 +260,7 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
     if options.maelstrom {
         return run_on_maelstrom(options, dir);
     }
+
     // Reject a bad path before deleting the last run's files.
     let program = if options.virtual_time {
         PathBuf::new()
@@ -243,6 +273,7 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
         options.nodes.data_dir = Some(dir.join("data").display().to_string());
     }
     let options = &options;
+
     // The progress line would overwrite other lines.
     let show_progress = is_interactive(&io::stderr()) && !options.logs_to_stderr();
     let explain = |(result, _)| ExplainedRun::new(result, dir);
@@ -252,15 +283,19 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
         super::handle_signals();
         let _node_files = NodeFiles::watch(dir);
         let mut nodes = start_nodes(options, &program, dir)?;
-        let finished = run(options, &mut nodes, recording, show_progress)
-            .inspect_err(|failure| write_early_end(options, failure, dir))?;
+        let finished = run(options, &mut nodes, recording, show_progress);
+        if let Err(failure) = &finished {
+            write_early_end(options, failure, dir);
+        }
+
         // Whatever the nodes log when their stdin closes is not part of the run.
-        let explained = explain(finished);
+        let explained = explain(finished?);
         nodes.stop();
         explained
     };
     let warnings = log_warnings(dir, &options.node_ids());
     explained.result.verdict.warnings.extend(warnings);
+
     write_results(&explained, dir)?;
     page::write(&explained, dir).map_err(Failure::cannot_write)?;
     report::maelstrom::write(&explained, &report(&explained, dir, Layout::FILE), dir)
@@ -289,7 +324,8 @@ fn write_results(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {
 
 /// Starts one `program` process per node, logging to `dir`.
 pub fn start_nodes(options: &Options, program: &Path, dir: &Path) -> Result<Processes, Failure> {
-    let (ids, args) = (options.node_ids(), options.program_args());
+    let ids = options.node_ids();
+    let args = options.program_args();
     Processes::start(&ids, program, args, dir, options.output.log_stderr)
 }
 
@@ -370,17 +406,19 @@ pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
     let path = bin.map_or_else(own_program, |path| Ok(path.to_owned()))?;
     let location = describe_path(&path);
     let no_program = |why: &str| Failure::usage(format!("no node program at {location}: {why}"));
+
     let metadata = std::fs::metadata(&path).map_err(|error| {
         no_program(&(error.to_string() + &path_hint(&path).unwrap_or_default()))
     })?;
     if metadata.is_dir() {
         return Err(no_program("it is a directory"));
     }
-    if metadata.permissions().mode() & 0o111 == 0 {
+    if metadata.permissions().mode() & EXECUTE_BITS == 0 {
         let hint = build_hint(&path);
         let chmod = "it is not executable; run chmod +x on it";
         return Err(no_program(hint.as_deref().unwrap_or(chmod)));
     }
+
     // The nodes run in a different working directory.
     std::path::absolute(path).map_err(Failure::cannot("find the working directory"))
 }

@@ -123,14 +123,20 @@ fn run_random_plans(test: &Torture) -> bool {
     if cfg!(panic = "abort") {
         report_panics(test.clone());
     }
+
+    // Each worker takes the next run number, so that a slow plan holds up no other.
     let work = || {
-        let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-        // Stop starting runs after a failure.
-        for number in numbers.take_while(|&number| number < runs && locked(&failures).is_empty()) {
+        loop {
+            let number = next.fetch_add(1, Ordering::Relaxed);
+            if number >= runs || !locked(&failures).is_empty() {
+                break;
+            }
+
             let plan = test.generate_plan(number);
             CURRENT_RUN.set(Some(number));
             let result = run_and_catch_panics(&plan);
             CURRENT_RUN.set(None);
+
             match result {
                 Ok(statistics) => {
                     let (total, done) = &mut *locked(&passed);
@@ -141,10 +147,13 @@ fn run_random_plans(test: &Torture) -> bool {
                         terminal::draw_progress("running", *done as f64 / runs as f64, &details);
                     }
                 }
-                Err(text) => drop(locked(&failures).insert(number, text)),
+                Err(text) => {
+                    locked(&failures).insert(number, text);
+                }
             }
         }
     };
+
     let workers = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
         for _ in 1..workers {
@@ -154,7 +163,9 @@ fn run_random_plans(test: &Torture) -> bool {
         work();
     });
     terminal::clear_progress();
-    let ((total, done), failures) = (&*locked(&passed), locked(&failures));
+
+    let (total, done) = &*locked(&passed);
+    let failures = locked(&failures);
     let text = match failures.first_key_value() {
         Some((number, failure)) => failure_text(test, *number, failure),
         None => {

@@ -172,38 +172,32 @@ fn run_with_program(
     }
     let result = ended?;
     write_report(story, program, command, "", dir, &[])?;
+
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let run = files.parse();
-    let (mut text, mut explanations) = (String::new(), Vec::new());
     let mut findings = transcript::findings(&result);
     findings.warnings.extend(result.describe_race());
     findings.warnings.extend(result.describe_flood());
     let (verdict, passed) = check_expectation(story, &run, findings);
-    let (items, omitted) = (!passed)
-        .then(|| find_failed_item(&result, &run))
-        .flatten()
-        .map_or_else(|| items(story, &run), |item| (vec![item], 0));
-    let (explain, mut facts) = (causes::explain_each(&run), BTreeSet::new());
-    let totals = Exchanges::new(&run).totals().to_vec();
-    for item in &items {
-        match explain(Some(item)) {
-            Ok(mut explanation) => {
-                explanation
-                    .facts
-                    .retain(|fact| !totals.contains(fact) || facts.insert(fact.clone()));
-                text += &explanation.text(&run);
-                explanations.push(explanation);
-            }
-            Err(reason) => text += &fill(&reason),
-        }
-        text.push('\n');
-    }
+
+    // After a failure, only the item that failed is traced.
+    let failed_item = if passed {
+        None
+    } else {
+        find_failed_item(&result, &run)
+    };
+    let (items, omitted) = match failed_item {
+        Some(item) => (vec![item], 0),
+        None => items(story, &run),
+    };
+    let (mut text, explanations) = trace_items(&run, &items);
     if omitted > 0 {
         let command = caller::adapt_text("./run.sh trace");
         let dir = caller::quote_path(&dir.path);
         text += &fill(&format!("Not shown: {omitted} more traces. To see one:"));
         text += &format!("  {command} {dir} ITEM\n");
     }
+
     let error = if passed {
         result.describe_uncaught_exception()
     } else {
@@ -212,19 +206,54 @@ fn run_with_program(
     for finding in result.describe_stuck_goroutines().into_iter().chain(error) {
         text += &Layout::for_stdout(&options).paragraph(0, 0, &finding);
     }
+
     text += &describe_captions_and_reads(story, &run);
     if let Some(hidden) = run.describe_hidden_lines(&explanations) {
         text += &fill(&hidden);
     }
+    text += &describe_traffic(&run);
+    Ok((text + &verdict, passed))
+}
+
+/// The traces of `items` as text, and the explanations behind them.
+fn trace_items(run: &Recorded<'_>, items: &[String]) -> (String, Vec<causes::Explanation>) {
+    let explain = causes::explain_each(run);
+    let totals = Exchanges::new(run).totals().to_vec();
+
+    let mut text = String::new();
+    let mut explanations = Vec::new();
+    let mut shown_totals = BTreeSet::new();
+    for item in items {
+        match explain(Some(item)) {
+            Ok(mut explanation) => {
+                // The totals are about the whole run, so they are shown only once.
+                explanation
+                    .facts
+                    .retain(|fact| !shown_totals.contains(fact));
+                let new_totals = explanation.facts.iter().filter(|it| totals.contains(it));
+                shown_totals.extend(new_totals.cloned());
+
+                text += &explanation.text(run);
+                explanations.push(explanation);
+            }
+            Err(reason) => text += &fill(&reason),
+        }
+        text.push('\n');
+    }
+    (text, explanations)
+}
+
+/// Says how many messages the nodes sent to each other and to services.
+fn describe_traffic(run: &Recorded<'_>) -> String {
     let between_nodes = run.messages.iter().filter(|each| each.link().is_some());
     let messages = plural(between_nodes.count(), "message");
+
     let is_request = |message: &&Message<'_>| matches!(message.dest, Party::Service(_));
     let requests = match run.messages.iter().filter(is_request).count() {
         0 => String::new(),
         count => format!(", and {} to services", plural(count, "request")),
     };
-    text += &format!("The nodes sent {messages}{requests}.\n");
-    Ok((text + &verdict, passed))
+    format!("The nodes sent {messages}{requests}.\n")
 }
 
 /// Writes a story's report from the recording in `dir`.
@@ -276,6 +305,7 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
     let labeled = |style, label: &str, text: &str| {
         fill(&format!("{label} {text}")).replacen(label, &paint(style, label), 1)
     };
+
     let Findings { problems, warnings } = if story.expects_all {
         check_ending(story, run, checked)
     } else {
@@ -283,6 +313,7 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
     };
     let warning = |text: &String| labeled(Style::Warning, "warning:", text);
     let warnings: String = warnings.iter().map(warning).collect();
+
     let suspended = suspended_time(&run.stalls);
     let seconds = suspended.as_secs_f64();
     let stall = (!suspended.is_zero())
@@ -291,22 +322,24 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
         let stall = stall.map(|stall| warning(&format!("{stall}, which delayed the story")));
         return (warnings + &stall.unwrap_or_default(), true);
     }
+
     if !problems.is_empty() {
         let problems = problems.join("; ");
         // A stall can make a value or a reply late, but it cannot make a reply wrong.
         let has_failures = run.operations.iter().any(|it| it.outcome != Completion::Ok);
-        let stall = stall.filter(|_| run.flood.is_none());
-        let verdict = match stall.filter(|_| has_failures || !find_missing(run).is_empty()) {
-            Some(stall) => {
+        let may_be_late = || has_failures || !find_missing(run).is_empty();
+        let verdict = match stall {
+            Some(stall) if run.flood.is_none() && may_be_late() => {
                 let text = format!(
                     "{problems}, but {stall}, which may be the reason. Run the story again."
                 );
                 labeled(Style::Warning, "INCONCLUSIVE:", &text)
             }
-            None => labeled(Style::Fail, "FAIL:", &problems),
+            _ => labeled(Style::Fail, "FAIL:", &problems),
         };
         return (warnings + &verdict, false);
     }
+
     let items = match story.workload {
         Name::Broadcast => "have all values",
         Name::Kafka => "have all messages",

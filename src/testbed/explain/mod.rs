@@ -61,13 +61,17 @@ impl ExplainedRun {
     /// message breakdown. Adds a note instead if the recording is too large.
     pub fn new(result: RunResult, dir: &Path) -> ExplainedRun {
         let mut this = ExplainedRun::from(result);
+
         let trace = caller::adapt_text("./run.sh trace");
         // Strip any trailing slash.
         let path: PathBuf = dir.components().collect();
         let command = format!("{trace} {}", caller::quote_path(&path));
         let is_slow =
             |check: &Check| check.metric != Metric::Messages && check.outcome == Outcome::Fail;
-        this.trace_command = this.checks().iter().any(is_slow).then(|| command.clone());
+        if this.checks().iter().any(is_slow) {
+            this.trace_command = Some(command.clone());
+        }
+
         // A timeout is worth explaining even if the run is valid.
         let needs_causes = this.validity == Validity::NotValid
             || !this.counts.timeouts.is_empty()
@@ -77,6 +81,7 @@ impl ExplainedRun {
         if !(needs_causes || needs_breakdown) {
             return this;
         }
+
         let Ok(files) = Files::read(dir) else {
             return this;
         };
@@ -90,6 +95,7 @@ impl ExplainedRun {
             ));
             return this;
         }
+
         let mut run = files.parse();
         run.consistency = this.options.consistency();
         run.timeline_lines =
@@ -114,7 +120,9 @@ impl ExplainedRun {
         }
         if lacks_successes && let Some(mut cause) = causes::unsuccessful_operations(run, command) {
             // One example is enough.
-            cause.timeline.take_if(|_| !self.causes.is_empty());
+            if !self.causes.is_empty() {
+                cause.timeline = None;
+            }
             self.causes.push(cause);
         }
     }

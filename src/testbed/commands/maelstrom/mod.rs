@@ -88,10 +88,11 @@ pub fn check_options(options: &Options) -> Result<(), Failure> {
 /// Converts options that have passed [`check_options`] to Maelstrom's arguments.
 fn arguments(options: &Options, program: &Path) -> Vec<String> {
     let defaults = Options::new(options.job);
-    let (load, network) = (&options.load, &options.network);
+    let Options { load, network, .. } = options;
     let mut args = vec!["test".to_owned()];
     let mut option =
         |name: &str, value: &dyn Display| args.extend([name.into(), value.to_string()]);
+
     option("-w", &options.workload.name());
     option("--bin", &program.display());
     match &options.nodes.names {
@@ -100,6 +101,7 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
     }
     option("--time-limit", &load.time_limit.as_secs_f64().ceil());
     option("--rate", &load.rate);
+
     option("--latency", &network.latency.as_millis());
     // At 0 ms all distributions are the same, but the exponential one crashes Maelstrom.
     let distribution = if network.latency.is_zero() {
@@ -108,12 +110,14 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
         network.latency_dist
     };
     option("--latency-dist", &distribution.name());
+
     if options.is_broadcast() {
         option("--topology", &options.nodes.topology.name());
     }
     if load.concurrency != defaults.load.concurrency {
         option("--concurrency", &load.concurrency.name());
     }
+
     // The default of `efficient` is the testbed's own rule, which it applies to the results.
     let is_own_rule = options.job == Job::Efficient && options.rules.availability == 1.0;
     if options.rules.availability > 0.0 && !is_own_rule {
@@ -123,7 +127,9 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
         // Maelstrom only splits on commas surrounded by spaces.
         option("--consistency-models", &models.names().join(" , "));
     }
-    let (given, default) = (load.keys, defaults.load.keys);
+
+    let given = load.keys;
+    let default = defaults.load.keys;
     for (name, value, default) in [
         ("--key-count", given.keys as u64, default.keys as u64),
         ("--max-txn-length", given.max_steps, default.max_steps),
@@ -133,17 +139,22 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
             option(name, &value);
         }
     }
+
     if !options.faults.types.is_empty() {
         option("--nemesis", &options.fault_names(","));
         option("--nemesis-interval", &options.faults.interval.as_secs_f64());
     }
+
     for (is_given, name) in [
         (options.output.log_stderr, "--log-stderr"),
         (options.output.log_net_send, "--log-net-send"),
         (options.output.log_net_recv, "--log-net-recv"),
     ] {
-        args.extend(is_given.then(|| name.to_owned()));
+        if is_given {
+            args.push(name.into());
+        }
     }
+
     // Maelstrom starts the nodes in Java's temporary directory, which all runs share.
     let node_args = with_absolute_paths(options.program_args());
     if !node_args.is_empty() {

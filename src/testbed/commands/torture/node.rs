@@ -35,6 +35,8 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
             "torture --bin needs -w broadcast, g-counter, pn-counter or kafka",
         ));
     };
+
+    // Reject a bad program before creating a directory.
     let options = story_options(&first.parsed, Some(program), Path::new(""));
     if !options.map_err(Failure::usage)?.virtual_time {
         job::find_program(Some(program))?;
@@ -99,9 +101,35 @@ fn torture<'a>(
     report: &mut Report<'_>,
 ) -> Result<Option<(Verdict, &'a BuiltIn, Finding)>, Failure> {
     let findings = player.play_all("running", stories, &mut |ended| report.tell_news(ended))?;
+    let failed = summarize_round(stories, findings, report);
+    if !failed.is_empty() {
+        // The replays take a while, so say this now.
+        let names = list(failed.iter().map(|(story, _)| story.name));
+        report.print(&format!("Replaying what failed: {names}\n"));
+    }
 
+    let mut results = Vec::new();
+    for (story, finding) in failed {
+        let (verdict, finding) = replay_failure(player, story, finding, report)?;
+        results.push((verdict, story, finding));
+        if matches!(verdict, Verdict::Broken(_)) {
+            break;
+        }
+    }
+    Ok(results.into_iter().min_by_key(|(verdict, ..)| *verdict))
+}
+
+/// Adds each story's result and the warnings to `report`. Returns the stories that failed, each
+/// with the seed that had the most serious symptom.
+fn summarize_round<'a>(
+    stories: &'a [BuiltIn],
+    findings: Vec<Option<Finding>>,
+    report: &mut Report<'_>,
+) -> Vec<(&'a BuiltIn, Finding)> {
     let mut findings = findings.into_iter();
-    let (mut failed, mut warnings) = (Vec::new(), Vec::new());
+    let mut failed = Vec::new();
+    let mut warnings = Vec::new();
+
     report.parts.push(Rank::Verbose.of("\n"));
     for seeds in stories.chunk_by(|a, b| a.name == b.name) {
         let (warned, mut found): (Vec<_>, Vec<_>) = seeds
@@ -109,20 +137,11 @@ fn torture<'a>(
             .zip(findings.by_ref())
             .filter_map(|(story, finding)| Some((story, finding?)))
             .partition(|(_, finding)| finding.symptom == Symptom::Warning);
-        warnings.extend(warned.into_iter().take(1));
-        let mark = paint(Style::Fail, "failed");
-        let mut result = match (found.len(), seeds.len()) {
-            (0, _) => paint(Style::Pass, "ok"),
-            (_, 1) => mark,
-            (count, all) => format!("{mark} with {count} of {all} seeds"),
-        };
-        let (name, class) = (seeds[0].name, seeds[0].class());
-        if found.iter().any(|(_, it)| it.symptom == Symptom::Abort) {
-            result += " (aborted by a node)";
-        }
         report
             .parts
-            .push(Rank::Verbose.of(format!("  {name:<9}{class:<18}{result}\n")));
+            .push(Rank::Verbose.of(format_row(seeds, &found)));
+
+        warnings.extend(warned.into_iter().take(1));
         found.sort_by_key(|(_, finding)| finding.symptom as u8);
         failed.extend(found.into_iter().next());
     }
@@ -135,49 +154,64 @@ fn torture<'a>(
             .parts
             .push(Rank::Detail.of(labeled(Style::Warning, "warning", &text)));
     }
-    if !failed.is_empty() {
-        // The replays take a while, so say this now.
-        let names = list(failed.iter().map(|(story, _)| story.name));
-        report.print(&format!("Replaying what failed: {names}\n"));
+    failed
+}
+
+/// A story's row in the `--verbose` table. `found` holds those of its `seeds` that failed.
+fn format_row(seeds: &[BuiltIn], found: &[(&BuiltIn, Finding)]) -> String {
+    let mark = paint(Style::Fail, "failed");
+    let mut result = match (found.len(), seeds.len()) {
+        (0, _) => paint(Style::Pass, "ok"),
+        (_, 1) => mark,
+        (count, all) => format!("{mark} with {count} of {all} seeds"),
+    };
+    if found.iter().any(|(_, it)| it.symptom == Symptom::Abort) {
+        result += " (aborted by a node)";
     }
 
-    let mut results = Vec::new();
-    for (story, finding) in failed {
-        let (replay, change) = match finding.symptom {
-            Symptom::Incomplete => {
-                let seconds = LONG_SILENCE.as_secs();
-                let change = format!(", with {seconds} s of silence before the final reads");
-                (story.with_silence(LONG_SILENCE), change)
-            }
-            Symptom::Timeouts => (story.without_latency(), ", without latency".into()),
-            _ => (story.clone(), String::new()),
-        };
-        let count = count_replays(story);
-        let text = format!("\nReplayed '{}' {count} times{change}\n", story.name);
-        report.parts.push(Rank::Verbose.of(text));
+    format!("  {:<9}{:<18}{result}\n", seeds[0].name, seeds[0].class())
+}
 
-        let mut replays = player.replay(&replay, count)?;
-        replays.retain(|it| it.symptom != Symptom::Warning);
-        let delayed = replays
-            .extract_if(.., |it| it.symptom == Symptom::Delayed)
-            .last();
-        let failures = replays.len();
-        let finding = match (finding.symptom, replays.pop()) {
-            (Symptom::Delayed, Some(clean)) => clean,
-            (Symptom::WrongReply | Symptom::Abort, _) | (_, Some(_)) => finding,
-            (_, None) => delayed.unwrap_or(finding),
-        };
-
-        let verdict = match Verdict::new(finding.symptom, failures) {
-            Verdict::Late => confirm_lateness(player, story)?,
-            verdict => verdict,
-        };
-        results.push((verdict, story, finding));
-        if matches!(verdict, Verdict::Broken(_)) {
-            break;
+/// Replays a failed story. Returns the verdict, and the finding to show with it.
+fn replay_failure(
+    player: &Player<'_>,
+    story: &BuiltIn,
+    finding: Finding,
+    report: &mut Report<'_>,
+) -> Result<(Verdict, Finding), Failure> {
+    // Remove what could excuse the symptom, to tell a slow node from a broken one.
+    let (replay, change) = match finding.symptom {
+        Symptom::Incomplete => {
+            let seconds = LONG_SILENCE.as_secs();
+            let change = format!(", with {seconds} s of silence before the final reads");
+            (story.with_silence(LONG_SILENCE), change)
         }
-    }
-    Ok(results.into_iter().min_by_key(|(verdict, ..)| *verdict))
+        Symptom::Timeouts => (story.without_latency(), ", without latency".into()),
+        _ => (story.clone(), String::new()),
+    };
+    let count = count_replays(story);
+    let text = format!("\nReplayed '{}' {count} times{change}\n", story.name);
+    report.parts.push(Rank::Verbose.of(text));
+    // A replay that a busy machine delayed does not count as a failure.
+    let mut replays = player.replay(&replay, count)?;
+    replays.retain(|it| it.symptom != Symptom::Warning);
+    let delayed = replays
+        .extract_if(.., |it| it.symptom == Symptom::Delayed)
+        .last();
+    let failures = replays.len();
+
+    // Keep the first finding, unless a replay shows that the machine was, or was not, to blame.
+    let finding = match (finding.symptom, replays.pop()) {
+        (Symptom::Delayed, Some(clean)) => clean,
+        (Symptom::WrongReply | Symptom::Abort, _) | (_, Some(_)) => finding,
+        (_, None) => delayed.unwrap_or(finding),
+    };
+
+    let verdict = match Verdict::new(finding.symptom, failures) {
+        Verdict::Late => confirm_lateness(player, story)?,
+        verdict => verdict,
+    };
+    Ok((verdict, finding))
 }
 
 /// Replays a story unchanged, after a longer silence has made it pass. A slow node is late again in

@@ -148,13 +148,7 @@ impl Player<'_> {
         stories: &[BuiltIn],
         report: &mut dyn FnMut(&Ended) -> Result<(), Failure>,
     ) -> Result<Vec<Option<Finding>>, Failure> {
-        // The simplest story gives the first news, and the longest decides when the round ends.
-        let mut waiting: Vec<usize> = (0..stories.len()).collect();
-        waiting.sort_by_key(|&index| {
-            let story = &stories[index];
-            (story.name != stories[0].name, Reverse(story.duration()))
-        });
-        let mut waiting = VecDeque::from(waiting);
+        let mut waiting = order_plays(stories);
         let longest = stories
             .iter()
             .map(BuiltIn::duration)
@@ -171,6 +165,7 @@ impl Player<'_> {
                     .all(|play| play.has_begun.load(Ordering::Relaxed));
                 let nodes = |index: usize| stories[index].parsed.nodes;
                 let busy: usize = running.iter().map(|play| nodes(play.index)).sum();
+
                 for play in running.extract_if(.., |play| play.thread.is_finished()) {
                     let ended = play.thread.join();
                     let finding = ended.expect("a play should fail with an error, not a panic")?;
@@ -178,25 +173,16 @@ impl Player<'_> {
                     report(&findings)?;
                 }
                 check_for_signal()?;
+
+                // Start at most one play per poll.
                 if let Some(&index) = waiting.front()
                     && is_ready
                     && busy + nodes(index) <= MAX_NODES
                 {
                     waiting.pop_front();
-                    let story = &stories[index];
-                    let dir = format!("{label}-{}-{}", index + 1, story.name);
-                    let has_begun = Arc::<AtomicBool>::default();
-                    let flag = Arc::clone(&has_begun);
-                    let play = move || self.play(story, &self.dir.join(dir), &flag);
-                    let thread = thread::Builder::new()
-                        .spawn_scoped(scope, play)
-                        .map_err(Failure::no_thread)?;
-                    running.push(Running {
-                        index,
-                        has_begun,
-                        thread,
-                    });
+                    running.push(self.start(scope, label, index, &stories[index])?);
                 }
+
                 let done = stories.len() - waiting.len() - running.len();
                 let fraction = started.elapsed().div_duration_f64(longest).min(0.99);
                 let details = format!("{done}/{} plays", stories.len());
@@ -205,11 +191,36 @@ impl Player<'_> {
             }
             Ok(())
         });
+
         terminal::clear_progress();
         ended.map(|()| findings.into_values().collect())
     }
 
+    /// Starts to play the story with this `index` on a new thread.
+    fn start<'scope>(
+        &'scope self,
+        scope: &'scope thread::Scope<'scope, '_>,
+        label: &str,
+        index: usize,
+        story: &'scope BuiltIn,
+    ) -> Result<Running<'scope>, Failure> {
+        let dir = format!("{label}-{}-{}", index + 1, story.name);
+        let has_begun = Arc::<AtomicBool>::default();
+        let flag = Arc::clone(&has_begun);
+
+        let play = move || self.play(story, &self.dir.join(dir), &flag);
+        let thread = thread::Builder::new()
+            .spawn_scoped(scope, play)
+            .map_err(Failure::no_thread)?;
+        Ok(Running {
+            index,
+            has_begun,
+            thread,
+        })
+    }
+
     /// Plays one story, and sets `has_begun` once its nodes are set up.
+    /// An attempt whose timeouts a busy machine can explain is repeated, and its files are kept.
     fn play(
         &self,
         story: &BuiltIn,
@@ -218,12 +229,14 @@ impl Player<'_> {
     ) -> Result<Option<Finding>, Failure> {
         let options =
             story_options(&story.parsed, Some(self.program), dir).map_err(Failure::usage)?;
+
         let mut attempts = 0;
         loop {
             attempts += 1;
             let mut recording = Recording::create(dir)?;
             recording.has_values = true;
             recording.has_begun = Arc::clone(has_begun);
+
             let explain = |(result, _)| ExplainedRun::new(result, dir);
             let ended = if options.virtual_time {
                 run_virtual(&options, recording, None, false).map(explain)
@@ -231,11 +244,14 @@ impl Player<'_> {
                 let program = job::find_program(Some(self.program))?;
                 let _node_files = NodeFiles::watch(dir);
                 let mut nodes = job::start_nodes(&options, &program, dir)?;
-                run(&options, &mut nodes, recording, false)
-                    .map(explain)
-                    .inspect(|_| nodes.stop())
+                let ended = run(&options, &mut nodes, recording, false).map(explain);
+                if ended.is_ok() {
+                    nodes.stop();
+                }
+                ended
             };
 
+            // Every arm returns, unless it has a reason to repeat the attempt.
             let can_repeat = attempts < MAX_ATTEMPTS;
             let reason = match ended {
                 Ok(result) => match check(story, &result, dir)? {
@@ -262,6 +278,17 @@ impl Player<'_> {
             locked(&self.repeated).push(text);
         }
     }
+}
+
+/// The stories' indices, in the order to start them.
+fn order_plays(stories: &[BuiltIn]) -> VecDeque<usize> {
+    // The simplest story gives the first news, and the longest decides when the round ends.
+    let mut waiting: Vec<usize> = (0..stories.len()).collect();
+    waiting.sort_by_key(|&index| {
+        let story = &stories[index];
+        (story.name != stories[0].name, Reverse(story.duration()))
+    });
+    waiting.into()
 }
 
 impl Finding {
@@ -295,18 +322,10 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
     let mut run = files.parse();
     let problems = ending::check_ending(&story.parsed, &run, findings(result)).problems;
     if problems.is_empty() {
-        let logged = result
-            .describe_race()
-            .or_else(|| result.describe_uncaught_exception());
-        let is_from_stderr = logged.is_some();
-        let warning = logged
-            .or_else(|| result.describe_flood())
-            .or_else(|| ending::find_stale_commit(&run));
-        return Ok(warning.map(|it| Finding {
-            is_from_stderr,
-            ..Finding::new(Symptom::Warning, it)
-        }));
+        return Ok(find_warning(result, &run));
     }
+
+    // A busy machine can explain what is late or missing, but not a wrong reply or a flood.
     let symptom = find_symptom(story, result, &run);
     let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
     let is_excusable = symptom != Symptom::WrongReply && result.counts.flood.is_none();
@@ -314,11 +333,15 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
         let summary = result.describe_delay();
         return Ok(Some(Finding::new(Symptom::Delayed, summary)));
     }
-    let (item, layout) = (find_failed_item(result, &run), Layout::for_terminal());
+
+    let item = find_failed_item(result, &run);
+    let layout = Layout::for_terminal();
     let explain = |run: &Recorded<'_>| causes::explain(run, item.as_deref()).ok();
     let stderr = result.quote_stderr(layout);
     let mut trace = explain(&run).map_or(String::new(), |trace| trace.text(&run));
     trace.extend(stderr.iter().map(|part| part.text.as_str()));
+
+    // Explain the item again, this time briefly enough for one screen.
     run.timeline_lines = Some(screen::TIMELINE_LINES);
     let mut evidence = explain(&run).map_or(Vec::new(), |explanation| {
         let cause = Cause::new(explanation, "");
@@ -331,12 +354,29 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
             .describe_flood()
             .map(|it| Rank::Cause.of(layout.warning(&it))),
     );
+
     Ok(Some(Finding {
         evidence,
         trace,
         had_fault: ending::had_fault(&run),
         ..Finding::new(symptom, problems.join("; "))
     }))
+}
+
+/// The most important warning about a story that passed.
+fn find_warning(result: &ExplainedRun, run: &Recorded<'_>) -> Option<Finding> {
+    let logged = result
+        .describe_race()
+        .or_else(|| result.describe_uncaught_exception());
+    let is_from_stderr = logged.is_some();
+
+    let warning = logged
+        .or_else(|| result.describe_flood())
+        .or_else(|| ending::find_stale_commit(run))?;
+    Some(Finding {
+        is_from_stderr,
+        ..Finding::new(Symptom::Warning, warning)
+    })
 }
 
 fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> Symptom {

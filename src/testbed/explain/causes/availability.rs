@@ -34,6 +34,38 @@ pub(super) enum Reason {
 /// Counts the unsuccessful operations by reason, and shows an example of the most common. Returns
 /// `None` if all succeeded.
 pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
+    let mut groups = group_by_reason(run);
+    // Replacements are routine, so they only matter if they are the main reason.
+    let main = groups.first()?.0;
+    groups.retain(|(reason, _)| *reason != Reason::Replaced || main == Reason::Replaced);
+
+    let (named, rest) = groups.split_at(groups.len().min(MAX_REASONS));
+    let named = named.iter().map(|(why, all)| describe(run, *why, all));
+    let mut facts: Vec<String> = named.collect();
+    let others: usize = rest.iter().map(|(_, all)| all.len()).sum();
+    if others > 0 {
+        facts.push(format!("{others} more failed for other reasons."));
+    }
+
+    let (reason, operations) = groups.first()?;
+    let first = operations[0];
+    let evidence = match reason {
+        Reason::Replaced => Explanation::default(),
+        _ => Explanation::around(&Exchanges::new(run), &Focus::on(vec![first])),
+    };
+    Some(Explanation {
+        item: ITEM.into(),
+        title: "unsuccessful operations".into(),
+        nodes: first.node.into_iter().collect(),
+        failure: Some("did not succeed"),
+        is_hang: *reason == Reason::Timeout,
+        conclusion: facts.join(" "),
+        ..evidence
+    })
+}
+
+/// The operations that ended without success, grouped by reason, largest group first.
+fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<'a>>)> {
     let mut groups: BTreeMap<Reason, Vec<&Operation<'_>>> = BTreeMap::new();
     let replaced: BTreeSet<&usize> = run.replaced_clients.iter().collect();
     for (index, operation) in run.operations.iter().enumerate() {
@@ -50,31 +82,10 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
         };
         groups.entry(reason).or_default().push(operation);
     }
+
     let mut groups: Vec<_> = groups.into_iter().collect();
     groups.sort_by_key(|(_, operations)| std::cmp::Reverse(operations.len()));
-    // Replacements are routine, so they only matter if they are the main reason.
-    let main = groups.first()?.0;
-    groups.retain(|(reason, _)| *reason != Reason::Replaced || main == Reason::Replaced);
-    let (named, rest) = groups.split_at(groups.len().min(MAX_REASONS));
-    let named = named.iter().map(|(why, all)| describe(run, *why, all));
-    let mut facts: Vec<String> = named.collect();
-    let others: usize = rest.iter().map(|(_, all)| all.len()).sum();
-    facts.extend((others > 0).then(|| format!("{others} more failed for other reasons.")));
-    let (reason, operations) = groups.first()?;
-    let first = operations[0];
-    let evidence = match reason {
-        Reason::Replaced => Explanation::default(),
-        _ => Explanation::around(&Exchanges::new(run), &Focus::on(vec![first])),
-    };
-    Some(Explanation {
-        item: ITEM.into(),
-        title: "unsuccessful operations".into(),
-        nodes: first.node.into_iter().collect(),
-        failure: Some("did not succeed"),
-        is_hang: *reason == Reason::Timeout,
-        conclusion: facts.join(" "),
-        ..evidence
-    })
+    groups
 }
 
 /// Summarises, in one sentence, operations that failed for the same reason.

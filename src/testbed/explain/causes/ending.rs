@@ -32,31 +32,22 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
         mut problems,
         mut warnings,
     } = checked;
+
     let values: BTreeSet<i64> = story.values().collect();
     if story.is_log() && values.len() < story.values().count() {
         problems.clear();
         warnings.push("offsets were not checked, because the story sends a message twice".into());
     }
+
     let writes = story
         .actions
         .iter()
         .filter(|(_, action)| action.is_write())
         .count();
-    // Warm-up requests use different values.
-    let is_from_story = |operation: &&Operation<'_>| {
-        let has_value = |field| {
-            let value = operation.request.get(field).and_then(Json::as_int);
-            value.is_some_and(|value| values.contains(&value))
-        };
-        operation.kind == "add" || has_value("value") || has_value("msg")
-    };
-    let acknowledged = run
-        .operations
-        .iter()
-        .filter(is_from_story)
-        .filter(|each| each.outcome == Completion::Ok)
-        .count();
+    let acknowledged = count_acknowledged(run, &values);
     let missing = find_missing(run);
+
+    // A story must not pass just because there was nothing to lose.
     if writes == 0 {
         problems =
             vec!["the story has no broadcast, send or add, so there is nothing to check".into()];
@@ -75,6 +66,7 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
     } else if problems.is_empty() {
         problems.extend(find_hang(run));
     }
+
     warnings.extend(find_stale_commit(run));
     if (1..writes).contains(&acknowledged) {
         warnings.push(format!(
@@ -84,6 +76,24 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
         ));
     }
     Findings { problems, warnings }
+}
+
+/// How many of a story's writes succeeded. `values` are those that it broadcasts or sends.
+fn count_acknowledged(run: &Recorded<'_>, values: &BTreeSet<i64>) -> usize {
+    // Warm-up requests use different values.
+    let is_from_story = |operation: &&Operation<'_>| {
+        let has_value = |field| {
+            let value = operation.request.get(field).and_then(Json::as_int);
+            value.is_some_and(|value| values.contains(&value))
+        };
+        operation.kind == "add" || has_value("value") || has_value("msg")
+    };
+
+    run.operations
+        .iter()
+        .filter(is_from_story)
+        .filter(|each| each.outcome == Completion::Ok)
+        .count()
 }
 
 /// Whether the testbed dropped a message or killed a node.

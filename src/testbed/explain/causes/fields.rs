@@ -574,6 +574,7 @@ impl<'a> Search<'a> {
             match event {
                 ItemEvent::Given(item, node) => known[*node][*item] = true,
                 ItemEvent::Sent(_) => {}
+
                 ItemEvent::Arrived(message) => {
                     let Party::Node(node) = self.run.messages[*message].dest else {
                         continue;
@@ -594,6 +595,8 @@ impl<'a> Search<'a> {
                         }
                     }
                 }
+
+                // A field that really carries items makes them show up in the next read.
                 ItemEvent::Read(read) => {
                     let read = &self.reads[*read];
                     for (item, (_, fields)) in std::mem::take(&mut new[read.node]) {

@@ -183,7 +183,8 @@ pub fn explain_each<'a>(
     run: &'a Recorded<'a>,
 ) -> impl Fn(Option<&str>) -> Result<Explanation, String> + 'a {
     let silent = silent_nodes(run);
-    let all = std::cell::LazyCell::new(|| explanations(run));
+    let explainer = std::cell::LazyCell::new(|| explanations(run));
+
     move |item| {
         // If a node does not reply, that is what needs explaining.
         let silence = silent.iter().find(|each| Some(&*each.item) == item);
@@ -193,11 +194,13 @@ pub fn explain_each<'a>(
                 return Err("every operation succeeded".into());
             }
             None => {
-                let all = all.as_ref()?;
-                let item = item.map(String::from).or_else(|| all.find_example());
-                all.explain(&item.ok_or("there is nothing to tell: no request succeeded")?)?
+                let explainer = explainer.as_ref()?;
+                let item = item.map(String::from).or_else(|| explainer.find_example());
+                let item = item.ok_or("there is nothing to tell: no request succeeded")?;
+                explainer.explain(&item)?
             }
         };
+
         // A timeline already includes outages.
         if !explanation.sentences.iter().any(|row| row.is_fault) {
             explanation.add_outages(run);
@@ -220,6 +223,7 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     if run.is_truncated {
         return Vec::new();
     }
+
     let silences = unanswered::find_silences(run);
     let is_total = silences.iter().any(|silence| silence.is_total);
     let silences = silences.into_iter().map(|silence| silence.explanation);
@@ -230,10 +234,12 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     if is_total {
         return found;
     }
+
     let Ok(explanations) = explanations(run) else {
         return found;
     };
     found.extend(explanations.find_causes(items, command));
+
     // Keep an unknown cause only if there is no known one: it still shows what the nodes saw.
     if found.iter().any(Cause::is_known) {
         found.retain(Cause::is_known);
@@ -286,12 +292,15 @@ fn group_by_failure(
     command: &str,
     describe_others: impl Fn(&[String]) -> String,
 ) -> Vec<Cause> {
+    // The first explanation of each failure stands for all its items.
     let mut failures: BTreeMap<Option<&str>, (Explanation, Vec<String>)> = BTreeMap::new();
     for explanation in explanations {
-        let (failure, item) = (explanation.failure, explanation.item.clone());
+        let failure = explanation.failure;
+        let item = explanation.item.clone();
         let (_, items) = failures.entry(failure).or_insert((explanation, Vec::new()));
         items.push(item);
     }
+
     let mut causes = Vec::new();
     for (explanation, items) in failures.into_values() {
         let mut cause = Cause::new(explanation, command);
@@ -302,6 +311,7 @@ fn group_by_failure(
         causes.push(cause);
     }
     causes.sort_by_key(|cause| (!cause.is_known(), Reverse(cause.count)));
+
     // Later causes often stem from the first, and `trace` can show their evidence.
     for cause in causes.iter_mut().skip(1) {
         cause.timeline = None;
@@ -310,6 +320,7 @@ fn group_by_failure(
 }
 
 impl Cause {
+    /// The cause for a single item. `command` is the trace command, minus the item.
     pub fn new(explanation: Explanation, command: &str) -> Cause {
         let (kind, failure) = match explanation.failure {
             Some(failure) => (CauseKind::Observed, failure),

@@ -29,6 +29,8 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
     let keys = KeyDistribution::default();
     let mut load = workloads::create(workload, consistency, keys, run.nodes.len());
     let final_reads = find_final_reads(run, &*load);
+
+    // Operations overlap, and the checker must see them begin and end in the original order.
     let mut events: Vec<Boundary> = Vec::new();
     for (index, operation) in run.operations.iter().enumerate() {
         let ended = operation.ended.filter(|_| operation.node.is_some());
@@ -36,6 +38,7 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
     }
     events.retain(|event| limit.is_none_or(|limit| event.at <= limit));
     events.sort();
+
     let mut open: BTreeMap<usize, workloads::Operation> = BTreeMap::new();
     for Boundary { at, is_end, index } in events {
         let recorded = &run.operations[index];
@@ -46,6 +49,7 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
             }
             continue;
         }
+
         let kind = load.profile().find_kind(&recorded.kind);
         let operation = kind.and_then(|kind| load.replay(recorded.client, kind, &recorded.request));
         if let (Some(node), Some(operation)) = (recorded.node, operation) {

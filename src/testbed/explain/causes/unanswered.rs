@@ -31,8 +31,11 @@ const MIN_SHARE: f64 = 0.2;
 /// A pause or stall this long is more than scheduling noise.
 const LONG_DELAY: Duration = Duration::from_secs(1);
 
-/// The start of the [`Explanation::failure`] for a hang.
+/// The [`Explanation::failure`] of a node that left some requests without a reply.
 const NO_ANSWER: &str = "got no answer";
+
+/// The failure of a node that stopped replying altogether.
+const NO_MORE_ANSWERS: &str = "got no answer from some moment on";
 
 /// The failure of a node whose output was ignored.
 pub const IGNORED: &str = "were cut off when the testbed stopped reading the node";
@@ -263,7 +266,7 @@ impl<'a> Requests<'a> {
             title: format!("requests to {}", self.name),
             nodes: vec![self.node],
             failure: Some(failure),
-            is_hang: failure.starts_with(NO_ANSWER),
+            is_hang: matches!(failure, NO_ANSWER | NO_MORE_ANSWERS),
             conclusion,
             ..Explanation::around(exchanges, &focus)
         };
@@ -302,8 +305,9 @@ impl<'a> Requests<'a> {
         silence
     }
 
-    /// Detects replies with the wrong `in_reply_to`.
-    fn find_wrong_id(&self) -> Option<Silence> {
+    /// Pairs requests that timed out with a message that was sent to their client meanwhile, but
+    /// whose `in_reply_to` matches no request.
+    fn find_mismatched_replies(&self) -> Vec<(&Request<'a>, &'a Message<'a>)> {
         let mut by_id: BTreeMap<_, Vec<&Message<'_>>> = BTreeMap::new();
         for Request { message, .. } in &self.all {
             let key = (message.src, id(message, "msg_id"));
@@ -318,20 +322,29 @@ impl<'a> Requests<'a> {
                     && (reply.kind() == "error" || reply.kind().starts_with(request.kind()))
             })
         };
-        let wrong: Vec<(&Request<'a>, &'a Message<'a>)> = self
-            .open()
+
+        self.open()
             .filter_map(|request| {
-                let (client, ended) = (request.message.src, request.operation.ended?);
+                let client = request.message.src;
+                let ended = request.operation.ended?;
                 let reply = self
                     .sent_after(request.message.sent)
                     .take_while(|each| each.sent <= ended)
                     .find(|each| each.dest == client && !matches_request(each))?;
                 Some((request, reply))
             })
-            .collect();
+            .collect()
+    }
+
+    /// Detects replies with the wrong `in_reply_to`.
+    fn find_wrong_id(&self) -> Option<Silence> {
+        let wrong = self.find_mismatched_replies();
         let (first, reply) = *wrong.first()?;
+
         let request = first.message;
-        let (name, client, kind) = (self.name, self.run.name(request.src), request.kind());
+        let name = self.name;
+        let client = self.run.name(request.src);
+        let kind = request.kind();
         let expected = id(request, "msg_id")?;
         let found = match reply.body.get("in_reply_to") {
             Some(found) => format!("in_reply_to {found}"),
@@ -340,18 +353,22 @@ impl<'a> Requests<'a> {
         let mut text = format!(
             "{name} replied to {client}'s {kind} with {found}, but the request had msg_id {expected}."
         );
+
+        // The node may have mixed up the request with a message of its own.
         if let Some(found) = id(reply, "in_reply_to")
             && let Some(own) = self
                 .sent_after(request.sent)
                 .take_while(|each| each.sent < reply.sent)
                 .find(|each| id(each, "msg_id") == Some(found))
         {
-            let (kind, dest) = (own.kind(), self.run.name(own.dest));
+            let kind = own.kind();
+            let dest = self.run.name(own.dest);
             text += &format!(" {name}'s own {kind} to {dest} had msg_id {found}.");
         }
         if wrong.len() > 1 {
             text += &format!(" {} replies were like this.", wrong.len());
         }
+
         let failure = "were answered with a wrong in_reply_to";
         Some(Silence {
             is_total: wrong.len() * 2 > self.open().count(),
@@ -409,7 +426,7 @@ impl<'a> Requests<'a> {
         text += &self.run.describe_error(self.node, period);
         let requests: Vec<&Request<'a>> = succeeded.into_iter().chain([first]).collect();
         let others = last_messages.into_iter().chain(self.last_contact(first));
-        Some(self.report("got no answer from some moment on", text, &requests, others))
+        Some(self.report(NO_MORE_ANSWERS, text, &requests, others))
     }
 
     /// The last message that the node exchanged with a peer or service before this request.

@@ -157,6 +157,30 @@ struct Tracer<'a> {
     transcript: Transcript,
 }
 
+impl<'a> Tracer<'a> {
+    fn new(story: &'a Story, simulation: Simulation) -> Tracer<'a> {
+        Tracer {
+            simulation,
+            story,
+            arrivals: VecDeque::new(),
+            cut: BTreeSet::new(),
+            cause: Cause::Story,
+            watching: BTreeSet::new(),
+            next_probes: BTreeMap::new(),
+            announcements: Vec::new(),
+            stream_ends: BTreeMap::new(),
+            packets: BTreeMap::new(),
+            full_queues: BTreeSet::new(),
+            initialised: BTreeSet::new(),
+            queued_values: BTreeSet::new(),
+            requests: BTreeMap::new(),
+            accepted: BTreeSet::new(),
+            last_event: Instant::ZERO,
+            transcript: Transcript::default(),
+        }
+    }
+}
+
 /// Whether a story can be transcribed. Transcripts don't support reads or counters, so stories that
 /// use them run directly in the [engine](crate::run::engine).
 pub fn can_describe(story: &Story) -> bool {
@@ -177,15 +201,20 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
     };
     let names = (0..story.nodes).map(cluster::name).collect();
     let mut simulation = Simulation::new(names, &config, None)?;
+
+    // The warm-up is a run of its own on the same nodes. It is not narrated, and the story's
+    // recording replaces its files.
     let earlier = warm_up(story);
     if story.is_warm {
         let mut options = options(story, earlier.clone());
         options.load.time_limit = MAX_REST * 100;
         run(&options, &[], &mut simulation, Recording::create(dir)?)?;
     }
+
     let mut recording = Recording::create(dir)?;
     recording.has_values = true;
     simulation.begin_run(Some(dir))?;
+
     let steps = story
         .actions
         .iter()
@@ -194,25 +223,8 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
     if !matches!(story.actions.last(), Some((_, Action::End))) {
         options.load.time_limit += MAX_REST;
     }
-    let mut tracer = Tracer {
-        simulation,
-        story,
-        arrivals: VecDeque::new(),
-        cut: BTreeSet::new(),
-        cause: Cause::Story,
-        watching: BTreeSet::new(),
-        next_probes: BTreeMap::new(),
-        announcements: Vec::new(),
-        stream_ends: BTreeMap::new(),
-        packets: BTreeMap::new(),
-        full_queues: BTreeSet::new(),
-        initialised: BTreeSet::new(),
-        queued_values: BTreeSet::new(),
-        requests: BTreeMap::new(),
-        accepted: BTreeSet::new(),
-        last_event: Instant::ZERO,
-        transcript: Transcript::default(),
-    };
+
+    let mut tracer = Tracer::new(story, simulation);
     tracer.describe_start();
     let result = run(&options, &earlier, &mut tracer, recording)?;
     tracer.transcript.findings = findings(&result);

@@ -115,19 +115,27 @@ fn recount(options: &Options, reason: &str, dir: &Path) -> io::Result<ExplainedR
     let mut counts = empty_counts(options);
     counts.problems.add(reason.to_owned());
     let nodes = options.node_ids();
+
     // The run's counts are gone, so recount from the recording.
     Stream::open(&dir.join(MESSAGES))?.for_each(|entry| {
         let RunEvent::Send { message, .. } = entry.event else {
             return Ok(());
         };
+
+        // The user may have given a node a name that starts with `c`.
         let is_client = |end| {
             let name = text_of(message, end);
             name.starts_with('c') && !nodes.iter().any(|node| node == name)
         };
         let kind = message.get("body").map_or("", |body| text_of(body, "type"));
         let is_operation = is_client("src") && !["init", "topology"].contains(&kind);
-        counts.ops += u64::from(is_operation);
-        counts.server.total += u64::from(!is_client("src") && !is_client("dest"));
+
+        if is_operation {
+            counts.ops += 1;
+        }
+        if !is_client("src") && !is_client("dest") {
+            counts.server.total += 1;
+        }
         Ok(())
     })?;
     Ok(RunResult::new(options, counts, Verdict::default()).into())
@@ -161,8 +169,11 @@ fn title(options: &Options) -> String {
 /// Fills in the template's placeholders. `data` is JSON.
 fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
     let header = style::header(program, "", r#"<span class="badge" id="badge"></span>"#);
-    let (program, title) = (escape_html(program), escape_html(title));
-    let (text, data) = (escape_html(text), escape_for_script(data));
+    let program = escape_html(program);
+    let title = escape_html(title);
+    let text = escape_html(text);
+    let data = escape_for_script(data);
+
     // In template order, so that inserted text is never searched for the next placeholder.
     let slots = [
         ("<!--PROGRAM-->", program.as_str()),
@@ -173,7 +184,9 @@ fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
         ("<!--DATA-->", &data),
         ("<!--SCRIPT-->", SCRIPT),
     ];
-    let (mut page, mut rest) = (String::new(), TEMPLATE);
+
+    let mut page = String::new();
+    let mut rest = TEMPLATE;
     for (marker, content) in slots {
         let (before, after) = rest
             .split_once(marker)

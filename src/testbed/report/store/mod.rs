@@ -78,9 +78,13 @@ impl RunDir {
         fs::create_dir_all(store)?;
         // Start runs one at a time, or one could see an empty list and mistake it for a user's
         // file.
-        let _guard = File::open(store).inspect(|directory| drop(directory.lock()));
+        let guard = File::open(store);
+        if let Ok(directory) = &guard {
+            let _ = directory.lock();
+        }
         let list_path = listing::path(store);
         let mut list = listing::open(&list_path)?;
+
         // Every run holds a shared lock, so getting the exclusive one means that no other run is
         // active.
         let mut warnings = Vec::new();
@@ -96,43 +100,14 @@ impl RunDir {
         }
         // Some file systems have no locks; on those, the user must avoid concurrent runs.
         let _ = list.lock_shared();
-        fs::create_dir_all(store.join(name))?;
-        let (run, time) = loop {
-            let time = format_timestamp(UNIX_EPOCH.elapsed().unwrap_or_default());
-            let run = format!("{name}/{time}");
-            match fs::create_dir(store.join(&run)) {
-                Ok(()) => break (run, time),
-                Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
-                Err(_) => std::thread::sleep(Duration::from_millis(1)),
-            }
-        };
+
+        let time = create_timestamped_dir(&store.join(name))?;
+        let run = format!("{name}/{time}");
         writeln!(list, "{RUN}{run}\");")?;
         index::write(store)?;
-        let mut links = vec![(store.join(name).join("latest"), time.as_str())];
-        // Stories and sessions leave `store/latest` pointing at the run under investigation.
+
         let text = fs::read_to_string(list_path)?;
-        let is_test = Kind::of(name) == Kind::Test;
-        let newest_test = if is_test {
-            Some(run.as_str())
-        } else {
-            eviction::listed_runs(store, &text)
-                .into_iter()
-                .rfind(|run| Kind::of(eviction::name_of(run)) == Kind::Test)
-        };
-        for link in ["current", "latest"].map(|link| store.join(link)) {
-            let is_dangling = is_run_link(&link) && !link.exists();
-            match newest_test {
-                Some(run) if is_test || is_dangling => links.push((link, run)),
-                None if is_dangling => drop(fs::remove_file(link)),
-                _ => {}
-            }
-        }
-        let mut warning = None;
-        for (link, run) in links {
-            // Usually all links have the same problem, so one warning is enough.
-            warning = set_link(&link, run).or(warning);
-        }
-        warnings.extend(warning);
+        warnings.extend(update_links(store, name, &time, &text));
         Ok(RunDir {
             path: store.join(run),
             list: Some(list),
@@ -196,6 +171,52 @@ impl RunDir {
             .map_err(Failure::cannot_write)?;
         index::write(self.store()).map_err(Failure::cannot_write)
     }
+}
+
+/// Creates a directory in `parent` that is named after the current time, and returns its name.
+fn create_timestamped_dir(parent: &Path) -> io::Result<String> {
+    fs::create_dir_all(parent)?;
+    loop {
+        let time = format_timestamp(UNIX_EPOCH.elapsed().unwrap_or_default());
+        match fs::create_dir(parent.join(&time)) {
+            Ok(()) => return Ok(time),
+            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
+            // Another run started in the same millisecond.
+            Err(_) => std::thread::sleep(Duration::from_millis(1)),
+        }
+    }
+}
+
+/// Updates the `latest` and `current` links for the new run `name/time`. `list` is the text of the
+/// list of runs. Returns a warning if a link could not be set.
+fn update_links(store: &Path, name: &str, time: &str, list: &str) -> Option<String> {
+    let run = format!("{name}/{time}");
+    let mut links = vec![(store.join(name).join("latest"), time)];
+
+    // Stories and sessions leave `store/latest` pointing at the run under investigation.
+    let is_test = Kind::of(name) == Kind::Test;
+    let newest_test = if is_test {
+        Some(run.as_str())
+    } else {
+        eviction::listed_runs(store, list)
+            .into_iter()
+            .rfind(|run| Kind::of(eviction::name_of(run)) == Kind::Test)
+    };
+    for link in ["current", "latest"].map(|link| store.join(link)) {
+        let is_dangling = is_run_link(&link) && !link.exists();
+        match newest_test {
+            Some(run) if is_test || is_dangling => links.push((link, run)),
+            None if is_dangling => drop(fs::remove_file(link)),
+            _ => {}
+        }
+    }
+
+    let mut warning = None;
+    for (link, run) in links {
+        // Usually all links have the same problem, so one warning is enough.
+        warning = set_link(&link, run).or(warning);
+    }
+    warning
 }
 
 impl Drop for RunDir {

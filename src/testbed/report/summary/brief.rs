@@ -40,9 +40,19 @@ impl Brief {
 impl ExplainedRun {
     /// The evidence, wrapped with `layout`, and the reasons, wrapped with `reason_layout`.
     pub fn brief(&self, layout: Layout, reason_layout: Layout) -> Brief {
-        let (outcome, (summary, problems)) = (self.outcome(), self.reasons());
-        let label = |label, text: &str| reason_layout.labeled(outcome.style(), label, text);
+        Brief {
+            evidence: self.rank_evidence(layout),
+            reasons: self.rank_reasons(reason_layout),
+        }
+    }
+
+    /// The verdict and the other problems.
+    fn rank_reasons(&self, layout: Layout) -> Vec<Part> {
+        let outcome = self.outcome();
+        let (summary, problems) = self.reasons();
+        let label = |label, text: &str| layout.labeled(outcome.style(), label, text);
         let mut reasons = vec![Rank::Verdict.of(label(outcome.label(), &summary))];
+
         // The first missed limit would otherwise come as a surprise once the run is valid.
         let excesses = self.describe_excesses(Outcome::Fail);
         reasons.extend(problems.iter().map(|problem| {
@@ -50,6 +60,11 @@ impl ExplainedRun {
             let rank = if is_limit { Rank::Cause } else { Rank::Detail };
             rank.of(label("problem", problem))
         }));
+        reasons
+    }
+
+    /// The evidence in reading order. The ranks decide what is left out if the screen is full.
+    fn rank_evidence(&self, layout: Layout) -> Vec<Part> {
         let mut evidence = Vec::new();
         let causes = self.causes_to_show();
         if let Some(first) = causes.first() {
@@ -63,14 +78,17 @@ impl ExplainedRun {
             evidence = self.show_cause(first, sentence, layout);
         }
         evidence.extend(self.quote_stderr(layout));
+
         let warnings = self
             .describe_flood()
             .into_iter()
             .chain(self.describe_unchecked_replies());
         evidence.extend(warnings.map(|text| Rank::Cause.of(layout.warning(&text))));
         evidence.extend(self.closing_paragraphs(layout));
+
         let others = (1..causes.len()).filter_map(|index| self.describe_cause(index, layout));
         evidence.extend(others.map(|text| Rank::Verbose.of(text)));
+
         let low_load = self
             .describe_slow_clients()
             .filter(|_| self.options.maelstrom && !self.fails());
@@ -78,8 +96,9 @@ impl ExplainedRun {
         evidence.extend(delay.map(|text| Rank::Cause.of(layout.warning(&text))));
         let excess = self.describe_excess_messages();
         evidence.extend(excess.map(|text| Rank::Detail.of(layout.warning(&text))));
+
         evidence.extend(self.trace_commands().take(1).map(|it| Rank::Detail.of(it)));
-        Brief { evidence, reasons }
+        evidence
     }
 
     /// A cause's rows, then its `sentence`, then its facts.

@@ -42,6 +42,7 @@ impl ExplainedRun {
         text
     }
 
+    /// Counts of messages, link events, stale reads and replaced clients. Zeros are left out.
     pub(super) fn counters(&self, layout: Layout) -> String {
         let counts = &self.counts;
         let list = |label: &str, mut parts: Vec<String>| match parts.first_mut() {
@@ -51,6 +52,7 @@ impl ExplainedRun {
             }
             None => String::new(),
         };
+
         let mut text = String::new();
         // Other programs have their own message types.
         if self.options.nodes.bin.is_none() {
@@ -63,16 +65,19 @@ impl ExplainedRun {
             ]);
             text += &list("messages: ", kinds);
         }
+
         let links = counts
             .links
             .iter()
             .filter(|&(_, &count)| count != 0)
             .map(|(name, count)| format!("{count} {name}"));
         text += &list("link counters: ", links.collect());
+
         if self.verdict.stale() > 0 {
             let stale = plural(self.verdict.stale(), self.verdict.item);
             text += &layout.sentence(&format!("{stale} missed by a read while still propagating"));
         }
+
         // The testbed crashes these clients on purpose, so they are not the node's failures.
         let replaced: u64 = counts
             .kinds_with(Role::Optional)
@@ -82,6 +87,7 @@ impl ExplainedRun {
             let clients = plural(replaced as usize, "client");
             text += &layout.sentence(&format!("{clients} replaced by new ones, as in Maelstrom"));
         }
+
         if let Some(time) = self.format_quiet_after() {
             text += &layout.sentence(&format!(
                 "the last message between nodes was sent {time} after the last operation"

@@ -25,6 +25,7 @@ impl ExplainedRun {
             }
             row.trim_end().to_owned() + "\n"
         };
+
         let heading = only.unwrap_or("fault");
         let mut text = row([heading, "from", "to", "recovered in", "reached", "took"]);
         for fault in &self.counts.faults {
@@ -35,10 +36,13 @@ impl ExplainedRun {
             let [from, to, recovery] = fault.format_times();
             text += &row([&name, &from, &to, &recovery, &reached(fault), &took(fault)]);
         }
-        if let Some(median) = self.median_recovery().filter(|_| layout.is_verbose) {
+        if layout.is_verbose
+            && let Some(median) = self.median_recovery()
+        {
             let median = format!("{} ms", median.as_millis());
             text += &row(["median", "", "", &median, "", ""]);
         }
+
         if has_spread {
             text += &layout.sentence(&format!(
                 "reached: of the values sent from {} s after its start to {} s before its end, how \

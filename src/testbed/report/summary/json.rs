@@ -12,8 +12,13 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 impl ExplainedRun {
+    /// The run's results. Scripts rely on the field names, some of which are older terms: `promise`
+    /// is the latency target, `bill` the message breakdown, and `disorders` are linearizability
+    /// violations.
     pub fn to_json(&self) -> Json<'static> {
-        let (counts, options) = (&self.counts, &self.options);
+        let counts = &self.counts;
+        let options = &self.options;
+
         let stable = self.stable_latency.map(|values| {
             let names = QUANTILES.iter().map(|(name, _)| *name);
             object(names.zip(values.map(int)))
@@ -33,14 +38,17 @@ impl ExplainedRun {
         let latencies = counts.kinds.iter().map(latency);
         let breakdown = self.breakdown.as_ref().map(MessageBreakdown::to_json);
         let stricter = [self.unusable_replies(), self.stricter_notes()].concat();
+
         object([
             ("valid", Json::Bool(self.validity == Validity::Valid)),
+            // The settings.
             ("command", string(options.job.name())),
             ("seed", Json::Number(options.seed.to_string().into())),
             ("workload", string(options.workload.name())),
             ("virtual", Json::Bool(options.virtual_time)),
             ("nodes", int(options.nodes.count as u64)),
             ("node_args", strings(&options.nodes.args)),
+            // Operations, messages and latency.
             ("ops", int(counts.ops)),
             ("broadcasts", int(broadcasts.map_or(0, |kind| kind.begun))),
             ("timeouts", int(counts.timeouts.len() as u64)),
@@ -52,6 +60,7 @@ impl ExplainedRun {
             ("quiet_after_ms", ms(self.quiet_after())),
             ("stable_latency_ms", or_null(stable)),
             ("client_latency_ms", object(latencies)),
+            // What became of the items, and the faults that they met.
             ("item", string(self.verdict.item)),
             ("lost", array(lost)),
             ("stale", int(self.verdict.stale() as u64)),
@@ -59,6 +68,7 @@ impl ExplainedRun {
             ("faults", self.faults_json(None)),
             ("partitions", self.faults_json(Some(FaultType::Partition))),
             ("median_recovery_ms", ms(self.median_recovery())),
+            // The verdict and its reasons.
             ("promise", self.target_json()),
             ("limits", object(limits)),
             ("stalls", self.stalls_json()),
@@ -191,8 +201,11 @@ impl ExplainedRun {
                 ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),
                 ("spread_max_ms", ms(quantile(&fault.spread_times, 1.0))),
             ];
-            let target = target.into_iter().filter(|_| only.is_none());
-            object(target.chain(row))
+
+            match only {
+                Some(_) => object(row),
+                None => object(target.into_iter().chain(row)),
+            }
         }))
     }
 }

@@ -63,6 +63,8 @@ impl ExplainedRun {
         let row = |name: &str, value: &str, rest: &str| {
             format!("{name:<23} {value:>9}{rest}").trim_end().to_owned() + "\n"
         };
+
+        // One cell per challenge: its limit, and whether `value` is under it.
         let compare = |value: f64, limit: fn(&Limits) -> f64, unit: &str| -> String {
             limits
                 .iter()
@@ -76,6 +78,7 @@ impl ExplainedRun {
                 })
                 .collect()
         };
+
         let mut text = String::new();
         if !limits.is_empty() {
             let headings: String = limits
@@ -84,6 +87,7 @@ impl ExplainedRun {
                 .collect();
             text += &row("", "result", &headings);
         }
+
         if let Some((count, shown)) = self.messages_per_op.zip(self.format_messages_per_op()) {
             let cells = compare(count, |limits| limits.messages_per_op, "");
             text += &row("messages per operation", &shown, &cells);
@@ -97,6 +101,7 @@ impl ExplainedRun {
         for target in self.target_rows(layout.is_verbose) {
             text += &row(target.name, &target.figure, &format!("  {}", target.remark));
         }
+
         // Clients that the testbed crashes on purpose lower the figure, through no fault of the
         // node.
         let is_meaningful = !self.options.faults.types.is_empty() && !self.counts.has_crashes();

@@ -54,6 +54,7 @@ impl ExplainedRun {
     pub fn verdict_text(&self, layout: Layout) -> String {
         let outcome = self.outcome();
         let (summary, problems) = self.reasons();
+
         let mut text: String = self
             .stall_warning()
             .into_iter()
@@ -64,6 +65,7 @@ impl ExplainedRun {
         for problem in &problems {
             text += &layout.labeled(outcome.style(), "problem", problem);
         }
+
         // Otherwise the causes appear among the warnings.
         if self.fails() {
             text += &self.explanations(layout);
@@ -104,6 +106,7 @@ impl ExplainedRun {
             .map(|command| format!("trace:  {command}\n"))
     }
 
+    /// Each cause with its timeline, then the findings in stderr and the closing remarks.
     fn paragraphs(&self, layout: Layout) -> Vec<String> {
         let mut paragraphs: Vec<String> = Vec::new();
         for (index, cause) in self.causes_to_show().iter().enumerate() {
@@ -111,6 +114,7 @@ impl ExplainedRun {
             let timeline = self.timeline_of(cause).map(|it| it.text(layout.width));
             paragraphs.extend(timeline.filter(|text| !text.is_empty()));
         }
+
         let mut rest = self.findings_in_stderr(layout);
         rest.extend(self.closing_paragraphs(layout));
         paragraphs.extend(rest.into_iter().map(|part| part.text));
@@ -124,6 +128,8 @@ impl ExplainedRun {
         (!is_quoted).then(|| layout.paragraph(2, 2, &self.causes[index].to_string()))
     }
 
+    /// What follows the causes: histories that are not linearizable, the message breakdown, and
+    /// whether Maelstrom would disagree.
     pub(super) fn closing_paragraphs(&self, layout: Layout) -> Vec<Part> {
         let indented = |text: &str| layout.paragraph(2, 2, text);
         let mut paragraphs = Vec::new();
@@ -135,11 +141,14 @@ impl ExplainedRun {
                 .collect();
             paragraphs.push(Rank::Detail.of(text));
         }
-        let breakdown = self
-            .breakdown
-            .as_ref()
-            .filter(|_| self.exceeds_message_limit());
-        paragraphs.extend(breakdown.map(|it| Rank::Detail.of(indented(&it.to_string()))));
+
+        if let Some(breakdown) = &self.breakdown
+            && self.exceeds_message_limit()
+        {
+            paragraphs.push(Rank::Detail.of(indented(&breakdown.to_string())));
+        }
+
+        // A comparison with Maelstrom would distract from a busy machine, a flood or unread input.
         if self.is_failure_due_to_delay() || self.input_cause().is_some() {
             return paragraphs;
         }
@@ -160,26 +169,8 @@ impl ExplainedRun {
         if failures.is_empty() && self.validity != Validity::Valid {
             failures.extend(self.problems.first().cloned());
         }
-        let options = &self.options;
-        if let Some(share) = self.availability.filter(|_| !self.is_available()) {
-            let rule = match options.job {
-                Job::Efficient => "efficient".into(),
-                _ => format!("--availability {}", options.availability_name()),
-            };
-            // An invalid run has listed this among its problems.
-            let why = self
-                .counts
-                .kinds
-                .iter()
-                .find_map(|kind| kind.unmatched.as_ref())
-                .filter(|_| self.validity == Validity::Valid)
-                .map_or(String::new(), |why| format!(": {why}"));
-            failures.push(format!(
-                "{rule} requires {} of operations to succeed, but {} did{why}",
-                percent(options.rules.availability),
-                percent(share)
-            ));
-        }
+
+        failures.extend(self.describe_low_availability());
         if self.lacks_latency() {
             failures.push("no value became stable, so there is no latency to check".into());
         }
@@ -192,36 +183,76 @@ impl ExplainedRun {
         failures
     }
 
+    /// Says that too few operations succeeded, and by which rule. `None` if enough did.
+    fn describe_low_availability(&self) -> Option<String> {
+        let share = self.availability?;
+        if self.is_available() {
+            return None;
+        }
+
+        let options = &self.options;
+        let rule = match options.job {
+            Job::Efficient => "efficient".into(),
+            _ => format!("--availability {}", options.availability_name()),
+        };
+
+        // An invalid run has listed unmatched replies among its problems.
+        let unmatched = self
+            .counts
+            .kinds
+            .iter()
+            .find_map(|kind| kind.unmatched.as_ref());
+        let why = match unmatched {
+            Some(why) if self.validity == Validity::Valid => format!(": {why}"),
+            _ => String::new(),
+        };
+        Some(format!(
+            "{rule} requires {} of operations to succeed, but {} did{why}",
+            percent(options.rules.availability),
+            percent(share)
+        ))
+    }
+
     /// The unexplained problems, ranked. Among the violated rules, the one with a witness comes
     /// first. Only a problem that could explain them all, such as rejected replies, ranks higher,
-    /// and nothing ranks above a node that was ignored. Also returns the index of the cause that holds the witness.
+    /// and nothing ranks above a node that was ignored.
+    ///
+    /// A witness is a few operations that together break a rule. Also returns the index of the
+    /// cause that the problems now quote, so that it is not printed twice.
     fn ranked_problems(&self) -> (Vec<String>, Option<usize>) {
         let mut problems = self.unexplained_problems();
-        if let Some(cause) = self.causes.first().filter(|it| it.is_about_ignored_node())
-            && self.validity == Validity::NotValid
+        if self.validity != Validity::NotValid {
+            return (problems, None);
+        }
+
+        if let Some(cause) = self.causes.first()
+            && cause.is_about_ignored_node()
         {
             problems.retain(|problem| !self.counts.unread_nodes.contains(problem));
             problems.insert(0, cause.why.trim_end_matches('.').into());
             return (problems, Some(0));
         }
+
         let witness = self
             .causes
             .iter()
             .enumerate()
             .find_map(|(index, cause)| Some((index, cause.rule()?)));
-        let Some((index, (id, rule))) = witness.filter(|_| self.validity == Validity::NotValid)
-        else {
+        let Some((index, (id, rule))) = witness else {
             return (problems, None);
         };
-        let broken = [&self.verdict.problems, &self.counts.problems]
-            .map(|problems| problems.select(Rule::STRICT))
-            .concat();
+
+        // Prefer the checker's own summary of the problem, if it is in the list.
         let summary = id.and_then(|id| self.verdict.problems.summary_of(id));
         let same = summary.and_then(|text| problems.iter().position(|each| *each == text));
         let text = match same {
             Some(same) => problems.remove(same),
             None => format!("{rule}{}", self.causes[index].others),
         };
+
+        let broken = [&self.verdict.problems, &self.counts.problems]
+            .map(|problems| problems.select(Rule::STRICT))
+            .concat();
         let first_broken = problems.iter().position(|each| broken.contains(each));
         problems.insert(first_broken.unwrap_or(problems.len()), text);
         (problems, Some(index))
@@ -237,7 +268,9 @@ impl ExplainedRun {
     }
 
     fn describe_excess(&self, check: &Check) -> String {
-        let (measured, limit) = (check.measured, check.limit);
+        let Check {
+            measured, limit, ..
+        } = *check;
         match check.metric {
             Metric::Messages => {
                 format!("{measured:.2} messages per operation, over the limit of {limit}")
@@ -273,6 +306,7 @@ impl ExplainedRun {
                 .collect();
             (!names.is_empty()).then(|| list(&names))
         };
+
         let mut parts = Vec::new();
         parts.extend(limits_that(true).map(|names| format!("meets {names}")));
         parts.push(self.describe_guarantee() + &self.describe_faults());
@@ -288,10 +322,13 @@ impl ExplainedRun {
 
     /// The guarantee that the workload's checker verified.
     fn describe_guarantee(&self) -> String {
-        let (options, verdict) = (&self.options, &self.verdict);
+        let options = &self.options;
+        let verdict = &self.verdict;
         if options.maelstrom || !verdict.lost.is_empty() || !self.stricter_notes().is_empty() {
             return "valid by Maelstrom's rules".into();
         }
+
+        // "Reached all nodes" is a stronger claim, which needs successful reads on every node.
         let was_read_everywhere = self.availability == Some(1.0)
             && options.clients() >= options.nodes.count
             && verdict.never_read == 0
@@ -300,7 +337,8 @@ impl ExplainedRun {
             Name::Broadcast | Name::GSet
                 if was_read_everywhere && !self.counts.faults.is_empty() =>
             {
-                let (values, nodes) = (verdict.stable.len(), plural(options.nodes.count, "node"));
+                let values = verdict.stable.len();
+                let nodes = plural(options.nodes.count, "node");
                 return format!("no values lost; all {values} reached all {nodes}");
             }
             Name::Broadcast | Name::GSet => "no values lost",
@@ -326,6 +364,7 @@ impl ExplainedRun {
                 counts.push(plural(count, fault_type.name()));
             }
         }
+
         match counts[..] {
             [] => String::new(),
             _ => format!(" despite {}", list(&counts)),

@@ -96,6 +96,7 @@ impl<'a> Values<'a> {
         let mut reads = Vec::new();
         for operation in &run.operations {
             let Some(node) = operation.node else { continue };
+            // Several clients may send the same value. The first operation stands for them all.
             if let Some(number) = operation.request.get("value").and_then(Json::as_int) {
                 let new = Item {
                     number,
@@ -113,10 +114,12 @@ impl<'a> Values<'a> {
                 });
             }
         }
+
         let (items, operations): (Vec<_>, Vec<_>) = items.into_values().unzip();
         let mut values = Values {
             run,
             operations,
+            // A later read replaces an earlier one, which leaves each node's last.
             final_reads: reads.iter().map(|read| (read.node, read.clone())).collect(),
             carriers: find_carriers(run, &items, &reads),
             items,
@@ -127,8 +130,13 @@ impl<'a> Values<'a> {
             never_retried: OnceCell::new(),
             returned: OnceCell::new(),
         };
-        let with_values = run.messages.iter().filter(|each| values.has_values(each));
-        let with_values: Vec<_> = with_values.collect();
+
+        // These two fields depend on the carriers.
+        let with_values: Vec<_> = run
+            .messages
+            .iter()
+            .filter(|each| values.has_values(each))
+            .collect();
         values.links = with_values.iter().filter_map(|each| each.link()).collect();
         values.value_traffic = Traffic::new(with_values.into_iter());
         values

@@ -125,6 +125,7 @@ impl Timeline {
         let (Some(&first), Some(&last)) = (shown.first(), shown.last()) else {
             return Timeline::default();
         };
+
         let mut rows = Timeline::rows_of(exchanges, focus, shown);
         let period = [first, last].map(|index| run.messages[index].sent.time);
         let mut faults = describe_faults(run, shown, period);
@@ -133,6 +134,7 @@ impl Timeline {
         rows.extend(faults);
         rows.sort_by_key(|row| row.at);
 
+        // A reply without a row is noted on its request's row, so it does not count as hidden.
         let folded = shown
             .iter()
             .filter_map(|&index| exchanges.reply(index))
@@ -147,6 +149,7 @@ impl Timeline {
         .filter(|(count, _)| *count > 0)
         .map(|(count, noun)| plural(count, noun))
         .collect();
+
         let mut facts = Vec::new();
         if shown.iter().any(|&index| run.messages[index].is_stale) {
             facts.push(STALE_READS.into());
@@ -158,6 +161,7 @@ impl Timeline {
         if !hidden.is_empty() {
             facts.push(format!("Not shown: {} in this period.", list(hidden)));
         }
+
         Timeline {
             rows,
             facts,
@@ -217,6 +221,7 @@ fn wrap_hanging(margin: &str, indent: usize, words: &str, width: usize) -> Strin
     format!("{margin}{}\n", lines.join(&separator))
 }
 
+/// The row for message `index`: its route, type and content, and then notes in parentheses.
 fn describe_message(
     exchanges: &Exchanges<'_>,
     focus: &Focus<'_>,
@@ -225,65 +230,10 @@ fn describe_message(
 ) -> Sentence {
     let run = exchanges.run;
     let message = &run.messages[index];
-    let mut content = message.body.load();
-    let mut notes = Vec::new();
-    for operation in &focus.operations {
-        let [request, reply] = exchanges.of_operation(operation);
-        if request == Some(index) || reply == Some(index) {
-            let name = operation.request.get("name").and_then(Json::as_str);
-            notes.extend(name.map(String::from));
-        }
-        if reply == Some(index)
-            && operation.outcome == Completion::Ok
-            && content.get("count").is_some()
-        {
-            // The recording abbreviates long replies, but the history has them in full.
-            content = match &operation.shown {
-                Some(shown) => {
-                    let values = shown.values().into_iter().map(Json::Int).collect();
-                    Json::Object(vec![("values".into(), Json::Array(values))])
-                }
-                None => operation.answer.to_static(),
-            };
-        }
-        if request == Some(index) && reply.is_none() && operation.outcome != Completion::Ok {
-            notes.push("no reply".into());
-        }
-        if reply.or(request) == Some(index) {
-            notes.extend(describe_omissions(exchanges, operation, shown));
-        }
-    }
-    let note = |index| Some(exchanges.ledger().note(index)?.text.clone());
-    let is_followed = || key_of(run, index).is_some_and(|key| select::is_followed(focus, &key));
-    if message.is_stale || is_followed() {
-        notes.extend(note(index));
-    }
-    // A service replies at once, so its reply shows when a call arrived.
-    let is_served = matches!(message.dest, Party::Service(_)) && exchanges.reply(index).is_some();
-    if let Some((_, reason)) = message.dropped {
-        notes.push(format!("DROPPED: {}", reason.name()));
-    } else if message.is_between_servers() && !is_served {
-        match message.arrived {
-            Some(at) if at.time - message.sent.time <= SLOW_DELIVERY => {}
-            Some(at) => notes.push(format!("arrived at {}", seconds(at.time))),
-            None => notes.push("still in flight when the run ended".into()),
-        }
-    }
-    if let Some(reply) = exchanges.reply(index).filter(|at| !shown.contains(at)) {
-        let reply = &run.messages[reply];
-        let kind = body::clip(reply.kind());
-        let suffix = reply.dropped.map_or("", |_| ", DROPPED");
-        // On an annotated write, the reply time would only push the note out of sight.
-        if notes.is_empty() || !is_followed() || reply.dropped.is_some() {
-            notes.push(format!("{kind} at {}{suffix}", seconds(reply.sent.time)));
-        }
-    }
-    if let Some(id) = message.body.get("in_reply_to")
-        && exchanges.request(index).is_none()
-    {
-        let id = body::clip(&id.to_string());
-        notes.push(format!("in_reply_to={id} matches no open request"));
-    }
+    let content = load_content(exchanges, focus, index);
+    let mut notes = describe_role(exchanges, focus, shown, index);
+    add_delivery_notes(&mut notes, exchanges, focus, shown, index);
+
     let mut words = format!(
         "{} -> {}  {}{}",
         run.name(message.src),
@@ -294,6 +244,7 @@ fn describe_message(
     if !notes.is_empty() {
         words += &format!("  ({})", notes.join("; "));
     }
+
     let mark = if message.dropped.is_some() { 'x' } else { '@' };
     let marks = match (message.src, message.dest) {
         (Party::Node(node), _) | (_, Party::Node(node)) => vec![(node, mark)],
@@ -305,6 +256,97 @@ fn describe_message(
         message: Some(index),
         is_fault: false,
         words,
+    }
+}
+
+/// The body of message `index`. The recording abbreviates long replies, so those in focus are
+/// taken from the history, which has them in full.
+fn load_content(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Json<'static> {
+    let mut content = exchanges.run.messages[index].body.load();
+    for operation in &focus.operations {
+        let [_, reply] = exchanges.of_operation(operation);
+        if reply == Some(index)
+            && operation.outcome == Completion::Ok
+            && content.get("count").is_some()
+        {
+            content = match &operation.shown {
+                Some(shown) => {
+                    let values = shown.values().into_iter().map(Json::Int).collect();
+                    Json::Object(vec![("values".into(), Json::Array(values))])
+                }
+                None => operation.answer.to_static(),
+            };
+        }
+    }
+    content
+}
+
+/// Notes on the part that message `index` plays in the operations in focus.
+fn describe_role(
+    exchanges: &Exchanges<'_>,
+    focus: &Focus<'_>,
+    shown: &BTreeSet<usize>,
+    index: usize,
+) -> Vec<String> {
+    let mut notes = Vec::new();
+    for operation in &focus.operations {
+        let [request, reply] = exchanges.of_operation(operation);
+        if request == Some(index) || reply == Some(index) {
+            let name = operation.request.get("name").and_then(Json::as_str);
+            notes.extend(name.map(String::from));
+        }
+        if request == Some(index) && reply.is_none() && operation.outcome != Completion::Ok {
+            notes.push("no reply".into());
+        }
+        if reply.or(request) == Some(index) {
+            notes.extend(describe_omissions(exchanges, operation, shown));
+        }
+    }
+    notes
+}
+
+/// Adds what became of message `index`: its effect on a service, its delivery and its reply.
+fn add_delivery_notes(
+    notes: &mut Vec<String>,
+    exchanges: &Exchanges<'_>,
+    focus: &Focus<'_>,
+    shown: &BTreeSet<usize>,
+    index: usize,
+) {
+    let run = exchanges.run;
+    let message = &run.messages[index];
+    let is_followed = || key_of(run, index).is_some_and(|key| select::is_followed(focus, &key));
+    if message.is_stale || is_followed() {
+        notes.extend(exchanges.ledger().note(index).map(|note| note.text.clone()));
+    }
+
+    // A service replies at once, so its reply shows when a call arrived.
+    let is_served = matches!(message.dest, Party::Service(_)) && exchanges.reply(index).is_some();
+    if let Some((_, reason)) = message.dropped {
+        notes.push(format!("DROPPED: {}", reason.name()));
+    } else if message.is_between_servers() && !is_served {
+        match message.arrived {
+            Some(at) if at.time - message.sent.time <= SLOW_DELIVERY => {}
+            Some(at) => notes.push(format!("arrived at {}", seconds(at.time))),
+            None => notes.push("still in flight when the run ended".into()),
+        }
+    }
+
+    if let Some(reply) = exchanges.reply(index).filter(|at| !shown.contains(at)) {
+        let reply = &run.messages[reply];
+        let kind = body::clip(reply.kind());
+        let suffix = reply.dropped.map_or("", |_| ", DROPPED");
+        // On an annotated write, the reply time would only push the note out of sight.
+        if notes.is_empty() || !is_followed() || reply.dropped.is_some() {
+            notes.push(format!("{kind} at {}{suffix}", seconds(reply.sent.time)));
+        }
+    }
+
+    if let Some(id) = message.body.get("in_reply_to")
+        && exchanges.request(index).is_none()
+    {
+        let id = body::clip(&id.to_string());
+        notes.push(format!("in_reply_to={id} matches no open request"));
     }
 }
 
@@ -347,16 +389,19 @@ fn describe_faults(
 ) -> Vec<Sentence> {
     let messages = || shown.iter().map(|&index| &run.messages[index]);
     let mut rows = Vec::new();
+    // A fault has a row for its start and one for its end, unless they come after the period.
     let mut add = |from: Instant, to: Option<Instant>, nodes: &[usize], words: [String; 2]| {
         let times = [from].into_iter().chain(to).take_while(|at| *at <= end);
         for (at, words) in times.zip(words) {
             rows.push(Sentence::fault(at, nodes, &words));
         }
     };
+
     for (node, outages) in run.outages.iter().enumerate() {
         if !messages().any(|message| [message.src, message.dest].contains(&Party::Node(node))) {
             continue;
         }
+
         // State that was lost in the last restart can matter long afterwards.
         let is_over = |outage: &Outage| outage.end.is_some_and(|at| at.time < start);
         let last_kill = outages
@@ -374,6 +419,7 @@ fn describe_faults(
             add(outage.start.time, to, &[node], words);
         }
     }
+
     for partition in &run.partitions {
         let mut drops = messages().filter_map(|message| Some(message.dropped?.0.time));
         if drops.any(|at| partition.start <= at && partition.end.is_none_or(|end| at <= end)) {
@@ -381,6 +427,7 @@ fn describe_faults(
             add(partition.start, partition.end, &[], words);
         }
     }
+
     // If they don't all fit, prefer the faults within the period.
     rows.sort_by_key(|row| (row.at < start, row.at));
     rows
