@@ -15,6 +15,7 @@ use hubcast::workload::Name;
 use super::play::saved_page;
 use super::stories::{find_failed_item, items, read_story, story_options};
 use super::{bin_option, job, maelstrom, open_run_dir, print};
+use crate::explain::ExplainedRun;
 use crate::explain::causes;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::ending::{
@@ -190,7 +191,7 @@ fn run_with_program(
         Some(item) => (vec![item], 0),
         None => items(story, &run),
     };
-    let (mut text, explanations) = trace_items(&run, &items);
+    let (mut text, explanations) = trace_items(&result, &run, &items, !passed);
     if omitted > 0 {
         let command = caller::adapt_text("./run.sh trace");
         let dir = caller::quote_path(&dir.path);
@@ -216,7 +217,12 @@ fn run_with_program(
 }
 
 /// The traces of `items` as text, and the explanations behind them.
-fn trace_items(run: &Recorded<'_>, items: &[String]) -> (String, Vec<causes::Explanation>) {
+fn trace_items(
+    result: &ExplainedRun,
+    run: &Recorded<'_>,
+    items: &[String],
+    has_failed: bool,
+) -> (String, Vec<causes::Explanation>) {
     let explain = causes::explain_each(run);
     let totals = Exchanges::new(run).totals().to_vec();
 
@@ -233,6 +239,8 @@ fn trace_items(run: &Recorded<'_>, items: &[String]) -> (String, Vec<causes::Exp
                 let new_totals = explanation.facts.iter().filter(|it| totals.contains(it));
                 shown_totals.extend(new_totals.cloned());
 
+                explanation.conclusion =
+                    result.omit_quoted_exception(&explanation.conclusion, has_failed);
                 text += &explanation.text(run);
                 explanations.push(explanation);
             }

@@ -336,7 +336,11 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
 
     let item = find_failed_item(result, &run);
     let layout = Layout::for_terminal();
-    let explain = |run: &Recorded<'_>| causes::explain(run, item.as_deref()).ok();
+    let explain = |run: &Recorded<'_>| {
+        let mut explanation = causes::explain(run, item.as_deref()).ok()?;
+        explanation.conclusion = result.omit_quoted_exception(&explanation.conclusion, true);
+        Some(explanation)
+    };
     let stderr = result.quote_stderr(layout);
     let mut trace = explain(&run).map_or(String::new(), |trace| trace.text(&run));
     trace.extend(stderr.iter().map(|part| part.text.as_str()));

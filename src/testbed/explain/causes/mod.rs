@@ -47,6 +47,7 @@ use crate::support::args::caller::quote;
 use crate::support::words::list;
 use crate::workloads::{CheckId, ProblemId};
 use diagram::Sentence;
+pub use text::omit_error;
 use timeline::Timeline;
 use witness::Witnesses;
 

@@ -206,8 +206,13 @@ impl Recorded<'_> {
         let Some(line) = errors.min_by_key(|line| line.text.ends_with(':')) else {
             return String::new();
         };
-        let (name, text) = (&self.nodes[node], clip(line.text.trim()));
-        format!(" At {}, {name} logged: {text}", seconds(line.at))
+
+        let name = &self.nodes[node];
+        format!(
+            " At {}, {name} {}",
+            seconds(line.at),
+            quote_error(&line.text)
+        )
     }
 
     /// Describes any interference by the testbed or the host, one paragraph each.
@@ -266,6 +271,27 @@ impl Recorded<'_> {
     }
 }
 
+/// The end of a sentence that quotes a fatal error. The name of a Java thread is left out.
+fn quote_error(line: &str) -> String {
+    let error = line
+        .strip_prefix("Exception in thread \"")
+        .and_then(|rest| rest.split_once("\" "))
+        .map_or(line, |(_, error)| error);
+    let error = clip(error.trim().trim_end_matches(':'));
+
+    let stop = if error.ends_with(['.', '!', '?']) {
+        ""
+    } else {
+        "."
+    };
+    format!("logged: {error}{stop}")
+}
+
+/// If `conclusion` quotes `error`, leaves only who logged it and when.
+pub fn omit_error(conclusion: &str, error: &str) -> String {
+    conclusion.replace(&quote_error(error), "logged an error.")
+}
+
 /// Cuts off text that is longer than `length` characters.
 pub(super) fn shorten_to(text: &str, length: usize) -> String {
     match text.char_indices().nth(length) {
@@ -289,7 +315,18 @@ fn has_word(text: &str, word: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::has_word;
+    use super::{has_word, omit_error, quote_error};
+
+    #[test]
+    fn only_the_same_error_is_omitted() {
+        let quote = quote_error(r#"Exception in thread "main" java.lang.Error: 12"#);
+        assert_eq!(quote, "logged: java.lang.Error: 12.");
+        assert_eq!(omit_error(&quote, "java.lang.Error: 1"), quote);
+        assert_eq!(
+            omit_error(&quote, "java.lang.Error: 12"),
+            "logged an error."
+        );
+    }
 
     #[test]
     fn dates_and_times_are_not_mistaken_for_values() {

@@ -100,7 +100,9 @@ pub fn write_interruption(options: &Options, reason: &str, dir: &Path) -> io::Re
     let result = recount(options, &summary, dir)?;
 
     let verdict = format!("{INTERRUPTED}: {summary}");
+    let results = result.to_json_with_verdict(INTERRUPTED);
     let members = vec![
+        ("results", results.to_string()),
         ("outcome", string(INTERRUPTED)),
         ("verdict", string(&verdict)),
     ];
@@ -248,6 +250,18 @@ mod tests {
         data.assert_lacks("<");
         let data = Json::parse(data.as_bytes()).unwrap();
         assert_eq!(pack::unpack(text_of(&data, "lines")), recording);
+    }
+
+    #[test]
+    fn an_interrupted_run_has_no_failing_verdict() {
+        let page = in_scratch_dir(|dir| {
+            fs::create_dir_all(dir).unwrap();
+            fs::write(dir.join(MESSAGES), "").unwrap();
+            write_interruption(&run_options("efficient"), "interrupted", dir).unwrap();
+            fs::read_to_string(dir.join("report.html")).unwrap()
+        });
+        page.assert_contains(r#""verdict":"INTERRUPTED""#);
+        page.assert_lacks(r#""verdict":"FAIL"#);
     }
 
     #[test]

@@ -16,6 +16,11 @@ impl ExplainedRun {
     /// is the latency target, `bill` the message breakdown, and `disorders` are linearizability
     /// violations.
     pub fn to_json(&self) -> Json<'static> {
+        self.to_json_with_verdict(self.outcome().label())
+    }
+
+    /// The results under another label, for a run that ended before it could be checked.
+    pub fn to_json_with_verdict(&self, verdict: &str) -> Json<'static> {
         let counts = &self.counts;
         let options = &self.options;
 
@@ -80,7 +85,7 @@ impl ExplainedRun {
             ("stricter", strings(&stricter)),
             ("decided", Json::Bool(self.validity != Validity::Undecided)),
             ("disorders", self.violations_json()),
-            ("verdict", string(self.outcome().label())),
+            ("verdict", string(verdict)),
         ])
     }
 

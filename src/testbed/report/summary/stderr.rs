@@ -3,8 +3,8 @@
 use std::iter::zip;
 
 use super::Layout;
-use crate::explain::ExplainedRun;
-use crate::sim::nodes::diagnosis::{Diagnosis, Severity};
+use crate::explain::{ExplainedRun, causes};
+use crate::sim::nodes::diagnosis::{Diagnosis, Exception, Severity};
 use crate::support::screen::{Part, Rank};
 use crate::workloads::{AnomalyKind, Rule};
 
@@ -64,14 +64,31 @@ impl ExplainedRun {
         self.describe_exception(Severity::Uncaught)
     }
 
-    /// Quotes the nodes' worst exception, unless it is milder than `mildest`.
-    fn describe_exception(&self, mildest: Severity) -> Option<String> {
-        let (name, exception) = self
-            .diagnoses()
+    /// Removes from `conclusion` the exception that is quoted on its own, with the user's line.
+    /// Unless the run `has_failed`, that only happens to an uncaught one.
+    pub fn omit_quoted_exception(&self, conclusion: &str, has_failed: bool) -> String {
+        let mildest = if has_failed && !self.is_failure_due_to_delay() {
+            Severity::Logged
+        } else {
+            Severity::Uncaught
+        };
+        match self.find_exception(mildest) {
+            Some((_, exception)) => causes::omit_error(conclusion, exception.text()),
+            None => conclusion.into(),
+        }
+    }
+
+    /// The nodes' worst exception and its node's name, unless it is milder than `mildest`.
+    fn find_exception(&self, mildest: Severity) -> Option<(String, Exception)> {
+        self.diagnoses()
             .filter_map(|(name, diagnosis)| Some((name, diagnosis.exception()?)))
             .filter(|(_, exception)| exception.severity() <= mildest)
-            .min_by_key(|(_, exception)| exception.severity())?;
+            .min_by_key(|(_, exception)| exception.severity())
+    }
 
+    /// Quotes the nodes' worst exception, unless it is milder than `mildest`.
+    fn describe_exception(&self, mildest: Severity) -> Option<String> {
+        let (name, exception) = self.find_exception(mildest)?;
         let kind = match exception.severity() {
             Severity::Uncaught => "uncaught error",
             Severity::Logged | Severity::Routine => "error",

@@ -125,7 +125,8 @@ impl ExplainedRun {
     pub(super) fn describe_cause(&self, index: usize, layout: Layout) -> Option<String> {
         let (_, quoted) = self.ranked_problems();
         let is_quoted = quoted == Some(index) || self.causes[index].is_about_input();
-        (!is_quoted).then(|| layout.paragraph(2, 2, &self.causes[index].to_string()))
+        let text = self.omit_quoted_exception(&self.causes[index].to_string(), self.fails());
+        (!is_quoted).then(|| layout.paragraph(2, 2, &text))
     }
 
     /// What follows the causes: histories that are not linearizable, the message breakdown, and

@@ -21,7 +21,8 @@ impl ExplainedRun {
         if is_delayed && !self.fails() {
             warnings.push(self.describe_delay());
         } else if !self.fails() {
-            warnings.extend(self.causes.iter().map(Cause::to_string));
+            let causes = self.causes.iter().map(Cause::to_string);
+            warnings.extend(causes.map(|cause| self.omit_quoted_exception(&cause, false)));
             warnings.extend(self.describe_stuck_goroutines());
         }
         if self.input_cause().is_none() {

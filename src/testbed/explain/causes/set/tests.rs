@@ -243,7 +243,7 @@ fn quotes_the_error_logged_by_a_silent_node() {
         let mut files = files(text);
         files.directory = dir.into();
         let explanation = explain(&files.parse(), Some("6")).unwrap();
-        let error = "At 0.101 s, n0 logged: RuntimeError: Set changed size";
+        let error = "At 0.101 s, n0 logged: RuntimeError: Set changed size.";
         explanation.conclusion.assert_ends_with(error);
     });
 }

@@ -74,6 +74,11 @@ pub struct Exception {
 }
 
 impl Exception {
+    /// The type and the message, without the place.
+    pub fn text(&self) -> &str {
+        &self.last.text
+    }
+
     /// How likely it is to be a bug.
     pub fn severity(&self) -> Severity {
         let text = self.last.text.to_lowercase();
