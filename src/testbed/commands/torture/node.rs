@@ -192,6 +192,7 @@ fn replay_failure(
     let count = count_replays(story);
     let text = format!("\nReplayed '{}' {count} times{change}\n", story.name);
     report.parts.push(Rank::Verbose.of(text));
+
     // A replay that a busy machine delayed does not count as a failure.
     let mut replays = player.replay(&replay, count)?;
     replays.retain(|it| it.symptom != Symptom::Warning);
