@@ -72,11 +72,14 @@ impl Engine<'_> {
         }
     }
 
+    /// Dispatches an event that was scheduled for `due`.
+    ///
     /// The next operation and fault are scheduled relative to `due` rather than the current time,
     /// so that a lagging machine does not reduce the load.
     fn handle_event(&mut self, due: Instant, event: Queued) -> Result<(), Failure> {
         let now = self.host.now();
         match event {
+            // The network.
             Queued::Deliver(packet) => {
                 self.transport
                     .effects
@@ -85,6 +88,8 @@ impl Engine<'_> {
             }
             Queued::LeaveInbox(packet) => self.leave_inbox(now, packet)?,
             Queued::WakeInbox(server) => self.wake_inbox(now, server)?,
+
+            // The load and its faults.
             Queued::NextOperation => {
                 if self.phase == Phase::Load {
                     self.clients.is_operation_due = true;
@@ -101,6 +106,8 @@ impl Engine<'_> {
                     self.handle_fault_step(now)?;
                 }
             }
+
+            // Stories.
             Queued::StartOfStory => self.recording.record_begin(now)?,
             Queued::Step(action) => {
                 self.host.handle_step(&action);
@@ -110,6 +117,8 @@ impl Engine<'_> {
                 self.perform(now, at, action)?;
             }
             Queued::Poll => self.poll(now)?,
+
+            // Measurements during and after a fault.
             Queued::ObserveRecovery { fault } | Queued::ObserveSpread { fault }
                 if !self.may_observe() =>
             {
@@ -117,12 +126,16 @@ impl Engine<'_> {
             }
             Queued::ObserveRecovery { fault } => self.observe_recovery(now, fault)?,
             Queued::ObserveSpread { fault } => self.observe_spread(now, fault)?,
+
+            // Restarts.
             Queued::Init { node, incarnation } => {
                 self.send_init_after_restart(now, node, incarnation)?
             }
             Queued::InitTimeout { node, incarnation } => {
                 self.handle_init_timeout(node, incarnation)?;
             }
+
+            // The end of the run.
             Queued::EndOfLoad if self.has_transcript => self.end_story()?,
             Queued::EndOfLoad => self.end_load(now)?,
             Queued::FinalRequests => self.begin_final_phase(now)?,
@@ -130,6 +143,7 @@ impl Engine<'_> {
                 self.clients.resume(client);
                 self.begin_final_request(client)?;
             }
+
             Queued::Progress => {
                 self.queue
                     .schedule(now + PROGRESS_INTERVAL, Queued::Progress);

@@ -67,6 +67,7 @@ impl Engine<'_> {
         };
         let owes_reply = failure.kind == FailureKind::NoReply;
         let end = self.host.exit_report(node, owes_reply);
+
         // Nothing may follow a quoted line, or it would look like part of the node's output.
         let has_quote = failure.text.contains('\n');
         let separator = if has_quote { "\n" } else { "; " };
@@ -74,28 +75,8 @@ impl Engine<'_> {
         if failure.kind == FailureKind::MalformedLine {
             text += "\nMaelstrom stops reading a node's output after a malformed line";
         }
-        let slot = &self.faults.slots[node];
-        let (last_line, longest) = (&slot.last_line, slot.longest_line);
-        let unrequested = slot.unrequested_reply.as_ref();
-        if let Some((_, explanation)) = unrequested.filter(|(kind, _)| end.contains(kind)) {
-            text += &format!("\n{explanation}");
-        } else if failure.kind == FailureKind::Died && !last_line.is_empty() {
-            let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
-            text += &format!("\nthe last message sent to it was {quoted}");
-        }
-        if failure.kind == FailureKind::Died && longest > COMMON_LINE_LIMIT {
-            text += &format!(
-                "\nhint: it was sent a line of {longest} bytes; some line readers, such as Go's \
-                 bufio.Scanner, stop at 64 KiB"
-            );
-        }
-        if slot.state == State::Starting && slot.early_requests > 0 {
-            text += &format!(
-                "\nit was restarted and received {} before init, as it can in Maelstrom: until \
-                 init, a node must ignore messages or reply with error 11, and keep running",
-                plural(slot.early_requests, "message")
-            );
-        }
+        text += &self.describe_likely_causes(node, &failure, &end);
+
         let problems = &self.counts.problems;
         let problems = [problems.unusable_replies(), problems.select(Rule::STRICT)].concat();
         if let Some(first) = problems.first()
@@ -111,6 +92,40 @@ impl Engine<'_> {
             };
         }
         Failure { text, ..failure }
+    }
+
+    /// Lists the input that may have made a node fail, each item after a newline. `exit_report`
+    /// includes the end of the node's stderr.
+    fn describe_likely_causes(&self, node: usize, failure: &Failure, exit_report: &str) -> String {
+        let mut text = String::new();
+        let slot = &self.faults.slots[node];
+        let last_line = &slot.last_line;
+        let longest = slot.longest_line;
+
+        // An unrequested reply is only blamed if the report mentions its type.
+        let unrequested = slot.unrequested_reply.as_ref();
+        if let Some((_, explanation)) = unrequested.filter(|(kind, _)| exit_report.contains(kind)) {
+            text += &format!("\n{explanation}");
+        } else if failure.kind == FailureKind::Died && !last_line.is_empty() {
+            let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
+            text += &format!("\nthe last message sent to it was {quoted}");
+        }
+
+        if failure.kind == FailureKind::Died && longest > COMMON_LINE_LIMIT {
+            text += &format!(
+                "\nhint: it was sent a line of {longest} bytes; some line readers, such as Go's \
+                 bufio.Scanner, stop at 64 KiB"
+            );
+        }
+
+        if slot.state == State::Starting && slot.early_requests > 0 {
+            text += &format!(
+                "\nit was restarted and received {} before init, as it can in Maelstrom: until \
+                 init, a node must ignore messages or reply with error 11, and keep running",
+                plural(slot.early_requests, "message")
+            );
+        }
+        text
     }
 
     /// Notes a message to another node without a `msg_id`, or a reply to such a message.

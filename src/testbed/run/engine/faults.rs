@@ -78,7 +78,7 @@ struct BufferedLine {
 }
 
 impl NodeSlot {
-    /// Incarnations are numbered from 1.
+    /// The number of the node's current process: 1 at first, and one more after each restart.
     fn incarnation(&self) -> i64 {
         self.restarts + 1
     }
@@ -100,15 +100,18 @@ impl NodeSlot {
 
     /// Returns the new incarnation.
     fn restart(&mut self, now: Instant) -> i64 {
-        (self.state, self.started_at) = (State::Starting, now);
-        (self.needs_init, self.early_requests) = (true, 0);
+        self.state = State::Starting;
+        self.started_at = now;
+        self.needs_init = true;
+        self.early_requests = 0;
         self.restarts += 1;
         self.incarnation()
     }
 
     /// Marks the node as up and returns its buffered messages.
     fn come_up(&mut self, now: Instant) -> Vec<BufferedLine> {
-        (self.state, self.up_since) = (State::Up, now);
+        self.state = State::Up;
+        self.up_since = now;
         std::mem::take(&mut self.buffered)
     }
 }
@@ -158,9 +161,36 @@ impl Engine<'_> {
         Ok(())
     }
 
+    /// Injects a fault, and starts to observe how values spread while it lasts.
     pub(super) fn begin_fault(&mut self, now: Instant, fault: FaultStart) -> Result<(), Failure> {
         self.observations.interrupt(now, &mut self.counts.faults);
-        let (fault_type, kind) = (fault.fault_type(), fault.kind());
+
+        let fault_type = fault.fault_type();
+        let kind = fault.kind();
+        let nodes = self.inject_fault(now, fault)?;
+        self.counts.faults.push(Fault {
+            fault_type,
+            kind,
+            nodes,
+            start: now,
+            end: None,
+            recovery: None,
+            was_interrupted: false,
+            accepted: 0,
+            spread_times: Vec::new(),
+            is_unobservable: false,
+        });
+
+        let fault = self.counts.faults.len() - 1;
+        self.observations.spread = Some(Spread::new(fault));
+        let observe = Queued::ObserveSpread { fault };
+        self.queue.schedule(now + DETECTION_TIME, observe);
+        Ok(())
+    }
+
+    /// Cuts links, or kills or pauses nodes. Returns the nodes that were hit: none for a partition.
+    fn inject_fault(&mut self, now: Instant, fault: FaultStart) -> Result<Vec<usize>, Failure> {
+        let kind = fault.kind();
         let nodes = match fault {
             FaultStart::Partition(_, directions) => {
                 let cut = RunEvent::Cut {
@@ -169,8 +199,9 @@ impl Engine<'_> {
                 };
                 self.recording.record(now, cut)?;
 
-                self.counts.separations +=
-                    usize::from(separates_nodes(self.options.nodes.count, &directions));
+                if separates_nodes(self.options.nodes.count, &directions) {
+                    self.counts.separations += 1;
+                }
                 self.transport.cut(directions);
                 Vec::new()
             }
@@ -195,27 +226,13 @@ impl Engine<'_> {
                 nodes
             }
         };
-        self.counts.faults.push(Fault {
-            fault_type,
-            kind,
-            nodes,
-            start: now,
-            end: None,
-            recovery: None,
-            was_interrupted: false,
-            accepted: 0,
-            spread_times: Vec::new(),
-            is_unobservable: false,
-        });
-        let fault = self.counts.faults.len() - 1;
-        self.observations.spread = Some(Spread::new(fault));
-        let observe = Queued::ObserveSpread { fault };
-        self.queue.schedule(now + DETECTION_TIME, observe);
-        Ok(())
+        Ok(nodes)
     }
 
+    /// Ends the latest open fault of this type, if any, and starts to measure the recovery.
     pub(super) fn end_fault(&mut self, now: Instant, fault_type: FaultType) -> Result<(), Failure> {
         self.observations.end_spread(now, &mut self.counts.faults);
+
         let open = self
             .counts
             .faults
@@ -224,10 +241,30 @@ impl Engine<'_> {
         let Some(index) = open else {
             return Ok(());
         };
+        self.undo_fault(now, index)?;
+
+        // Recovery can only be timed if no other fault is active, and the workload supports it.
+        if !self.faults.nemesis.is_idle() {
+            self.counts.faults[index].was_interrupted = true;
+        } else if let Some(load) = self.load.recovery() {
+            self.observations
+                .begin_recovery(index, load.require_accepted());
+            self.queue
+                .schedule(now, Queued::ObserveRecovery { fault: index });
+        } else {
+            self.counts.faults[index].is_unobservable = true;
+        }
+        Ok(())
+    }
+
+    /// Heals the partition, or restarts or resumes the nodes, of the run's fault number `index`.
+    fn undo_fault(&mut self, now: Instant, index: usize) -> Result<(), Failure> {
         let fault = &mut self.counts.faults[index];
         fault.end = Some(now);
-        let (kind, nodes) = (fault.kind, fault.nodes.clone());
-        match fault_type {
+        let kind = fault.kind;
+        let nodes = fault.nodes.clone();
+
+        match fault.fault_type {
             FaultType::Partition => {
                 self.recording.record(now, RunEvent::Heal)?;
                 self.transport.heal();
@@ -251,24 +288,16 @@ impl Engine<'_> {
                 }
             }
         }
-        if !self.faults.nemesis.is_idle() {
-            self.counts.faults[index].was_interrupted = true;
-        } else if let Some(load) = self.load.recovery() {
-            self.observations
-                .begin_recovery(index, load.require_accepted());
-            self.queue
-                .schedule(now, Queued::ObserveRecovery { fault: index });
-        } else {
-            self.counts.faults[index].is_unobservable = true;
-        }
         Ok(())
     }
 
+    /// Starts a new process for a killed node, and arranges for its `init`.
     pub(super) fn restart(&mut self, now: Instant, node: usize) -> Result<(), Failure> {
         self.host.start(node)?;
         // Maelstrom starts a new reader thread for each new process.
         self.outputs.ignored.remove(&node);
         let incarnation = self.faults.slots[node].restart(now);
+
         if self.has_transcript {
             return self.send_init_after_restart(now, node, incarnation);
         }
@@ -278,6 +307,7 @@ impl Engine<'_> {
         Ok(())
     }
 
+    /// Sends `init` to a restarted node, unless it has been killed again since.
     pub(super) fn send_init_after_restart(
         &mut self,
         now: Instant,
@@ -289,9 +319,11 @@ impl Engine<'_> {
             return Ok(());
         }
         slot.needs_init = false;
+
         let purpose = Purpose::Restart { node, incarnation };
         let id = self.clients.addresses.first_request(purpose);
         let line = self.encode_request(id, node, &Request::Init);
+
         let timeout = Queued::InitTimeout { node, incarnation };
         self.queue.schedule(now + INIT_TIMEOUT, timeout);
         self.log_send(now, &line);
@@ -308,6 +340,7 @@ impl Engine<'_> {
         Ok(())
     }
 
+    /// Puts a restarted node back into service once it has replied to `init`.
     pub(super) fn handle_init_ok_after_restart(
         &mut self,
         now: Instant,
@@ -321,6 +354,7 @@ impl Engine<'_> {
         if type_of(body) != Some("init_ok") {
             return Err(Failure::of(node, unexpected(body, "init")));
         }
+
         // hubcast has no use for a topology.
         if self.is_story() && self.options.nodes.bin.is_some() && self.load.profile().has_topology {
             let purpose = Purpose::Restart { node, incarnation };
@@ -328,6 +362,7 @@ impl Engine<'_> {
             let line = self.encode_request(id, node, &Request::Topology);
             self.write_to(node, &line)?;
         }
+
         self.deliver_buffered(now, node)
     }
 
@@ -348,18 +383,25 @@ impl Engine<'_> {
         packet: Option<u64>,
         line: Vec<u8>,
     ) -> Result<(), Failure> {
+        // As in Maelstrom, a client's request does not wait for a restarted node's `init_ok`.
         let slot = &mut self.faults.slots[node];
         let is_early = slot.state == State::Starting && packet.is_none();
-        slot.early_requests += usize::from(is_early && slot.needs_init);
+        if is_early && slot.needs_init {
+            slot.early_requests += 1;
+        }
+
         if slot.state == State::Up || is_early {
             if let Some(id) = packet {
                 self.recording.record(now, RunEvent::Receive { id })?;
             }
             return self.write_to(node, &line);
         }
+
         if slot.buffered.len() < MAX_BUFFERED {
             slot.buffered.push(BufferedLine { packet, line });
-            packet.inspect(|id| self.host.handle_delay(*id));
+            if let Some(id) = packet {
+                self.host.handle_delay(id);
+            }
         } else if let Some(id) = packet {
             self.drop_message(now, id, DropReason::Down)?;
         }
@@ -377,6 +419,7 @@ impl Engine<'_> {
         self.recording.record(now, RunEvent::Drop { id, why })
     }
 
+    /// Handles a packet that has crossed the network. It is dropped if its link is cut by now.
     pub(super) fn deliver(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
         if self.transport.network.is_cut(packet.src, packet.dest) {
             return self.drop_packet(now, packet);
@@ -395,6 +438,7 @@ impl Engine<'_> {
             self.transport.release(&packet);
             return self.reply_as_service(now, packet);
         }
+
         match self.transport.network.reserve_inbox_slot(now, packet.dest) {
             // The packet goes through the queue even if its turn is now. If the engine is running
             // late, other events may be due before it.

@@ -21,6 +21,9 @@ use hubcast::time::Instant;
 /// The nesting limit of Maelstrom's JSON parser.
 const MAX_DEPTH: usize = 1000;
 
+/// How many bytes of a malformed line are quoted.
+const MAX_QUOTED: usize = 200;
+
 /// Earlier output that affects how a node's next line is read.
 #[derive(Debug, Default)]
 pub struct Outputs {
@@ -32,9 +35,9 @@ pub struct Outputs {
     pub ignored: BTreeMap<usize, String>,
 }
 
-/// The first 200 bytes of a line, as text.
+/// The start of a line, as text.
 fn quote(line: &[u8]) -> Cow<'_, str> {
-    String::from_utf8_lossy(&line[..line.len().min(200)])
+    String::from_utf8_lossy(&line[..line.len().min(MAX_QUOTED)])
 }
 
 /// Builds the failure for a malformed line, quoting it on a separate line.
@@ -48,10 +51,12 @@ pub fn malformed(node: usize, what: &str, line: &[u8]) -> Failure {
 }
 
 impl Engine<'_> {
+    /// Handles a line from node `src`, unless Maelstrom would have stopped reading that node.
     pub(super) fn handle_line(&mut self, src: usize, line: &[u8]) -> Result<(), Failure> {
         if self.outputs.ignored.contains_key(&src) {
             return Ok(());
         }
+
         let now = self.host.now();
         match self.read_line(now, src, line) {
             Err(failure) if self.can_continue_after(&failure) => {
@@ -89,6 +94,7 @@ impl Engine<'_> {
         let name = &self.node_ids[node];
         let text =
             format!("Maelstrom would stop reading {name}'s output at {at}, because {reason}");
+
         // The report lists these one per line.
         self.counts.unread_nodes.push(text.replace('\n', "; "));
         self.outputs.ignored.insert(node, text);
@@ -96,6 +102,7 @@ impl Engine<'_> {
             .record(now, RunEvent::StopReading { node, trigger })
     }
 
+    /// Parses a line, checks its envelope, and passes the message on.
     fn read_line(&mut self, now: Instant, src: usize, line: &[u8]) -> Result<(), Failure> {
         if line.trim_ascii().is_empty() {
             if self.outputs.with_joined_lines.contains(&src) {
@@ -108,6 +115,7 @@ impl Engine<'_> {
             self.outputs.blank.insert(src);
             return Ok(());
         }
+
         let json = match Json::parse_nested(line, MAX_DEPTH) {
             Ok(json) => json,
             Err(error) => {
@@ -118,19 +126,13 @@ impl Engine<'_> {
                 return self.read_line(now, src, &repaired);
             }
         };
-        if self.outputs.blank.remove(&src) {
+
+        let follows_blank_line = self.outputs.blank.remove(&src);
+        if follows_blank_line {
             let what = "it is blank, but every line must be a message";
             return Err(malformed(src, what, b"\n"));
         }
-        let known = ["id", "src", "dest", "body"];
-        let members = json.as_object().unwrap_or_default();
-        if let Some((key, _)) = members.iter().find(|(key, _)| !known.contains(&&**key)) {
-            let what = format!("it has the key {key}, but only id, src, dest and body are allowed");
-            return Err(malformed(src, &what, line));
-        }
-        if json.get("id").is_some_and(|id| !is_integer(id)) {
-            return Err(malformed(src, "id must be an integer if present", line));
-        }
+        check_envelope(src, line, &json)?;
 
         match self.with_empty_body(&json) {
             Some(json) => self.handle_message(now, src, json.to_string().as_bytes(), &json),
@@ -158,6 +160,7 @@ impl Engine<'_> {
         if rest.is_empty() || !line.starts_with(read) {
             return;
         }
+
         let name = &self.node_ids[src];
         let text = clip(&String::from_utf8_lossy(rest));
         if rest.starts_with(b"{") {
@@ -172,6 +175,21 @@ impl Engine<'_> {
                 .add_stricter(format!("{name} wrote {text:?} after a message"));
         }
     }
+}
+
+/// Rejects an envelope with an unknown key, or with an `id` that is not an integer.
+fn check_envelope(src: usize, line: &[u8], json: &Json<'_>) -> Result<(), Failure> {
+    let known = ["id", "src", "dest", "body"];
+    let members = json.as_object().unwrap_or_default();
+    if let Some((key, _)) = members.iter().find(|(key, _)| !known.contains(&&**key)) {
+        let what = format!("it has the key {key}, but only id, src, dest and body are allowed");
+        return Err(malformed(src, &what, line));
+    }
+
+    if json.get("id").is_some_and(|id| !is_integer(id)) {
+        return Err(malformed(src, "id must be an integer if present", line));
+    }
+    Ok(())
 }
 
 /// Explains why a line is not valid JSON, and the likely cause.
@@ -200,20 +218,26 @@ fn repair(line: &[u8], error: &JsonError) -> Option<Vec<u8>> {
 }
 
 /// Replaces each escaped lone surrogate with U+FFFD.
+///
+/// JSON escapes a character above U+FFFF as a pair of *surrogates*: one from D800 to DBFF, then one
+/// from DC00 to DFFF. Either is meaningless alone.
 fn replace_lone_surrogates(line: &[u8]) -> Cow<'_, [u8]> {
+    const ESCAPE_LENGTH: usize = r"\u0000".len();
     let unit = |at: usize| -> Option<u16> {
-        let digits = line.get(at..at + 6)?.strip_prefix(b"\\u")?;
+        let digits = line.get(at..at + ESCAPE_LENGTH)?.strip_prefix(b"\\u")?;
         u16::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()
     };
-    let (mut repaired, mut at) = (Cow::Borrowed(line), 0);
+
+    let mut repaired = Cow::Borrowed(line);
+    let mut at = 0;
     while let Some(offset) = line[at..].iter().position(|&byte| byte == b'\\') {
         at += offset;
-        at += match (unit(at), unit(at + 6)) {
+        at += match (unit(at), unit(at + ESCAPE_LENGTH)) {
             // A valid pair.
-            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => 12,
+            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => 2 * ESCAPE_LENGTH,
             (Some(0xd800..0xe000), _) => {
-                repaired.to_mut()[at..at + 6].copy_from_slice(b"\\ufffd");
-                6
+                repaired.to_mut()[at..at + ESCAPE_LENGTH].copy_from_slice(b"\\ufffd");
+                ESCAPE_LENGTH
             }
             // Skip the escaped character, which may be another backslash.
             _ => 2.min(line.len() - at),

@@ -36,11 +36,12 @@ impl Engine<'_> {
             return Ok(());
         };
 
+        let id = RequestId { address, msg_id };
         match self.clients.addresses.purpose(address) {
             Purpose::Init { client }
             | Purpose::Topology { client }
             | Purpose::Operations { client } => {
-                self.match_reply(now, src, client, RequestId { address, msg_id }, body)?;
+                self.match_reply(now, src, client, id, body)?;
             }
             Purpose::Observer { node } if node == src && self.is_story() => {
                 self.observations.open_polls.remove(&src);
@@ -50,11 +51,7 @@ impl Engine<'_> {
                 self.handle_observation(now, src, msg_id, body);
             }
             Purpose::Restart { node, incarnation } if node == src => {
-                if self
-                    .clients
-                    .addresses
-                    .has_sent(RequestId { address, msg_id })
-                {
+                if self.clients.addresses.has_sent(id) {
                     self.handle_init_ok_after_restart(now, src, incarnation, body)?;
                 }
             }
@@ -107,11 +104,13 @@ impl Engine<'_> {
         }
 
         if let Some(request) = self.clients.end_request(client, id) {
+            // `init` had `msg_id` 1 too, so this node does not deduplicate by `msg_id` alone.
             if id.msg_id == 1 && matches!(request, Request::Operation(_)) {
                 self.clients.first_requests.answered.insert(node);
             }
             return self.complete_request(now, client, request, body);
         }
+
         if let Some(&request_time) = self.clients.abandoned.get(&id) {
             return self.handle_late_reply(now, src, id.address, request_time, body);
         }
@@ -134,8 +133,8 @@ impl Engine<'_> {
             return Ok(());
         }
 
+        // It may have the right address and the wrong `in_reply_to`.
         let name = &self.node_ids[src];
-        let dest = addresses.describe(id.address);
         let pending = self.clients.pending_of(client);
         let awaited = pending.filter(|pending| pending.id.address == id.address);
         if let Some(awaited) = awaited {
@@ -151,6 +150,8 @@ impl Engine<'_> {
             return Ok(());
         }
 
+        // Or it may have the right `in_reply_to` and the wrong address.
+        let dest = addresses.describe(id.address);
         let (waiting, text) = match self.find_misdirected(src, &dest, body) {
             Some(Misdirected { client, text }) => (Some(client), text),
             None if was_requested => return Ok(()),
@@ -162,6 +163,8 @@ impl Engine<'_> {
                 )
             }
         };
+
+        // Maelstrom has closed this client, and a message to it kills the reader thread.
         if matches!(purpose, Purpose::Init { .. }) && self.options.has_quirks() {
             return Err(Failure::of(src, text).with_kind(FailureKind::ClosedClient));
         }
@@ -205,9 +208,12 @@ impl Engine<'_> {
             return;
         };
         let Some(kind) = type_of(body).and_then(|kind| kind.strip_suffix("_ok")) else {
-            slot.has_called_itself |= dest == src;
+            if dest == src {
+                slot.has_called_itself = true;
+            }
             return;
         };
+
         let is_to_itself = dest == src && !slot.has_called_itself;
         if !is_to_itself && !["init", "topology"].contains(&kind) {
             return;
@@ -247,23 +253,23 @@ impl Engine<'_> {
             "{name} sent {client} its {kind} for a request made {after:.1} s earlier, when the client had \
              already given up{pause_note}"
         );
-        if self.options.has_quirks() {
-            let id = self.transport.last_id();
-            if self.counts.unread_nodes.is_empty() {
-                let (period, is_final) = (request_time..now, false);
-                self.counts.late_reply = Some(Timeout {
-                    node,
-                    period,
-                    is_final,
-                });
-            }
-            self.ignore_node(now, node, &text, Trigger::LateReply { id })?;
-        } else {
-            let consequence = "Maelstrom would stop reading its output";
+
+        if !self.options.has_quirks() {
             self.counts
                 .problems
-                .add_stricter(format!("{text}; {consequence}"));
+                .add_stricter(format!("{text}; Maelstrom would stop reading its output"));
+            return Ok(());
         }
-        Ok(())
+
+        // Once one node is ignored, later timeouts may be mere consequences of that.
+        if self.counts.unread_nodes.is_empty() {
+            self.counts.late_reply = Some(Timeout {
+                node,
+                period: request_time..now,
+                is_final: false,
+            });
+        }
+        let id = self.transport.last_id();
+        self.ignore_node(now, node, &text, Trigger::LateReply { id })
     }
 }

@@ -49,7 +49,7 @@ use crate::sim::nodes::Host;
 use crate::sim::nodes::queue::Queue;
 use crate::support::failure::Failure;
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{AnomalyKind, Kind, Load};
+use crate::workloads::{AnomalyKind, Load, Verdict};
 use clients::{Clients, Request};
 use events::Queued;
 use faults::Faults;
@@ -116,6 +116,7 @@ pub struct Engine<'a> {
 }
 
 impl<'a> Engine<'a> {
+    /// Prepares a run of `load` on the nodes of `host`. Nothing is sent until [`Engine::run`].
     pub fn new(
         options: &'a Options,
         load: Box<dyn Load>,
@@ -124,12 +125,17 @@ impl<'a> Engine<'a> {
         show_progress: bool,
     ) -> Engine<'a> {
         let timeout = load.timeout(options.network.latency);
-        let kind = |kind: Kind| KindCounts {
-            name: kind.name(),
-            timeout: timeout.unwrap_or(CLIENT_TIMEOUT),
-            role: kind.role(),
-            ..KindCounts::default()
-        };
+        let kinds = load
+            .profile()
+            .kinds()
+            .map(|kind| KindCounts {
+                name: kind.name(),
+                timeout: timeout.unwrap_or(CLIENT_TIMEOUT),
+                role: kind.role(),
+                ..KindCounts::default()
+            })
+            .collect();
+
         Engine {
             options,
             host,
@@ -146,7 +152,7 @@ impl<'a> Engine<'a> {
             observations: Observations::new(options.nodes.count),
             outputs: Outputs::default(),
             counts: Counts {
-                kinds: load.profile().kinds().map(kind).collect(),
+                kinds,
                 ..Counts::default()
             },
             load,
@@ -166,6 +172,8 @@ impl<'a> Engine<'a> {
     pub fn run(mut self) -> Result<(RunResult, Recording), Failure> {
         let result = self.run_phases();
         self.progress.clear();
+
+        // An aborted run needs this evidence too.
         self.record_stalls()?;
         self.record_input(result.as_ref().err())?;
         if let Err(failure) = result {
@@ -173,7 +181,27 @@ impl<'a> Engine<'a> {
             let failure = self.explain_ignored_topology(failure);
             return Err(self.explain_failure(failure));
         }
+
         self.explain_ignored_operations();
+        let verdict = self.build_verdict();
+        let mut result = RunResult::new(self.options, std::mem::take(&mut self.counts), verdict);
+        evidence::require(&mut result);
+
+        // These steps come last, because a dump or a closed stdin makes the nodes exit.
+        if self.needs_goroutines(&result) {
+            self.host.dump_goroutines();
+        }
+        result.counts.diagnoses = self.host.diagnoses();
+        if !result.counts.timeouts.is_empty() {
+            self.record_late_replies()?;
+        }
+
+        self.recording.flush()?;
+        Ok((result, self.recording))
+    }
+
+    /// The checker's verdict, with the warnings and notes that only the engine can add.
+    fn build_verdict(&mut self) -> Verdict {
         let mut verdict = self.load.verdict();
         self.explain_stale_reads(&mut verdict);
         if self.is_story() {
@@ -182,6 +210,7 @@ impl<'a> Engine<'a> {
                 .enforce(&[AnomalyKind::UnknownValue, AnomalyKind::ForgottenCommit]);
         }
         verdict.warnings.extend(self.transport.effects.warnings());
+
         let options = self.options;
         if options.job == Job::Test
             && options.rules.consistency.is_none()
@@ -194,17 +223,7 @@ impl<'a> Engine<'a> {
                 models.names().join(", ")
             ));
         }
-        let mut result = RunResult::new(options, std::mem::take(&mut self.counts), verdict);
-        evidence::require(&mut result);
-        if self.needs_goroutines(&result) {
-            self.host.dump_goroutines();
-        }
-        result.counts.diagnoses = self.host.diagnoses();
-        if !result.counts.timeouts.is_empty() {
-            self.record_late_replies()?;
-        }
-        self.recording.flush()?;
-        Ok((result, self.recording))
+        verdict
     }
 
     /// Counts and records the machine's stalls since the load began.
@@ -215,6 +234,7 @@ impl<'a> Engine<'a> {
         self.counts
             .stalls
             .retain(|stall| stall.end >= self.load_start);
+
         for &stall in &self.counts.stalls {
             self.recording
                 .record(self.host.now(), RunEvent::Stall(stall))?;
@@ -222,11 +242,13 @@ impl<'a> Engine<'a> {
         Ok(())
     }
 
+    /// The event loop. Each pass handles what is due, and then waits for a line or the next event.
     fn run_phases(&mut self) -> Result<(), Failure> {
         if self.progress.is_shown {
             self.queue.schedule(Instant::ZERO, Queued::Progress);
         }
         self.send_to_nodes(self.options.nodes.count, &Request::Init)?;
+
         while self.phase != Phase::Over {
             self.draw_progress();
             if !self.has_transcript {
@@ -234,6 +256,7 @@ impl<'a> Engine<'a> {
                     .or_else(|failure| self.check_failure(failure))?;
             }
             self.run_interactive_steps()?;
+
             if self.has_transcript && self.is_over() {
                 self.end_story()?;
             }
@@ -244,29 +267,37 @@ impl<'a> Engine<'a> {
                     continue;
                 }
             }
-            // The queue is never empty: it holds either a waiting client's timeout or the start of
-            // the next phase.
-            let until = self.queue.next_time().unwrap_or(Instant::ZERO);
-            let until = match self.interactive_steps {
-                Some(_) => until.min(self.host.now() + interactive_steps::INTERVAL),
-                None => until,
-            };
-            let before = self.host.now();
-            let received = self.host.wait(until);
-            self.adjust_for_suspension();
-            let handled = received.and_then(|received| match received {
-                Some((node, line)) => self.handle_line(node, &line),
-                // A node may have received values before the wait without sending anything.
-                None if self.has_transcript => self
-                    .record_known_values(before)
-                    .and_then(|()| self.handle_next_event()),
-                None => Ok(()),
-            });
-            handled
-                .and_then(|()| self.record_known_values(self.host.now()))
-                .or_else(|failure| self.check_failure(failure))?;
+
+            if let Err(failure) = self.wait_and_handle() {
+                self.check_failure(failure)?;
+            }
         }
         Ok(())
+    }
+
+    /// Waits until a node writes a line, and handles it. Gives up when the next event is due.
+    fn wait_and_handle(&mut self) -> Result<(), Failure> {
+        // The queue is never empty: it holds either a waiting client's timeout or the start of
+        // the next phase.
+        let mut until = self.queue.next_time().unwrap_or(Instant::ZERO);
+        if self.interactive_steps.is_some() {
+            until = until.min(self.host.now() + interactive_steps::INTERVAL);
+        }
+
+        let before = self.host.now();
+        let received = self.host.wait(until);
+        self.adjust_for_suspension();
+
+        match received? {
+            Some((node, line)) => self.handle_line(node, &line)?,
+            None if self.has_transcript => {
+                // A node may have received values before the wait without sending anything.
+                self.record_known_values(before)?;
+                self.handle_next_event()?;
+            }
+            None => {}
+        }
+        self.record_known_values(self.host.now())
     }
 
     /// Converts a time to the clock of timelines and reports, which in a story starts with it.

@@ -43,25 +43,35 @@ impl Engine<'_> {
         }
     }
 
+    /// Schedules the first operation and fault, a story's steps, and the end of the load.
     fn begin_load(&mut self) {
         let now = self.host.now();
-        (self.phase, self.load_start) = (Phase::Load, now);
+        self.phase = Phase::Load;
+        self.load_start = now;
         self.postponed = Duration::ZERO;
-        let is_empty = |(_, action): &(Duration, Action)| matches!(action, Action::Say(_));
-        self.waits_for_input =
-            self.interactive_steps.is_some() && self.options.load.steps.iter().all(is_empty);
+
+        let has_only_narration = self
+            .options
+            .load
+            .steps
+            .iter()
+            .all(|(_, action)| matches!(action, Action::Say(_)));
+        self.waits_for_input = self.interactive_steps.is_some() && has_only_narration;
         if !self.waits_for_input {
             self.queue
                 .schedule(now + self.options.load.warm_up, Queued::StartOfStory);
         }
+
         self.clients.next_crash = self.load.profile().crash_interval.map(|_| now);
         let pause = self.clients.draw_pause(self.options);
         self.queue.schedule(now + pause, Queued::NextOperation);
+
         for (at, action) in &self.options.load.steps {
             self.queue.schedule(now + *at, Queued::Step(action.clone()));
         }
         self.queue
             .schedule(now + self.options.load.time_limit, Queued::EndOfLoad);
+
         if !self.options.faults.types.is_empty() {
             // As in Maelstrom, the first fault begins with the load.
             self.queue.schedule(now, Queued::Nemesis);
@@ -74,6 +84,7 @@ impl Engine<'_> {
         self.recording.record_end(now)?;
         self.clients.is_operation_due = false;
         self.end_faults(now)?;
+
         self.clients.final_start = now + self.quiet_time();
         self.queue
             .schedule(self.clients.final_start, Queued::FinalRequests);
@@ -86,11 +97,12 @@ impl Engine<'_> {
         self.phase == Phase::Load && self.host.is_idle() && !self.queue.iter().any(is_pending)
     }
 
-    /// Ends a described run. The checker needs a final read from each running node.
+    /// Ends a run with a transcript. The checker needs a final read from each running node.
     pub(super) fn end_story(&mut self) -> Result<(), Failure> {
         self.phase = Phase::Final;
         self.recording.record_end(self.host.now())?;
         self.clients.cancel_requests(|_| true);
+
         if self.is_story() {
             self.read_from_nodes()
         } else {
@@ -98,6 +110,7 @@ impl Engine<'_> {
         }
     }
 
+    /// How long the nodes get to converge between the load and the final requests.
     pub(super) fn quiet_time(&self) -> Duration {
         if self.has_final_phase() {
             self.options.load.quiet
@@ -114,8 +127,11 @@ impl Engine<'_> {
                 .schedule(now + END_CHECK_INTERVAL, Queued::FinalRequests);
             return Ok(());
         }
-        (self.phase, self.clients.final_start) = (Phase::Final, now);
+
+        self.phase = Phase::Final;
+        self.clients.final_start = now;
         self.observations.observer.stop();
+
         if self.has_final_phase() {
             for client in 0..self.options.clients() {
                 // A story reads each running node once. A second read could refresh a stale view.
@@ -144,10 +160,12 @@ impl Engine<'_> {
 
     /// Sends `request` to the first `nodes` nodes, using each node's first client.
     pub(super) fn send_to_nodes(&mut self, nodes: usize, request: &Request) -> Result<(), Failure> {
-        (0..nodes).try_for_each(|client| {
-            self.send_request(client, request.clone())
-                .or_else(|failure| self.check_failure(failure))
-        })
+        for client in 0..nodes {
+            if let Err(failure) = self.send_request(client, request.clone()) {
+                self.check_failure(failure)?;
+            }
+        }
+        Ok(())
     }
 
     /// Returns the failure if it is fatal. Node failures are ignored once the checker has all its

@@ -19,6 +19,7 @@ impl Engine<'_> {
         let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
         let id = in_reply_to.map(|msg_id| RequestId { address, msg_id });
         let request = id.and_then(|id| self.clients.end_request(src, id));
+
         if request.is_some()
             && let Some(Json::Object(totals)) = body.get("totals")
         {
@@ -29,6 +30,7 @@ impl Engine<'_> {
         }
     }
 
+    /// Handles the reply to `request`. A bad reply to `init` or `topology` aborts the run.
     pub(super) fn complete_request(
         &mut self,
         now: Instant,
@@ -38,35 +40,24 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         let request_kind = request.kind();
         let is_ok = type_of(body).and_then(|kind| kind.strip_suffix("_ok")) == Some(request_kind);
+
         match request {
             Request::Operation(operation) if is_ok => {
                 self.handle_first_reply(now, operation, body)?;
-            }
-            Request::FollowUp(request, first, reply) if is_ok => {
-                let counts = self.counts.of(request.kind);
-                let fields = self.load.profile().reply_fields(request.kind);
-                if let Some(why) = find_schema_error(body, fields) {
-                    counts.outcomes.indeterminate += 1;
-                    let reason = || format!("{} {why}", first.node);
-                    counts.refused.get_or_insert_with(reason);
-                    self.replace_client(client);
-                    self.handle_rejected_reply(now, &first, &why, body)?;
-                    self.end_if_final(&first, false)?;
-                } else {
-                    counts.outcomes.ok += 1;
-                    counts.latency.push(now - request.begun.time);
-                    self.complete(now, first, &reply)?;
-                }
             }
             Request::Operation(operation) => {
                 self.handle_error(now, &operation, body)?;
                 self.end_if_final(&operation, false)?;
             }
+            Request::FollowUp(request, first, reply) if is_ok => {
+                self.handle_follow_up_ok(now, &request, first, &reply, body)?;
+            }
             Request::FollowUp(request, first, _) => {
                 let counts = self.counts.of(request.kind);
                 counts.outcomes.failed += 1;
-                let error = || format!("{} replied with {}", first.node, clip(&body.to_string()));
-                counts.error.get_or_insert_with(error);
+                counts
+                    .error
+                    .get_or_insert_with(|| describe_error(&first.node, body));
                 self.handle_error(now, &first, body)?;
                 self.end_if_final(&first, false)?;
             }
@@ -84,6 +75,7 @@ impl Engine<'_> {
                 return Err(Failure::of(self.clients.node_of(client), text));
             }
         }
+
         self.begin_waiting_operation()
     }
 
@@ -109,6 +101,7 @@ impl Engine<'_> {
         } else {
             Err(format!("sent an unexpected reply to its final {kind}"))
         };
+
         if let Err(why) = result {
             let text = format!("{} {why}: {body}", operation.node);
             self.counts.problems.add_stricter(text);
@@ -122,9 +115,15 @@ impl Engine<'_> {
         operation: Operation,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
+        let fields = self.load.profile().reply_fields(operation.kind);
+        if find_schema_error(body, fields).is_some() {
+            // This rejects the reply.
+            return self.complete(now, operation, body);
+        }
+
         // A poll in a story advances its client's offsets, but does not commit them.
-        if find_schema_error(body, self.load.profile().reply_fields(operation.kind)).is_none()
-            && let Some(request) = self.load.next_request(&operation, body)
+        let next_request = self.load.next_request(&operation, body);
+        if let Some(request) = next_request
             && !self.is_story()
         {
             let client = operation.client;
@@ -132,6 +131,34 @@ impl Engine<'_> {
             return self.send_request(client, follow_up);
         }
         self.complete(now, operation, body)
+    }
+
+    /// Handles a successful reply to a follow-up, such as the commit after a poll. The checker only
+    /// now learns of the operation `first` and its reply.
+    fn handle_follow_up_ok(
+        &mut self,
+        now: Instant,
+        follow_up: &Operation,
+        first: Operation,
+        first_reply: &Json<'_>,
+        body: &Json<'_>,
+    ) -> Result<(), Failure> {
+        let counts = self.counts.of(follow_up.kind);
+        let fields = self.load.profile().reply_fields(follow_up.kind);
+
+        if let Some(why) = find_schema_error(body, fields) {
+            counts.outcomes.indeterminate += 1;
+            counts
+                .refused
+                .get_or_insert_with(|| format!("{} {why}", first.node));
+            self.replace_client(follow_up.client);
+            self.handle_rejected_reply(now, &first, &why, body)?;
+            return self.end_if_final(&first, false);
+        }
+
+        counts.outcomes.ok += 1;
+        counts.latency.push(now - follow_up.begun.time);
+        self.complete(now, first, first_reply)
     }
 
     /// Completes an operation once all its requests have succeeded.
@@ -142,11 +169,12 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         operation.ended = self.clients.create_mark(now);
-        let result = match find_schema_error(body, self.load.profile().reply_fields(operation.kind))
-        {
+        let fields = self.load.profile().reply_fields(operation.kind);
+        let result = match find_schema_error(body, fields) {
             Some(why) => Err(why),
             None => self.load.handle_ok(&operation, body),
         };
+
         match result {
             Ok(()) => self.record_success(now, &operation, body)?,
             Err(why) => {
@@ -167,17 +195,25 @@ impl Engine<'_> {
         let counts = self.counts.of(operation.kind);
         counts.outcomes.ok += 1;
         counts.latency.push(now - operation.begun.time);
+
+        // During a fault, the observer measures how long each new value takes to spread.
         if let Some(spread) = &mut self.observations.spread
             && let Some(value) = self.load.added_value(operation)
         {
             spread.add_value(now, self.clients.node_of(client), value);
         }
+
         let is_set = entry(self.options.workload).has_integer_items;
-        let shown = is_set.then(|| self.load.shown_values(body)).flatten();
+        let shown = if is_set {
+            self.load.shown_values(body)
+        } else {
+            None
+        };
         self.recording.record_success(now, client, shown, |line| {
             write_operation(operation, line);
             self.load.write_reply(body, line);
         })?;
+
         // Built-in nodes already get a snapshot after every message, until they hold too many
         // values.
         if self.is_story() && (!self.options.virtual_time || self.observations.is_unpolled) {
@@ -199,10 +235,12 @@ impl Engine<'_> {
         let node = &operation.node;
         let body = clip(&body.to_string());
         let text = format!("{node} {why}: {body}; Maelstrom rejects this reply");
+
         let counts = self.counts.of(operation.kind);
         counts.outcomes.indeterminate += 1;
         counts.refused.get_or_insert_with(|| text.clone());
         self.counts.problems.add_unusable_reply(text);
+
         self.recording
             .record_operation(now, operation.client, Stage::Info, |_| ())
     }
@@ -220,22 +258,10 @@ impl Engine<'_> {
             self.abandon(operation);
             return self.handle_rejected_reply(now, operation, &wrong_type(kind, body), body);
         }
+
         let code = body.get("code").and_then(Json::as_int);
-        let definite = code.filter(|code| find_error(*code).is_some_and(|error| error.is_definite));
-        if let Some(code) = definite {
-            self.load.handle_rejection(operation, code);
-        }
-        let definite = definite.filter(|_| self.load.profile().has_definite_errors);
-        let counts = self.counts.of(operation.kind);
-        let error = || format!("{name} replied with {}", clip(&body.to_string()));
-        counts.error.get_or_insert_with(error);
-        let outcomes = &mut counts.outcomes;
-        if definite.is_some() || operation.is_idempotent {
-            outcomes.failed += 1;
-        } else {
-            outcomes.indeterminate += 1;
-            self.abandon(operation);
-        }
+        let step = self.count_error(operation, code, body);
+
         if code.is_none() {
             self.counts.problems.add_stricter(format!(
                 "{name} replied with an error that has no code: {body}"
@@ -245,7 +271,7 @@ impl Engine<'_> {
                 .problems
                 .add_stricter(format!("{name} replied to its final {kind} with {body}"));
         }
-        let step = definite.map_or(Stage::Info, |_| Stage::Fail);
+
         self.recording
             .record_operation(now, operation.client, step, |line| {
                 if let Some(code) = code {
@@ -256,6 +282,39 @@ impl Engine<'_> {
                 }
             })
     }
+
+    /// Counts an error reply, and returns how the operation ends in the history.
+    ///
+    /// A *definite* error says that the operation had no effect. Any other leaves that open.
+    fn count_error(&mut self, operation: &Operation, code: Option<i64>, body: &Json<'_>) -> Stage {
+        let definite_code =
+            code.filter(|code| find_error(*code).is_some_and(|error| error.is_definite));
+        if let Some(code) = definite_code {
+            self.load.handle_rejection(operation, code);
+        }
+        let is_definite = definite_code.is_some() && self.load.profile().has_definite_errors;
+
+        let counts = self.counts.of(operation.kind);
+        counts
+            .error
+            .get_or_insert_with(|| describe_error(&operation.node, body));
+        if is_definite || operation.is_idempotent {
+            counts.outcomes.failed += 1;
+        } else {
+            counts.outcomes.indeterminate += 1;
+            self.abandon(operation);
+        }
+
+        if is_definite {
+            Stage::Fail
+        } else {
+            Stage::Info
+        }
+    }
+}
+
+fn describe_error(node: &str, body: &Json<'_>) -> String {
+    format!("{node} replied with {}", clip(&body.to_string()))
 }
 
 pub(super) fn type_of<'a>(body: &'a Json<'_>) -> Option<&'a str> {
@@ -298,7 +357,9 @@ pub(super) fn is_integer(value: &Json<'_>) -> bool {
 /// Why Maelstrom would reject this reply, if it would. Its reply schemas are closed (`defrpc` in
 /// client.clj), so only the standard fields and `fields` are allowed.
 fn find_schema_error(body: &Json<'_>, fields: &[&str]) -> Option<String> {
-    let (members, kind) = (body.as_object()?, type_of(body).unwrap_or(""));
+    let members = body.as_object()?;
+    let kind = type_of(body).unwrap_or("");
+
     members.iter().find_map(|(name, value)| match &**name {
         "type" | "in_reply_to" => None,
         "msg_id" if is_integer(value) => None,

@@ -58,6 +58,7 @@ impl Engine<'_> {
         self.counts.ops += 1;
         let counts = self.counts.of(operation.kind);
         counts.begun += 1;
+
         let end = match operation.local_end {
             Some(LocalEnd::Crash) => {
                 counts.outcomes.indeterminate += 1;
@@ -70,6 +71,7 @@ impl Engine<'_> {
                 Stage::Ok
             }
         };
+
         for step in [Stage::Invoke, end] {
             self.recording
                 .record_operation(now, client, step, |line| write_operation(operation, line))?;
@@ -82,14 +84,18 @@ impl Engine<'_> {
     /// While all clients are busy, one operation waits and no more are scheduled. A slow node
     /// therefore gets fewer operations rather than a backlog.
     pub(super) fn begin_due_operation(&mut self, due: Instant) -> Result<(), Failure> {
-        if !self.clients.take_due_operation() {
+        let is_claimed = self.clients.take_due_operation();
+        if !is_claimed {
             return Ok(());
         }
+
         let pause = self.clients.draw_pause(self.options);
         self.queue.schedule(due + pause, Queued::NextOperation);
+
         let client = self.clients.choose(self.options.job, &*self.load);
         self.counts.last_op = Some(self.host.now());
-        let operation = if self.clients.take_due_crash(&*self.load, self.host.now()) {
+        let is_crash = self.clients.take_due_crash(&*self.load, self.host.now());
+        let operation = if is_crash {
             Operation {
                 local_end: Some(LocalEnd::Crash),
                 ..Operation::new(Kind::Crash)
@@ -97,6 +103,7 @@ impl Engine<'_> {
         } else {
             self.load.next_operation(client, &mut self.clients.rng)
         };
+
         if operation.local_end.is_some() {
             return self.complete_locally(client, &operation);
         }
@@ -108,20 +115,24 @@ impl Engine<'_> {
         self.begin_due_operation(self.host.now())
     }
 
+    /// Sends a request to the client's node. The client is then busy until a reply or a timeout.
     pub(super) fn send_request(
         &mut self,
         client: usize,
         mut request: Request,
     ) -> Result<(), Failure> {
         self.draw_progress();
-        let (now, node) = (self.host.now(), self.clients.node_of(client));
+        let now = self.host.now();
+        let node = self.clients.node_of(client);
+
+        // The checker needs to know who sent an operation, to which node, and when.
         if let Request::Operation(operation)
         | Request::FollowUp(operation, ..)
         | Request::Extra(operation) = &mut request
         {
             operation.client = client;
             operation.node.clone_from(&self.node_ids[node]);
-            // A described story ends with these reads, so no further requests follow.
+            // A run with a transcript ends with these reads, so no further requests follow.
             let is_final = matches!(self.phase, Phase::Final | Phase::Extra);
             operation.is_final = is_final && !self.has_transcript;
             operation.begun = self.clients.create_mark(now);
@@ -143,7 +154,9 @@ impl Engine<'_> {
 
         let line = self.encode_request(id, node, &request);
         let is_maelstrom_request = !matches!(request, Request::Extra(_) | Request::Stats);
-        self.counts.client_messages += u64::from(is_maelstrom_request);
+        if is_maelstrom_request {
+            self.counts.client_messages += 1;
+        }
         self.clients.begin_request(client, id, request);
 
         self.recording
@@ -197,7 +210,9 @@ impl Engine<'_> {
 
     /// Writes each node's suggested neighbours. hubcast ignores them.
     fn write_topology(&self, body: &mut Object<'_>) {
-        let (nodes, topology) = (self.node_ids.len(), self.options.nodes.topology);
+        let nodes = self.node_ids.len();
+        let topology = self.options.nodes.topology;
+
         body.object("topology", |object| {
             if topology.is_empty(nodes) {
                 return;
@@ -227,6 +242,7 @@ impl Engine<'_> {
 
         match request {
             Request::Operation(operation) => {
+                // The node may have taken it for a duplicate, which `probe.rs` tests after the run.
                 if id.msg_id == 1 && unmatched.is_none() && !self.is_story() {
                     self.clients
                         .first_requests
@@ -269,6 +285,8 @@ impl Engine<'_> {
         if counts.unmatched.is_none() {
             counts.unmatched.clone_from(&unmatched);
         }
+
+        // The request may still take effect, which only matters if it changes something.
         if operation.is_idempotent {
             counts.outcomes.failed += 1;
         } else {
@@ -292,7 +310,8 @@ impl Engine<'_> {
     }
 
     fn note_final_timeout(&mut self, node: usize, kind: &str, detail: &str) {
-        let (name, time) = (&self.node_ids[node], CLIENT_TIMEOUT.as_secs());
+        let name = &self.node_ids[node];
+        let time = CLIENT_TIMEOUT.as_secs();
         let text = format!("{name} did not reply to its final {kind} within {time} s{detail}");
         self.counts.problems.add_stricter(text);
     }

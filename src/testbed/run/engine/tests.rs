@@ -5,6 +5,7 @@ use super::*;
 use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
+use crate::workloads::Kind;
 use crate::workloads::Rule;
 use hubcast::json::Json;
 use hubcast::message::{self, Message};

@@ -57,7 +57,7 @@ pub fn compared(options: &Options) -> &'static [Limits] {
 pub fn deciding(options: &Options) -> &'static [Limits] {
     match limits(options) {
         _ if options.job == Job::Test && !options.is_strict() => &[],
-        [_, second] if options.is_tuned() => std::slice::from_ref(second),
+        [_, limits_3e] if options.is_tuned() => std::slice::from_ref(limits_3e),
         limits => limits,
     }
 }

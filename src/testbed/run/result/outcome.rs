@@ -1,4 +1,7 @@
 //! A run's verdict and the limit checks behind it.
+//!
+//! A *stall* is a period in which the machine kept a node or the testbed waiting for a CPU. A
+//! value's *stable latency* is the time until every read returns it.
 
 use super::{Limits, RunResult, Validity, deciding};
 
@@ -55,6 +58,7 @@ impl Check {
     pub(super) fn new(metric: Metric, measured: f64, best_case: f64, limit: f64) -> Check {
         let is_inclusive = matches!(metric, Metric::Target | Metric::FirstRoundTrip);
         let is_within = |value| value < limit || (is_inclusive && value == limit);
+
         let outcome = if is_within(measured) {
             Outcome::Pass
         } else if is_within(best_case) {
@@ -72,6 +76,7 @@ impl Check {
 }
 
 impl RunResult {
+    /// The run's verdict. Limits only matter if the run is valid and the nodes were available.
     pub fn outcome(&self) -> Outcome {
         if self.is_failure_due_to_delay() {
             return Outcome::Inconclusive;
@@ -136,6 +141,7 @@ impl RunResult {
             let strictest = limits.iter().map(limit).reduce(f64::min)?;
             Some(self.check(metric, measured?, strictest))
         };
+
         let median = self.stable_latency.map(|[_, median, ..]| median as f64);
         let max = self.stable_latency.map(|[.., max]| max as f64);
         [

@@ -206,7 +206,8 @@ impl Floods {
     /// Detects replies in both directions that far outnumber the requests. `excused` more of them
     /// may have another reason.
     fn find_bounce(&self, key: Key, copies: Copies, excused: u64) -> Option<Pattern> {
-        let (out, back) = (self.link(key.src, key.dest), self.link(key.dest, key.src));
+        let out = self.link(key.src, key.dest);
+        let back = self.link(key.dest, key.src);
         let explained = REPLIES_PER_REQUEST * (out.requests + back.requests) + excused;
         // A service replies to everything.
         let is_mutual = key.dest >= self.nodes || back.replies * 2 >= copies.count;
@@ -270,7 +271,9 @@ impl Sequence {
 
         if self.in_a_row == STREAK && copies.first < self.newest {
             copies.streaks += 1;
-            self.with_streaks += u64::from(copies.streaks == MIN_STREAKS);
+            if copies.streaks == MIN_STREAKS {
+                self.with_streaks += 1;
+            }
         }
     }
 }
