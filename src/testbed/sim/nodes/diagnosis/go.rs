@@ -8,7 +8,6 @@
 
 use std::collections::BTreeMap;
 
-use super::go_waits;
 use crate::support::terminal::strip_controls;
 
 /// The top-level packages of the standard library that a node may be waiting in.
@@ -106,19 +105,24 @@ impl Stack {
         let Some(location) = Location::parse(line) else {
             return line.trim().clone_into(&mut self.function);
         };
+
         let is_creator = self.function.starts_with("created by ");
         let function = self.function.trim_start_matches("created by ");
         let name = function.rsplit_once('(').map_or(function, |(name, _)| name);
         let package = name.split(['.', '/']).next().unwrap_or_default();
         let is_maelstrom = name.contains("jepsen-io/maelstrom/");
         let is_library = is_maelstrom || location.path.contains("@v") || name.contains("vendor/");
+
         self.has_request |= is_maelstrom && !self.is_main;
         self.is_range |= name == "runtime.chanrecv2";
+
         if !is_library && !STANDARD.contains(&package) {
             let is_wrapper = [".func", "wrap", "main.main"]
                 .iter()
                 .any(|it| name.contains(it));
-            self.depth += usize::from(!is_wrapper && !is_creator);
+            if !is_wrapper && !is_creator {
+                self.depth += 1;
+            }
             if self.frames.is_empty() || !is_creator && self.frames.len() < MAX_FRAMES {
                 self.frames.push(location);
             }
@@ -268,11 +272,11 @@ impl Goroutines {
             .any(|place| place.is_on_lock() || place.reason == "chan send")
     }
 
-    /// See [`go_waits::describe`].
-    pub fn describe(&self, max_idle: usize) -> Vec<String> {
+    /// How many goroutines wait in each place, including a last stack that no blank line has ended.
+    pub fn count_by_place(&self) -> BTreeMap<Place, usize> {
         let mut all = self.clone();
         all.end_stack();
-        go_waits::describe(&all.places, max_idle)
+        all.places
     }
 }
 

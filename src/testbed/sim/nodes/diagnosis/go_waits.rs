@@ -59,19 +59,14 @@ pub fn describe(places: &BTreeMap<Place, usize>, max_idle: usize) -> Vec<String>
 /// Counts the goroutines that are stuck, and those that may be the reason.
 fn select(places: &BTreeMap<Place, usize>, max_idle: usize) -> BTreeMap<Wait<'_>, usize> {
     let sources = Sources::read(places.keys().flat_map(|place| &place.frames));
-    let is_stuck = |place: &Place| match place.suspicion {
-        Suspicion::Stuck => true,
-        Suspicion::Idle => false,
-        _ if places[place] > max_idle => true,
-        Suspicion::MayAwaitReply => {
-            sources.has(place.location()) && !sources.is_idle(place.location())
-        }
-        Suspicion::MayHoldLock | Suspicion::MayBeLoop => false,
-    };
-    if !places.keys().any(is_stuck) {
+    let is_any_stuck = places
+        .iter()
+        .any(|(place, &count)| is_stuck(place, count, max_idle, &sources));
+    if !is_any_stuck {
         return BTreeMap::new();
     }
 
+    // A stuck goroutine may be waiting for the holder of a lock, or for the receiver of a channel.
     let has_lock_wait = places.keys().any(Place::is_on_lock);
     let full_channels: Vec<&str> = places
         .keys()
@@ -89,19 +84,15 @@ fn select(places: &BTreeMap<Place, usize>, max_idle: usize) -> BTreeMap<Wait<'_>
         let location = place.location();
         // `Cond.Wait` releases its lock.
         let may_block = has_lock_wait && place.reason != "Cond.Wait";
-        let lock = place
-            .frames
-            .iter()
-            .find_map(|at| sources.find_lock(at))
-            .filter(|_| may_block);
-        let is_awaited = lock.is_some() || place.frames.iter().any(is_receiver);
-        let is_suspect = match place.suspicion {
-            Suspicion::MayAwaitReply | Suspicion::MayHoldLock => !sources.is_idle(location),
-            Suspicion::MayBeLoop => !sources.has(location),
-            Suspicion::Stuck | Suspicion::Idle => false,
+        let lock = if may_block {
+            place.frames.iter().find_map(|at| sources.find_lock(at))
+        } else {
+            None
         };
+        let is_awaited = lock.is_some() || place.frames.iter().any(is_receiver);
 
-        if is_stuck(place) || is_awaited || is_suspect {
+        if is_stuck(place, *count, max_idle, &sources) || is_awaited || is_suspect(place, &sources)
+        {
             let wait = Wait {
                 location,
                 reason: &place.reason,
@@ -113,4 +104,26 @@ fn select(places: &BTreeMap<Place, usize>, max_idle: usize) -> BTreeMap<Wait<'_>
         }
     }
     waits
+}
+
+/// Whether the `count` goroutines in this place are evidence of a hang on their own.
+fn is_stuck(place: &Place, count: usize, max_idle: usize, sources: &Sources) -> bool {
+    match place.suspicion {
+        Suspicion::Stuck => true,
+        Suspicion::Idle => false,
+        _ if count > max_idle => true,
+        Suspicion::MayAwaitReply => {
+            sources.has(place.location()) && !sources.is_idle(place.location())
+        }
+        Suspicion::MayHoldLock | Suspicion::MayBeLoop => false,
+    }
+}
+
+/// Whether a place could explain why others are stuck, and its source does not rule that out.
+fn is_suspect(place: &Place, sources: &Sources) -> bool {
+    match place.suspicion {
+        Suspicion::MayAwaitReply | Suspicion::MayHoldLock => !sources.is_idle(place.location()),
+        Suspicion::MayBeLoop => !sources.has(place.location()),
+        Suspicion::Stuck | Suspicion::Idle => false,
+    }
 }

@@ -73,7 +73,8 @@ pub struct Diagnosis {
 impl Diagnosis {
     /// Reads a node's log. An unreadable one counts as empty.
     pub fn of_file(path: &Path) -> Diagnosis {
-        let (mut diagnosis, mut chunk) = (Diagnosis::default(), vec![0; MAX_TAIL]);
+        let mut diagnosis = Diagnosis::default();
+        let mut chunk = vec![0; MAX_TAIL];
         if let Ok(mut file) = File::open(path) {
             while let Ok(count @ 1..) = file.read(&mut chunk) {
                 diagnosis.read(&chunk[..count]);
@@ -95,13 +96,15 @@ impl Diagnosis {
         self.partial = line;
     }
 
+    /// Offers a line to each parser in turn. If none claims it, it is part of a log entry.
     fn read_line(&mut self, bytes: &[u8]) {
         let mut line = String::from_utf8_lossy(&bytes[..bytes.len().min(MAX_SEARCHED)]);
         if bytes.contains(&b'\x1b') {
             line = strip_controls(&line).into();
         }
 
-        if self.goroutines.read_line(&line) {
+        let is_in_dump = self.goroutines.read_line(&line);
+        if is_in_dump {
             if self.goroutines.is_in_first_stack() {
                 self.add_to_tail(go::abbreviate(&line).as_bytes());
             }
@@ -112,7 +115,12 @@ impl Diagnosis {
         if role != Role::OtherFrame {
             self.add_to_tail(bytes);
         }
-        if role == Role::Text && !self.races.read_line(&line) && !self.goroutines.has_dump() {
+        if role != Role::Text {
+            return;
+        }
+
+        let is_in_race_report = self.races.read_line(&line);
+        if !is_in_race_report && !self.goroutines.has_dump() {
             self.add_to_entry(&line);
         }
     }
@@ -121,6 +129,7 @@ impl Diagnosis {
         self.tail.extend_from_slice(line);
         self.tail.push(b'\n');
 
+        // Trim whole lines, and only now and then, because trimming moves all the other bytes.
         if self.tail.len() > 2 * MAX_TAIL {
             let excess = self.tail.len() - MAX_TAIL;
             let rest = self.tail[excess..].iter().position(|&byte| byte == b'\n');
@@ -128,6 +137,7 @@ impl Diagnosis {
         }
     }
 
+    /// Collects the lines of one log entry, such as an object that is printed over several lines.
     fn add_to_entry(&mut self, line: &str) {
         if self
             .entry
@@ -150,6 +160,7 @@ impl Diagnosis {
         self.count_error(&lines.join(" "));
     }
 
+    /// Counts a log entry if it reads like an error. Entries with the same words count as one.
     fn count_error(&mut self, line: &str) {
         // Maelstrom's Go library logs the request, and then the handler's error.
         let announces = line.contains("Exception handling maelstrom.");
@@ -165,12 +176,20 @@ impl Diagnosis {
 
         let key = words().collect::<Vec<_>>().join(" ");
         if self.errors.len() == MAX_ERRORS && !self.errors.contains_key(&key) {
-            // Misra and Gries's algorithm, so counts are lower bounds from here on.
-            self.errors.values_mut().for_each(|(count, _)| *count -= 1);
-            return self.errors.retain(|_, (count, _)| *count > 0);
+            // The table is full, so this error cancels one occurrence of every other (Misra and
+            // Gries's algorithm). Frequent errors survive, but their counts become lower bounds.
+            for (count, _) in self.errors.values_mut() {
+                *count -= 1;
+            }
+            self.errors.retain(|_, (count, _)| *count > 0);
+            return;
         }
-        let first = || (0, clip(strip_controls(line).trim()));
-        self.errors.entry(key).or_insert_with(first).0 += 1;
+
+        let (count, _) = self
+            .errors
+            .entry(key)
+            .or_insert_with(|| (0, clip(strip_controls(line).trim())));
+        *count += 1;
     }
 
     /// Takes over the data races and exceptions of the node's previous process.
@@ -199,7 +218,7 @@ impl Diagnosis {
     /// Where the goroutines were stuck when a Go program dumped them, one line per place. Up to
     /// `max_idle` goroutines in one place may be idle loops, such as one for each peer.
     pub fn stuck_goroutines(&self, max_idle: usize) -> Vec<String> {
-        self.goroutines.describe(max_idle)
+        go_waits::describe(&self.goroutines.count_by_place(), max_idle)
     }
 
     /// Whether a dumped goroutine waits for a lock or a full channel, and so for its own node.
@@ -221,13 +240,7 @@ impl Diagnosis {
             return "; it wrote nothing to stderr".into();
         }
 
-        let is_footer = |line: &str| FOOTERS.iter().any(|start| line.starts_with(start));
-        let lines: Vec<&str> = text
-            .lines()
-            .filter(|line| !line.is_empty() && !is_footer(line))
-            .collect();
-        let lines = remove_echoes(&lines, |line| line);
-        let lines: Vec<String> = lines.into_iter().map(|line| clip(line)).collect();
+        let lines = quotable_lines(&text);
         let earlier = self.describe_earlier_exception(has_ended);
         let Some(last_line) = lines.last() else {
             return format!("; its stderr ends with copies of messages only{earlier}");
@@ -244,6 +257,7 @@ impl Diagnosis {
             return clause + &earlier;
         }
 
+        // Quote the last lines, or start at the fatal error if they would miss it.
         let from = lines.len().saturating_sub(TAIL_LINES);
         let from = crash.map_or(from, |crash| crash.min(from));
         let quoted = lines[from..lines.len().min(from + TAIL_LINES)].join("\n  ");
@@ -253,21 +267,38 @@ impl Diagnosis {
     /// The fatal error that `lines` start with.
     fn describe_crash(&self, lines: &[String]) -> String {
         let mut error = lines[0].trim().to_owned();
-        if let Some(reason) = lines.get(1).filter(|_| error.ends_with(':')) {
+        if error.ends_with(':')
+            && let Some(reason) = lines.get(1)
+        {
             error += &format!(" {}", reason.trim());
         }
-        error.extend(self.goroutines.crash_site().map(|at| format!(" (at {at})")));
+        if let Some(site) = self.goroutines.crash_site() {
+            error += &format!(" (at {site})");
+        }
         error
     }
 
     /// A line about an exception that the process survived; empty if there is none.
     fn describe_earlier_exception(&self, has_ended: bool) -> String {
-        let fatal = self.traces.last().filter(|_| has_ended);
+        let fatal = if has_ended { self.traces.last() } else { None };
         self.exception()
             .filter(|it| it.severity() < Severity::Routine)
             .filter(|it| fatal.is_none_or(|fatal| !fatal.is_like(it)))
             .map_or(String::new(), |it| format!("\nit had logged {it}"))
     }
+}
+
+/// The lines of `text`, clipped, without blank lines, footers and copies of messages.
+fn quotable_lines(text: &str) -> Vec<String> {
+    let lines: Vec<&str> = text
+        .lines()
+        .filter(|line| !line.is_empty())
+        .filter(|line| !FOOTERS.iter().any(|start| line.starts_with(start)))
+        .collect();
+    remove_echoes(&lines, |line| line)
+        .into_iter()
+        .map(|line| clip(line))
+        .collect()
 }
 
 /// The lines of a log that can be evidence: all but the copies of messages, and the goroutine dump
