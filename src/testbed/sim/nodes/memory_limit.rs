@@ -16,12 +16,18 @@ const ADDRESS_SPACE: c_int = if cfg!(target_os = "linux") { 9 } else { 5 };
 
 /// The limit in KiB, as in `ulimit -v`; `None` if unlimited or unknown.
 fn limit_kib() -> Option<u64> {
+    if !cfg!(target_pointer_width = "64") {
+        return None;
+    }
+
     let mut limits = [u64::MAX; 2];
+    // std cannot read resource limits.
     // SAFETY: on 64-bit systems, getrlimit(2) stores two 64-bit integers at this address.
-    let is_known =
-        cfg!(target_pointer_width = "64") && unsafe { getrlimit(ADDRESS_SPACE, &mut limits) } == 0;
+    let status = unsafe { getrlimit(ADDRESS_SPACE, &mut limits) };
+    let [soft_limit, _] = limits;
+
     // "Unlimited" is the largest signed integer on macOS, and the largest unsigned one on Linux.
-    (is_known && limits[0] < i64::MAX as u64).then_some(limits[0] / 1024)
+    (status == 0 && soft_limit < i64::MAX as u64).then_some(soft_limit / 1024)
 }
 
 /// A clause that names the limit as a possible cause; `None` if there is no limit.
@@ -40,6 +46,7 @@ pub fn economize() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     if limit_kib().is_some() {
         const M_ARENA_MAX: c_int = -8;
+        // std cannot configure glibc's allocator.
         // SAFETY: this only changes a setting of the allocator.
         unsafe { mallopt(M_ARENA_MAX, 1) };
     }

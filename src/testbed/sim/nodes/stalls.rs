@@ -157,6 +157,7 @@ impl Drop for Watch {
 }
 
 impl Shared {
+    /// Samples how long each thread waited for a CPU, and collects stalls until the run ends.
     fn watch(&self, began: Clock) {
         let processors = thread::available_parallelism().map_or(1, usize::from) as u32;
         let mut threads = Threads::default();
@@ -164,37 +165,47 @@ impl Shared {
         let mut groups = Vec::new();
         let mut samples = VecDeque::new();
         let mut was_active = active_time();
+
         while !self.is_over.load(Ordering::Relaxed) {
             let sleep_start = Clock::now();
             thread::sleep(SAMPLE_INTERVAL);
             let late = sleep_start.elapsed().saturating_sub(SAMPLE_INTERVAL);
+
+            // Nodes restart and spawn threads, so the list of threads goes out of date.
             let is_new = *locked(&self.groups) != groups;
             if is_new || last_search.is_none_or(|at: Clock| at.elapsed() > SEARCH_INTERVAL) {
                 groups.clone_from(&locked(&self.groups));
                 threads.search(&groups);
                 last_search = Some(Clock::now());
             }
+
             let (waits, used) = threads.measure();
             samples.push_front(Sample {
                 used,
                 time: sleep_start.elapsed(),
             });
             samples.truncate(SAMPLES);
-            // This also covers a suspension that began while this thread was awake.
-            let (now, active) = (Clock::now(), active_time());
+
+            // Time in which this thread was neither active nor meant to sleep is a suspension, such
+            // as Ctrl-Z. This also covers one that began while the thread was awake.
+            let now = Clock::now();
+            let active = active_time();
             let stopped = (now - *locked(&self.sampled_at))
                 .saturating_sub(SAMPLE_INTERVAL + active.saturating_sub(was_active));
             was_active = active;
             let is_suspended = stopped >= SUSPENSION;
-            let mut own = waits.get(&None).copied().unwrap_or_default().max(late);
+
+            // The key `None` stands for the testbed. Oversleeping counts as a wait too.
+            let mut testbed_wait = waits.get(&None).copied().unwrap_or_default().max(late);
             if is_suspended {
-                own = own.max(stopped);
+                testbed_wait = testbed_wait.max(stopped);
             }
+
             let end = Instant::ZERO + (now - began);
             let found = waits
                 .into_iter()
                 .filter(|(node, _)| node.is_some())
-                .chain([(None, own)])
+                .chain([(None, testbed_wait)])
                 .map(|(node, time)| Stall { node, end, time })
                 .filter(|stall| {
                     (is_suspended && stall.node.is_none())
@@ -219,9 +230,11 @@ struct Sample {
 /// the total CPU time. `samples` is ordered newest first.
 fn is_stall(wait: Duration, samples: &VecDeque<Sample>, processors: u32) -> bool {
     // The OS reports a wait only once it ends, so it may span several samples.
-    let (mut used, mut time) = (Duration::ZERO, Duration::ZERO);
+    let mut used = Duration::ZERO;
+    let mut time = Duration::ZERO;
     for sample in samples {
-        (used, time) = (used + sample.used, time + sample.time);
+        used += sample.used;
+        time += sample.time;
         if time >= wait {
             break;
         }

@@ -156,18 +156,22 @@ impl NodeLog {
     /// node's latest lines are on disk no matter how the run ends.
     fn truncate(&mut self) -> io::Result<()> {
         self.flush()?;
-        let (kept, total) = (self.limit / 4, self.text_length + self.times_length);
+        let kept = self.limit / 4;
+        let total = self.text_length + self.times_length;
         let mut entries = read_entries(&self.path).peekable();
-        // If there is already a gap, extend it.
-        let is_gap =
-            |(position, entry): &(u64, Entry)| entry.omitted > 0 || position + entry.start >= kept;
-        let Some((position, gap)) = entries.find(is_gap) else {
+
+        // The gap starts after the first quarter; if there is already one, extend it. The limit
+        // covers both files, so an entry's `position` in the index adds to its `start` in the log.
+        let gap =
+            entries.find(|(position, entry)| entry.omitted > 0 || position + entry.start >= kept);
+        let Some((position, gap)) = gap else {
             return Ok(());
         };
         let omitted_from = match entries.peek() {
             Some((_, after_marker)) if gap.omitted > 0 => after_marker.start,
             _ => gap.start,
         };
+
         let tail: Vec<Entry> = entries
             .filter(|(position, entry)| position + entry.start + kept >= total)
             .map(|(_, entry)| entry)
@@ -178,6 +182,7 @@ impl NodeLog {
         let omitted = gap.omitted + tail_start - omitted_from;
         let marker = format!("[log truncated: {omitted} bytes omitted here]\n");
 
+        // In the log, overwrite the middle with the marker and the tail.
         let mut source = File::open(&self.path)?;
         source.seek(SeekFrom::Start(tail_start))?;
         let mut target = File::options().write(true).open(&self.path)?;
@@ -187,6 +192,7 @@ impl NodeLog {
         self.text_length = target.stream_position()?;
         target.set_len(self.text_length)?;
 
+        // In the index, point the tail's entries at their new places.
         self.times.get_ref().set_len(position)?;
         write!(self.times, "{}", Entry { omitted, ..gap })?;
         for entry in tail {

@@ -15,6 +15,7 @@
 //! Each node has its own process group, so Ctrl-C reaches only the testbed. If the testbed itself
 //! is killed, the nodes see EOF on stdin.
 
+mod exit_report;
 mod go_programs;
 mod hints;
 mod log;
@@ -31,13 +32,12 @@ use std::time::Duration;
 
 use super::diagnosis::Diagnosis;
 use super::intake::StoppedReader;
-use super::stalls::{Stall, Watch, describe_waits};
-use super::{Host, NodeLog, is_reply, locked, log_path, log_warnings, memory_limit, signals};
+use super::stalls::{Stall, Watch};
+use super::{Host, NodeLog, locked, log_path, signals};
 use crate::support::failure::{Failure, FailureKind, describe_path};
 use crate::support::words::plural;
 pub use hints::{build_hint, error_hint};
 use hints::{is_plain_script, script_hint};
-use hubcast::json::Json;
 use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
 use log::StderrSink;
@@ -135,6 +135,8 @@ impl Processes {
             logs: nodes.iter().map(|name| log_path(dir, name)).collect(),
             log_stderr,
         };
+
+        // If one fails to start, dropping `processes` kills the earlier ones.
         for index in 0..nodes.len() {
             let node = processes.start_one(index, 0)?;
             processes.nodes.push(node);
@@ -142,6 +144,7 @@ impl Processes {
         Ok(processes)
     }
 
+    /// Starts a node's process. `incarnation` tells its output from that of its predecessors.
     fn start_one(&self, index: usize, incarnation: u64) -> Result<Process, Failure> {
         let name = &self.names[index];
         let log = NodeLog::open(&self.dir, name).map_err(|error| {
@@ -153,6 +156,7 @@ impl Processes {
             run_start: self.started,
             display_name: self.log_stderr.then(|| name.clone()),
         };
+
         let mut command = Command::new(&self.program);
         if is_plain_script(&self.program) {
             command = Command::new("/bin/sh");
@@ -160,7 +164,8 @@ impl Processes {
         }
         command.args(&self.args).current_dir(&self.dir);
         hints::request_backtraces(&mut command);
-        let process = Process::start((index, incarnation), command, log, self.sender.clone())
+
+        let process = Process::start(index, incarnation, command, log, self.sender.clone())
             .map_err(|error| {
                 let mut hint = script_hint(&self.program);
                 if hint.is_empty() {
@@ -193,11 +198,14 @@ impl Host for Processes {
         let node = &mut self.nodes[index];
         let mut line = line.to_vec();
         line.push(b'\n');
-        if node.pipes.unread.fetch_add(line.len(), Ordering::Relaxed) > MAX_UNREAD {
+
+        let already_queued = node.pipes.unread.fetch_add(line.len(), Ordering::Relaxed);
+        if already_queued > MAX_UNREAD {
             let text =
                 format!("is not keeping up with its stdin: over {MAX_UNREAD} bytes are queued");
             return Err(Failure::of(index, text));
         }
+
         // If the writer thread is gone, so is the node, which `wait` will report.
         if let Some(input) = &node.input {
             node.intake.add_line(now, line.len());
@@ -219,11 +227,13 @@ impl Host for Processes {
                 None if self.now() < until => continue,
                 None => return Ok(None),
             };
+
             let node = event.node;
             // Lines from a killed process may still be in the channel.
             if event.incarnation != self.nodes[node].incarnation {
                 continue;
             }
+
             return match event.kind {
                 EventKind::Line(line) => Ok(Some((node, line))),
                 EventKind::TooLong => {
@@ -278,8 +288,10 @@ impl Host for Processes {
     }
 
     fn diagnoses(&self) -> Vec<Diagnosis> {
-        let copy = |node: &Process| locked(&node.pipes.diagnosis).clone();
-        self.nodes.iter().map(copy).collect()
+        self.nodes
+            .iter()
+            .map(|node| locked(&node.pipes.diagnosis).clone())
+            .collect()
     }
 
     fn dump_goroutines(&mut self) {
@@ -308,118 +320,48 @@ impl Host for Processes {
     }
 
     fn exit_report(&mut self, index: usize, owes_reply: bool) -> String {
-        let partial_line = self.partial_line(index);
-        let node = &mut self.nodes[index];
-        let has_output = locked(&node.pipes.partial_line).is_some();
-        if !has_output && node.pipes.is_stdout_open() {
-            // Capture these lines before closing stdin, since any error after that is not the
-            // cause.
-            let last_lines = node.last_log_lines(false) + &self.log_hint(index);
-            if self.nodes[index].ignores_input() {
-                let waits = describe_waits(&self.watch.stalls(), index);
-                return format!(
-                    "the process is still running but has not read its stdin: it is slow to start \
-                     (build it before the run) or never reads{waits}{last_lines}"
-                );
-            }
-            // Output that appears only at EOF means that the node buffers its input or output.
-            self.close_stdin_of(index..index + 1);
-            let cause = if locked(&self.nodes[index].pipes.partial_line).is_some() {
-                " until its stdin was closed: read line by line, and flush each line"
-            } else {
-                ", even after its stdin was closed"
-            };
-            self.dump_goroutines_of(index..index + 1);
-            let stuck = self.describe_goroutines(index);
-            return format!("the process is still running{partial_line}{cause}{last_lines}{stuck}");
-        }
-        let last_lines = node.last_log_lines(false);
-        if owes_reply && node.pipes.is_stdout_open() {
-            let reply = if self.has_late_reply(index) {
-                " and replied only after its stdin was closed: flush each line"
-            } else {
-                ""
-            };
-            self.dump_goroutines_of(index..index + 1);
-            let rest = last_lines + &self.log_hint(index) + &self.describe_goroutines(index);
-            return format!("the process is still running{reply}{partial_line}{rest}");
-        }
-        let (mut end, has_ended) = match self.nodes[index].end() {
-            End::Exited(status) => (status, true),
-            End::Killed => ("the process is still running".into(), false),
-        };
-        let mut hints = self.log_hint(index);
-        if !locked(&self.nodes[index].pipes.diagnosis).has_crash_site() {
-            // The runtime may have detected a deadlock.
-            hints += &self.describe_goroutines(index);
-        }
-        if has_ended && !has_output {
-            // Perhaps the node could not find a file.
-            end += &script_hint(&self.program);
-            hints += &format!("\nits working directory was {}", self.dir.display());
-        }
-        if has_ended && let Some(limit) = memory_limit::describe() {
-            // The Go, Java and JavaScript runtimes reserve gigabytes at startup.
-            hints += &format!("\n{limit}");
-        }
-        end + &partial_line + &self.nodes[index].last_log_lines(has_ended) + &hints
+        self.examine_failed_node(index, owes_reply)
     }
 }
 
 impl Processes {
-    /// Waits up to `time` for the next event, and keeps track of the backlog.
+    /// Waits up to `time` for the next event, and keeps track of backlogs: the periods in which
+    /// the nodes wrote faster than the engine read.
     fn next_event(&mut self, time: Duration) -> Option<StdoutEvent> {
-        let queued = self.events.try_recv().ok();
-        let (start, now) = (self.caught_up_at, self.now());
-        if queued.is_some() && now - start >= MIN_BACKLOG {
-            self.backlogs.pop_if(|last| last.start == start);
-            self.backlogs.push(start..now);
-        }
-        queued.or_else(|| {
+        let Ok(queued) = self.events.try_recv() else {
             let event = self.events.recv_timeout(time).ok();
             self.caught_up_at = self.now();
-            event
-        })
+            return event;
+        };
+
+        let start = self.caught_up_at;
+        let now = self.now();
+        if now - start >= MIN_BACKLOG {
+            match self.backlogs.last_mut() {
+                Some(ongoing) if ongoing.start == start => ongoing.end = now,
+                _ => self.backlogs.push(start..now),
+            }
+        }
+        Some(queued)
     }
 
     /// Makes the Go programs among these nodes dump their goroutines, and waits until they have.
     fn dump_goroutines_of(&mut self, nodes: Range<usize>) {
         let nodes = &self.nodes[nodes];
         let groups: Vec<u32> = nodes.iter().map(|node| node.group.id()).collect();
+
+        // On SIGQUIT, Go's runtime writes all stacks to stderr and exits.
         let mut dumping = Vec::new();
         for (member, group) in go_programs::find_go_processes(&groups, &self.program) {
-            let node = nodes.iter().find(|node| node.group.id() == group);
-            dumping.extend(node.inspect(|node| node.group.quit(member)));
+            if let Some(node) = nodes.iter().find(|node| node.group.id() == group) {
+                node.group.quit(member);
+                dumping.push(node);
+            }
         }
+
         wait_for(DUMP_TIMEOUT, || {
             !dumping.iter().any(|node| node.pipes.is_stderr_open())
         });
-    }
-
-    /// Lists where a node's goroutines are stuck, on lines of their own.
-    fn describe_goroutines(&self, index: usize) -> String {
-        let lines = locked(&self.nodes[index].pipes.diagnosis).stuck_goroutines(self.nodes.len());
-        lines.iter().map(|line| format!("\n{line}")).collect()
-    }
-
-    /// A suffix that points to the node's log, unless it is empty.
-    fn log_hint(&self, index: usize) -> String {
-        let log = &self.logs[index];
-        let has_lines = std::fs::metadata(log).is_ok_and(|file| file.len() > 0);
-        if !has_lines {
-            return String::new();
-        }
-        match log_warnings(&self.dir, &self.names[index..=index]).first() {
-            Some(warning) => format!("\nlog: {}\n{warning}", log.display()),
-            None => format!("\nfull log: {}", log.display()),
-        }
-    }
-
-    /// Closes a node's stdin and returns whether it then writes a reply.
-    fn has_late_reply(&mut self, index: usize) -> bool {
-        let lines = self.close_stdin_of(index..index + 1);
-        let mut own = lines.iter().filter(|(node, _)| *node == index);
-        own.any(|(_, line)| Json::parse(line).is_ok_and(|json| is_reply(&json)))
     }
 
     /// Closes these nodes' stdin and waits for them to exit. Returns all output written in the
@@ -429,6 +371,7 @@ impl Processes {
         for node in &mut self.nodes[nodes.clone()] {
             node.input = None;
         }
+
         wait_for(EXIT_TIMEOUT, || {
             // Keep draining, or the nodes would block on full pipes.
             while let Ok(event) = self.events.try_recv() {
@@ -459,24 +402,27 @@ fn wait_for(time: Duration, mut has_happened: impl FnMut() -> bool) {
 /// directory always counts, even if it does not exist yet. A plain word never does, even if it
 /// names a directory.
 pub fn with_absolute_paths(args: Vec<String>) -> Vec<String> {
-    let absolute = |text: &str, is_data_dir: bool| {
-        let is_path = is_data_dir || text.contains(['.', '/']) && Path::new(text).exists();
-        match std::path::absolute(text) {
-            Ok(path) if is_path => path.display().to_string(),
-            _ => text.to_owned(),
-        }
-    };
+    let mut adapted = Vec::with_capacity(args.len());
     let mut is_data_dir = false;
-    let adapt = |arg: String| {
-        let is_data_dir = std::mem::replace(&mut is_data_dir, arg == DATA_DIR);
-        match arg.split_once('=') {
+    for arg in args {
+        adapted.push(match arg.split_once('=') {
             Some((name, value)) if name.starts_with("--") && !is_data_dir => {
-                format!("{name}={}", absolute(value, name == DATA_DIR))
+                format!("{name}={}", absolute_if_path(value, name == DATA_DIR))
             }
-            _ => absolute(&arg, is_data_dir),
-        }
-    };
-    args.into_iter().map(adapt).collect()
+            _ => absolute_if_path(&arg, is_data_dir),
+        });
+        // The option's value is the next argument.
+        is_data_dir = arg == DATA_DIR;
+    }
+    adapted
+}
+
+fn absolute_if_path(text: &str, is_data_dir: bool) -> String {
+    let is_path = is_data_dir || (text.contains(['.', '/']) && Path::new(text).exists());
+    match std::path::absolute(text) {
+        Ok(path) if is_path => path.display().to_string(),
+        _ => text.to_owned(),
+    }
 }
 
 #[cfg(test)]

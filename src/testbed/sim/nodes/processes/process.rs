@@ -105,8 +105,11 @@ pub enum End {
 }
 
 impl Process {
+    /// Starts node `index`, with a thread for each pipe. Its stdout goes to `events`, and its
+    /// stderr to `log`.
     pub fn start(
-        (index, incarnation): (usize, u64),
+        index: usize,
+        incarnation: u64,
         mut command: Command,
         mut log: StderrSink,
         events: SyncSender<StdoutEvent>,
@@ -122,6 +125,8 @@ impl Process {
         let (Some(stdin), Some(stdout), Some(stderr)) = group.pipes() else {
             return Err(io::Error::other("a pipe is missing"));
         };
+
+        // Only the writer thread owns stdin, so the pipe closes when that thread ends.
         let stdin = Arc::new(File::from(OwnedFd::from(stdin)));
         let node = Process {
             incarnation,
@@ -133,9 +138,11 @@ impl Process {
             is_paused: false,
             was_running: None,
         };
+
         // The threads exit when their pipes close.
         let pipes = Arc::clone(&node.pipes);
         thread::Builder::new().spawn(move || write_lines(&*stdin, &lines, &pipes))?;
+
         let pipes = Arc::clone(&node.pipes);
         thread::Builder::new().spawn(move || {
             let send = |kind| {
@@ -151,6 +158,7 @@ impl Process {
             // The receiver reads that flag, so set it first.
             send(EventKind::Closed);
         })?;
+
         let pipes = Arc::clone(&node.pipes);
         thread::Builder::new().spawn(move || {
             log.copy_from(stderr, &pipes.diagnosis);
