@@ -185,7 +185,11 @@ impl KeyLog {
         if sent.offsets.iter().any(|(recorded, _)| *recorded == offset) {
             return;
         }
-        let (send, item) = (sent.sent, item(key, message));
+
+        let send = sent.sent;
+        let item = item(key, message);
+
+        // A message must have only one offset.
         if let Some((other, first)) = sent.offsets.first() {
             let text =
                 format!("message {message} of key {key} has two offsets, {other} and {offset}");
@@ -195,6 +199,8 @@ impl KeyLog {
             problems.add_about(found);
         }
         sent.offsets.push((offset, operation));
+
+        // An offset must hold only one message.
         let occupants = self.entries.entry(offset).or_default();
         occupants.push(message);
         if let [other, _, ..] = occupants[..] {
@@ -202,19 +208,27 @@ impl KeyLog {
             let reported = earlier.offsets.iter().find(|(at, _)| *at == offset);
             let (_, reporter) =
                 *reported.expect("a message at an offset should have recorded that offset");
-            let source = |is_send| if is_send { "a send_ok" } else { "a poll" };
-            let text = match (reporter == earlier.sent, operation == send) {
-                (true, true) => format!(
+
+            let is_first_send = reporter == earlier.sent;
+            let is_second_send = operation == send;
+            let text = if is_first_send && is_second_send {
+                format!(
                     "offset {offset} of key {key} was assigned twice: to messages {other} and \
                      {message}"
-                ),
-                (first, second) => format!(
-                    "offset {offset} of key {key} has two messages: {other} in {}, and {message} \
-                     in {}",
-                    source(first),
-                    source(second)
-                ),
+                )
+            } else {
+                let first = if is_first_send { "a send_ok" } else { "a poll" };
+                let second = if is_second_send {
+                    "a send_ok"
+                } else {
+                    "a poll"
+                };
+                format!(
+                    "offset {offset} of key {key} has two messages: {other} in {first}, and \
+                     {message} in {second}"
+                )
             };
+
             let earlier = [reporter, send];
             let found =
                 Contradiction::new(item, AnomalyKind::SharedOffset, earlier, operation, text);

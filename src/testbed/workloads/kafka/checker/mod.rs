@@ -219,17 +219,21 @@ impl KafkaChecker {
         }
     }
 
+    /// Runs the checks that need the complete logs, and adds the problems found along the way.
     pub fn verdict(&self) -> Verdict {
         let mut verdict = Verdict {
             item: "message",
             final_readers: Some(self.final_polls.nodes()),
             ..Verdict::default()
         };
+
+        // Lost messages are listed first.
         let mut problems = Problems::default();
         for (&key, log) in &self.keys {
             log.check_lost(key, &mut problems, &mut verdict);
         }
         problems.append(&self.problems);
+
         let mut gaps = 0;
         for (&key, log) in &self.keys {
             if let Some(order) = self.orders.get(&key) {
@@ -240,30 +244,10 @@ impl KafkaChecker {
             gaps += log.count_gaps();
         }
         self.final_polls.check(&self.keys, &mut problems);
-        let empty: Vec<i64> = self
-            .keys
-            .iter()
-            .filter(|(key, log)| log.check_empty(**key, &mut problems))
-            .map(|(key, _)| *key)
-            .collect();
-        if !empty.is_empty() {
-            let keys = if empty.len() == 1 { "key" } else { "keys" };
-            verdict.notes.push(format!(
-                "polls returned no messages for {keys} {}, which would crash Maelstrom's checker; \
-                 leave keys with no messages out of `msgs`",
-                name_some(&empty)
-            ));
-        }
-        let offsets = self
-            .keys
-            .values()
-            .filter_map(|log| log.entries().last_key_value());
-        if let Some(highest @ MAX_OFFSET..) = offsets.map(|(offset, _)| *offset).max() {
-            verdict.undecided.push(format!(
-                "offset {highest} is too large for Maelstrom, whose checker runs out of memory \
-                 because it needs a slot for every lower offset; count offsets up from 0"
-            ));
-        }
+
+        self.check_empty_keys(&mut problems, &mut verdict);
+        self.check_highest_offset(&mut verdict);
+
         verdict.lost.sort();
         verdict.stable.sort();
         if gaps > 0 {
@@ -275,6 +259,42 @@ impl KafkaChecker {
         }
         verdict.problems = problems;
         verdict
+    }
+
+    /// Reports the keys that polls only ever returned empty.
+    fn check_empty_keys(&self, problems: &mut Problems, verdict: &mut Verdict) {
+        let mut empty = Vec::new();
+        for (&key, log) in &self.keys {
+            let needs_note = log.check_empty(key, problems);
+            if needs_note {
+                empty.push(key);
+            }
+        }
+
+        if !empty.is_empty() {
+            let keys = if empty.len() == 1 { "key" } else { "keys" };
+            verdict.notes.push(format!(
+                "polls returned no messages for {keys} {}, which would crash Maelstrom's checker; \
+                 leave keys with no messages out of `msgs`",
+                name_some(&empty)
+            ));
+        }
+    }
+
+    /// Leaves the run undecided if an offset is too large for Maelstrom to check.
+    fn check_highest_offset(&self, verdict: &mut Verdict) {
+        let highest = self
+            .keys
+            .values()
+            .filter_map(|log| log.entries().last_key_value())
+            .map(|(offset, _)| *offset)
+            .max();
+        if let Some(highest @ MAX_OFFSET..) = highest {
+            verdict.undecided.push(format!(
+                "offset {highest} is too large for Maelstrom, whose checker runs out of memory \
+                 because it needs a slot for every lower offset; count offsets up from 0"
+            ));
+        }
     }
 }
 

@@ -19,7 +19,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::key::{KeyLog, item};
+use super::key::{Entry, KeyLog, item};
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Pair, Problems};
 
 /// A client's last messages, by key.
@@ -60,6 +60,36 @@ impl Sighting {
             operation,
             previous: None,
             from: None,
+        }
+    }
+
+    /// Says that `first` was seen before `second`, which does not come after it in the log.
+    fn describe_wrong_order(&self, key: i64, pair: Pair, first: Entry, second: Entry) -> String {
+        let name = &self.name;
+        match pair {
+            Pair::Sends => format!(
+                "{name} sent message {} to key {key} before message {}, but their offsets are {} \
+                 and {}",
+                first.message, second.message, first.offset, second.offset
+            ),
+            Pair::WithinPoll if first.message == second.message => format!(
+                "a poll at {name} returned message {} of key {key} twice",
+                first.message
+            ),
+            Pair::WithinPoll => format!(
+                "a poll at {name} returned offset {} of key {key} before offset {}",
+                first.offset, second.offset
+            ),
+            Pair::BetweenPolls => match self.from {
+                Some(from) if from > second.offset => {
+                    describe_early_start(name, key, from, second.offset)
+                }
+                _ => format!(
+                    "a poll at {name} returned offset {} of key {key}, after the client's \
+                     previous poll had returned offset {}",
+                    second.offset, first.offset
+                ),
+            },
         }
     }
 }
@@ -114,66 +144,59 @@ impl Order {
 
     /// Reports ordering anomalies.
     pub fn check(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
-        let entries = log.entries();
-        let positions: BTreeMap<i64, (usize, i64)> = entries
-            .iter()
-            .enumerate()
-            .map(|(position, (&offset, messages))| (messages[0], (position, offset)))
-            .collect();
+        self.check_pairs(key, log, problems);
+        self.check_starts(key, log, problems);
+    }
+
+    /// Reports the pairs of messages that are out of order, or that skip an entry.
+    fn check_pairs(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
+        // Offsets may have gaps, so only positions show whether two messages are adjacent.
+        let mut positions = BTreeMap::new();
+        for (position, (&offset, messages)) in log.entries().iter().enumerate() {
+            let message = messages[0];
+            positions.insert(message, (position, Entry { offset, message }));
+        }
+
         // A node may skip the same entry both within a reply and between replies.
         let mut skips = BTreeMap::new();
-        for ((pair, first, second), sighting) in &self.pairs {
-            let Sighting {
-                name, operation, ..
-            } = sighting;
-            let (Some(&(first_position, first_offset)), Some(&(second_position, second_offset))) =
-                (positions.get(first), positions.get(second))
-            else {
+        for (&(pair, first, second), sighting) in &self.pairs {
+            let Some(&(first_position, first)) = positions.get(&first) else {
                 continue;
             };
+            let Some(&(second_position, second)) = positions.get(&second) else {
+                continue;
+            };
+            let operation = sighting.operation;
+
             if second_position <= first_position {
-                let text = match pair {
-                    Pair::Sends => format!(
-                        "{name} sent message {first} to key {key} before message {second}, but \
-                         their offsets are {first_offset} and {second_offset}"
-                    ),
-                    Pair::WithinPoll if first == second => {
-                        format!("a poll at {name} returned message {first} of key {key} twice")
-                    }
-                    Pair::WithinPoll => format!(
-                        "a poll at {name} returned offset {first_offset} of key {key} before \
-                         offset {second_offset}"
-                    ),
-                    Pair::BetweenPolls => match sighting.from {
-                        Some(from) if from > second_offset => {
-                            describe_early_start(name, key, from, second_offset)
-                        }
-                        _ => format!(
-                            "a poll at {name} returned offset {second_offset} of key {key}, after \
-                             the client's previous poll had returned offset {first_offset}"
-                        ),
-                    },
-                };
-                let first_send = (*pair == Pair::Sends).then(|| log.send_of(*first));
+                let text = sighting.describe_wrong_order(key, pair, first, second);
+                let first_send = (pair == Pair::Sends).then(|| log.send_of(first.message));
                 let earlier = sighting.previous.or(first_send);
-                let item = item(key, *second);
-                let kind = AnomalyKind::WrongOrder(*pair);
-                problems.add_about(Contradiction::new(item, kind, earlier, *operation, text));
-            } else if second_position > first_position + 1 && *pair != Pair::Sends {
-                let offsets = (first_offset + 1, second_offset);
-                let skip = find_skip(key, entries, name, offsets);
-                skips.extend(skip.map(|skip| ((skip, *operation), *pair)));
+                let item = item(key, second.message);
+                let kind = AnomalyKind::WrongOrder(pair);
+                problems.add_about(Contradiction::new(item, kind, earlier, operation, text));
+            } else if second_position > first_position + 1 && pair != Pair::Sends {
+                let from = first.offset + 1;
+                if let Some(skip) = find_skip(key, log, &sighting.name, from, second.offset) {
+                    skips.insert((skip, operation), pair);
+                }
             }
         }
+
         for (((message, text), poll), pair) in skips {
-            let (item, kind) = (item(key, message), AnomalyKind::SkippedOffset(pair));
+            let item = item(key, message);
+            let kind = AnomalyKind::SkippedOffset(pair);
             let send = [log.send_of(message)];
             problems.add_about(Contradiction::new(item, kind, send, poll, text));
         }
+    }
+
+    /// Reports the replies that start before the requested offset, or after an entry that was due.
+    fn check_starts(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
         for (from, offset, node) in &self.starts {
             if offset < from {
                 problems.add_stricter(describe_early_start(node, key, *from, *offset));
-            } else if let Some((_, text)) = find_skip(key, entries, node, (*from, *offset)) {
+            } else if let Some((_, text)) = find_skip(key, log, node, *from, *offset) {
                 problems.add_stricter(text);
             }
         }
@@ -188,11 +211,12 @@ fn describe_early_start(node: &str, key: i64, from: i64, first: i64) -> String {
 /// Returns it with a description.
 fn find_skip(
     key: i64,
-    entries: &BTreeMap<i64, Vec<i64>>,
+    log: &KeyLog,
     node: &str,
-    (from, returned): (i64, i64),
+    from: i64,
+    returned: i64,
 ) -> Option<(i64, String)> {
-    let (offset, messages) = entries.range(from..returned).next()?;
+    let (offset, messages) = log.entries().range(from..returned).next()?;
     let message = messages[0];
     let text = format!(
         "a poll at {node} skipped offset {offset} of key {key} (message {message}) and returned \
