@@ -204,6 +204,7 @@ impl RunEvent<'_, &[u8]> {
 
     fn encode_fields(&self, object: &mut Object<'_>) {
         match self {
+            // Messages.
             RunEvent::Send { id, message } => {
                 object.int("id", *id as i64);
                 object.field("message").extend_from_slice(message);
@@ -213,6 +214,8 @@ impl RunEvent<'_, &[u8]> {
                 object.int("id", *id as i64);
                 object.word("why", why.name());
             }
+
+            // Faults.
             RunEvent::Cut { kind, directions } => {
                 object.text("kind", kind);
                 object.list("src_dest", directions, |&(src, dest), out| {
@@ -224,19 +227,11 @@ impl RunEvent<'_, &[u8]> {
                 let nodes = nodes.iter().map(|&node| node as i64);
                 object.list("nodes", nodes, json::encode_int);
             }
+
+            // What the testbed observed.
             RunEvent::StopReading { node, trigger } => {
                 object.int("node", *node as i64);
-                match trigger {
-                    Trigger::LateReply { id } => {
-                        object.word("why", "late-reply");
-                        object.int("id", *id as i64);
-                    }
-                    Trigger::Malformed { line, problem } => {
-                        object.word("why", "malformed");
-                        object.text("line", line);
-                        object.text("problem", problem);
-                    }
-                }
+                trigger.encode(object);
             }
             RunEvent::Stall(stall) => {
                 if let Some(node) = stall.node {
@@ -255,6 +250,8 @@ impl RunEvent<'_, &[u8]> {
                 object.int("node", *node as i64);
                 object.list("values", values.iter().copied(), json::encode_int);
             }
+
+            // These have no fields, except for an operation's, which the caller writes.
             RunEvent::Heal
             | RunEvent::InputEnd
             | RunEvent::Begin
@@ -272,25 +269,10 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
     pub fn decode(line: &'a Json<'a>) -> Option<Self> {
         let text = |name| line.get(name)?.as_str();
         let count = |name| line.get(name)?.as_count();
-        let list = |name| Some(line.get(name)?.as_array()?.iter());
-        let index = |json: &Json<'_>| usize::try_from(json.as_count()?).ok();
-        let node = || index(line.get("node")?);
-        let kind = text_of(line, "kind");
-        let nodes = |change| {
-            Some(RunEvent::Nodes {
-                change,
-                kind,
-                nodes: list("nodes")?.filter_map(index).collect(),
-            })
-        };
-        let operation = |step| {
-            Some(RunEvent::Operation {
-                client: client_number(text("client")?)?,
-                step,
-                details: line,
-            })
-        };
+        let node = || read_index(line.get("node")?);
+
         Some(match text("event")? {
+            // Messages.
             "send" => RunEvent::Send {
                 id: count("id")?,
                 message: line.get("message")?,
@@ -301,8 +283,10 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
                 id: count("id")?,
                 why: DropReason::from_name(text("why")?)?,
             },
+
+            // Faults.
             "cut" => RunEvent::Cut {
-                kind,
+                kind: text_of(line, "kind"),
                 directions: array_of(line, "src_dest")
                     .iter()
                     .filter_map(read_pair)
@@ -310,20 +294,15 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
                     .collect(),
             },
             "heal" => RunEvent::Heal,
-            "kill" => nodes(NodeChange::Kill)?,
-            "start" => nodes(NodeChange::Start)?,
-            "pause" => nodes(NodeChange::Pause)?,
-            "resume" => nodes(NodeChange::Resume)?,
+            "kill" => Self::decode_nodes(line, NodeChange::Kill)?,
+            "start" => Self::decode_nodes(line, NodeChange::Start)?,
+            "pause" => Self::decode_nodes(line, NodeChange::Pause)?,
+            "resume" => Self::decode_nodes(line, NodeChange::Resume)?,
+
+            // What the testbed observed.
             "stop-reading" => RunEvent::StopReading {
                 node: node()?,
-                trigger: match text("why")? {
-                    "late-reply" => Trigger::LateReply { id: count("id")? },
-                    "malformed" => Trigger::Malformed {
-                        line: text("line")?.into(),
-                        problem: text("problem")?.into(),
-                    },
-                    _ => return None,
-                },
+                trigger: Trigger::decode(line)?,
             },
             "stall" => RunEvent::Stall(Stall {
                 node: node(),
@@ -333,27 +312,87 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
             "unread-input" => RunEvent::UnreadInput(StoppedReader {
                 node: node()?,
                 read_until: Instant::from_micros(count("read_until")?),
-                unread: index(line.get("unread")?)?,
+                unread: read_index(line.get("unread")?)?,
             }),
             "flood" => RunEvent::Flood(Flood::decode(line)?),
             "input-end" => RunEvent::InputEnd,
+
+            // Stories, and the end of the load.
             "begin" => RunEvent::Begin,
             "values" => RunEvent::Values {
                 node: node()?,
-                values: list("values")?.filter_map(Json::as_int).collect(),
+                values: line
+                    .get("values")?
+                    .as_array()?
+                    .iter()
+                    .filter_map(Json::as_int)
+                    .collect(),
             },
             "unpolled" => RunEvent::Unpolled,
             "end" => RunEvent::End,
-            "invoke" => operation(Stage::Invoke)?,
-            "ok" => operation(Stage::Ok)?,
-            "fail" => operation(Stage::Fail)?,
-            "info" if text("op") == Some("crash") => operation(Stage::Replaced)?,
-            "info" => operation(Stage::Info)?,
-            "timeout" => operation(Stage::Timeout)?,
+
+            // Client operations.
+            "invoke" => Self::decode_operation(line, Stage::Invoke)?,
+            "ok" => Self::decode_operation(line, Stage::Ok)?,
+            "fail" => Self::decode_operation(line, Stage::Fail)?,
+            "info" if text("op") == Some("crash") => Self::decode_operation(line, Stage::Replaced)?,
+            "info" => Self::decode_operation(line, Stage::Info)?,
+            "timeout" => Self::decode_operation(line, Stage::Timeout)?,
+
             "truncated" => RunEvent::Truncated,
             _ => return None,
         })
     }
+
+    fn decode_nodes(line: &'a Json<'a>, change: NodeChange) -> Option<Self> {
+        let nodes = line.get("nodes")?.as_array()?;
+        Some(RunEvent::Nodes {
+            change,
+            kind: text_of(line, "kind"),
+            nodes: nodes.iter().filter_map(read_index).collect(),
+        })
+    }
+
+    fn decode_operation(line: &'a Json<'a>, step: Stage) -> Option<Self> {
+        Some(RunEvent::Operation {
+            client: client_number(line.get("client")?.as_str()?)?,
+            step,
+            details: line,
+        })
+    }
+}
+
+impl Trigger {
+    fn encode(&self, object: &mut Object<'_>) {
+        match self {
+            Trigger::LateReply { id } => {
+                object.word("why", "late-reply");
+                object.int("id", *id as i64);
+            }
+            Trigger::Malformed { line, problem } => {
+                object.word("why", "malformed");
+                object.text("line", line);
+                object.text("problem", problem);
+            }
+        }
+    }
+
+    fn decode(event: &Json<'_>) -> Option<Trigger> {
+        match text_of(event, "why") {
+            "late-reply" => Some(Trigger::LateReply {
+                id: event.get("id")?.as_count()?,
+            }),
+            "malformed" => Some(Trigger::Malformed {
+                line: event.get("line")?.as_str()?.into(),
+                problem: event.get("problem")?.as_str()?.into(),
+            }),
+            _ => None,
+        }
+    }
+}
+
+fn read_index(json: &Json<'_>) -> Option<usize> {
+    usize::try_from(json.as_count()?).ok()
 }
 
 /// A string field, or `""` if it is missing.

@@ -93,8 +93,13 @@ impl Files {
             begin: self.find_begin() - Instant::ZERO,
             ..Recorded::default()
         };
-        let read = run.read_messages(&self.messages);
-        run.is_truncated |= read.and(run.read_history(&self.history)).is_err();
+
+        let messages = run.read_messages(&self.messages);
+        let history = run.read_history(&self.history);
+        if messages.is_err() || history.is_err() {
+            run.is_truncated = true;
+        }
+
         run.join_requests();
         run
     }
@@ -125,15 +130,18 @@ fn copy_details(line: &Json<'_>) -> Json<'static> {
 }
 
 impl<'a> Recorded<'a> {
+    /// Indexes `messages.jsonl`: each message with its fate, and the incidents in between.
     fn read_messages(&mut self, stream: &'a Stream) -> io::Result<()> {
         // There are only a few message types, so intern their names.
         let mut kinds = BTreeSet::new();
         let mut by_id: BTreeMap<u64, usize> = BTreeMap::new();
+
         stream.for_each(|entry| {
             let now = Mark {
                 index: entry.index,
                 time: self.since_begin(entry.time),
             };
+
             match entry.event {
                 RunEvent::Send { id, message } => {
                     let place = (stream, entry.span);
@@ -157,47 +165,56 @@ impl<'a> Recorded<'a> {
                         self.messages[message].dropped = Some((now, why));
                     }
                 }
-                RunEvent::Cut { .. } => self.partitions.push(Partition {
-                    start: now.time,
-                    end: None,
-                }),
-                RunEvent::Heal => {
-                    if let Some(partition) = self.partitions.last_mut() {
-                        partition.end = Some(now.time);
-                    }
-                }
-                RunEvent::Nodes { change, nodes, .. } => {
-                    for node in nodes {
-                        self.change_node(now, node, change);
-                    }
-                }
-                RunEvent::StopReading { node, trigger } if node < self.nodes.len() => {
-                    self.unread.push(Unread {
-                        node,
-                        start: now,
-                        end: None,
-                        trigger,
-                    });
-                }
-                RunEvent::Stall(stall) => self.stalls.push(Stall {
-                    end: self.since_begin(stall.end),
-                    ..stall
-                }),
-                RunEvent::UnreadInput(mut stop) if stop.node < self.nodes.len() => {
-                    stop.read_until = self.since_begin(stop.read_until);
-                    self.stopped_readers.push(stop);
-                }
-                RunEvent::Flood(mut flood) => {
-                    flood.period.start = self.since_begin(flood.period.start);
-                    flood.period.end = self.since_begin(flood.period.end);
-                    self.flood = Some(flood);
-                }
-                RunEvent::InputEnd => self.input_ended = Some(now),
-                RunEvent::Truncated => self.is_truncated = true,
-                _ => {}
+                event => self.add_incident(now, event),
             }
             Ok(())
         })
+    }
+
+    /// Indexes an event that is not about one message: a fault, or something the testbed observed.
+    fn add_incident(&mut self, now: Mark, event: RunEvent<'_, &Json<'_>>) {
+        match event {
+            RunEvent::Cut { .. } => self.partitions.push(Partition {
+                start: now.time,
+                end: None,
+            }),
+            RunEvent::Heal => {
+                if let Some(partition) = self.partitions.last_mut() {
+                    partition.end = Some(now.time);
+                }
+            }
+            RunEvent::Nodes { change, nodes, .. } => {
+                for node in nodes {
+                    self.change_node(now, node, change);
+                }
+            }
+
+            RunEvent::StopReading { node, trigger } if node < self.nodes.len() => {
+                self.unread.push(Unread {
+                    node,
+                    start: now,
+                    end: None,
+                    trigger,
+                });
+            }
+            RunEvent::Stall(stall) => self.stalls.push(Stall {
+                end: self.since_begin(stall.end),
+                ..stall
+            }),
+            RunEvent::UnreadInput(mut stop) if stop.node < self.nodes.len() => {
+                stop.read_until = self.since_begin(stop.read_until);
+                self.stopped_readers.push(stop);
+            }
+            RunEvent::Flood(mut flood) => {
+                flood.period.start = self.since_begin(flood.period.start);
+                flood.period.end = self.since_begin(flood.period.end);
+                self.flood = Some(flood);
+            }
+
+            RunEvent::InputEnd => self.input_ended = Some(now),
+            RunEvent::Truncated => self.is_truncated = true,
+            _ => {}
+        }
     }
 
     /// Begins or ends an outage. A kill ends a pause, but a resume does not undo a kill.
@@ -265,12 +282,17 @@ impl<'a> Recorded<'a> {
         Some(message)
     }
 
+    /// Indexes `history.jsonl`. A client has one operation at a time, so the event that follows its
+    /// `invoke` ends that operation.
     fn read_history(&mut self, stream: &Stream) -> io::Result<()> {
         // Each client's pending operation.
         let mut open = BTreeMap::new();
         let mut reads = ReadDecoder::default();
+
         stream.for_each(|entry| {
-            self.is_truncated |= entry.event == RunEvent::Truncated;
+            if entry.event == RunEvent::Truncated {
+                self.is_truncated = true;
+            }
             let RunEvent::Operation {
                 client,
                 step,
@@ -279,11 +301,13 @@ impl<'a> Recorded<'a> {
             else {
                 return Ok(());
             };
+
             // The index is set when the operation is joined with its messages.
             let now = Mark {
                 index: 0,
                 time: self.since_begin(entry.time),
             };
+
             if step == Stage::Invoke {
                 open.insert(client, self.operations.len());
                 self.operations.push(Operation {
@@ -316,16 +340,23 @@ impl<'a> Recorded<'a> {
 
     /// Matches each operation with its requests and replies. An operation begins at the time of its
     /// first request.
+    ///
+    /// Many events can share a timestamp, so this gives each start and end of an operation an index
+    /// in `messages.jsonl`, which orders it among the messages.
     fn join_requests(&mut self) {
+        // Each client's operations that have not begun yet, with the next one last.
         let mut waiting: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for (index, operation) in self.operations.iter().enumerate().rev() {
             waiting.entry(operation.client).or_default().push(index);
         }
+
+        // A client has a new address after each replacement.
         let client_at: BTreeMap<usize, usize> = self
             .operations
             .iter()
             .map(|op| (op.src, op.client))
             .collect();
+
         // Each client's current operation.
         let mut current: BTreeMap<usize, usize> = BTreeMap::new();
         for message in &self.messages {
@@ -338,7 +369,9 @@ impl<'a> Recorded<'a> {
                     let Some(waiting) = waiting.get_mut(&client) else {
                         continue;
                     };
-                    // Several operations may begin at one instant, and not all send a request.
+
+                    // Several operations may begin at one instant, and not all send a request. This
+                    // one belongs to the first of its type that begins now. A follow-up has none.
                     let due = waiting
                         .iter()
                         .rev()
@@ -346,6 +379,8 @@ impl<'a> Recorded<'a> {
                         .take_while(|op| op.begun.time <= time);
                     let earlier = due.clone().filter(|op| op.begun.time < time).count();
                     let own = due.skip(earlier).position(|op| op.kind == message.kind());
+
+                    // That operation has now begun, and so have all those before it.
                     let count = earlier + own.map_or(0, |own| own + 1);
                     for next in waiting.drain(waiting.len() - count..).rev() {
                         current.insert(client, next);
@@ -360,6 +395,8 @@ impl<'a> Recorded<'a> {
                     let Some(operation) = current.get(&client) else {
                         continue;
                     };
+
+                    // A reply at any other time is not the one that ended the operation.
                     let end = self.operations[*operation].ended.as_mut();
                     if let Some(end) = end.filter(|end| end.time == time) {
                         end.index = index;
@@ -368,13 +405,18 @@ impl<'a> Recorded<'a> {
                 _ => {}
             }
         }
-        let line_at = |time: Instant| {
-            let later = self.messages.partition_point(|it| it.sent.time <= time);
-            self.messages[..later].last().map_or(0, |it| it.sent.index)
-        };
+
+        self.place_unanswered_ends();
+    }
+
+    /// Gives each end that no reply caused, such as a timeout, the preceding message's index.
+    fn place_unanswered_ends(&mut self) {
         for operation in &mut self.operations {
-            if let Some(end) = operation.ended.as_mut().filter(|end| end.index == 0) {
-                end.index = line_at(end.time);
+            if let Some(end) = &mut operation.ended
+                && end.index == 0
+            {
+                let later = self.messages.partition_point(|it| it.sent.time <= end.time);
+                end.index = self.messages[..later].last().map_or(0, |it| it.sent.index);
             }
         }
     }
