@@ -251,6 +251,9 @@ pub fn execute(options: &Options, dir: &RunDir) -> Result<ExplainedRun, Failure>
         },
         _ => failure,
     })?;
+
+    // A signal during the analysis ends the command, but the run keeps its verdict.
+    check_for_signal()?;
     linked.map(|()| result)
 }
 
@@ -300,7 +303,6 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
     page::write(&explained, dir).map_err(Failure::cannot_write)?;
     report::maelstrom::write(&explained, &report(&explained, dir, Layout::FILE), dir)
         .map_err(Failure::cannot_write)?;
-    check_for_signal()?;
     Ok(explained)
 }
 

@@ -314,7 +314,12 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
         fill(&format!("{label} {text}")).replacen(label, &paint(style, label), 1)
     };
 
-    let Findings { problems, warnings } = if story.expects_all {
+    let Findings {
+        problems,
+        warnings,
+        has_wrong_reply,
+        has_breakdown,
+    } = if story.expects_all {
         check_ending(story, run, checked)
     } else {
         checked
@@ -337,7 +342,7 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
         let has_failures = run.operations.iter().any(|it| it.outcome != Completion::Ok);
         let may_be_late = || has_failures || !find_missing(run).is_empty();
         let verdict = match stall {
-            Some(stall) if run.flood.is_none() && may_be_late() => {
+            Some(stall) if !has_wrong_reply && !has_breakdown && may_be_late() => {
                 let text = format!(
                     "{problems}, but {stall}, which may be the reason. Run the story again."
                 );

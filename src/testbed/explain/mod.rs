@@ -111,7 +111,13 @@ impl ExplainedRun {
 
     fn find_causes(&mut self, run: &Recorded<'_>, command: &str) {
         self.causes = causes::causes(run, &self.verdict.problems.items(), command);
-        let lacks_successes = self.lacks_successes() && self.input_cause().is_none();
+        self.result.counts.has_confirmed_stop = self.causes.iter().any(Cause::is_stop);
+        if self.input_cause().is_some() {
+            self.causes.extend(self.explain_wrong_replies(run, command));
+            return;
+        }
+
+        let lacks_successes = self.lacks_successes();
         if self.causes.is_empty()
             && let Some((check, problem)) = self.result.leading_violation()
         {
@@ -127,6 +133,19 @@ impl ExplainedRun {
         }
     }
 
+    /// The evidence for the problems that missing replies cannot account for.
+    fn explain_wrong_replies(&self, run: &Recorded<'_>, command: &str) -> Vec<Cause> {
+        let Some((check, problem)) = self.find_wrong_reply() else {
+            return Vec::new();
+        };
+
+        let mut found = causes::anomalies(run, &self.excusable_anomalies(), command);
+        if found.is_empty() {
+            found.extend(causes::broken_rule(run, check, problem, command));
+        }
+        found
+    }
+
     /// The first cause, if it is that a node stopped reading or that the nodes were flooded.
     pub fn input_cause(&self) -> Option<&Cause> {
         self.causes.first().filter(|cause| cause.is_about_input())
@@ -134,7 +153,9 @@ impl ExplainedRun {
 
     /// The problems that the causes do not explain.
     pub fn unexplained_problems(&self) -> Vec<String> {
-        if self.causes.is_empty() {
+        let lacks_witness =
+            self.find_wrong_reply().is_some() && self.causes.iter().all(Cause::is_about_input);
+        if self.causes.is_empty() || lacks_witness {
             self.problems.clone()
         } else {
             self.problems_without_items()

@@ -264,7 +264,14 @@ impl Problems {
 
     /// The first problem that breaks one of these rules, and the check that found it.
     pub fn first(&self, rules: &[Rule]) -> Option<(CheckId, &str)> {
-        let group = self.groups_of(rules).next()?;
+        self.first_except(rules, &[])
+    }
+
+    /// Like [`first`](Self::first), but skips anomalies of these `kinds`.
+    pub fn first_except(&self, rules: &[Rule], kinds: &[AnomalyKind]) -> Option<(CheckId, &str)> {
+        let group = self
+            .groups_of(rules)
+            .find(|group| !group.check.is_one_of(kinds))?;
         Some((group.check, &group.stored[0].text))
     }
 

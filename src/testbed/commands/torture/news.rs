@@ -1,6 +1,6 @@
 //! Decides what can be told while stories are still playing.
 
-use super::plays::{Ended, Finding, Symptom};
+use super::plays::{Ended, Finding};
 use crate::torture::stories::BuiltIn;
 
 /// The simplest story that has failed so far.
@@ -17,7 +17,7 @@ pub fn find_news<'a>(stories: &[BuiltIn], ended: &'a Ended) -> Option<News<'a>> 
     let failures = ended
         .iter()
         .filter_map(|(index, finding)| Some((*index, finding.as_ref()?)))
-        .filter(|(_, it)| !matches!(it.symptom, Symptom::Delayed | Symptom::Warning));
+        .filter(|(_, it)| it.symptom.is_failure());
     let (first, _) = failures.clone().next()?;
     let is_same_story = |index: usize| stories[index].name == stories[first].name;
 

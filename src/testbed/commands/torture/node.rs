@@ -1,5 +1,6 @@
 //! `torture --bin`: tries to break a user's node with the built-in [stories].
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
@@ -7,7 +8,7 @@ use hubcast::workload::Name;
 
 use super::plays::{Finding, Player, Symptom};
 use super::report::Report;
-use super::verdict::{LONG_SILENCE, Verdict, count_replays, describe_verdict, labeled};
+use super::verdict::{LONG_SILENCE, Tally, Verdict, count_replays, describe_verdict, labeled};
 use crate::commands::{handle_signals, job, print, stories::story_options};
 use crate::report::store;
 use crate::sim::nodes::program::Program;
@@ -78,7 +79,7 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
             return Ok(true);
         }
         Err(failure) if failure.node.is_some() => {
-            report.add_evidence(&Finding::abort(&failure).evidence);
+            report.add_evidence(None, &Finding::abort(&failure).evidence);
             let verdict = if failure.kind == FailureKind::NoReply {
                 let text = "a story could not be played, because its setup timed out every time";
                 labeled(Style::Warning, "INCONCLUSIVE", text)
@@ -147,7 +148,8 @@ fn summarize_round<'a>(
     }
 
     // A race or an exception shows up in story after story.
-    warnings.dedup_by(|(_, a), (_, b)| a.is_from_stderr && b.is_from_stderr);
+    let mut seen = BTreeSet::new();
+    warnings.retain(|(_, it)| it.signature.clone().is_none_or(|bug| seen.insert(bug)));
     for (story, finding) in warnings {
         let text = format!("in '{}', {}", story.name, finding.summary);
         report
@@ -193,42 +195,25 @@ fn replay_failure(
     let text = format!("\nReplayed '{}' {count} times{change}\n", story.name);
     report.parts.push(Rank::Verbose.of(text));
 
-    // A replay that a busy machine delayed does not count as a failure.
-    let mut replays = player.replay(&replay, count)?;
-    replays.retain(|it| it.symptom != Symptom::Warning);
-    let delayed = replays
-        .extract_if(.., |it| it.symptom == Symptom::Delayed)
-        .last();
-    let failures = replays.len();
+    let replays = player.replay(&replay, count)?;
+    let tally = Tally::of(&list_symptoms(&replays));
 
-    // Keep the first finding, unless a replay shows that the machine was, or was not, to blame.
-    let finding = match (finding.symptom, replays.pop()) {
-        (Symptom::Delayed, Some(clean)) => clean,
-        (Symptom::WrongReply | Symptom::Abort, _) | (_, Some(_)) => finding,
-        (_, None) => delayed.unwrap_or(finding),
+    // Keep the first finding, unless a replay shows that the machine was not to blame.
+    let finding = match replays.into_iter().rfind(|it| it.symptom.is_failure()) {
+        Some(clean) if finding.symptom == Symptom::Delayed => clean,
+        _ => finding,
     };
 
-    let verdict = match Verdict::new(finding.symptom, failures) {
-        Verdict::Late => confirm_lateness(player, story)?,
-        verdict => verdict,
-    };
+    let mut verdict = Verdict::new(finding.symptom, tally);
+    if verdict == Verdict::Late {
+        let unchanged = player.replay(story, count)?;
+        verdict = Verdict::of_lateness(&list_symptoms(&unchanged), count);
+    }
     Ok((verdict, finding))
 }
 
-/// Replays a story unchanged, after a longer silence has made it pass. A slow node is late again in
-/// most replays. Otherwise those passes were luck, and the node sometimes loses data.
-fn confirm_lateness(player: &Player<'_>, story: &BuiltIn) -> Result<Verdict, Failure> {
-    let replays = count_replays(story);
-    let findings = player.replay(story, replays)?;
-    let count = |symptom| findings.iter().filter(|it| it.symptom == symptom).count();
-
-    let late = count(Symptom::Incomplete);
-    let broken = count(Symptom::WrongReply) + count(Symptom::Abort);
-    Ok(if broken == 0 && 2 * late > replays {
-        Verdict::Late
-    } else {
-        Verdict::Broken(late + broken)
-    })
+fn list_symptoms(findings: &[Finding]) -> Vec<Symptom> {
+    findings.iter().map(|it| it.symptom).collect()
 }
 
 /// Locks a directory that no other `torture` is using: `torture/<workload>`, with a numeric suffix

@@ -21,6 +21,7 @@ use crate::recording::reader::{Files, Operation, Recorded};
 use crate::recording::writer::Recording;
 use crate::report::summary::{Brief, Layout};
 use crate::run::{run, run_virtual};
+use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::locked;
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::stalls::suspended_time;
@@ -48,8 +49,8 @@ pub struct Finding {
     pub evidence: Vec<Part>,
     /// The same with a diagram and nothing left out. May be empty.
     pub trace: String,
-    /// Whether it is a warning about a data race or an uncaught exception.
-    pub is_from_stderr: bool,
+    /// Identifies the data race or the uncaught exception that a warning is about.
+    pub signature: Option<String>,
     pub symptom: Symptom,
     /// Whether the story's fault dropped any message.
     pub had_fault: bool,
@@ -72,6 +73,13 @@ pub enum Symptom {
     Delayed,
     /// Something that is allowed, but probably not intended.
     Warning,
+}
+
+impl Symptom {
+    /// Whether it counts against the node.
+    pub fn is_failure(self) -> bool {
+        !matches!(self, Symptom::Delayed | Symptom::Warning)
+    }
 }
 
 /// The plays that have ended, by their story's index. One that passed has no finding.
@@ -309,7 +317,7 @@ impl Finding {
             summary,
             evidence: Vec::new(),
             trace: String::new(),
-            is_from_stderr: false,
+            signature: None,
             symptom,
             had_fault: true,
         }
@@ -325,10 +333,10 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
         return Ok(find_warning(result, &run));
     }
 
-    // A busy machine can explain what is late or missing, but not a wrong reply or a flood.
+    // A busy machine can explain what is late or missing, but not a wrong reply or a breakdown.
     let symptom = find_symptom(story, result, &run);
     let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
-    let is_excusable = symptom != Symptom::WrongReply && result.counts.flood.is_none();
+    let is_excusable = symptom != Symptom::WrongReply && !result.counts.has_breakdown();
     if is_excusable && (was_suspended || result.was_delayed()) {
         let summary = result.describe_delay();
         return Ok(Some(Finding::new(Symptom::Delayed, summary)));
@@ -372,13 +380,17 @@ fn find_warning(result: &ExplainedRun, run: &Recorded<'_>) -> Option<Finding> {
     let logged = result
         .describe_race()
         .or_else(|| result.describe_uncaught_exception());
-    let is_from_stderr = logged.is_some();
+    let signature = result
+        .counts
+        .diagnoses
+        .iter()
+        .find_map(Diagnosis::bug_signature);
 
     let warning = logged
         .or_else(|| result.describe_flood())
         .or_else(|| ending::find_stale_commit(run))?;
     Some(Finding {
-        is_from_stderr,
+        signature,
         ..Finding::new(Symptom::Warning, warning)
     })
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::news::find_news;
 use super::plays::{Ended, Finding};
-use super::verdict::{Verdict, describe_verdict};
+use super::verdict::{Tally, Verdict, describe_verdict};
 use crate::commands::print;
 use crate::recording::writer::cannot_write;
 use crate::support::args::caller::{self, quote_path};
@@ -83,7 +83,7 @@ impl<'a> Report<'a> {
                 parts.extend(self.save_story(story)?);
 
                 // One more line announces the replays.
-                let verdict = describe_verdict(Verdict::Broken(0), story, finding);
+                let verdict = describe_verdict(Verdict::Broken(Tally::default()), story, finding);
                 let reserved = screen::height(&verdict) + 1;
                 self.print(&screen::fit(&parts, self.used + reserved, false));
                 self.told = Told::Evidence(news.index);
@@ -111,19 +111,27 @@ impl<'a> Report<'a> {
         self.parts.push(Rank::Verbose.of(format!("\n{listing}")));
 
         if self.is_verbose && !finding.trace.is_empty() {
-            self.add_evidence(&[Rank::Verbose.of(&finding.trace)]);
+            self.add_evidence(Some(story.name), &[Rank::Verbose.of(&finding.trace)]);
         } else {
-            self.add_evidence(&finding.evidence);
+            self.add_evidence(Some(story.name), &finding.evidence);
         }
         self.parts.extend(self.save_story(story)?);
         Ok(())
     }
 
-    /// Adds the evidence for the verdict. Any earlier evidence may scroll away.
-    pub fn add_evidence(&mut self, evidence: &[Part]) {
-        if matches!(self.told, Told::Evidence(_)) {
+    /// Adds the evidence for the verdict, which is about the named `story` or else about the setup.
+    /// Any earlier evidence may scroll away.
+    pub fn add_evidence(&mut self, story: Option<&str>, evidence: &[Part]) {
+        if let Told::Evidence(index) = self.told {
             self.used = 0;
+
+            let told = self.stories[index].name;
+            if story != Some(told) {
+                let text = format!("The verdict is not about '{told}', which failed above.");
+                self.parts.push(Rank::Verdict.of(fill(&text)));
+            }
         }
+
         self.parts.push(Rank::Verdict.of("\n"));
         self.parts.extend_from_slice(evidence);
     }

@@ -16,14 +16,43 @@ pub const LONG_SILENCE: Duration = Duration::from_secs(60);
 /// through eight replays 4% of the time, and would then be mistaken for slowness.
 const MAX_REPLAYS: usize = 8;
 
+/// The replays of a story that did not pass.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Tally {
+    pub failed: usize,
+    /// Those that a busy machine held up, which neither failed nor passed.
+    pub delayed: usize,
+}
+
+impl Tally {
+    /// Counts the replays with these symptoms.
+    pub fn of(symptoms: &[Symptom]) -> Tally {
+        Tally {
+            failed: symptoms.iter().filter(|it| it.is_failure()).count(),
+            delayed: symptoms
+                .iter()
+                .filter(|it| **it == Symptom::Delayed)
+                .count(),
+        }
+    }
+
+    fn describe(self, replays: usize) -> String {
+        match (self.failed, self.delayed) {
+            (0, 0) => format!("All {replays} replays passed, so suspect a race."),
+            (0, delayed) => format!("A busy machine spoilt {delayed} of {replays} replays."),
+            (failed, _) => format!("It failed again in {failed} of {replays} replays."),
+        }
+    }
+}
+
 /// The outcome of replaying a failed story, from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
-    /// The node gave a wrong reply, lost data or crashed, or it failed again in this many replays.
-    Broken(usize),
+    /// The node gave a wrong reply, lost data or crashed, or it failed again in a replay.
+    Broken(Tally),
     /// The failure did not recur, and timing does not explain it.
     Unconfirmed,
-    /// The story failed only while the machine was too busy.
+    /// The machine was too busy for the story, or for its replays.
     Delayed,
     /// The final reads were correct after a longer silence.
     Late,
@@ -32,14 +61,32 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// The verdict on a story that showed `symptom`, and then failed in this many replays.
-    pub fn new(symptom: Symptom, failures: usize) -> Verdict {
-        match (failures, symptom) {
-            (0, Symptom::Incomplete) => Verdict::Late,
-            (0, Symptom::Timeouts) => Verdict::Slow,
-            (0, Symptom::Delayed) => Verdict::Delayed,
-            (0, Symptom::Other) => Verdict::Unconfirmed,
-            _ => Verdict::Broken(failures),
+    /// The verdict on a story that showed `symptom`, given the `tally` of its replays.
+    pub fn new(symptom: Symptom, tally: Tally) -> Verdict {
+        match symptom {
+            _ if tally.failed > 0 => Verdict::Broken(tally),
+            Symptom::WrongReply | Symptom::Abort => Verdict::Broken(tally),
+            _ if tally.delayed > 0 => Verdict::Delayed,
+            Symptom::Delayed => Verdict::Delayed,
+            Symptom::Incomplete => Verdict::Late,
+            Symptom::Timeouts => Verdict::Slow,
+            Symptom::Other | Symptom::Warning => Verdict::Unconfirmed,
+        }
+    }
+
+    /// The verdict on a story that passed with a longer silence, given the `symptoms` in this many
+    /// unchanged `replays`. A slow node is late again in most of them. Otherwise those passes were
+    /// luck, and the node sometimes loses data.
+    pub fn of_lateness(symptoms: &[Symptom], replays: usize) -> Verdict {
+        let count = |symptom| symptoms.iter().filter(|it| **it == symptom).count();
+        let late = count(Symptom::Incomplete);
+        let broken = count(Symptom::WrongReply) + count(Symptom::Abort);
+        let tally = Tally::of(symptoms);
+
+        match broken {
+            0 if 2 * late > replays => Verdict::Late,
+            0 if 2 * (late + tally.delayed) > replays => Verdict::Delayed,
+            _ => Verdict::Broken(tally),
         }
     }
 }
@@ -61,15 +108,16 @@ pub fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) ->
     let (short, long) = (SILENCE.as_secs(), LONG_SILENCE.as_secs());
     let latency = story.parsed.latency.as_millis();
     let text = match verdict {
-        Verdict::Broken(0) => format!("{what}. All {replays} replays passed, so suspect a race."),
-        Verdict::Broken(count) => {
-            format!("{what}. It failed again in {count} of {replays} replays.")
-        }
+        Verdict::Broken(tally) => format!("{what}. {}", tally.describe(replays)),
         Verdict::Unconfirmed => format!(
             "{what}, but all {replays} replays passed. Suspect a race, or a timeout that is too \
              short for a busy machine."
         ),
-        Verdict::Delayed => format!("{what}."),
+        Verdict::Delayed if finding.symptom == Symptom::Delayed => format!("{what}."),
+        Verdict::Delayed => format!(
+            "{what}, but the machine was too busy for the replays to confirm that. Rerun on an \
+             idle machine."
+        ),
         Verdict::Slow => format!(
             "{what}. No answer was wrong, and without the story's {latency} ms of latency all \
              {replays} replays passed. The challenges have no latency, but a real network does."
@@ -98,10 +146,35 @@ mod tests {
 
     #[test]
     fn passing_replays_excuse_slowness_but_no_wrong_reply_or_crash() {
-        assert_eq!(Verdict::new(Symptom::Incomplete, 0), Verdict::Late);
-        assert_eq!(Verdict::new(Symptom::Timeouts, 0), Verdict::Slow);
-        assert_eq!(Verdict::new(Symptom::Timeouts, 1), Verdict::Broken(1));
-        assert_eq!(Verdict::new(Symptom::WrongReply, 0), Verdict::Broken(0));
-        assert_eq!(Verdict::new(Symptom::Abort, 0), Verdict::Broken(0));
+        let failed = |failed| Tally { failed, delayed: 0 };
+        assert_eq!(Verdict::new(Symptom::Incomplete, failed(0)), Verdict::Late);
+        assert_eq!(Verdict::new(Symptom::Timeouts, failed(0)), Verdict::Slow);
+        assert_eq!(
+            Verdict::new(Symptom::Timeouts, failed(1)),
+            Verdict::Broken(failed(1))
+        );
+        assert_eq!(
+            Verdict::new(Symptom::WrongReply, failed(0)),
+            Verdict::Broken(failed(0))
+        );
+        assert_eq!(
+            Verdict::new(Symptom::Abort, failed(0)),
+            Verdict::Broken(failed(0))
+        );
+    }
+
+    #[test]
+    fn a_replay_that_was_delayed_or_timed_out_has_not_passed() {
+        let delayed = Tally::of(&[Symptom::Delayed, Symptom::Warning]);
+        assert_eq!(delayed.describe(8), "A busy machine spoilt 1 of 8 replays.");
+        assert_eq!(Verdict::new(Symptom::Other, delayed), Verdict::Delayed);
+
+        let after_five = |symptom| Verdict::of_lateness(&[symptom; 5], 8);
+        assert_eq!(after_five(Symptom::Incomplete), Verdict::Late);
+        assert_eq!(after_five(Symptom::Delayed), Verdict::Delayed);
+        assert!(matches!(
+            after_five(Symptom::Timeouts),
+            Verdict::Broken(Tally { failed: 5, .. })
+        ));
     }
 }

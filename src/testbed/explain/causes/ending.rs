@@ -23,6 +23,10 @@ pub struct Findings {
     pub problems: Vec<String>,
     /// Caveats, such as a fault that had no effect, one clause each.
     pub warnings: Vec<String>,
+    /// Whether a reply was wrong or unusable, rather than late or incomplete.
+    pub has_wrong_reply: bool,
+    /// Whether the nodes [broke down](crate::run::result::Counts::has_breakdown).
+    pub has_breakdown: bool,
 }
 
 /// Checks `expect all`, given the findings of the workload's checker. The story passes if no
@@ -31,11 +35,14 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
     let Findings {
         mut problems,
         mut warnings,
+        mut has_wrong_reply,
+        has_breakdown,
     } = checked;
 
     let values: BTreeSet<i64> = story.values().collect();
     if story.is_log() && values.len() < story.values().count() {
         problems.clear();
+        has_wrong_reply = false;
         warnings.push("offsets were not checked, because the story sends a message twice".into());
     }
 
@@ -75,7 +82,12 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
             was_or_were(acknowledged)
         ));
     }
-    Findings { problems, warnings }
+    Findings {
+        problems,
+        warnings,
+        has_wrong_reply,
+        has_breakdown,
+    }
 }
 
 /// How many of a story's writes succeeded. `values` are those that it broadcasts or sends.

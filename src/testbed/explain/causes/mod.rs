@@ -45,7 +45,7 @@ use crate::recording::reader::Recorded;
 use crate::run::result::Counts;
 use crate::support::args::caller::quote;
 use crate::support::words::list;
-use crate::workloads::{CheckId, ProblemId};
+use crate::workloads::{AnomalyKind, CheckId, ProblemId};
 use diagram::Sentence;
 pub use text::omit_error;
 use timeline::Timeline;
@@ -249,6 +249,12 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     found
 }
 
+/// The evidence for each kind of anomaly that has a witness and is not `excused`.
+pub fn anomalies(run: &Recorded<'_>, excused: &[AnomalyKind], command: &str) -> Vec<Cause> {
+    let witnesses = run.workload().and_then(|name| Witnesses::new(run, name));
+    witnesses.map_or(Vec::new(), |it| it.find_causes_except(excused, command))
+}
+
 /// Explains `item` if it names the unsuccessful operations or an operation that broke a rule.
 pub fn explain_errors(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     match item {
@@ -349,7 +355,12 @@ impl Cause {
 
     /// Whether a node stopped reading or the nodes were flooded, which explains the timeouts.
     pub fn is_about_input(&self) -> bool {
-        self.failure == input::STOPPED || self.is_flood()
+        self.is_stop() || self.is_flood()
+    }
+
+    /// Whether a node stopped reading.
+    pub fn is_stop(&self) -> bool {
+        self.failure == input::STOPPED
     }
 
     /// Whether requests timed out in a flood.

@@ -171,6 +171,11 @@ impl<'a> Recorded<'a> {
         let name = &self.nodes[unread.node];
         let trigger = match (&unread.trigger, self.find_late_reply(unread)) {
             (Trigger::Malformed { problem, .. }, _) => problem.replace('\n', "; "),
+            (_, Some((request, _))) if self.was_answered_in_time(request) => format!(
+                "replied to {}'s {} again, after its first reply had made that client close",
+                self.name(request.src),
+                request.kind()
+            ),
             (_, Some((request, reply))) => format!(
                 "replied to {}'s {} {} after the request, when the client had given up",
                 self.name(request.src),
@@ -186,6 +191,11 @@ impl<'a> Recorded<'a> {
             "Like Maelstrom, the testbed ignored {name}'s output from {}{until}, because {name} {trigger}",
             seconds(unread.start.time)
         )
+    }
+
+    fn was_answered_in_time(&self, request: &Message<'_>) -> bool {
+        let operation = self.operations.iter().find(|it| it.begun == request.sent);
+        operation.is_some_and(|it| matches!(self.find_exchange(it), Some((_, Some(_)))))
     }
 
     /// The request and the late reply that made the testbed stop reading a node.

@@ -261,6 +261,9 @@ pub fn findings(result: &RunResult) -> Findings {
     Findings {
         problems: result.problems.clone(),
         warnings: result.verdict.warnings.clone(),
+        has_wrong_reply: result.find_wrong_reply().is_some()
+            || !result.counts.problems.unusable_replies().is_empty(),
+        has_breakdown: result.counts.has_breakdown(),
     }
 }
 

@@ -55,9 +55,20 @@ impl ExplainedRun {
 
         // The first missed limit would otherwise come as a surprise once the run is valid.
         let excesses = self.describe_excesses(Outcome::Fail);
+        // So would a wrong reply, once the nodes get through their input.
+        let witnessed = self.causes.iter().find_map(|it| Some(it.rule()?.1));
+        let wrong_reply = witnessed
+            .or(self.find_wrong_reply().map(|(_, text)| text))
+            .filter(|_| self.input_cause().is_some());
+
         reasons.extend(problems.iter().map(|problem| {
             let is_limit = excesses.first() == Some(problem);
-            let rank = if is_limit { Rank::Cause } else { Rank::Detail };
+            let is_wrong_reply = wrong_reply.is_some_and(|text| problem.starts_with(text));
+            let rank = if is_limit || is_wrong_reply {
+                Rank::Cause
+            } else {
+                Rank::Detail
+            };
             rank.of(label("problem", problem))
         }));
         reasons
@@ -86,8 +97,11 @@ impl ExplainedRun {
         evidence.extend(warnings.map(|text| Rank::Cause.of(layout.warning(&text))));
         evidence.extend(self.closing_paragraphs(layout));
 
-        let others = (1..causes.len()).filter_map(|index| self.describe_cause(index, layout));
-        evidence.extend(others.map(|text| Rank::Verbose.of(text)));
+        for (index, cause) in causes.iter().enumerate().skip(1) {
+            let rows = self.timeline_of(cause).map(|it| it.text(layout.width));
+            let texts = self.describe_cause(index, layout).into_iter().chain(rows);
+            evidence.extend(texts.map(|text| Rank::Verbose.of(text)));
+        }
 
         let low_load = self
             .describe_slow_clients()

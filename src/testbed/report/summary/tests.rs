@@ -6,6 +6,7 @@ use crate::explain::causes::unanalysed_flood;
 use crate::recording::flood::{Flood, Pattern};
 use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, Fault, Outcome, RunResult, Timeout, Validity};
+use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::FaultType;
 use crate::test_text::Text;
@@ -367,20 +368,50 @@ fn a_timeout_is_inconclusive_only_if_the_machine_held_it_up() {
     assert_eq!([floods, is_wrong], [Outcome::Fail; 2]);
 }
 
-#[test]
-fn a_flood_fails_however_busy_the_machine_is() {
+/// A run that is invalid because a request timed out during a stall.
+fn delayed_run() -> ExplainedRun {
     let period = Instant::from_millis(1000)..Instant::from_millis(6000);
     let mut counts = Counts::default();
     counts.stalls.push(stall(None, 5000, 3000));
     counts.timeouts.push(Timeout {
         node: 0,
-        period: period.clone(),
+        period,
         is_final: false,
     });
     let mut run = explain(&Options::new(Job::Test), counts, Verdict::default());
     run.result.validity = Validity::NotValid;
     assert_eq!(run.outcome(), Outcome::Inconclusive);
+    run
+}
 
+#[test]
+fn an_uncaught_exception_is_final_unless_it_is_about_a_timeout() {
+    for (reason, outcome) in [
+        ("no peers", Outcome::Fail),
+        ("timed out", Outcome::Inconclusive),
+    ] {
+        let mut diagnosis = Diagnosis::default();
+        diagnosis.read(format!("thread 'a' panicked at src/a.rs:3:5:\n{reason}\n").as_bytes());
+        let mut run = delayed_run();
+        run.result.counts.diagnoses.push(diagnosis);
+
+        assert_eq!(run.outcome(), outcome);
+        assert_eq!(run.may_be_repeated(), outcome == Outcome::Inconclusive);
+    }
+}
+
+#[test]
+fn a_stopped_reader_fails_however_busy_the_machine_is() {
+    let mut run = delayed_run();
+    run.result.counts.has_confirmed_stop = true;
+    assert_eq!(run.outcome(), Outcome::Fail);
+    assert!(!run.may_be_repeated());
+}
+
+#[test]
+fn a_flood_fails_however_busy_the_machine_is() {
+    let mut run = delayed_run();
+    let period = run.counts.timeouts[0].period.clone();
     run.result.counts.flood = Some(Flood {
         pattern: Pattern::Repeat,
         src: "n0".into(),

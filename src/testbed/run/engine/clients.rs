@@ -66,13 +66,28 @@ pub struct FirstRequests {
     pub ignored: BTreeMap<usize, Operation>,
 }
 
+/// A request whose outcome is unknown.
+#[derive(Clone, Copy, Debug)]
+pub struct Abandoned {
+    pub sent: Instant,
+    pub doubt: Doubt,
+}
+
+/// Why a request's outcome is unknown.
+#[derive(Clone, Copy, Debug)]
+pub enum Doubt {
+    Timeout,
+    /// The reply was an indefinite error, or had the wrong type.
+    Reply,
+}
+
 /// All clients of a run. Every node has at least one, to send it `init` and `topology`.
 #[derive(Debug)]
 pub struct Clients {
     all: Vec<Client>,
     pub addresses: Addresses,
-    /// Send times of the requests whose client Maelstrom would have closed.
-    pub abandoned: BTreeMap<RequestId, Instant>,
+    /// The requests whose client Maelstrom would have closed.
+    pub abandoned: BTreeMap<RequestId, Abandoned>,
     pub first_requests: FirstRequests,
     nodes: usize,
     /// How many clients run operations (`--concurrency`).

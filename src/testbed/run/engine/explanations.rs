@@ -21,7 +21,7 @@ impl Engine<'_> {
     /// is what ended the run early, if anything did.
     pub(super) fn record_input(&mut self, failure: Option<&Failure>) -> Result<(), Failure> {
         let now = self.host.now();
-        self.counts.flood = self.transport.floods.first().cloned();
+        self.counts.flood = self.transport.floods.find(&self.counts.timeouts).cloned();
         if let Some(flood) = self.counts.flood.clone() {
             self.recording.record(now, RunEvent::Flood(flood))?;
         }

@@ -1,7 +1,7 @@
 //! Matches a node's reply to a client's request, or says why it matches none.
 
 use super::addresses::{Address, Purpose, RequestId};
-use super::clients::Request;
+use super::clients::{Abandoned, Doubt, Request};
 use super::replies::type_of;
 use super::{Engine, Phase};
 use crate::recording::event::Trigger;
@@ -111,8 +111,8 @@ impl Engine<'_> {
             return self.complete_request(now, client, request, body);
         }
 
-        if let Some(&request_time) = self.clients.abandoned.get(&id) {
-            return self.handle_late_reply(now, src, id.address, request_time, body);
+        if let Some(&request) = self.clients.abandoned.get(&id) {
+            return self.handle_late_reply(now, src, id.address, request, body);
         }
         self.handle_stray_reply(src, client, id, body)
     }
@@ -232,15 +232,15 @@ impl Engine<'_> {
         now: Instant,
         node: usize,
         client: Address,
-        request_time: Instant,
+        request: Abandoned,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         // A node that was paused or down could not have replied sooner, but Maelstrom makes no
         // allowance for pauses.
         let slot = &self.faults.slots[node];
-        let pause_note = if slot.was_up_since(request_time) {
+        let pause_note = if slot.was_up_since(request.sent) {
             ""
-        } else if self.options.has_all_quirks() && slot.was_alive_since(request_time) {
+        } else if self.options.has_all_quirks() && slot.was_alive_since(request.sent) {
             " (a pause delayed the reply)"
         } else {
             return Ok(());
@@ -248,10 +248,13 @@ impl Engine<'_> {
 
         let name = &self.node_ids[node];
         let kind = type_of(body).unwrap_or("a message");
-        let after = (now - request_time).as_secs_f64();
+        let after = (now - request.sent).as_secs_f64();
+        let when = match request.doubt {
+            Doubt::Timeout => format!("when the client had already given up{pause_note}"),
+            Doubt::Reply => "but its first reply had made that client close".into(),
+        };
         let text = format!(
-            "{name} sent {client} its {kind} for a request made {after:.1} s earlier, when the client had \
-             already given up{pause_note}"
+            "{name} sent {client} its {kind} for a request made {after:.1} s earlier, {when}"
         );
 
         if !self.options.has_quirks() {
@@ -265,7 +268,7 @@ impl Engine<'_> {
         if self.counts.unread_nodes.is_empty() {
             self.counts.late_reply = Some(Timeout {
                 node,
-                period: request_time..now,
+                period: request.sent..now,
                 is_final: false,
             });
         }

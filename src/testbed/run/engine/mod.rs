@@ -38,6 +38,7 @@ mod story;
 mod suspension;
 mod transport;
 
+use std::iter::zip;
 use std::time::Duration;
 
 use crate::recording::event::RunEvent;
@@ -178,11 +179,14 @@ impl<'a> Engine<'a> {
         self.record_input(result.as_ref().err())?;
         if let Err(failure) = result {
             self.recording.flush()?;
-            let failure = self.explain_ignored_topology(failure);
+            let failure = self.explain_ignored_topology(failure)?;
             return Err(self.explain_failure(failure));
         }
 
-        self.explain_ignored_operations();
+        // Whatever the probe makes the nodes log is not part of the run.
+        self.counts.diagnoses = self.host.diagnoses();
+        self.explain_ignored_operations()?;
+
         let verdict = self.build_verdict();
         let mut result = RunResult::new(self.options, std::mem::take(&mut self.counts), verdict);
         evidence::require(&mut result);
@@ -190,8 +194,10 @@ impl<'a> Engine<'a> {
         // These steps come last, because a dump or a closed stdin makes the nodes exit.
         if self.needs_goroutines(&result) {
             self.host.dump_goroutines();
+            for (diagnosis, later) in zip(&mut result.counts.diagnoses, self.host.diagnoses()) {
+                diagnosis.adopt_dump(later);
+            }
         }
-        result.counts.diagnoses = self.host.diagnoses();
         if !result.counts.timeouts.is_empty() {
             self.record_late_replies()?;
         }

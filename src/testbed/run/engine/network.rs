@@ -232,6 +232,7 @@ impl Engine<'_> {
                 at,
                 src,
                 dest,
+                is_cut_off: dest < self.node_ids.len() && self.transport.network.is_cut(src, dest),
                 body,
             };
             self.transport.floods.add(sent, self.counts.ops);

@@ -24,53 +24,79 @@ const UNUSED_MSG_ID: i64 = 1_000_000_000;
 pub const DUPLICATES_HINT: &str =
     "every client counts from msg_id 1, so recognise duplicates by src and msg_id together";
 
+/// What a probe has shown.
+enum Probed {
+    Nothing,
+    /// The node replies only if the `msg_id` is new, as this sentence says.
+    NeedsNewId(String),
+    /// The node exited, or logged its first exception, during the probe.
+    Broke,
+}
+
 impl Engine<'_> {
     /// Probes a node that ended the run by ignoring `topology`, and adds the finding to `failure`.
-    pub(super) fn explain_ignored_topology(&mut self, mut failure: Failure) -> Failure {
-        if self.phase == Phase::Topology
-            && failure.kind == FailureKind::NoReply
-            && let Some(node) = failure.node
-            && let Some(why) = self.probe_msg_id(node, &Request::Topology)
-        {
-            failure.text += &format!(": {why}");
+    pub(super) fn explain_ignored_topology(
+        &mut self,
+        mut failure: Failure,
+    ) -> Result<Failure, Failure> {
+        let is_ignored = self.phase == Phase::Topology && failure.kind == FailureKind::NoReply;
+        let Some(node) = failure.node.filter(|_| is_ignored) else {
+            return Ok(failure);
+        };
+
+        match self.probe_msg_id(node, &Request::Topology)? {
+            Probed::Nothing => {}
+            Probed::NeedsNewId(why) => failure.text += &format!(": {why}"),
+            Probed::Broke => failure.text += ", and failed after the testbed sent it again",
         }
-        failure
+        Ok(failure)
     }
 
     /// Probes a node that never replied to a client's first operation, and notes the finding.
-    pub(super) fn explain_ignored_operations(&mut self) {
+    pub(super) fn explain_ignored_operations(&mut self) -> Result<(), Failure> {
         let FirstRequests { answered, ignored } = std::mem::take(&mut self.clients.first_requests);
         let suspect = ignored
             .into_iter()
             .find(|(node, _)| !answered.contains(node));
         let Some((node, operation)) = suspect else {
-            return;
+            return Ok(());
         };
 
         let kind = operation.kind;
-        if let Some(text) = self.probe_msg_id(node, &Request::Operation(operation)) {
+        if let Probed::NeedsNewId(text) = self.probe_msg_id(node, &Request::Operation(operation))? {
             self.counts.of(kind).unmatched = Some(text.clone());
             self.counts.problems.add_unusable_reply(text);
         }
+        Ok(())
     }
 
-    /// Returns a sentence if the node replies to `request` only when its `msg_id` is new.
-    fn probe_msg_id(&mut self, node: usize, request: &Request) -> Option<String> {
+    /// Sends `request` again. Fails only if the testbed does, as on a signal.
+    fn probe_msg_id(&mut self, node: usize, request: &Request) -> Result<Probed, Failure> {
         let is_heard = self.faults.is_up(node) && !self.outputs.ignored.contains_key(&node);
         if self.options.nodes.bin.is_none() || !is_heard {
-            return None;
+            return Ok(Probed::Nothing);
         }
 
-        // If a node exits meanwhile, the probe has shown nothing.
-        let needs_new_id = self.replies_only_to_new_id(node, request).ok()?;
-        needs_new_id.then(|| {
-            format!(
+        let had_exception = self.has_exception(node);
+        Ok(match self.replies_only_to_new_id(node, request) {
+            Err(failure) if failure.node.is_none() => return Err(failure),
+            Err(failure) if failure.node == Some(node) => Probed::Broke,
+            Ok(false) if !had_exception && self.has_exception(node) => Probed::Broke,
+            Err(_) | Ok(false) => Probed::Nothing,
+            Ok(true) => Probed::NeedsNewId(format!(
                 "{} ignores {} with a msg_id that it has seen before, but replies if the msg_id \
                  is new; {DUPLICATES_HINT}",
                 self.node_ids[node],
                 request.kind()
-            )
+            )),
         })
+    }
+
+    fn has_exception(&self, node: usize) -> bool {
+        let diagnoses = self.host.diagnoses();
+        diagnoses
+            .get(node)
+            .is_some_and(|it| it.exception().is_some())
     }
 
     fn replies_only_to_new_id(&mut self, node: usize, request: &Request) -> Result<bool, Failure> {

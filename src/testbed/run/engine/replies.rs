@@ -1,7 +1,7 @@
 //! Completes a request, given the reply that [matches](super::matching) it.
 
 use super::addresses::{Address, RequestId};
-use super::clients::Request;
+use super::clients::{Doubt, Request};
 use super::probe::DUPLICATES_HINT;
 use super::requests::write_operation;
 use super::{Engine, Phase};
@@ -255,7 +255,7 @@ impl Engine<'_> {
         let name = &operation.node;
         let kind = operation.kind.name();
         if type_of(body) != Some("error") {
-            self.abandon(operation);
+            self.abandon(operation, Doubt::Reply);
             return self.handle_rejected_reply(now, operation, &wrong_type(kind, body), body);
         }
 
@@ -302,7 +302,7 @@ impl Engine<'_> {
             counts.outcomes.failed += 1;
         } else {
             counts.outcomes.indeterminate += 1;
-            self.abandon(operation);
+            self.abandon(operation, Doubt::Reply);
         }
 
         if is_definite {

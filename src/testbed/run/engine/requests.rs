@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::addresses::{Address, RequestId};
-use super::clients::Request;
+use super::clients::{Abandoned, Doubt, Request};
 use super::events::Queued;
 use super::inbox::Arrival;
 use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
@@ -291,7 +291,7 @@ impl Engine<'_> {
             counts.outcomes.failed += 1;
         } else {
             counts.outcomes.indeterminate += 1;
-            self.abandon(operation);
+            self.abandon(operation, Doubt::Timeout);
         }
 
         if self.phase == Phase::Final {
@@ -318,11 +318,12 @@ impl Engine<'_> {
 
     /// Abandons a request whose outcome is unknown. In most workloads, Maelstrom then closes the
     /// client and continues with a new one.
-    pub(super) fn abandon(&mut self, operation: &Operation) {
+    pub(super) fn abandon(&mut self, operation: &Operation, doubt: Doubt) {
         if !self.load.profile().has_reusable_clients {
             let address = self.clients[operation.client].address;
             let id = self.clients.addresses.last_request(address);
-            self.clients.abandoned.insert(id, operation.begun.time);
+            let sent = operation.begun.time;
+            self.clients.abandoned.insert(id, Abandoned { sent, doubt });
         }
         self.replace_client(operation.client);
     }

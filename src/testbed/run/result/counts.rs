@@ -163,6 +163,8 @@ pub struct Counts {
     pub flood: Option<Flood>,
     /// The nodes that had stopped reading their stdin. Only measured if replies are missing.
     pub stopped_readers: Vec<StoppedReader>,
+    /// Whether the recording confirms that one of them was not just slow.
+    pub has_confirmed_stop: bool,
     /// When the final requests began.
     pub final_start: Instant,
     /// What each node has said on stderr. Empty for nodes in memory.
@@ -188,6 +190,13 @@ impl Counts {
 
     pub fn kinds_with(&self, role: Role) -> impl Iterator<Item = &KindCounts> {
         self.kinds.iter().filter(move |kind| kind.role == role)
+    }
+
+    /// Whether the nodes broke down in a way that no busy machine explains: they caused a flood,
+    /// stopped reading, or lost a thread to a bug.
+    pub fn has_breakdown(&self) -> bool {
+        let mut exceptions = self.diagnoses.iter().filter_map(Diagnosis::exception);
+        self.flood.is_some() || self.has_confirmed_stop || exceptions.any(|it| it.is_crash())
     }
 
     /// How many requests timed out during a flood.

@@ -1,7 +1,8 @@
 //! Decides whether a run that did not pass deserves another attempt.
 //!
 //! A repeat must never hide a bug that shows up only now and then. So a lost value or a wrong reply
-//! is final, however busy the machine was, and so is a crash, which leaves no result at all.
+//! is final, however busy the machine was, and so is a [breakdown](super::Counts::has_breakdown).
+//! A crash leaves no result at all.
 
 use super::{Outcome, RunResult, Validity};
 use crate::workloads::{AnomalyKind, Rule};
@@ -16,7 +17,7 @@ const UNCHECKED: [AnomalyKind; 3] = [
 impl RunResult {
     /// Whether slowness can explain everything that is wrong with the run.
     pub fn may_be_repeated(&self) -> bool {
-        if self.counts.flood.is_some() {
+        if self.counts.has_breakdown() {
             return false;
         }
         self.missed_only_limits() || (self.is_failure_due_to_delay() && self.has_only_timeouts())

@@ -23,7 +23,7 @@ use hubcast::time::Instant;
 use super::{Metric, RunResult, Timeout, Validity, quantiles};
 use crate::run::options::Options;
 use crate::sim::nodes::stalls::Stall;
-use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
+use crate::workloads::{AnomalyKind, CheckId, Rule, StableItem, Verdict};
 
 /// A stall is assumed to keep delaying values for at least this long after it ends.
 ///
@@ -112,13 +112,14 @@ impl RunResult {
 
     /// Whether the machine can explain the run's missing replies: it held up the late reply after
     /// which a node was ignored, or else every request that timed out. If there are none, it must
-    /// have held up the messages before the final reads. It never excuses a flood.
+    /// have held up the messages before the final reads. It never excuses a
+    /// [breakdown](super::Counts::has_breakdown).
     pub fn was_delayed(&self) -> bool {
         let counts = &self.counts;
         if self.options.maelstrom {
             return counts.has_late_reply && self.has_low_load();
         }
-        if counts.flood.is_some() {
+        if counts.has_breakdown() {
             return false;
         }
 
@@ -152,6 +153,22 @@ impl RunResult {
             && self.counts.problems.unusable_replies().is_empty()
             && !verdict.has_excess_sum(self.options.workload)
             && self.was_delayed()
+    }
+
+    /// The anomalies that missing replies can account for in this run.
+    pub fn excusable_anomalies(&self) -> Vec<AnomalyKind> {
+        let mut kinds = AnomalyKind::ABSENCES.to_vec();
+        if self.verdict.has_excess_sum(self.options.workload) {
+            kinds.retain(|kind| *kind != AnomalyKind::WrongSum);
+        }
+        kinds
+    }
+
+    /// The checker's first problem that shows a reply to be wrong, rather than incomplete.
+    pub fn find_wrong_reply(&self) -> Option<(CheckId, &str)> {
+        self.verdict
+            .problems
+            .first_except(&[Rule::Maelstrom], &self.excusable_anomalies())
     }
 
     /// Whether the clients fell far short of the requested rate.

@@ -12,6 +12,9 @@ use hubcast::time::Instant;
 /// How long a node must ignore its input to count as stopped: well beyond a client's timeout.
 const MIN_WAIT: Duration = Duration::from_secs(8);
 
+/// The time per line that a node may need although it seemed to keep up: samples are this far apart.
+const MIN_PACE: Duration = Duration::from_millis(50);
+
 /// How many times slower than before a node may become.
 const SLOWDOWN: u32 = 2;
 
@@ -81,7 +84,7 @@ impl Intake {
 
     /// Reports the node, whose index is `node`, if it has read something and then stopped.
     pub fn find_stop(&self, node: usize) -> Option<StoppedReader> {
-        let allowed = MIN_WAIT + self.pace * self.batch * SLOWDOWN;
+        let allowed = MIN_WAIT + self.pace.max(MIN_PACE) * self.batch * SLOWDOWN;
 
         (self.waited >= allowed).then_some(StoppedReader {
             node,
@@ -118,7 +121,7 @@ mod tests {
     fn a_node_that_kept_up_and_then_reads_nothing_has_stopped() {
         let stop = find_stop(&[0, 1, 2], SECOND).unwrap();
         assert_eq!(stop.read_until, Instant::from_millis(2000));
-        assert_eq!(stop.unread, 9);
+        assert_eq!(stop.unread, 10);
     }
 
     #[test]
@@ -131,5 +134,19 @@ mod tests {
     fn a_node_that_is_paused_or_still_starting_has_not_stopped() {
         assert_eq!(find_stop(&[0], Duration::ZERO), None);
         assert_eq!(find_stop(&[], SECOND), None);
+    }
+
+    #[test]
+    fn a_node_that_kept_up_gets_time_for_a_burst() {
+        let mut intake = Intake::default();
+        for _ in 0..=200 {
+            intake.add_line(Instant::ZERO, 1);
+        }
+
+        for second in 0..=28 {
+            assert_eq!(intake.find_stop(0), None);
+            intake.add_sample(Instant::from_millis(second * 1000), Some(200), SECOND);
+        }
+        assert!(intake.find_stop(0).is_some());
     }
 }

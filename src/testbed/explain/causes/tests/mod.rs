@@ -307,3 +307,21 @@ fn a_known_cause_keeps_its_timeline_when_outnumbered() {
     let causes = super::group_by_failure(explanations.into_iter(), "trace", |_| String::new());
     assert!(causes[0].is_known() && causes[0].timeline.is_some());
 }
+
+#[test]
+fn a_second_reply_is_not_called_late() {
+    for (result, expected) in [("?", "had given up"), ("[]", "read again")] {
+        let reply = r#"200 n0 c0 {"type":"read_ok","in_reply_to":1}"#;
+        let files = files(&format!("100 c0 n0 read {result}\n{reply}"));
+        let run = files.parse();
+
+        let last = run.messages.last().unwrap();
+        let unread = Unread {
+            node: 0,
+            start: last.sent,
+            end: None,
+            trigger: Trigger::LateReply { id: last.id },
+        };
+        run.describe_unread(&unread).assert_contains(expected);
+    }
+}

@@ -110,6 +110,35 @@ impl<'a> Witnesses<'a> {
         Some(Witnesses { items, exchanges })
     }
 
+    /// One cause for each kind of anomaly that is not `excused`. Only the first has a timeline, as
+    /// the others often follow from it.
+    pub fn find_causes_except(&self, excused: &[AnomalyKind], command: &str) -> Vec<Cause> {
+        let wrong = self.items.wrong();
+        let is_complete = wrong.len() <= MAX_ITEMS;
+        let at_least = if is_complete { "" } else { "at least " };
+        let mut causes: Vec<Cause> = Vec::new();
+        for item in wrong.iter().take(MAX_ITEMS) {
+            let Ok(witness) = self.items.witness(item, &self.exchanges) else {
+                continue;
+            };
+            let anomaly = witness.anomaly.filter(|kind| !excused.contains(kind));
+            let Some(failure) = anomaly.map(AnomalyKind::term) else {
+                continue;
+            };
+            if let Some(cause) = causes.iter_mut().find(|cause| cause.failure == failure) {
+                cause.others = format!(" (and {at_least}{} more like this)", cause.count);
+                cause.count += 1;
+            } else if causes.len() < MAX_CAUSES {
+                let kind = CauseKind::Rule(witness.problem);
+                let mut cause = Cause::new(self.describe(item, witness), command);
+                cause.kind = kind;
+                cause.timeline.take_if(|_| !causes.is_empty());
+                causes.push(cause);
+            }
+        }
+        causes
+    }
+
     fn describe(&self, item: &str, witness: Witness<'a>) -> Explanation {
         Explanation {
             item: item.into(),
@@ -136,32 +165,8 @@ impl Explainer for Witnesses<'_> {
         Ok(self.describe(item, witness))
     }
 
-    /// One cause for each kind of anomaly. Only the first has a timeline, as the others often
-    /// follow from it.
     fn find_causes(&self, _: &[String], command: &str) -> Vec<Cause> {
-        let wrong = self.items.wrong();
-        let is_complete = wrong.len() <= MAX_ITEMS;
-        let at_least = if is_complete { "" } else { "at least " };
-        let mut causes: Vec<Cause> = Vec::new();
-        for item in wrong.iter().take(MAX_ITEMS) {
-            let Ok(witness) = self.items.witness(item, &self.exchanges) else {
-                continue;
-            };
-            let Some(failure) = witness.anomaly.map(AnomalyKind::term) else {
-                continue;
-            };
-            if let Some(cause) = causes.iter_mut().find(|cause| cause.failure == failure) {
-                cause.others = format!(" (and {at_least}{} more like this)", cause.count);
-                cause.count += 1;
-            } else if causes.len() < MAX_CAUSES {
-                let kind = CauseKind::Rule(witness.problem);
-                let mut cause = Cause::new(self.describe(item, witness), command);
-                cause.kind = kind;
-                cause.timeline.take_if(|_| !causes.is_empty());
-                causes.push(cause);
-            }
-        }
-        causes
+        self.find_causes_except(&[], command)
     }
 }
 

@@ -1,6 +1,7 @@
-use crate::explain::causes::Explanation;
 use crate::explain::causes::tests::sample::Sample;
+use crate::explain::causes::{Explanation, anomalies};
 use crate::test_text::Text;
+use crate::workloads::AnomalyKind;
 
 const READ: &str = r#""op":"read""#;
 const WRITE_OK: &str = r#""type":"write_ok""#;
@@ -156,4 +157,16 @@ fn an_unsent_message_is_shown_with_the_last_send_to_its_key() {
     sample.add_op([50, 51], (1, "n0"), poll, r#""msgs":{"7":[[21,0]]}"#);
     let expected = ["c0 -> n0", "n0 -> c1", "returned message 0 for key 7"];
     assert_shows(&sample.explain(None), &expected);
+}
+
+#[test]
+fn an_anomaly_keeps_its_evidence_unless_it_is_excused() {
+    let mut sample = Sample::new(&["n0"]);
+    sample.add_op([10, 19], (0, "n0"), r#""op":"add","delta":2"#, "");
+    sample.add_op([900, 910], (0, "n0"), READ, r#""value":4"#);
+    let files = sample.into_files();
+    let run = files.parse();
+
+    assert!(anomalies(&run, &[], "trace")[0].timeline.is_some());
+    assert_eq!(anomalies(&run, &[AnomalyKind::WrongSum], "trace"), []);
 }

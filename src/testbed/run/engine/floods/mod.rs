@@ -4,6 +4,9 @@
 //! and they retransmit all the more to a slow peer. So each rule looks for something that neither
 //! can cause. Rates count from the start of the run, so a starved testbed that reads many copies at
 //! once cannot inflate them.
+//!
+//! On a busy machine, a loop may be slower than a timer, and shows only in the order of its copies.
+//! A timer can imitate that order, so such a flood counts only if requests time out during it.
 
 mod content;
 #[cfg(test)]
@@ -17,6 +20,7 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use crate::recording::flood::{Flood, Pattern};
+use crate::run::result::Timeout;
 use crate::workloads::entry;
 use content::{Content, Purpose, excerpt, may_be_idle};
 
@@ -49,6 +53,8 @@ pub struct Sent<'a> {
     pub at: Instant,
     pub src: usize,
     pub dest: usize,
+    /// Whether a partition is in its way.
+    pub is_cut_off: bool,
     pub body: &'a Json<'a>,
 }
 
@@ -68,7 +74,7 @@ struct Copies {
     count: u64,
     /// How many streaks it had after the link had carried a newer message of its type.
     streaks: u64,
-    /// Whether no timer explains those streaks.
+    /// Whether those streaks are unlike a timer's.
     is_multiplying: bool,
 }
 
@@ -104,9 +110,12 @@ pub struct Floods {
     copies: BTreeMap<Key, Copies>,
     /// By the fingerprint of the type alone.
     sequences: BTreeMap<Key, Sequence>,
-    /// How many copies were sent to a server, by fingerprint and server.
+    /// How many copies were sent to a server over intact links, by fingerprint and server.
     incoming: BTreeMap<(u64, usize), u64>,
-    found: Option<(Key, Flood)>,
+    /// The first flood that no timer explains.
+    proven: Option<(Key, Flood)>,
+    /// The first message that came back and seemed to multiply.
+    suspected: Option<(Key, Flood)>,
 }
 
 impl Floods {
@@ -120,9 +129,16 @@ impl Floods {
         }
     }
 
-    /// The first flood that was detected.
-    pub fn first(&self) -> Option<&Flood> {
-        self.found.as_ref().map(|(_, flood)| flood)
+    /// The flood to report for a run with these `timeouts`.
+    pub fn find(&self, timeouts: &[Timeout]) -> Option<&Flood> {
+        let [proven, suspected] =
+            [&self.proven, &self.suspected].map(|it| it.as_ref().map(|(_, flood)| flood));
+        let did_harm = |flood: &&Flood| timeouts.iter().any(|it| flood.may_delay(&it.period));
+
+        proven
+            .filter(did_harm)
+            .or(suspected.filter(did_harm))
+            .or(proven)
     }
 
     /// Counts a message. The clients have begun `operations` so far.
@@ -139,8 +155,14 @@ impl Floods {
             dest: sent.dest,
         };
         let copies = self.count(key, sent, &content);
-        if let Some((_, flood)) = self.found.as_mut().filter(|(found, _)| *found == key) {
-            flood.copies += 1;
+        for (found, flood) in self.proven.iter_mut().chain(&mut self.suspected) {
+            flood.copies += u64::from(*found == key);
+        }
+
+        // A correct node may spin on a lock in a service while its holder is slow.
+        let is_exempt = sent.dest >= self.nodes || !content.has_data;
+        if content.purpose == Purpose::Request && is_exempt {
+            return;
         }
 
         let ticks = sent.at.as_micros() / FASTEST_TIMER.as_micros() as u64;
@@ -148,12 +170,16 @@ impl Floods {
             Purpose::Error => self.find_bounce(key, copies, 0),
             // A node may reuse a reply's type for its gossip.
             Purpose::Reply => self.find_bounce(key, copies, operations + ticks),
-            // A correct node may spin on a lock in a service while its holder is slow.
-            Purpose::Request if sent.dest >= self.nodes || !content.has_data => None,
             Purpose::Request => self.find_excess(key, copies, operations, ticks),
         };
         if let Some(pattern) = pattern {
-            self.note_flood(pattern, key, copies, sent);
+            let known = self.proven.take();
+            self.proven = Some(self.extend_flood(known, pattern, key, sent));
+        }
+
+        if copies.is_multiplying && copies.count >= operations && self.comes_back(key, copies) {
+            let known = self.suspected.take();
+            self.suspected = Some(self.extend_flood(known, Pattern::Loop, key, sent));
         }
     }
 
@@ -176,7 +202,7 @@ impl Floods {
         *self
             .incoming
             .entry((key.fingerprint, key.dest))
-            .or_default() += 1;
+            .or_default() += u64::from(!sent.is_cut_off);
 
         let link = self.links.entry((key.src, key.dest)).or_default();
         if content.purpose != Purpose::Request {
@@ -184,6 +210,11 @@ impl Floods {
             return *copies;
         }
         link.requests += 1;
+
+        // Retries across a partition may come in any order.
+        if sent.is_cut_off {
+            return *copies;
+        }
 
         let kind = Key {
             fingerprint: content.kind,
@@ -226,10 +257,7 @@ impl Floods {
     ) -> Option<Pattern> {
         let unprompted = copies.count.checked_sub(operations)?;
 
-        let incoming = self.incoming.get(&(key.fingerprint, key.src));
-        let comes_back = incoming.is_some_and(|count| count * 2 >= copies.count);
-        // On a busy machine a loop may be slower than a timer.
-        if comes_back && (copies.is_multiplying || unprompted > FREE_COPIES + ticks) {
+        if self.comes_back(key, copies) && unprompted > FREE_COPIES + ticks {
             return Some(Pattern::Loop);
         }
 
@@ -238,13 +266,26 @@ impl Floods {
         (unprompted > FREE_BURST + ticks + replies).then_some(Pattern::Repeat)
     }
 
-    /// Starts the flood, or extends it until this message.
-    fn note_flood(&mut self, pattern: Pattern, key: Key, copies: Copies, sent: Sent<'_>) {
-        if let Some((_, flood)) = &mut self.found {
+    /// Whether the sender receives this message at least half as often as it sends it on this link.
+    fn comes_back(&self, key: Key, copies: Copies) -> bool {
+        let incoming = self.incoming.get(&(key.fingerprint, key.src));
+        incoming.is_some_and(|count| count * 2 >= copies.count)
+    }
+
+    /// Extends the `known` flood until this message, or starts one.
+    fn extend_flood(
+        &self,
+        known: Option<(Key, Flood)>,
+        pattern: Pattern,
+        key: Key,
+        sent: Sent<'_>,
+    ) -> (Key, Flood) {
+        if let Some((key, mut flood)) = known {
             flood.period.end = sent.at;
-            return;
+            return (key, flood);
         }
 
+        let copies = self.copies[&key];
         let flood = Flood {
             pattern,
             src: self.names[key.src].clone(),
@@ -254,7 +295,7 @@ impl Floods {
             copies: copies.count,
             period: copies.since..sent.at,
         };
-        self.found = Some((key, flood));
+        (key, flood)
     }
 }
 

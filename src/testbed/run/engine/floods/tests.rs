@@ -12,6 +12,7 @@ struct Cluster {
     floods: Floods,
     sent: u64,
     operations: u64,
+    is_cut_off: bool,
 }
 
 impl Cluster {
@@ -21,6 +22,7 @@ impl Cluster {
             floods: Floods::new(names.into(), 3, Name::Broadcast),
             sent: 0,
             operations: 10,
+            is_cut_off: false,
         }
     }
 
@@ -36,6 +38,7 @@ impl Cluster {
                 at,
                 src,
                 dest,
+                is_cut_off: self.is_cut_off,
                 body,
             },
             self.operations,
@@ -48,8 +51,16 @@ impl Cluster {
         self.send(millis, 1, 0, fields);
     }
 
+    /// The finding if a request timed out meanwhile.
     fn finding(&self) -> String {
-        self.floods.first().map_or(String::new(), Flood::to_string)
+        let timeout = Timeout {
+            node: 0,
+            period: Instant::ZERO..Instant::from_millis(5_000_000),
+            is_final: false,
+        };
+        self.floods
+            .find(&[timeout])
+            .map_or(String::new(), Flood::to_string)
     }
 }
 
@@ -176,4 +187,22 @@ fn the_number_of_tracked_messages_is_bounded() {
         cluster.send(0, 0, 1, &copy(value));
     }
     assert_eq!(cluster.floods.copies.len(), 1);
+}
+
+#[test]
+fn retrying_the_oldest_value_from_both_ends_is_no_flood() {
+    let retry = |is_cut_off| {
+        let mut cluster = Cluster {
+            is_cut_off,
+            ..Cluster::new()
+        };
+        for tick in 0..200 {
+            let value = if tick % 20 == 0 { tick } else { 0 };
+            cluster.exchange(tick * 100, &copy(value));
+        }
+        cluster
+    };
+
+    assert_eq!(retry(true).finding(), "");
+    assert!(retry(false).floods.find(&[]).is_none());
 }

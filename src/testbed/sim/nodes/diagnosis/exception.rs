@@ -81,22 +81,35 @@ impl Exception {
 
     /// How likely it is to be a bug.
     pub fn severity(&self) -> Severity {
-        let text = self.last.text.to_lowercase();
         if self.is_uncaught {
             Severity::Uncaught
-        } else if ROUTINE.iter().any(|part| text.contains(part)) && !has_any_word(&text, BUGS) {
+        } else if self.is_about_failed_request() {
             Severity::Routine
         } else {
             Severity::Logged
         }
     }
 
+    /// Whether it ended a thread or a task, for a reason other than a failed request.
+    pub fn is_crash(&self) -> bool {
+        self.is_uncaught && !self.is_about_failed_request()
+    }
+
+    fn is_about_failed_request(&self) -> bool {
+        let text = self.last.text.to_lowercase();
+        ROUTINE.iter().any(|part| text.contains(part)) && !has_any_word(&text, BUGS)
+    }
+
+    /// Its type and line, which stay the same when it recurs.
+    pub(super) fn signature(&self) -> String {
+        let kind = self.last.text.split(':').next().unwrap_or_default();
+        let place = self.last.place.as_deref().unwrap_or_default();
+        format!("{kind} {place}")
+    }
+
     /// Whether both have the same type, line and fate.
     pub(super) fn is_like(&self, other: &Exception) -> bool {
-        let [own_type, other_type] = [self, other].map(|it| it.last.text.split(':').next());
-        own_type == other_type
-            && self.last.place == other.last.place
-            && self.is_uncaught == other.is_uncaught
+        self.signature() == other.signature() && self.is_uncaught == other.is_uncaught
     }
 }
 

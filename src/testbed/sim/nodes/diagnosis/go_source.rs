@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use super::go::Location;
+use super::vocabulary::has_any_word;
 
 /// The largest source file that is read, in bytes.
 const MAX_SOURCE: u64 = 1 << 20;
 
-/// Parts of the lines that wait for a timer or for the end of the program, in lower case.
-const IDLE_WAITS: [&str; 7] = ["tick", "time", ".done()", "sig", "quit", "stop", "shutdown"];
+/// Words in the lines that wait for a timer or for the end of the program.
+const IDLE_WORDS: &str = "tick ticks ticker time timer timeout sig sigs sigc sigch sigchan sigint \
+                          sigterm signal signals quit stop stopped shutdown";
 
 /// The lines of some source files, by path. An unreadable file has none.
 pub struct Sources(BTreeMap<String, Vec<String>>);
@@ -43,8 +45,9 @@ impl Sources {
         let [.., previous, line] = self.lines_until(at) else {
             return false;
         };
-        let line = line.to_lowercase();
-        previous.trim() == "for {" || IDLE_WAITS.iter().any(|part| line.contains(part))
+        previous.trim() == "for {"
+            || line.contains(".Done()")
+            || has_any_word(&split_camel_case(line), IDLE_WORDS)
     }
 
     /// The name of the channel that this line sends to.
@@ -100,6 +103,18 @@ impl Sources {
         }
         passed
     }
+}
+
+/// Turns `stopCh` into `stop Ch`.
+fn split_camel_case(line: &str) -> String {
+    let mut text = String::new();
+    for letter in line.chars() {
+        if letter.is_uppercase() && text.ends_with(char::is_lowercase) {
+            text.push(' ');
+        }
+        text.push(letter);
+    }
+    text
 }
 
 /// A file's lines, without comments.

@@ -198,15 +198,32 @@ impl Diagnosis {
         self.traces.inherit(&previous.traces);
     }
 
+    /// Takes the goroutine dump, and nothing else, from a `later` diagnosis of the same process.
+    pub fn adopt_dump(&mut self, later: Diagnosis) {
+        self.goroutines = later.goroutines;
+    }
+
     /// The exception or panic that is most likely to be a bug, if the node logged a stack trace.
     pub fn exception(&self) -> Option<Exception> {
         self.traces.worst()
     }
 
     /// The count and first line of the most frequent error, if the node logged one over and over.
-    pub fn repeated_error(&self) -> Option<(usize, &str)> {
-        let (count, line) = self.errors.values().max()?;
-        (*count >= MIN_REPEATS).then_some((*count, line))
+    pub fn repeated_error(&self) -> Option<(usize, String)> {
+        // The last entry may still be open.
+        let mut ended = self.clone();
+        if !ended.entry.is_empty() {
+            ended.end_entry();
+        }
+
+        let most_frequent = ended.errors.into_values().max();
+        most_frequent.filter(|(count, _)| *count >= MIN_REPEATS)
+    }
+
+    /// Identifies the data race or else the uncaught exception, to recognise it in another run.
+    pub fn bug_signature(&self) -> Option<String> {
+        let uncaught = self.exception().filter(|it| it.is_uncaught);
+        self.race().or(uncaught.map(|it| it.signature()))
     }
 
     /// The two accesses in the first report of Go's race detector: "write at main.go:20 and

@@ -210,6 +210,7 @@ fn a_stack_trace_is_reduced_to_its_error_and_the_users_line() {
 
         let crash = diagnose(trace).describe_last_lines(true);
         crash.assert_starts_with(&format!("; {found}\n"));
+        crash.assert_lacks("stack backtrace:");
         for library in ["/lib/python", "java.base", "node:internal", "core::"] {
             crash.assert_lacks(library);
         }
@@ -288,4 +289,33 @@ fn a_complaint_about_a_message_is_evidence_and_so_is_state() {
 #[test]
 fn a_requested_goroutine_dump_is_not_evidence() {
     assert_eq!(count_evidence("got 11\nSIGQUIT: quit\ngoroutine 11"), 1);
+}
+
+#[test]
+fn only_whole_words_make_a_wait_idle() {
+    let is_idle = |channel| {
+        let source = format!("func f() {{\n    <-{channel}\n}}");
+        stuck_in(&source, &[stack(7, "chan receive", &["main.f@2"])]).is_empty()
+    };
+    assert_eq!(["assigned", "timestamps"].map(is_idle), [false; 2]);
+    assert_eq!(
+        ["s.stopCh", "gossipTicker.C", "ctx.Done()"].map(is_idle),
+        [true; 3]
+    );
+}
+
+#[test]
+fn an_entry_that_is_still_open_is_counted() {
+    let diagnosis = diagnose(&"send failed,\n  giving up\n".repeat(5));
+    assert_eq!(diagnosis.repeated_error().unwrap().0, 5);
+}
+
+#[test]
+fn a_bug_is_recognised_by_its_line_and_not_its_message() {
+    let signature = |line, text| {
+        let stderr = format!("thread 'a' panicked at src/a.rs:{line}:5:\n{text}\n");
+        diagnose(&stderr).bug_signature()
+    };
+    assert_eq!(signature(3, "no key 1"), signature(3, "no key 2"));
+    assert_ne!(signature(3, "no key 1"), signature(4, "no key 1"));
 }

@@ -164,6 +164,7 @@ impl Traces {
                 self.state = State::Backtrace;
                 Some(Role::Text)
             }
+            State::Backtrace if line == "stack backtrace:" => Some(Role::OtherFrame),
             State::Backtrace if line.starts_with("note: Some details") => Some(Role::OtherFrame),
             State::Backtrace if self.aftermath > 0 => {
                 let frame = Frame::parse_rust_function(line)?;

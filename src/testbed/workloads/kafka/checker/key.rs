@@ -33,6 +33,8 @@ struct LastPoll {
     begun: Mark,
     /// The offset that it would poll next; `None` if the node had nothing more to return.
     next: Option<i64>,
+    /// Whether it returned anything new for this key.
+    has_advanced: bool,
 }
 
 /// The history of one message.
@@ -152,12 +154,14 @@ impl KeyLog {
         self.polls.insert(from, poll);
     }
 
-    /// Records the offset that a client would poll `next`; `None` if it has reached the end.
-    pub fn set_progress(&mut self, poll: &Operation, next: Option<i64>) {
+    /// Records the offset that a client polled `from`, and the one that it would poll `next`, which
+    /// is `None` if it has reached the end.
+    pub fn set_progress(&mut self, poll: &Operation, from: i64, next: Option<i64>) {
         let last = LastPoll {
             node: poll.node.clone(),
             begun: poll.begun,
             next,
+            has_advanced: next > Some(from),
         };
         self.last_polls.insert(poll.client, last);
     }
@@ -298,6 +302,15 @@ impl KeyLog {
         if self.highest_polled == Some(offset) || !self.is_unreached(message, None) {
             return None;
         }
+
+        let known = self.messages[&message].known;
+        let is_advancing = |poll: &LastPoll| poll.has_advanced && Some(poll.begun) > known;
+        if !self.last_polls.values().any(is_advancing) {
+            let reason = "the last polls returned only other keys, so it is either missing or did \
+                          not fit into the replies";
+            return Some((*succeeded?, reason.into()));
+        }
+
         let reason = format!(
             "the final polls were still advancing, but ran out of time before offset {offset}; \
              return more messages per poll, or reply sooner"

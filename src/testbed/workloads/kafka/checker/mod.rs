@@ -188,7 +188,10 @@ impl KafkaChecker {
                 Some(highest) => Some(highest.saturating_add(1)),
                 None => may_be_full.then_some(from),
             };
-            self.keys.entry(*key).or_default().set_progress(poll, next);
+            self.keys
+                .entry(*key)
+                .or_default()
+                .set_progress(poll, from, next);
         }
     }
 

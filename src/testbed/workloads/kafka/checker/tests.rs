@@ -153,6 +153,7 @@ fn a_key_is_lost_only_if_the_reply_had_room_for_it() {
             log.handle_poll_ok(&poll, &from, &key_1(entries));
         }
         assert_eq!(log.verdict().lost, lost);
+        problems(&log).concat().assert_lacks("still advancing");
     }
 }
 
