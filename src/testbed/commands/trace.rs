@@ -433,3 +433,34 @@ fn find_newest_run(dir: &Path) -> Option<PathBuf> {
     add_runs(dir, 3, &mut runs);
     runs.into_iter().max().map(|(_, run)| run)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::sim::nodes::stalls::Stall;
+    use crate::test_text::Text;
+    use crate::torture::stories::for_workload;
+
+    #[test]
+    fn a_stall_excuses_a_timeout_but_no_wrong_reply() {
+        let story = &for_workload(Name::Broadcast)[0].parsed;
+        let files = causes::tests::files("100 c0 n0 broadcast 11\n900 c0 n0 read ?");
+        let mut run = files.parse();
+        run.stalls.push(Stall {
+            node: None,
+            end: Instant::from_millis(9000),
+            time: Duration::from_secs(8),
+        });
+
+        for (has_wrong_reply, label) in [(false, "INCONCLUSIVE:"), (true, "FAIL:")] {
+            let findings = Findings {
+                has_wrong_reply,
+                ..Findings::default()
+            };
+            let (verdict, _) = check_expectation(story, &run, findings);
+            verdict.assert_contains(label);
+        }
+    }
+}

@@ -264,14 +264,18 @@ impl Problems {
 
     /// The first problem that breaks one of these rules, and the check that found it.
     pub fn first(&self, rules: &[Rule]) -> Option<(CheckId, &str)> {
-        self.first_except(rules, &[])
+        self.first_except(rules, |_| false)
     }
 
-    /// Like [`first`](Self::first), but skips anomalies of these `kinds`.
-    pub fn first_except(&self, rules: &[Rule], kinds: &[AnomalyKind]) -> Option<(CheckId, &str)> {
+    /// Like [`first`](Self::first), but skips problems whose kind of anomaly `is_excused`.
+    pub fn first_except(
+        &self,
+        rules: &[Rule],
+        is_excused: impl Fn(Option<AnomalyKind>) -> bool,
+    ) -> Option<(CheckId, &str)> {
         let group = self
             .groups_of(rules)
-            .find(|group| !group.check.is_one_of(kinds))?;
+            .find(|group| !is_excused(group.check.anomaly))?;
         Some((group.check, &group.stored[0].text))
     }
 

@@ -440,3 +440,15 @@ fn a_run_that_proves_too_little_keeps_the_warning_that_says_why() {
     let evidence = run.brief(BRIEF, BRIEF).evidence;
     assert_eq!(evidence[0].text, "warning: T1 read no integer\n");
 }
+
+#[test]
+fn a_lost_value_is_no_wrong_reply() {
+    let mut run = delayed_run().result;
+    run.verdict.lost.push(6);
+    run.verdict.problems.add("1 value was lost".into());
+    assert_eq!(run.find_wrong_reply(), None);
+
+    let problems = &mut run.verdict.problems;
+    problems.add_anomaly(Rule::Maelstrom, AnomalyKind::UnknownValue, "read 7".into());
+    assert_eq!(run.find_wrong_reply().unwrap().1, "read 7");
+}

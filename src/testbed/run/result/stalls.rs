@@ -166,9 +166,14 @@ impl RunResult {
 
     /// The checker's first problem that shows a reply to be wrong, rather than incomplete.
     pub fn find_wrong_reply(&self) -> Option<(CheckId, &str)> {
-        self.verdict
-            .problems
-            .first_except(&[Rule::Maelstrom], &self.excusable_anomalies())
+        let Verdict { problems, lost, .. } = &self.verdict;
+        let excusable = self.excusable_anomalies();
+
+        problems.first_except(&[Rule::Maelstrom], |kind| match kind {
+            Some(kind) => excusable.contains(&kind),
+            // The summary of a set's lost values has no kind.
+            None => !lost.is_empty(),
+        })
     }
 
     /// Whether the clients fell far short of the requested rate.
