@@ -364,7 +364,7 @@ pub fn wait_until(mut is_done: impl FnMut() -> bool) {
     }
 }
 
-/// Whether a process has exited. In a Linux container, an orphan may stay a zombie for ever.
+/// Whether a process has exited. In a Linux container, an orphan may stay a zombie forever.
 pub fn has_exited(pid: &str) -> bool {
     match std::fs::read_to_string(format!("/proc/{pid}/status")) {
         Ok(status) => status.contains("\nState:\tZ"),
