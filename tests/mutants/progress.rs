@@ -237,12 +237,6 @@ pub const LIVELOCKS: &[Patch] = &[
         wrong: "            self.probe_at = self.probe_at.min(now + PAUSE);",
     },
     Patch {
-        name: "an old digest cancels the request for a new one",
-        file: "src/hubcast/link/anti_entropy.rs",
-        right: "self.sync_request.unwrap_or(SyncRequest::StreamEnd)",
-        wrong: "SyncRequest::StreamEnd",
-    },
-    Patch {
         name: "a change of clusters leaves a timer in the past",
         file: "src/hubcast/node/cluster.rs",
         right: "                self.run_workload(now);\n",

@@ -162,13 +162,6 @@ mod tests {
         }
     }
 
-    /// The hub has dropped a leaf's queue and awaits its digest when an old one arrives again.
-    #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn a_duplicated_digest_loses_no_values() {
-        assert_eq!(run(&Plan::draw(8_601_408)).map(|_| ()), Ok(()));
-    }
-
     /// With two voters, the first is normally a majority on its own. In this run it has lost its
     /// memory, and a round trip outlasts its timeouts.
     #[test]

@@ -80,6 +80,14 @@ scripts! {
         2850   < sync end 0                      = synced; quiet
     "
 
+    /// The queue is gone, so without a digest its items would never be sent.
+    fn asking_again_for_the_stream_end_keeps_a_digest_request_open(new_link) "
+        0      request digest                    > sync probe
+        # An old digest arrives again, and the node queues nothing for it.
+        100    < sync end 2                      = former life; waiting for a digest
+        200    < sync                            > sync probe = waiting for a digest
+    "
+
     fn unaddressed_items_count_towards_the_announced_end(new_link) "
         0      request stream end                > sync probe end 0
         200    < sync end 1                      = former life
