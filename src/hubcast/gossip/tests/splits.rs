@@ -151,6 +151,21 @@ fn a_lone_link_is_found_within_two_thirds_of_a_second_per_node() {
 }
 
 #[test]
+fn a_member_probes_its_whole_scope_before_it_starts_again() {
+    let mut cluster = GossipCluster::warm(30, 1, 0);
+    (15..30).for_each(|node| cluster.kill(node));
+    cluster.broadcast(0, 1);
+
+    let packets = cluster.run(Duration::from_secs(25));
+    let probed: BTreeSet<usize> = packets
+        .iter()
+        .filter(|packet| packet.src == 7 && packet.dest >= 15)
+        .map(|packet| packet.dest)
+        .collect();
+    assert_eq!(probed, BTreeSet::from_iter(15..30));
+}
+
+#[test]
 fn a_dead_distant_leaf_does_not_set_the_pace() {
     // The hub is 140 ms from n1, 180 ms from n2 and 300 ms from n5.
     let mut cluster = GossipCluster::warm(6, 1, 40);
