@@ -147,6 +147,12 @@ impl Diagnosis {
             self.end_entry();
         }
 
+        // Most entries are one line, and need no copy. A node waits while its stderr is unread.
+        if self.entry.is_empty() && !may_continue(line) {
+            self.count_error(line.trim());
+            return;
+        }
+
         self.entry.truncate(MAX_ENTRY);
         self.entry.push(line.into());
         if !may_continue(line) {

@@ -90,16 +90,25 @@ impl Traces {
             return role;
         }
 
-        self.aftermath = if is_fatal(line) {
-            0
-        } else {
-            self.aftermath.saturating_sub(1)
-        };
-        if self.recent.len() == MAX_HEADING {
-            self.recent.pop_front();
+        self.aftermath = self.aftermath.saturating_sub(1);
+        if self.aftermath > 0 && is_fatal(line) {
+            self.aftermath = 0;
         }
-        self.recent.push_back(line.into());
+
+        self.remember(line);
         Role::Text
+    }
+
+    /// Adds a line to the recent ones. This runs for nearly every line, so it reuses the buffer of
+    /// the oldest.
+    fn remember(&mut self, line: &str) {
+        let mut buffer = if self.recent.len() == MAX_HEADING {
+            self.recent.pop_front().unwrap_or_default()
+        } else {
+            String::new()
+        };
+        line.clone_into(&mut buffer);
+        self.recent.push_back(buffer);
     }
 
     fn read_python(&mut self, line: &str) -> Option<Role> {
