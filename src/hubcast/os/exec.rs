@@ -15,7 +15,14 @@ pub fn exec_neighbour(name: &str) -> io::Error {
         Err(error) => return error,
     };
 
-    let mut command = Command::new(own.with_file_name(name));
+    // `exec` runs a file that is not a program as a shell script. An empty one, as an interrupted
+    // copy leaves behind, would exit with 0 and look like a run that passed.
+    let program = own.with_file_name(name);
+    if fs::metadata(&program).is_ok_and(|file| file.len() == 0) {
+        return io::Error::other("the file is empty");
+    }
+
+    let mut command = Command::new(program);
     let mut args = env::args_os();
     if let Some(own_name) = args.next() {
         command.arg0(own_name);
