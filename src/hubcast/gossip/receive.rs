@@ -72,7 +72,7 @@ impl<I: Item> Gossip<I> {
             self.catch_up.handle_digest(from, &mut self.neighbours);
         }
 
-        // If the sender is looking for a backup hub, this node's own hub may be down too.
+        // If the sender is looking for a backup hub, this node's parent may be down too.
         let doubt = self.backup_hubs.handle_segment(
             now,
             &mut self.neighbours,

@@ -99,8 +99,8 @@ impl ExplainedRun {
 
         for (index, cause) in causes.iter().enumerate().skip(1) {
             let rows = self.timeline_of(cause).map(|it| it.text(layout.width));
-            let texts = self.describe_cause(index, layout).into_iter().chain(rows);
-            evidence.extend(texts.map(|text| Rank::Verbose.of(text)));
+            let parts = self.describe_cause(index, layout).into_iter().chain(rows);
+            evidence.extend(parts.map(|text| Rank::Verbose.of(text)));
         }
 
         let low_load = self
