@@ -91,6 +91,7 @@ impl Prober {
     pub fn stop(&mut self) {
         self.is_due = false;
         self.is_pinging = false;
+        self.is_watch_ping = false;
         self.asked_at = None;
         self.watch_at = None;
     }
@@ -193,5 +194,23 @@ impl<I: Item> Link<I> {
     pub fn is_watching(&self) -> bool {
         let prober = &self.prober;
         prober.watch_at.is_some() || (prober.watch_pings > 0 && prober.is_pinging)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_abandoned_routine_ping_does_not_excuse_a_later_timeout() {
+        let mut link = Link::<i64>::new(1, ACK_DELAY);
+        link.ping_routinely(Instant::ZERO);
+        link.close();
+
+        let now = Instant::from_millis(5000);
+        link.request_digest();
+        link.poll_transmit(now, true).unwrap();
+        link.handle_timeout(link.poll_timeout().unwrap());
+        assert!(link.is_unreachable());
     }
 }
