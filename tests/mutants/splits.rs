@@ -35,9 +35,21 @@ pub const SPLITS: &[Patch] = &[
     },
     Patch {
         name: "split: jitter counts twice",
+        file: "src/hubcast/link/round_trip.rs",
+        right: ".max(self.expected_variation)",
+        wrong: " + self.expected_variation",
+    },
+    Patch {
+        name: "split: a restart passes for jitter",
         file: "src/hubcast/gossip/detector/pulse.rs",
-        right: ".saturating_sub(trip.variation())",
-        wrong: "",
+        right: "self.change_sender();",
+        wrong: "self.uncounted = 0;",
+    },
+    Patch {
+        name: "split: an abandoned ping stays routine",
+        file: "src/hubcast/link/prober.rs",
+        right: "self.is_watch_ping = false;\n        self.asked_at = None;\n        self.watch_at",
+        wrong: "self.asked_at = None;\n        self.watch_at",
     },
     Patch {
         name: "split: every flap causes a failover",

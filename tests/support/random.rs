@@ -2,6 +2,7 @@
 #![allow(dead_code, reason = "each test binary uses only some of it")]
 
 /// Pseudo-random numbers from a seed (xorshift).
+#[derive(Clone, Debug)]
 pub struct Random(pub u64);
 
 impl Random {

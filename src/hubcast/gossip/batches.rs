@@ -135,8 +135,10 @@ impl Batches {
         self.children_schedule
             .init_network(|| summarise_network(now, neighbours));
         if is_due(self.children_schedule.departs_at(), now) {
-            self.children_schedule
-                .depart(now, summarise_network(now, neighbours));
+            let network = summarise_network(now, neighbours);
+            share_variation(network.unwrap_or_default(), neighbours);
+
+            self.children_schedule.depart(now, network);
             if let Some(event) = self.children_schedule.poll_promise_event() {
                 events.push(event);
             }
@@ -183,6 +185,16 @@ fn is_gone<I>(now: Instant, neighbour: &Neighbour<I>) -> bool {
         .contact
         .unreachable_since
         .is_some_and(|since| now - since >= GONE_AFTER)
+}
+
+/// Tells the links to the children how much round trips vary on average. Together they have many
+/// samples, while each one alone may have been lucky so far.
+fn share_variation(network: Network, neighbours: &mut Neighbours<impl Item>) {
+    for index in neighbours.indices() {
+        if !neighbours[index].is_parent {
+            neighbours[index].link.expect_variation(network.variation);
+        }
+    }
 }
 
 /// Allows all links in one direction to send their items.

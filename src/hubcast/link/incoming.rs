@@ -3,7 +3,7 @@
 //! Segments can be dropped or reordered, so the receiver tracks the end of the stream and its
 //! *gaps*: earlier ranges that have not arrived.
 //!
-//! A new gap may just be a late segment, so the receiver waits out the link's round-trip variation
+//! A new gap may just be a late segment, so the receiver waits out the round-trip variation
 //! (the *reordering window*) before reporting it. The sender then retransmits only that range
 //! (*selective repeat*). RFC 2018 reports the ranges that arrived; here, listing the missing ones
 //! is shorter.

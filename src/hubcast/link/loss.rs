@@ -89,9 +89,9 @@ impl<I: Item> Link<I> {
     /// How old an unacknowledged item must be to count as lost. Also the minimum interval between
     /// probes triggered by incoming segments.
     ///
-    /// Before the first round-trip sample it is 250 ms, the initial reordering window. With a
-    /// longer delay, only the retransmission timer would detect the loss of a leaf's first value,
-    /// after 2.7 s.
+    /// Before the first round-trip sample it is the reordering window: 250 ms, unless the node has
+    /// seen more jitter. With a longer delay, only the retransmission timer would detect the loss of
+    /// a leaf's first value, after 2.7 s.
     pub(crate) fn loss_delay(&self) -> Duration {
         if self.round_trip.is_measured() {
             self.round_trip.longest()

@@ -51,11 +51,11 @@
 //! Loss is detected by whichever of three signals comes first:
 //!
 //! - **A reported gap.** The receiver reports a gap once it is too old to be explained by
-//!   reordering on this link (RFC 9002, 6.1.2). If the gap persists, the report is repeated after
+//!   reordering (RFC 9002, 6.1.2). If the gap persists, the report is repeated after
 //!   one round trip, then two, and so on up to [`BACKOFF_CAP`].
 //! - **An overdue ack.** A segment arrives more than a round trip after some items were sent, yet
 //!   does not acknowledge them (RFC 9002, 6.1.2). Before the first round-trip sample, the threshold
-//!   is 250 ms.
+//!   is 250 ms, or more on a jittery network.
 //! - **A timeout.** Nothing comes back within the *retransmission timeout*: the longest expected
 //!   round trip, as [measured](RoundTrip), plus the ack delay (RFC 6298).
 //!
@@ -395,6 +395,11 @@ impl<I: Item> Link<I> {
     /// The round-trip estimate.
     pub fn round_trip(&self) -> &RoundTrip {
         &self.round_trip
+    }
+
+    /// Makes the timeouts allow for a round-trip `variation` that the node has seen elsewhere.
+    pub(crate) fn expect_variation(&mut self, variation: Duration) {
+        self.round_trip.expect_variation(variation);
     }
 
     /// The link's segment counters.

@@ -10,6 +10,16 @@
 //!
 //! The neighbour echoes the timestamp that arrived *last*, not the highest. Under reordering, the
 //! highest always belongs to a fast message.
+//!
+//! # Few samples
+//!
+//! Acks are delayed, so under light load a link gets less than one sample a second. A link that has
+//! not yet seen how much they vary would take every slow message for a lost one. Two rules help:
+//!
+//! - The first few samples count equally. With the fixed weights of RFC 6298, the very first would
+//!   still make up half of the estimate after six samples.
+//! - The node tells the link about jitter that it has seen elsewhere. A hub sees it on its other
+//!   links, and a child sees it in the deltas from above. The larger of the two estimates counts.
 
 use std::time::Duration;
 
@@ -27,16 +37,24 @@ const GRANULARITY: Duration = Duration::from_millis(10);
 /// network really has slowed down, the estimate catches up after a few samples.
 const MAX_SAMPLE_RATIO: u32 = 2;
 
+/// In the long run, a new sample makes up 1/8 of the smoothed round trip (RFC 6298, 2.3).
+const SMOOTHED_SAMPLES: u32 = 8;
+
+/// Likewise, it makes up 1/4 of the mean deviation.
+const DEVIATION_SAMPLES: u32 = 4;
+
 /// One link's round-trip estimate.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RoundTrip {
-    /// Until the first sample, the estimate is a guess.
-    is_measured: bool,
+    /// The number of valid samples, up to [`SMOOTHED_SAMPLES`]. With none, the estimate is a guess.
+    samples: u32,
     smoothed: Duration,
     /// The mean deviation from the smoothed round trip; 0 after the first sample. RFC 6298 starts
     /// with a guess, because TCP has no other protection against spurious retransmissions. Here
     /// every timeout also includes an ack delay of at least a second.
     deviation: Duration,
+    /// The variation that the node has seen elsewhere.
+    expected_variation: Duration,
     /// A long first sample from a suspect link, awaiting confirmation.
     unconfirmed: Option<Duration>,
 }
@@ -45,11 +63,12 @@ impl Default for RoundTrip {
     /// The estimate before the first sample.
     fn default() -> RoundTrip {
         RoundTrip {
-            is_measured: false,
+            samples: 0,
             smoothed: INITIAL_ROUND_TRIP,
             // RFC 6298 starts with half the first sample. Use less, because this also sets the age
             // at which a gap is reported and an item counts as lost: 250 ms.
             deviation: INITIAL_ROUND_TRIP / 16,
+            expected_variation: Duration::ZERO,
             unconfirmed: None,
         }
     }
@@ -63,23 +82,39 @@ impl RoundTrip {
     /// the first measurement only if it is no longer than the initial estimate. However, a second
     /// long sample confirms that the network is slow, and the shorter of the two is used.
     pub fn sample(&mut self, time: Duration, was_suspect: bool) {
-        let is_plausible = !was_suspect || time <= INITIAL_ROUND_TRIP;
-        if !self.is_measured {
-            let previous = self.unconfirmed.take();
-            if is_plausible || previous.is_some() {
-                self.is_measured = true;
-                self.smoothed = previous.map_or(time, |previous| previous.min(time));
-                self.deviation = Duration::ZERO;
-                return;
-            }
-            self.unconfirmed = Some(time);
+        if self.is_measured() {
+            self.samples = (self.samples + 1).min(SMOOTHED_SAMPLES);
+            self.update_averages(time, self.samples);
+            return;
         }
 
-        // Both are moving averages, with the weights of RFC 6298: 1/4 and 1/8 for the new sample.
+        let is_plausible = !was_suspect || time <= INITIAL_ROUND_TRIP;
+        let previous = self.unconfirmed.take();
+        if is_plausible || previous.is_some() {
+            self.samples = 1;
+            self.smoothed = previous.map_or(time, |previous| previous.min(time));
+            self.deviation = Duration::ZERO;
+        } else {
+            // Until it is confirmed, the sample only nudges the guess.
+            self.unconfirmed = Some(time);
+            self.update_averages(time, SMOOTHED_SAMPLES);
+        }
+    }
+
+    /// Adds `time` to both moving averages, with a weight of 1/`samples` (at most 1/2).
+    fn update_averages(&mut self, time: Duration, samples: u32) {
         let time = time.min(self.smoothed * MAX_SAMPLE_RATIO);
         let deviation = self.smoothed.abs_diff(time);
-        self.deviation = self.deviation * 3 / 4 + deviation / 4;
-        self.smoothed = self.smoothed * 7 / 8 + time / 8;
+
+        // The first sample had nothing to deviate from.
+        let deviations = (samples - 1).min(DEVIATION_SAMPLES);
+        self.deviation = average(self.deviation, deviation, deviations);
+        self.smoothed = average(self.smoothed, time, samples);
+    }
+
+    /// Sets a floor for the variation that timeouts allow for, replacing the previous floor.
+    pub(super) fn expect_variation(&mut self, variation: Duration) {
+        self.expected_variation = variation;
     }
 
     /// The smoothed round trip; one second before the first sample.
@@ -92,14 +127,25 @@ impl RoundTrip {
         self.deviation * 4
     }
 
-    /// Whether the round trips vary by more than half of their mean.
-    pub(crate) fn has_jitter(&self) -> bool {
-        self.variation() > self.smoothed / 2
+    /// Whether the variation has been measured, which takes two samples.
+    pub(crate) fn is_variation_measured(&self) -> bool {
+        self.samples >= 2
     }
 
-    /// How long to wait for a reordered message: the variation, but at least 10 ms.
+    /// The variation on this link or elsewhere. Both measure the same jitter, so they do not add up.
+    pub(crate) fn likely_variation(&self) -> Duration {
+        self.variation().max(self.expected_variation)
+    }
+
+    /// Whether the round trips are likely to vary by more than half of their mean.
+    pub(crate) fn has_jitter(&self) -> bool {
+        self.likely_variation() > self.smoothed / 2
+    }
+
+    /// How long to wait for a reordered message: the variation, here or as the node has seen it
+    /// elsewhere, but at least 10 ms.
     pub fn reordering_window(&self) -> Duration {
-        self.variation().max(GRANULARITY)
+        self.likely_variation().max(GRANULARITY)
     }
 
     /// The longest expected round trip. A message with no reply by then is presumed dropped.
@@ -109,8 +155,13 @@ impl RoundTrip {
 
     /// Whether a valid sample has been taken.
     pub fn is_measured(&self) -> bool {
-        self.is_measured
+        self.samples > 0
     }
+}
+
+/// The mean of `count` values, given the `last` one and the `mean` of the others.
+fn average(mean: Duration, last: Duration, count: u32) -> Duration {
+    (mean * (count - 1) + last) / count
 }
 
 #[cfg(test)]
@@ -135,9 +186,31 @@ mod tests {
         trip.sample(ms(200), false);
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(200), true));
         assert_eq!(trip.variation(), ms(0));
+
+        let mut trip = constant();
         trip.sample(ms(120), false);
         assert_eq!(trip.smoothed(), ms(190));
         assert_eq!(trip.reordering_window(), ms(80));
+    }
+
+    #[test]
+    fn the_first_few_samples_count_equally() {
+        let mut trip = RoundTrip::default();
+        trip.sample(ms(400), false);
+        trip.sample(ms(200), false);
+        assert_eq!((trip.smoothed(), trip.variation()), (ms(300), ms(4 * 200)));
+        trip.sample(ms(240), false);
+        assert_eq!((trip.smoothed(), trip.variation()), (ms(280), ms(4 * 130)));
+    }
+
+    #[test]
+    fn jitter_that_is_seen_twice_counts_once() {
+        let mut trip = constant();
+        trip.sample(ms(120), false);
+        trip.expect_variation(ms(150));
+        assert_eq!((trip.longest(), trip.has_jitter()), (ms(190 + 150), true));
+        trip.expect_variation(ms(50));
+        assert_eq!((trip.longest(), trip.has_jitter()), (ms(190 + 80), false));
     }
 
     #[test]

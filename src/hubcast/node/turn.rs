@@ -117,7 +117,7 @@ fn mean_round_trip(trips: &[&RoundTrip]) -> Option<Duration> {
     for rtt in trips.iter().filter(|rtt| rtt.is_measured() || !has_sample) {
         sum += rtt.smoothed();
         if rtt.has_jitter() {
-            sum += rtt.variation();
+            sum += rtt.likely_variation();
         }
         count += 1;
     }

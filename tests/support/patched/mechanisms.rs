@@ -57,7 +57,7 @@ pub const MECHANISMS: &[Patch] = &[
         name: "the worst link's variation counts for all links",
         file: "src/hubcast/gossip/timetable/network.rs",
         right: "variation_sum += trip.variation();",
-        wrong: "variation_sum = trip.variation().max(variation_sum / u32::max(count, 1)) * (count + 1);",
+        wrong: "variation_sum = trip.variation().max(variation_sum / u32::max(variation_count, 1)) * (variation_count + 1);",
     },
     Patch {
         name: "no part of the promise is reserved for batching",
@@ -250,6 +250,36 @@ pub const MECHANISMS: &[Patch] = &[
         file: "src/hubcast/gossip/detector/mod.rs",
         right: "if is_delta_overdue ||",
         wrong: "if is_delta_overdue && false ||",
+    },
+    Patch {
+        name: "the first sample outweighs the next ones",
+        file: "src/hubcast/link/round_trip.rs",
+        right: "(time, self.samples)",
+        wrong: "(time, SMOOTHED_SAMPLES)",
+    },
+    Patch {
+        name: "one sample passes for no jitter",
+        file: "src/hubcast/link/round_trip.rs",
+        right: "self.samples >= 2",
+        wrong: "self.samples >= 1",
+    },
+    Patch {
+        name: "the links of a hub do not share their jitter",
+        file: "src/hubcast/gossip/batches.rs",
+        right: "expect_variation(network.variation)",
+        wrong: "expect_variation(network.variation * 0)",
+    },
+    Patch {
+        name: "a link ignores the jitter in its deltas",
+        file: "src/hubcast/gossip/detector/mod.rs",
+        right: "link.expect_variation(self.pulse.half_of_tail());",
+        wrong: "",
+    },
+    Patch {
+        name: "repeated items count as load",
+        file: "src/hubcast/gossip/detector/pulse.rs",
+        right: "(end - start) as usize",
+        wrong: "delta.items.len()",
     },
     Patch {
         name: "jitter does not extend the timeouts for a parent",

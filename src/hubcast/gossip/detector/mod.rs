@@ -19,7 +19,8 @@
 //!
 //! **Jitter** can explain some silence. Half of that allowance passes before the ping, and half
 //! after it. The link measures jitter in its round trips, and the pulse in its deltas. It is the
-//! same jitter, so the larger estimate counts, not their sum.
+//! same jitter, so the larger estimate counts, not their sum. A pause of this node looks like
+//! jitter to the pulse, and lengthens the timeouts until about ten more deltas have arrived.
 //!
 //! **Flapping.** A failover costs each node a new link and three digests. That is wasted if the
 //! parent is back a moment later, so a node then ignores its overdue deltas for a while.
@@ -220,6 +221,13 @@ impl Detector {
         now: Instant,
         neighbours: &mut Neighbours<impl Item>,
     ) -> bool {
+        // The pulse sees jitter in every delta that arrives, the link only in the few that it sends.
+        // This comes first, because the deadlines below depend on it.
+        if let Some(above) = self.above {
+            let link = &mut neighbours[above].link;
+            link.expect_variation(self.pulse.half_of_tail());
+        }
+
         // Decide on a ping before the links' timers change what is outstanding.
         let is_flapping = self.above == Some(PARENT) && now < self.flapping_until;
         let has_missed_delta = self.pulse.take_overdue(now);
@@ -232,7 +240,6 @@ impl Detector {
                 neighbours.touch(above).link.ping();
             }
 
-            // Whatever caused a ping, its reply may be late by jitter that only the pulse has seen.
             let link = &mut neighbours[above].link;
             link.extend_ping(self.pulse.grace(link.round_trip()));
         }

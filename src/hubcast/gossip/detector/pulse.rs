@@ -45,6 +45,9 @@ struct Transit {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pulse {
     load: Load,
+    /// The sender's epoch, and the first offset of its stream that the load has not counted.
+    epoch: u64,
+    uncounted: u64,
     /// Whether the cluster was busy at the last delta, and when that was.
     is_busy: bool,
     measured_at: Instant,
@@ -63,6 +66,7 @@ impl Pulse {
 
     /// Expects no more deltas from the last sender. The load and the jitter carry over to the next.
     pub(super) fn change_sender(&mut self) {
+        self.uncounted = 0;
         self.last = None;
         self.overdue_at = None;
     }
@@ -76,7 +80,13 @@ impl Pulse {
         trip: &RoundTrip,
         target: Duration,
     ) {
-        self.load.add(delta.items.len());
+        // A restarted sender has a new stream and a new clock.
+        if delta.epoch != self.epoch {
+            self.epoch = delta.epoch;
+            self.change_sender();
+        }
+
+        self.count_new_items(delta);
         self.load.update(now);
         self.measured_at = now;
         self.measure_jitter(Transit {
@@ -99,6 +109,15 @@ impl Pulse {
         self.overdue_at = Some(expected_at + lull.max(self.half_of_tail()));
     }
 
+    /// Adds a delta's items to the load, except for repeats. On a jittery link, every delta repeats
+    /// the items in flight. They would overstate the load, so an ordinary lull would cause a ping.
+    fn count_new_items<I>(&mut self, delta: &Segment<I>) {
+        let start = self.uncounted.max(delta.offset);
+        let end = start.max(delta.items_end());
+        self.load.add((end - start) as usize);
+        self.uncounted = end;
+    }
+
     /// Updates the jitter from a new delta. Without jitter, two deltas arrive as far apart as they
     /// were sent, so the two nodes' clocks need not agree.
     fn measure_jitter(&mut self, delta: Transit) {
@@ -117,26 +136,25 @@ impl Pulse {
         self.last = Some(delta);
     }
 
-    /// How much longer than usual a message from above may take. The link itself
-    /// underestimates this at first, because it gets a sample only for each delta that it sends.
+    /// How much longer to wait for a reply while the round trip is only a guess. No delta counts as
+    /// overdue then, so the half of the tail that would pass before the ping is added here.
     pub(super) fn allowance(&self) -> Duration {
-        (self.jitter * JITTER_FACTOR).max(self.stall())
+        self.half_of_tail().max(self.stall())
     }
 
-    /// How much longer to wait for a ping's reply than a link with this round trip would. The link
-    /// already allows for the jitter that it has measured itself.
+    /// How much longer to wait for a ping's reply than a link with this round trip would. Once that
+    /// is measured, the link's own timeout covers the jitter.
     pub(super) fn grace(&self, trip: &RoundTrip) -> Duration {
-        if !trip.is_measured() {
-            return self.allowance();
+        if trip.is_measured() {
+            self.stall()
+        } else {
+            self.allowance()
         }
-
-        let unseen = self.half_of_tail().saturating_sub(trip.variation());
-        unseen.max(self.stall())
     }
 
     /// Half of the delay that jitter can explain. One half passes before a ping and the other after
     /// it, so that a silent node gets the benefit of the doubt only once.
-    fn half_of_tail(&self) -> Duration {
+    pub(super) fn half_of_tail(&self) -> Duration {
         self.jitter * JITTER_FACTOR / 2
     }
 
@@ -189,18 +207,27 @@ mod tests {
         Duration::from_millis(millis)
     }
 
-    /// Handles a delta with 50 items, sent and received at these milliseconds.
-    fn receive(pulse: &mut Pulse, [sent, now]: [u64; 2], next: Option<(u64, u64)>) {
+    /// A delta with the items at these offsets, sent at this millisecond.
+    fn delta(offsets: std::ops::Range<u64>, sent: u64) -> Segment<i64> {
+        let body = Json::parse(br#"{"epoch":1,"peer":1,"offset":0,"ack":0}"#).unwrap();
+        Segment {
+            offset: offsets.start,
+            items: offsets.map(|_| 0).collect(),
+            ts: Some(sent * 1000),
+            ..Segment::read("ack", Fields(&body)).unwrap()
+        }
+    }
+
+    fn handle(pulse: &mut Pulse, now: u64, delta: &Segment<i64>) {
         let mut trip = RoundTrip::default();
         trip.sample(ms(200), false);
-        let body = Json::parse(br#"{"epoch":1,"peer":1,"offset":0,"ack":0}"#).unwrap();
-        let delta = Segment {
-            items: vec![0_i64; 50],
-            ts: Some(sent * 1000),
-            next,
-            ..Segment::read("ack", Fields(&body)).unwrap()
-        };
-        pulse.handle_delta(Instant::from_millis(now), &delta, &trip, ms(1700));
+        pulse.handle_delta(Instant::from_millis(now), delta, &trip, ms(1700));
+    }
+
+    /// Handles a delta with 50 new items, sent and received at these milliseconds.
+    fn receive(pulse: &mut Pulse, [sent, now]: [u64; 2], next: Option<(u64, u64)>) {
+        let delta = delta(sent..sent + 50, sent);
+        handle(pulse, now, &Segment { next, ..delta });
     }
 
     /// Returns how long after a delta with this announcement the next is overdue.
@@ -217,14 +244,55 @@ mod tests {
         receive(&mut pulse, [1900, 2000], None);
         assert_eq!(pulse.allowance(), STALL);
         receive(&mut pulse, [2900, 3100], None);
-        assert_eq!(pulse.allowance(), ms(8 * 100 / 4));
+        assert_eq!(pulse.allowance(), ms(4 * 100 / 4));
         let overdue_at = Instant::from_millis(3100 + 1500 + 280);
         assert_eq!(pulse.poll_timeout(), Some(overdue_at));
 
         let mut trip = RoundTrip::default();
         trip.sample(ms(200), false);
-        trip.sample(ms(220), false);
-        assert_eq!(trip.variation() + pulse.grace(&trip), pulse.allowance() / 2);
+        assert_eq!(pulse.grace(&trip), STALL);
+    }
+
+    #[test]
+    fn repeated_items_do_not_add_to_the_load() {
+        let mut pulse = Pulse::default();
+        for second in 1..=5 {
+            handle(
+                &mut pulse,
+                second * 1000,
+                &delta(0..second * 16, second * 1000),
+            );
+        }
+        assert_eq!(pulse.load.rate(), 16.0);
+    }
+
+    #[test]
+    fn a_new_stream_is_counted_from_its_start() {
+        let mut pulse = Pulse::default();
+        handle(&mut pulse, 1000, &delta(500..516, 900));
+
+        pulse.change_sender();
+        handle(&mut pulse, 2000, &delta(100..116, 1900));
+        assert_eq!(pulse.load.rate(), 16.0, "after a failover");
+
+        let restarted = Segment {
+            epoch: 2,
+            ..delta(0..16, 2900)
+        };
+        handle(&mut pulse, 3000, &restarted);
+        assert_eq!(pulse.load.rate(), 16.0, "after a restart");
+    }
+
+    #[test]
+    fn the_clock_of_a_restarted_sender_is_not_jitter() {
+        let mut pulse = Pulse::default();
+        handle(&mut pulse, 9100, &delta(0..16, 9000));
+        let restarted = Segment {
+            epoch: 2,
+            ..delta(0..16, 50)
+        };
+        handle(&mut pulse, 9400, &restarted);
+        assert_eq!(pulse.jitter, Duration::ZERO);
     }
 
     #[test]

@@ -10,6 +10,7 @@ use std::rc::Rc;
 
 use super::*;
 use crate::event::Level;
+use crate::test_random::Random;
 
 #[derive(Clone, Debug)]
 pub struct GossipCluster {
@@ -23,6 +24,8 @@ pub struct GossipCluster {
     /// Extra latency at each end, in milliseconds per position in the node list. 0 makes all links
     /// equal.
     slope: i64,
+    /// If set, each message takes a random time between zero and twice its link's latency.
+    jitter: Option<Random>,
     /// The `(src, dest)` pairs whose next message is dropped.
     losses: Vec<(usize, usize)>,
     /// The links that drop every message, in both directions.
@@ -91,6 +94,13 @@ impl GossipCluster {
         }
     }
 
+    pub fn with_jitter(nodes: usize, latency: i64, seed: u64) -> GossipCluster {
+        GossipCluster {
+            jitter: Some(Random::new(seed)),
+            ..GossipCluster::with_latency(nodes, latency)
+        }
+    }
+
     fn with_config(nodes: usize, config: Config) -> GossipCluster {
         let ids: Vec<String> = (0..nodes).map(|node| format!("n{node}")).collect();
         let member = |id: &String| {
@@ -108,6 +118,7 @@ impl GossipCluster {
             packets: VecDeque::new(),
             latency: 100,
             slope: 0,
+            jitter: None,
             losses: Vec::new(),
             cuts: Rc::default(),
             sent: 0,
@@ -304,12 +315,17 @@ impl GossipCluster {
 
         self.sent += packets.len();
         packets.retain(|packet| !self.is_cut(packet.src, packet.dest));
-        for packet in packets {
+        for mut packet in packets {
             let link = (packet.src, packet.dest);
             if let Some(loss) = self.losses.iter().position(|pair| *pair == link) {
                 self.losses.remove(loss);
                 continue;
             }
+            if let Some(random) = &mut self.jitter {
+                let millis = random.below(2 * latency(packet.dest) as usize);
+                packet.arrives_at = now + Duration::from_millis(millis as u64);
+            }
+
             let earlier = |other: &Packet| other.arrives_at <= packet.arrives_at;
             let index = self.packets.partition_point(earlier);
             self.packets.insert(index, packet);

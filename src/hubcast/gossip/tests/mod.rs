@@ -5,6 +5,7 @@
 //! | `cluster` | a small cluster in virtual time |
 //! | `faults` | what a fault costs |
 //! | `graphs` | every choice of working links |
+//! | `jitter` | false alarms on a network that delays messages but drops none |
 //! | `model` | every choice of dropped messages, and every moment at which a hub dies |
 //! | `splits` | what a clean split or a flapping hub costs under load |
 //! | `watch` | who watches a node, and for how long |
@@ -12,6 +13,7 @@
 mod cluster;
 mod faults;
 mod graphs;
+mod jitter;
 mod model;
 mod splits;
 mod watch;

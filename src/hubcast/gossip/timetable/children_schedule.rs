@@ -432,7 +432,7 @@ mod tests {
 
     #[test]
     fn one_jittery_link_among_many_barely_shortens_the_period() {
-        let (even, odd) = (trips(&[200]), trips(&[200, 230, 170, 240, 160]));
+        let (even, odd) = (trips(&[200; 5]), trips(&[200, 230, 170, 240, 160]));
         let period = |links: Vec<&RoundTrip>| {
             let mut schedule = schedule(24, &even);
             schedule.depart(at(0), Network::of(links.into_iter()));

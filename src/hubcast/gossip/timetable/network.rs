@@ -14,14 +14,15 @@ pub struct Network {
     /// The smoothed round trip to the farthest neighbour, minus one mean deviation.
     ///
     /// With many links, one of them has always just seen a slow sample. That raises both its
-    /// smoothed round trip and its deviation, so the subtraction cancels it out.
+    /// smoothed round trip and its deviation, so the subtraction makes up for it.
     pub(super) smoothed: Duration,
     /// The same, for the average neighbour.
     typical: Duration,
-    /// The round-trip variation (four mean deviations), averaged over all links.
+    /// The round-trip variation (four mean deviations), averaged over the links that have measured
+    /// it. A link with a single sample would pass for one without jitter.
     ///
     /// Using the maximum would let one link's worst sample shorten the period for everyone.
-    pub(super) variation: Duration,
+    pub(crate) variation: Duration,
 }
 
 impl Network {
@@ -31,13 +32,18 @@ impl Network {
         let mut trip_sum = Duration::ZERO;
         let mut variation_sum = Duration::ZERO;
         let mut count = 0;
+        let mut variation_count = 0;
         for trip in trips.filter(|trip| trip.is_measured()) {
             let mean_deviation = trip.variation() / 4;
             let smoothed = trip.smoothed().saturating_sub(mean_deviation);
             farthest = farthest.max(smoothed);
             trip_sum += smoothed;
-            variation_sum += trip.variation();
             count += 1;
+
+            if trip.is_variation_measured() {
+                variation_sum += trip.variation();
+                variation_count += 1;
+            }
         }
 
         if count == 0 {
@@ -46,7 +52,7 @@ impl Network {
         Some(Network {
             smoothed: farthest,
             typical: trip_sum / count,
-            variation: variation_sum / count,
+            variation: variation_sum / variation_count.max(1),
         })
     }
 
@@ -66,5 +72,21 @@ impl Network {
     /// A fast round trip: two mean deviations below that of the average neighbour.
     pub(super) fn shortest(self) -> Duration {
         self.typical.saturating_sub(self.variation / 2)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_with_one_sample_does_not_dilute_the_variation() {
+        let mut new = RoundTrip::default();
+        new.sample(Duration::from_millis(200), false);
+        let mut jittery = new.clone();
+        jittery.sample(Duration::from_millis(150), false);
+
+        let network = Network::of([&new, &jittery].into_iter()).unwrap();
+        assert_eq!(network.variation, Duration::from_millis(4 * 50));
     }
 }
