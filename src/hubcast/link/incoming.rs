@@ -46,6 +46,11 @@ impl Incoming {
         self.gaps.first().map_or(self.end, |gap| gap.start)
     }
 
+    /// Whether some items are missing although later ones are known to have been sent.
+    pub fn has_gaps(&self) -> bool {
+        !self.gaps.is_empty()
+    }
+
     /// Skips the offsets below `una`, the first that the sender still has queued. Returns whether
     /// the cumulative ack moves past `una` because later items had already arrived. For example, if
     /// only 5 and 6 have arrived, skipping to 5 moves the ack from 0 to 7.

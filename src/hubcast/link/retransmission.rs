@@ -230,7 +230,10 @@ impl<I: Item> Link<I> {
             .map(|flight| Some(flight.sent_at.as_micros()))
             .skip_while(|sent_at| *sent_at >= segment.echo)
             .any(|sent_at| sent_at == segment.echo);
-        if is_reordered {
+
+        // A small window has few flights, so that sign can take many seconds to show. A gap in the
+        // incoming stream is the same sign, in the other direction.
+        if is_reordered || self.incoming.has_gaps() {
             self.window.handle_reordering();
         }
     }

@@ -225,3 +225,16 @@ fn items_awaiting_a_digest_respect_the_byte_limit() {
     let unacked = gossip.links().map(|(_, link)| link.unacked());
     assert_eq!(unacked.sum::<usize>(), 8);
 }
+
+#[test]
+fn a_gap_in_the_incoming_stream_widens_the_window() {
+    let window_after = |offset| {
+        let script = format!(
+            "0     send 100                          > delta 100
+             195   < delta {offset}
+             200   < ack 101 echo 0                  = trip 200"
+        );
+        measured().play(&script).link.window_bytes()
+    };
+    assert_eq!((window_after(0), window_after(1)), (64 << 10, 192 << 10));
+}
