@@ -76,6 +76,18 @@ pub const SPLITS: &[Patch] = &[
         wrong: "",
     },
     Patch {
+        name: "split: only outgoing flights show reordering",
+        file: "src/hubcast/link/retransmission.rs",
+        right: "is_reordered || self.incoming.has_gaps()",
+        wrong: "is_reordered",
+    },
+    Patch {
+        name: "split: rounding passes for jitter",
+        file: "src/hubcast/gossip/timetable/network.rs",
+        right: "if variation < ROUNDING {",
+        wrong: "if false {",
+    },
+    Patch {
         name: "split: a probe from the root's group is not followed up",
         file: "src/hubcast/gossip/backup_hub/receive.rs",
         right: "(is_offer || is_way_out)",
