@@ -83,9 +83,9 @@ pub const SPLITS: &[Patch] = &[
     },
     Patch {
         name: "split: rounding passes for jitter",
-        file: "src/hubcast/gossip/timetable/network.rs",
-        right: "if variation < ROUNDING {",
-        wrong: "if false {",
+        file: "src/hubcast/gossip/timetable/children_schedule.rs",
+        right: ".filter(|network| !network.is_steady())",
+        wrong: "",
     },
     Patch {
         name: "split: a probe from the root's group is not followed up",

@@ -320,7 +320,9 @@ impl ChildrenSchedule {
 
     /// How long before a slot the children's items must arrive.
     fn slot_margin(&self) -> Duration {
-        let variation = self.network.unwrap_or_default().variation;
+        // Rounding errors would move the slots back and forth on a constant network.
+        let jittery = self.network.filter(|network| !network.is_steady());
+        let variation = jittery.unwrap_or_default().variation;
         MARGIN + self.target / SLOT_MARGIN_DIVISOR + variation
     }
 
@@ -428,6 +430,16 @@ mod tests {
         let even = trips(&[200, 200, 200]);
         assert_eq!(schedule(24, &even).lazy_period(), ms(394));
         assert_eq!(schedule(99, &trips(&[200])).lazy_period(), ms(188));
+    }
+
+    #[test]
+    fn a_rounding_error_does_not_widen_the_slot_margin() {
+        let exact = trips(&[200]);
+        let mut rounded = exact.clone();
+        rounded.sample(Duration::from_micros(200_900), false);
+
+        let margin = |trip| schedule(24, trip).slot_margin();
+        assert_eq!(margin(&rounded), margin(&exact));
     }
 
     #[test]

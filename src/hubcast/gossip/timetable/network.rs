@@ -49,18 +49,10 @@ impl Network {
         if count == 0 {
             return None;
         }
-
-        // A few links speak for all only if they have seen real jitter. Their rounding errors would
-        // move the slots back and forth on a constant network.
-        let mut variation = variation_sum / variation_count.max(1);
-        if variation < ROUNDING {
-            variation = variation_sum / count;
-        }
-
         Some(Network {
             smoothed: farthest,
             typical: trip_sum / count,
-            variation,
+            variation: variation_sum / variation_count.max(1),
         })
     }
 
@@ -86,17 +78,6 @@ impl Network {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn one_links_rounding_error_does_not_count_for_all() {
-        let mut new = RoundTrip::default();
-        new.sample(Duration::from_micros(200_000), false);
-        let mut rounded = new.clone();
-        rounded.sample(Duration::from_micros(200_900), false);
-
-        let network = Network::of([&new, &new, &rounded].into_iter()).unwrap();
-        assert_eq!(network.variation, Duration::from_micros(4 * 900 / 3));
-    }
 
     #[test]
     fn a_link_with_one_sample_does_not_dilute_the_variation() {
