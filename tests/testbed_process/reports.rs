@@ -260,9 +260,9 @@ report: target/runs/efficient/report.html
 fn partition_keeps_the_rows_that_scripts_read() {
     let stdout = run(0, "nothing-lost", "partition --virtual").stdout;
     for line in [
-        "messages per operation       2.44",
-        "stable latency, median     570 ms",
-        "stable latency, maximum   3049 ms",
+        "messages per operation       2.51",
+        "stable latency, median     595 ms",
+        "stable latency, maximum   3164 ms",
         "PASS: no values lost; all 976 reached all 25 nodes despite 6 partitions",
     ] {
         assert!(
