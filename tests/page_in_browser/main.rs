@@ -88,7 +88,7 @@ fn the_report_works_in_a_browser() {
     page.open("slow", "efficient --virtual --latency 190 --time-limit 2");
     page.check(
         "a maximum above the latency target is explained",
-        "/400 ms.*First round trip 4.. ms: met .446 ms allowed/.test($('target').textContent)",
+        "/400 ms.*First round trip 4.. ms: within its limit of 446 ms/.test($('target').textContent)",
     );
     page.finish();
 }

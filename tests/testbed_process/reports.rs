@@ -89,7 +89,9 @@ fn reports_the_latency_target_on_slow_nodes_and_networks() {
         row.trim_start().to_owned()
     };
     target("").assert_starts_with("400 ms  met\n");
-    target("--service-ms 0.5").assert_starts_with("400 ms  met (412 ms allowed)\n");
+    target("--service-ms 0.5").assert_starts_with(
+        "400 ms  met\n  highest that passes      412 ms  the target, plus 12 ms for slow machines\n",
+    );
     // A slot announcement takes four periods to arrive, so children target slots that have already
     // passed.
     target("--latency 400 --seed 3 -- --within-ms 1000").assert_starts_with("1000 ms  met\n");
@@ -208,7 +210,7 @@ fn recovery_is_not_measured_if_replies_cannot_reveal_it() {
     let args =
         "workload echo --virtual --node-count 3 --rate 5 --nemesis partition --nemesis-interval 2";
     let stdout = run(0, "unjudged", args).stdout;
-    stdout.assert_contains("  not measured\n");
+    stdout.assert_contains("  not measured  ");
 }
 
 #[test]

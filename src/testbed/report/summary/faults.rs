@@ -4,45 +4,83 @@ use super::Layout;
 use crate::explain::ExplainedRun;
 use crate::run::result::Fault;
 use crate::run::spread;
+use crate::sim::world::nemesis::{FaultType, Shape};
+use crate::support::words::{list, plural};
 use crate::workloads::quantile;
+
+/// The most nodes that a row names. Larger groups are counted.
+const MAX_NAMED: usize = 2;
+
+/// The label of the last row.
+const MEDIAN: &str = "median";
 
 impl ExplainedRun {
     /// One row per fault. `--verbose` adds the median, and how values spread during each fault.
     pub(super) fn faults_table(&self, layout: Layout) -> String {
+        let faults = &self.counts.faults;
         // If there is only one type of fault, name it in the header instead of in every row.
         let only = match self.options.faults.types[..] {
-            [only] => Some(only.name()),
+            [only] => Some(only),
             _ => None,
         };
-        let width = if only.is_some() { 17 } else { 26 };
+        let heading = only.map_or("fault", FaultType::name);
+        let name = |fault: &Fault| match only {
+            Some(_) => fault.kind.to_owned(),
+            None => format!("{} {}", fault.fault_type.name(), fault.kind),
+        };
+
+        let widths = faults.iter().map(|fault| name(fault).len());
+        let width = widths.fold(heading.len().max(MEDIAN.len()), usize::max);
         // Short faults leave no time to measure the spread.
-        let has_spread =
-            layout.is_verbose && self.counts.faults.iter().any(|fault| fault.accepted > 0);
-        let row = |[name, from, to, recovery, reached, took]: [&str; 6]| {
-            let mut row = format!("{name:<width$}{from:>8}{to:>9}{recovery:>15}");
+        let has_spread = layout.is_verbose && faults.iter().any(|fault| fault.accepted > 0);
+        let row = |[name, from, to, recovery, reached, took, who]: [&str; 7]| {
+            let mut row = format!("{name:<width$} {from:>7} {to:>7} {recovery:>13}");
             if has_spread {
                 row += &format!(" {reached:>8} {took:>12}");
             }
-            row.trim_end().to_owned() + "\n"
+            append_last_cell(&row, who, layout)
         };
 
-        let heading = only.unwrap_or("fault");
-        let mut text = row([heading, "from", "to", "recovered in", "reached", "took"]);
-        for fault in &self.counts.faults {
-            let name = match only {
-                Some(_) => fault.kind.to_owned(),
-                None => format!("{} {}", fault.fault_type.name(), fault.kind),
-            };
+        let who = match only {
+            Some(FaultType::Partition) => "cut off",
+            Some(FaultType::Kill) => "killed",
+            Some(FaultType::Pause) => "paused",
+            None => "who was hit",
+        };
+        let mut text = row([
+            heading,
+            "from",
+            "to",
+            "recovered in",
+            "reached",
+            "took",
+            who,
+        ]);
+
+        let names = self.options.node_ids();
+        for fault in faults {
             let [from, to, recovery] = fault.format_times();
-            text += &row([&name, &from, &to, &recovery, &reached(fault), &took(fault)]);
+            let who = describe_victims(fault, &names);
+            text += &row([
+                &name(fault),
+                &from,
+                &to,
+                &recovery,
+                &reached(fault),
+                &took(fault),
+                &who,
+            ]);
         }
         if layout.is_verbose
             && let Some(median) = self.median_recovery()
         {
             let median = format!("{} ms", median.as_millis());
-            text += &row(["median", "", "", &median, "", ""]);
+            text += &row([MEDIAN, "", "", &median, "", "", ""]);
         }
 
+        if let Some(note) = self.describe_interruptions() {
+            text += &layout.sentence(note);
+        }
         if has_spread {
             text += &layout.sentence(&format!(
                 "reached: of the values sent from {} s after its start to {} s before its end, how \
@@ -53,6 +91,53 @@ impl ExplainedRun {
             text += &layout.sentence("took: their median and maximum time");
         }
         text
+    }
+
+    /// What "interrupted" means, if a recovery time reads so.
+    pub fn describe_interruptions(&self) -> Option<&'static str> {
+        let faults = &self.counts.faults;
+        let is_interrupted = |fault: &Fault| fault.was_interrupted && fault.recovery.is_none();
+        if !faults.iter().any(is_interrupted) {
+            return None;
+        }
+
+        // Only faults of different types overlap.
+        Some(if self.options.faults.types.len() > 1 {
+            "interrupted: the next fault came first, or an earlier one was still going on"
+        } else {
+            "interrupted: the next fault came first, so recovery could not be timed"
+        })
+    }
+}
+
+/// Ends a row with `cell`, which moves to the right edge of the next line if it does not fit.
+fn append_last_cell(row: &str, cell: &str, layout: Layout) -> String {
+    let line = format!("{row}  {cell}");
+    let line = line.trim_end();
+    if line.chars().count() <= layout.width || cell.is_empty() {
+        return format!("{line}\n");
+    }
+
+    let width = layout.width;
+    format!("{}\n{cell:>width$}\n", row.trim_end())
+}
+
+/// Who a fault cut off, killed or paused. `names` has the name of every node.
+fn describe_victims(fault: &Fault, names: &[String]) -> String {
+    let name = |nodes: &[usize]| match nodes.len() {
+        0 => "nobody".into(),
+        1..=MAX_NAMED => list(nodes.iter().map(|&node| &names[node])),
+        count if count == names.len() => format!("all {count} nodes"),
+        count => plural(count, "node"),
+    };
+
+    match &fault.shape {
+        None => name(&fault.nodes),
+        Some(Shape::Split(side)) => format!("{} from the rest", name(side)),
+        Some(Shape::OneWay(side)) => format!("{} from the rest, one way", name(side)),
+        Some(Shape::Ring(unheard)) => format!("each node from {}", plural(*unheard, "peer")),
+        Some(Shape::Links(0)) => "nobody".into(),
+        Some(Shape::Links(count)) => plural(*count, "one-way link"),
     }
 }
 

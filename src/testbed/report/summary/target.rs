@@ -40,10 +40,21 @@ impl ExplainedRun {
                 vec![row(format!("impossible: the network takes {network}"))]
             }
             [] => vec![row("not checked in this run".into())],
-            [check] if check.metric == Metric::Target && target.allowed == Some(target.within) => {
-                vec![row(describe_outcome(check.outcome).into())]
+            [check] if check.metric == Metric::Target => {
+                let mut rows = vec![row(describe_outcome(check.outcome).into())];
+                let margin = target
+                    .allowed
+                    .unwrap_or_default()
+                    .saturating_sub(target.within);
+                if !margin.is_zero() {
+                    rows.push(TargetRow {
+                        name: "  highest that passes",
+                        figure: millis(target.within + margin),
+                        remark: format!("the target, plus {} for slow machines", millis(margin)),
+                    });
+                }
+                rows
             }
-            [check] if check.metric == Metric::Target => vec![row(describe_check(&check))],
             _ => {
                 let mut rows = vec![row("higher until the network is measured".into())];
                 rows.extend(checks.iter().map(|check| TargetRow {
@@ -60,15 +71,20 @@ impl ExplainedRun {
     }
 }
 
+/// How the latency in the same row compares with its limit.
 fn describe_check(check: &Check) -> String {
-    let outcome = describe_outcome(check.outcome);
-    format!("{outcome} ({} ms allowed)", check.limit)
+    let limit = check.limit;
+    match check.outcome {
+        Outcome::Pass => format!("within its limit of {limit} ms"),
+        Outcome::Inconclusive => format!("over {limit} ms only while the machine stalled"),
+        Outcome::Fail => format!("over its limit of {limit} ms"),
+    }
 }
 
 fn describe_outcome(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::Pass => "met",
-        Outcome::Inconclusive => "missed; stalls explain it",
+        Outcome::Inconclusive => "missed, but only while the machine stalled",
         Outcome::Fail => "missed",
     }
 }

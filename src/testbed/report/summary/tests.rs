@@ -8,7 +8,7 @@ use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, Fault, Outcome, RunResult, Timeout, Validity};
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::stalls::Stall;
-use crate::sim::world::nemesis::FaultType;
+use crate::sim::world::nemesis::{FaultType, Shape};
 use crate::test_text::Text;
 use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
 use hubcast::time::Instant;
@@ -37,7 +37,7 @@ fn missing_the_target_fails_and_reports_both_times() {
     let real = Options::new(Job::Efficient);
     assert!(result(410, &real).passes() && !result(411, &real).passes());
     let text = result(411, &real).verdict_text(Layout::FILE);
-    text.assert_contains("target of 400 ms (410 ms allowed)");
+    text.assert_contains("target of 400 ms (up to 410 ms passes)");
 }
 
 #[test]
@@ -178,7 +178,8 @@ fn warns_about_a_long_stall_if_values_were_lost() {
 fn a_missed_target_is_excused_if_stalls_explain_it() {
     let excused = measured(&FREQUENT_STALLS, 2.0, 300, 450);
     let text = excused.report(BRIEF);
-    let row = "\nlatency target             400 ms  missed; stalls explain it (410 ms allowed)\n";
+    let row = "\nlatency target             400 ms  missed, but only while the machine stalled\
+               \n  highest that passes      410 ms  the target, plus 10 ms for slow machines\n";
     assert!(excused.passes(), "the run should pass:\n{text}");
     text.assert_contains(row);
     text.assert_lacks("warning");
@@ -186,13 +187,22 @@ fn a_missed_target_is_excused_if_stalls_explain_it() {
     json.assert_contains(r#""kept":null"#);
     for (max, outcome, row) in [
         (400, Outcome::Pass, "2000 ms ok\n"),
-        (410, Outcome::Pass, "400 ms  met (410 ms allowed)\n"),
-        (411, Outcome::Fail, "400 ms  missed (410 ms allowed)\n"),
+        (
+            410,
+            Outcome::Pass,
+            "400 ms  met\n  highest that passes      410 ms",
+        ),
+        (
+            411,
+            Outcome::Fail,
+            "400 ms  missed\n  highest that passes      410 ms",
+        ),
     ] {
         let result = measured(&[], 2.0, 300, max);
         let table = result.metrics_table(BRIEF);
         assert_eq!(result.outcome(), outcome);
-        table.assert_ends_with(row);
+        table.assert_contains(row);
+        assert_eq!(table.contains("latency target"), max > 400);
     }
 }
 
@@ -210,8 +220,8 @@ fn with_late_value(latency: u64, late_at: u64, late_latency: u64) -> ExplainedRu
 fn only_the_first_round_trip_may_exceed_the_target() {
     let table = with_late_value(190, 1380, 446).metrics_table(BRIEF);
     let rows = "\nlatency target             400 ms  higher until the network is measured\
-                \n  first round trip         446 ms  met (446 ms allowed)\
-                \n  later values             390 ms  met (400 ms allowed)\n";
+                \n  first round trip         446 ms  within its limit of 446 ms\
+                \n  later values             390 ms  within its limit of 400 ms\n";
     table.assert_ends_with(rows);
     for (latency, late_at, late_latency, verdict) in [
         (190, 1380, 446, "PASS"),
@@ -305,6 +315,43 @@ fn the_test_command_enforces_challenge_limits_only_with_strict() {
 }
 
 #[test]
+fn the_faults_table_says_who_was_cut_off() {
+    let mut options = efficient("");
+    options.faults.types = vec![FaultType::Partition];
+    let fault = |(kind, shape): (&'static str, Shape)| Fault {
+        fault_type: FaultType::Partition,
+        kind,
+        nodes: Vec::new(),
+        was_interrupted: kind == "one",
+        shape: Some(shape),
+        start: Instant::from_millis(1000),
+        end: Some(Instant::from_millis(2000)),
+        recovery: (kind != "one").then_some(Duration::from_millis(300)),
+        accepted: 0,
+        spread_times: Vec::new(),
+        is_unobservable: false,
+    };
+    let faults = [
+        ("one", Shape::Split(vec![3])),
+        ("one-way", Shape::OneWay((0..12).collect())),
+        ("majorities-ring", Shape::Ring(12)),
+    ];
+    let mut result = result(390, &options);
+    result.result.counts.faults = faults.map(fault).into();
+
+    let table = |width| result.faults_table(Layout { width, ..BRIEF });
+    assert_eq!(
+        table(80),
+        "partition          from      to  recovered in  cut off\n\
+         one               1.0 s   2.0 s   interrupted  n3 from the rest\n\
+         one-way           1.0 s   2.0 s        300 ms  12 nodes from the rest, one way\n\
+         majorities-ring   1.0 s   2.0 s        300 ms  each node from 12 peers\n\
+         interrupted: the next fault came first, so recovery could not be timed\n"
+    );
+    assert!(table(60).lines().all(|line| line.len() <= 60));
+}
+
+#[test]
 fn median_recovery_averages_the_middle_two() {
     let median = |times: &[u64]| {
         let mut result = result(390, &efficient(""));
@@ -312,6 +359,7 @@ fn median_recovery_averages_the_middle_two() {
             fault_type: FaultType::Partition,
             kind: "one",
             nodes: Vec::new(),
+            shape: None,
             start: Instant::from_millis(0),
             end: None,
             recovery: Some(Duration::from_millis(time)),

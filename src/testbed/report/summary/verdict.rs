@@ -285,7 +285,7 @@ impl ExplainedRun {
             Metric::Target => {
                 let target = match self.options.latency_target() {
                     Some(target) if target.allowed > Some(target.within) => {
-                        format!("{} ({limit} ms allowed)", millis(target.within))
+                        format!("{} (up to {limit} ms passes)", millis(target.within))
                     }
                     _ => format!("{limit} ms"),
                 };

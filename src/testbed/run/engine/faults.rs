@@ -17,7 +17,9 @@ use crate::recording::event::{NodeChange, RunEvent};
 use crate::run::options::Options;
 use crate::run::result::Fault;
 use crate::run::spread::{DETECTION_TIME, Spread};
-use crate::sim::world::nemesis::{FaultStart, FaultStep, FaultType, Nemesis, separates_nodes};
+use crate::sim::world::nemesis::{
+    FaultStart, FaultStep, FaultType, Nemesis, Shape, separates_nodes,
+};
 use crate::sim::world::network::DropReason;
 use crate::support::failure::Failure;
 use crate::support::rng::Rng;
@@ -167,11 +169,16 @@ impl Engine<'_> {
 
         let fault_type = fault.fault_type();
         let kind = fault.kind();
+        let shape = match &fault {
+            FaultStart::Partition(_, cut) => Some(Shape::of(self.options.nodes.count, cut)),
+            FaultStart::Kill(..) | FaultStart::Pause(..) => None,
+        };
         let nodes = self.inject_fault(now, fault)?;
         self.counts.faults.push(Fault {
             fault_type,
             kind,
             nodes,
+            shape,
             start: now,
             end: None,
             recovery: None,

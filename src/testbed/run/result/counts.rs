@@ -8,7 +8,7 @@ use crate::recording::flood::Flood;
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::intake::StoppedReader;
 use crate::sim::nodes::stalls::Stall;
-use crate::sim::world::nemesis::FaultType;
+use crate::sim::world::nemesis::{FaultType, Shape};
 use crate::workloads::{Kind, Problems, Role};
 use hubcast::time::Instant;
 
@@ -105,6 +105,8 @@ pub struct Fault {
     pub kind: &'static str,
     /// The nodes that were killed or paused.
     pub nodes: Vec<usize>,
+    /// Who was cut off; `None` unless this is a partition.
+    pub shape: Option<Shape>,
     pub start: Instant,
     /// When the partition was healed, or the nodes were started or resumed.
     pub end: Option<Instant>,

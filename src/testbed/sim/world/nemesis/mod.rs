@@ -19,6 +19,7 @@
 //! and recovery can't be observed.)
 
 mod kinds;
+mod shape;
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -26,6 +27,7 @@ use std::time::Duration;
 
 use crate::support::rng::Rng;
 pub use kinds::{Kind, Victims, separates_nodes};
+pub use shape::Shape;
 
 /// What a fault does. Its *kind* ([`Kind`] or [`Victims`]) says which nodes it hits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
