@@ -433,8 +433,8 @@ fn broadcast_with_gaps(values: Range<i64>, node: &mut RunningNode) {
 
 #[test]
 fn compaction_on_a_full_disk_warns_once_and_retries_later() {
-    if !cfg!(target_os = "linux") {
-        return skip("it needs Linux, for /dev/full");
+    if !skip::require_linux("/dev/full") {
+        return;
     }
     let dir = DataDir::new("rewrite");
     let mut node = RunningNode::start(dir.node());
@@ -459,8 +459,8 @@ fn compaction_on_a_full_disk_warns_once_and_retries_later() {
 
 #[test]
 fn starting_on_a_full_disk_fails_and_loses_nothing() {
-    if !cfg!(target_os = "linux") {
-        return skip("it needs Linux, for /dev/full");
+    if !skip::require_linux("/dev/full") {
+        return;
     }
     let dir = DataDir::new("full-start");
     dir.run_node(&broadcast(3));

@@ -192,8 +192,8 @@ fn measure_forwarding(within_ms: u64) -> Option<u64> {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn a_500_node_hub_forwards_8000_values_in_under_16_mib() {
-    if !cfg!(target_os = "linux") {
-        return skip("it needs Linux, for /proc");
+    if !skip::require_linux("/proc") {
+        return;
     }
     // A busy machine needs a longer latency target.
     let added = [3_000, 12_000, 48_000, 192_000]
@@ -248,8 +248,8 @@ fn check_bytes_per_key(workload: &str, limit: u64, body: impl Fn(i64) -> String)
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn keys_use_at_most_about_twice_the_memory_of_a_plain_map() {
-    if !cfg!(target_os = "linux") {
-        return skip("it needs Linux, for /proc");
+    if !skip::require_linux("/proc") {
+        return;
     }
     let append = |key| format!(r#""type":"txn","txn":[["append",{key},7]]"#);
     let set = |key| format!(r#""type":"write","key":{key},"value":7"#);
@@ -261,8 +261,8 @@ fn keys_use_at_most_about_twice_the_memory_of_a_plain_map() {
 
 #[test]
 fn registers_use_at_most_about_twice_the_memory_of_a_plain_map() {
-    if !cfg!(target_os = "linux") {
-        return skip("it needs Linux, for /proc");
+    if !skip::require_linux("/proc") {
+        return;
     }
     let write = |key| format!(r#""type":"txn","txn":[["w",{key},7]]"#);
     check_bytes_per_key("txn-rw-register", 350, write);
@@ -364,8 +364,8 @@ fn help_and_version_go_to_stdout() {
 
 #[test]
 fn pid_1_in_a_container_exits_on_a_signal() {
-    if !cfg!(target_os = "linux") {
-        return skip("it needs Linux, for /proc");
+    if !skip::require_linux("/proc") {
+        return;
     }
     let unshare = |program: &str| {
         let mut command = interruptible("unshare");
@@ -374,10 +374,10 @@ fn pid_1_in_a_container_exits_on_a_signal() {
     };
     let status = unshare("true").output().map(|output| output.status);
     if !status.is_ok_and(|status| status.success()) {
-        return skip("unshare is not installed, or may not create a container");
+        return skip::skip("unshare is not installed, or may not create a container");
     }
     if !std::path::Path::new("/proc/thread-self/children").exists() {
-        return skip("/proc does not list the children of a process");
+        return skip::skip("/proc does not list the children of a process");
     }
 
     for signal in ["-HUP", "-INT", "-QUIT", "-TERM"] {

@@ -47,12 +47,8 @@ fn read_result(name: &str, file: &str) -> String {
 
 /// Returns the sorted paths of the files with this extension.
 fn find_files(extension: &str) -> Vec<PathBuf> {
-    let mut files: Vec<PathBuf> = std::fs::read_dir(stories())
-        .unwrap()
-        .map(|file| file.unwrap().path())
-        .collect();
+    let mut files = processes::files::list_visible(stories());
     files.retain(|path| path.extension().is_some_and(|end| end == extension));
-    files.sort();
     files
 }
 
@@ -237,7 +233,7 @@ fn trace_explains_a_lost_value_after_a_failed_run() {
     let item = command.unwrap().rsplit(' ').next().unwrap();
     for run_dir in ["", "target/runs/partition"] {
         let trace = run(0, &format!("trace {run_dir} {item}")).stdout;
-        trace.assert_contains_all(&[&format!("\nvalue {item}: "), "a partition drops"]);
+        trace.assert_contains_all(&[format!("\nvalue {item}: ").as_str(), "a partition drops"]);
     }
     let error = run(2, "trace 9999").stderr;
     error.assert_contains("no client sent the value 9999");

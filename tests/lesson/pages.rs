@@ -2,6 +2,7 @@
 
 use std::sync::{Mutex, PoisonError};
 
+use crate::processes::files::list_visible;
 pub use crate::processes::root;
 
 /// Guards file access, because with `REFRESH=1` one test may write a page while another reads it.
@@ -69,8 +70,8 @@ pub fn resolve(page: &str, target: &str) -> String {
 /// Lists the files in a directory, recursively.
 pub fn find_files(dir: &str) -> Vec<String> {
     let mut files = Vec::new();
-    for entry in std::fs::read_dir(root().join(dir)).unwrap() {
-        let path = format!("{dir}/{}", entry.unwrap().file_name().display());
+    for entry in list_visible(root().join(dir)) {
+        let path = format!("{dir}/{}", entry.file_name().unwrap().display());
         if root().join(&path).is_dir() {
             files.extend(find_files(&path));
         } else {

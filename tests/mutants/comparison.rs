@@ -30,9 +30,8 @@ pub fn examples() -> Vec<Example> {
 /// Returns the arguments that the lesson passes to `./run.sh mutants`. Each is a substring of a
 /// mutant's name.
 pub fn names_in_lesson() -> Vec<String> {
-    let text: String = std::fs::read_dir(patched::root().join("src/lesson"))
-        .unwrap()
-        .map(|file| file.unwrap().path())
+    let text: String = patched::files::list_visible(patched::root().join("src/lesson"))
+        .into_iter()
         .filter(|path| path.is_file())
         .chain([patched::root().join("src/docs/mechanisms.md")])
         .map(|path| std::fs::read_to_string(path).unwrap())

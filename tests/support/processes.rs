@@ -10,9 +10,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+#[path = "files.rs"]
+pub mod files;
 #[path = "skip.rs"]
-mod skip;
-pub use skip::skip;
+pub mod skip;
+use skip::skip;
 
 /// The root of the source tree.
 pub fn root() -> PathBuf {

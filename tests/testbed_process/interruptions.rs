@@ -104,18 +104,10 @@ fn interrupting_play_leaves_no_temporary_files() {
     assert_eq!(count_files(), 0);
 }
 
-/// The command `testbed ARGS` after `ulimit LIMIT`, without core dumps.
-fn testbed_with_ulimit(dir: &Path, limit: &str, args: &str) -> Command {
-    let script = format!("ulimit -c 0; ulimit {limit}; exec \"$0\" {args}");
-    let mut command = shell(&script, env!("CARGO_BIN_EXE_testbed"));
-    command.current_dir(dir).env_remove("MAELSTROM");
-    command
-}
-
 #[test]
 fn reports_a_memory_limit_that_is_too_low() {
-    if !cfg!(target_os = "linux") {
-        return skip("it needs Linux, for a memory limit");
+    if !skip::require_linux("a memory limit") {
+        return;
     }
     let dir = empty_dir("memory-limit");
     let args = "test -w echo --node-count 25 --time-limit 1";

@@ -12,6 +12,7 @@ mod input;
 mod interruptions;
 mod maelstrom;
 mod old_journals;
+mod open_files;
 mod own_programs;
 mod quoted_text;
 mod recording;
@@ -33,6 +34,14 @@ use std::process::Command;
 // What the modules share. Each imports all of it.
 use processes::*;
 use text::Text;
+
+/// The command `testbed ARGS` after `ulimit LIMIT`, without core dumps.
+fn testbed_with_ulimit(dir: &Path, limit: &str, args: &str) -> Command {
+    let script = format!("ulimit -c 0; ulimit {limit}; exec \"$0\" {args}");
+    let mut command = shell(&script, env!("CARGO_BIN_EXE_testbed"));
+    command.current_dir(dir).env_remove("MAELSTROM");
+    command
+}
 
 /// Runs `testbed ARGS` in an empty directory, and checks its exit status.
 #[track_caller]

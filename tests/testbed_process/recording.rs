@@ -83,8 +83,8 @@ fn write_full_state_run(dir: &Path, count: usize) {
 
 /// Traces a value in a [full-state run](write_full_state_run), with at most `kib` KiB of heap.
 fn trace_full_state(count: usize, kib: usize) {
-    if !cfg!(target_os = "linux") {
-        return skip("ulimit -d covers the heap only on Linux");
+    if !skip::require_linux("a ulimit -d that covers the heap") {
+        return;
     }
     let dir = empty_dir(&format!("full-state-{count}"));
     write_full_state_run(&dir, count);

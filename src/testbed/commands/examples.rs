@@ -84,12 +84,12 @@ mod tests {
             main(dir).unwrap();
             let lesson = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/lesson");
             for part in ["programs", "stories"] {
-                for entry in fs::read_dir(lesson.join(part)).unwrap().flatten() {
-                    let copy = fs::read(dir.join(entry.file_name()));
+                for path in crate::test_files::list_visible(lesson.join(part)) {
+                    let copy = fs::read(dir.join(path.file_name().unwrap()));
                     assert_eq!(
                         copy.ok(),
-                        fs::read(entry.path()).ok(),
-                        "expected an exact copy of {entry:?}"
+                        fs::read(&path).ok(),
+                        "expected an exact copy of {path:?}"
                     );
                 }
             }

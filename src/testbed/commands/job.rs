@@ -18,7 +18,7 @@ use crate::run::options::{Job, OPTIONS, Options};
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::program::Kind;
-use crate::sim::nodes::{log_warnings, signals};
+use crate::sim::nodes::{file_limit, log_warnings, signals};
 use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path, with_path};
 use crate::support::terminal::Style;
@@ -386,7 +386,16 @@ fn path_hint(name: &Path) -> Option<String> {
 }
 
 /// The executable for a run. `flood` and `star` fall back to the binaries next to hubcast.
+///
+/// # Errors
+///
+/// [`Failure`] if there is no such program, or the run could not start enough copies of it.
 pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
+    // Maelstrom is another process, and opens its own files.
+    if !options.maelstrom {
+        file_limit::check_room_for(options.nodes.count)?;
+    }
+
     let bin = options.nodes.bin.as_ref();
     match bin.filter(|bin| bin.is_built_in() && !bin.exists()) {
         Some(bin) => {

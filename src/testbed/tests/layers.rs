@@ -17,8 +17,7 @@ fn read_sources(path: &Path, mut module: Module, sources: &mut BTreeMap<Module, 
         return;
     }
     if path.is_dir() {
-        for entry in fs::read_dir(path).unwrap() {
-            let path = entry.unwrap().path();
+        for path in crate::test_files::list_visible(path) {
             let name = path.file_stem().unwrap().to_string_lossy();
             read_sources(&path, [&module[..], &[name.into()]].concat(), sources);
         }

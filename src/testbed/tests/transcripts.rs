@@ -72,8 +72,8 @@ fn narrate(story: &str) -> Vec<Sentence> {
 
 /// The golden stories and the default one.
 fn stories() -> Vec<String> {
-    let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stories"));
-    let paths = files.unwrap().map(|file| file.unwrap().path());
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stories");
+    let paths = crate::test_files::list_visible(dir).into_iter();
     let paths = paths.filter(|path| path.extension().is_some_and(|end| end == "story"));
     let golden = paths.map(|path| fs::read_to_string(path).unwrap());
     golden.chain([DEFAULT_STORY.into()]).collect()

@@ -1,5 +1,7 @@
 //! Patches that plant a bug in a copy of the source. None of this ships in the product.
 
+#[path = "../files.rs"]
+pub mod files;
 mod mechanisms;
 
 pub use mechanisms::MECHANISMS;
@@ -145,8 +147,7 @@ impl Copy {
 
 fn copy_dir(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
-    for entry in std::fs::read_dir(from).unwrap() {
-        let path = entry.unwrap().path();
+    for path in files::list_visible(from) {
         let target = to.join(path.file_name().unwrap());
         if path.is_dir() {
             copy_dir(&path, &target);

@@ -1,5 +1,4 @@
-//! Gives each run its own process, because macOS allows only 256 open files per process and every
-//! node needs several.
+//! Gives each run its own process, so that runs do not compete for one process's open files.
 //!
 //! A child reruns the parent's command line, with [`ASSIGNMENT`] naming its run, and prints a
 //! [`Summary`] as its last line. It stops its nodes and exits as soon as its stdin closes, so it

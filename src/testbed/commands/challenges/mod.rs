@@ -154,8 +154,7 @@ impl Challenges {
                 )));
             }
         }
-        runs.iter()
-            .try_for_each(|run| job::find_node(&run.options(self)?).map(drop))
+        Ok(())
     }
 
     /// Adds comma-separated challenges to the selection. A bare number selects all its parts, and
@@ -233,8 +232,13 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
     challenges.check_programs()?;
     let mut report = "report.html";
     for run in challenges.runnable() {
-        if job::with_maelstrom(run.options(challenges)?)?.maelstrom {
+        let options = job::with_maelstrom(run.options(challenges)?)?;
+        if options.maelstrom {
             report = "store/latest/";
+        }
+        // Reject a run that cannot start before starting any.
+        if !options.virtual_time {
+            job::find_node(&options)?;
         }
     }
     let dir = open_run_dir("challenges", "challenges")?;

@@ -11,6 +11,7 @@ use super::report::Report;
 use super::verdict::{LONG_SILENCE, Tally, Verdict, count_replays, describe_verdict, labeled};
 use crate::commands::{handle_signals, job, print, stories::story_options};
 use crate::report::store;
+use crate::sim::nodes::file_limit;
 use crate::sim::nodes::program::Program;
 use crate::support::args::caller::{self, quote_path};
 use crate::support::failure::{Failure, FailureKind};
@@ -41,6 +42,8 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
     let options = story_options(&first.parsed, Some(program), Path::new(""));
     if !options.map_err(Failure::usage)?.virtual_time {
         job::find_program(Some(program))?;
+        let largest = stories.iter().map(|story| story.parsed.nodes).max();
+        file_limit::check_room_for(largest.unwrap_or_default())?;
     }
 
     let (dir, _lock) = claim_dir(workload)?;

@@ -22,9 +22,9 @@ use crate::recording::writer::Recording;
 use crate::report::summary::{Brief, Layout};
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::diagnosis::Diagnosis;
-use crate::sim::nodes::locked;
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::stalls::suspended_time;
+use crate::sim::nodes::{file_limit, locked};
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::screen::{self, Part, Rank};
 use crate::support::terminal;
@@ -32,7 +32,7 @@ use crate::torture::stories::BuiltIn;
 use crate::workloads::errors::find_error;
 use crate::workloads::{AnomalyKind, Rule};
 
-/// The maximum number of nodes running at once. Each needs four open files, and macOS allows 256.
+/// The maximum number of nodes running at once, so that a small machine can keep up with them.
 pub const MAX_NODES: usize = 45;
 
 /// How many times to start a story that ends in timeouts which a busy machine can explain.
@@ -173,6 +173,7 @@ impl Player<'_> {
                     .all(|play| play.has_begun.load(Ordering::Relaxed));
                 let nodes = |index: usize| stories[index].parsed.nodes;
                 let busy: usize = running.iter().map(|play| nodes(play.index)).sum();
+                let plays = running.len();
 
                 for play in running.extract_if(.., |play| play.thread.is_finished()) {
                     let ended = play.thread.join();
@@ -185,7 +186,7 @@ impl Player<'_> {
                 // Start at most one play per poll.
                 if let Some(&index) = waiting.front()
                     && is_ready
-                    && busy + nodes(index) <= MAX_NODES
+                    && has_room_for(plays + 1, busy + nodes(index))
                 {
                     waiting.pop_front();
                     running.push(self.start(scope, label, index, &stories[index])?);
@@ -286,6 +287,12 @@ impl Player<'_> {
             locked(&self.repeated).push(text);
         }
     }
+}
+
+/// Whether this many plays, with this many nodes in all, may run at once. A single play always
+/// may: if the files are too few even for that, it fails and says so.
+fn has_room_for(plays: usize, nodes: usize) -> bool {
+    plays == 1 || (nodes <= MAX_NODES && file_limit::has_room_for(plays, nodes))
 }
 
 /// The stories' indices, in the order to start them.

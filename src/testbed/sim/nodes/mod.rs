@@ -8,12 +8,13 @@
 //! | [`simulation`] | adapts in-memory nodes to [`Host`] |
 //! | [`diagnosis`] | crashes, races and stuck goroutines in a node's stderr |
 //! | [`intake`] | how far a process has read its stdin |
-//! | [`memory_limit`] | diagnoses `ulimit -v` errors |
+//! | [`file_limit`], [`memory_limit`] | what `ulimit -n` and `ulimit -v` mean for a run |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
 pub mod cluster;
 pub mod diagnosis;
 pub mod disk;
+pub mod file_limit;
 pub mod intake;
 pub mod lesson;
 pub mod memory_limit;
@@ -21,6 +22,7 @@ mod node_log;
 pub mod processes;
 pub mod program;
 pub mod queue;
+mod rlimit;
 pub mod sans_io;
 pub mod signals;
 pub mod simulation;

@@ -450,6 +450,9 @@ mod tests {
 
     #[test]
     fn cpu_time_includes_child_processes() {
+        if !crate::test_skip::require_linux("/proc") {
+            return;
+        }
         if read_times("/proc/self/schedstat").is_none() {
             return crate::test_skip::skip("this system has no scheduler statistics");
         }

@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use std::path::Path;
 use std::process::Command;
 
+use crate::sim::nodes::file_limit::FILES_PER_NODE;
 use crate::sim::nodes::memory_limit;
 
 /// How many bytes to read when diagnosing a script; enough for most first lines.
@@ -92,7 +93,9 @@ pub fn error_hint(error: &io::Error) -> String {
             "; run chmod +x on it, and check that its file system is not mounted noexec"
         }
         // EMFILE is the per-process limit; ENFILE is the system-wide one.
-        Some(EMFILE | ENFILE) => "; each node needs 4 open files: see ulimit -n",
+        Some(EMFILE | ENFILE) => {
+            &format!("; each node needs {FILES_PER_NODE} open files: see ulimit -n")
+        }
         // Failing to allocate a thread's stack gives the same error as having too many threads.
         Some(EAGAIN) => match memory_limit::describe() {
             Some(limit) => &format!("; {limit}; otherwise see ulimit -u"),

@@ -33,7 +33,7 @@ use std::time::Duration;
 use super::diagnosis::Diagnosis;
 use super::intake::StoppedReader;
 use super::stalls::{Stall, Watch};
-use super::{Host, NodeLog, locked, log_path, signals};
+use super::{Host, NodeLog, file_limit, locked, log_path, signals};
 use crate::support::failure::{Failure, FailureKind, describe_path};
 use crate::support::words::plural;
 pub use hints::{build_hint, error_hint};
@@ -109,7 +109,7 @@ impl Processes {
     ///
     /// # Errors
     ///
-    /// [`Failure`] if the program cannot be started, or a log cannot be created.
+    /// [`Failure`] if the program cannot be started, or its files cannot be opened.
     pub fn start(
         nodes: &[String],
         program: &Path,
@@ -117,6 +117,8 @@ impl Processes {
         dir: &Path,
         log_stderr: bool,
     ) -> Result<Processes, Failure> {
+        file_limit::check_room_for(nodes.len())?;
+
         let (sender, events) = mpsc::sync_channel(MAX_EVENTS);
         let started = std::time::Instant::now();
         let mut processes = Processes {
