@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::iter::zip;
 
 use hubcast::json::Json;
 
@@ -105,13 +106,6 @@ fn count_flooding_waste(values: &Values<'_>) -> usize {
 impl fmt::Display for MessageBreakdown {
     /// Describes the cost per value, without a trailing full stop.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let per_value = |count: usize| {
-            let share = count as f64 / self.values as f64;
-            match share {
-                10.0.. => format!("{share:.0}"),
-                _ => format!("{share:.1}").trim_end_matches(".0").to_owned(),
-            }
-        };
         let cycles = if self.redundant <= self.flooding_waste * self.values {
             " (the topology has cycles)"
         } else {
@@ -128,14 +122,38 @@ impl fmt::Display for MessageBreakdown {
             (self.replies, "were replies".into()),
             (rest, format!("carried no value ({kinds})")),
         ];
-        let parts: Vec<String> = parts
-            .iter()
-            .filter(|(count, _)| count * 20 >= self.values)
-            .map(|(count, what)| format!("{} {what}", per_value(*count)))
+
+        let tenths = apportion_tenths(parts.each_ref().map(|(count, _)| *count), self.values);
+        let format = |tenths: usize| (tenths as f64 / 10.0).to_string();
+        let parts: Vec<String> = zip(tenths, parts)
+            .filter(|(tenths, _)| *tenths > 0)
+            .map(|(tenths, (_, what))| format!("{} {what}", format(tenths)))
             .collect();
-        let total = per_value(self.useful + self.redundant + self.dropped + self.replies + rest);
+        let total = format(tenths.iter().sum());
         let messages = if total == "1" { "message" } else { "messages" };
         let parts = parts.join(", ");
         write!(f, "each value costs {total} {messages}: {parts}")
+    }
+}
+
+/// Each of the `counts` per value, in tenths. Rounding the running sum, and not each share, makes
+/// the shares add up to their rounded total.
+fn apportion_tenths<const N: usize>(counts: [usize; N], values: usize) -> [usize; N] {
+    let round = |count: usize| (count as f64 * 10.0 / values.max(1) as f64).round() as usize;
+    let mut sum = 0;
+    counts.map(|count| {
+        let before = round(sum);
+        sum += count;
+        round(sum) - before
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rounded_shares_add_up_to_their_total() {
+        assert_eq!(apportion_tenths([72, 1, 1, 1, 0], 3), [240, 3, 4, 3, 0]);
     }
 }
