@@ -6,6 +6,7 @@
 //! default.
 
 mod contrast;
+mod findings;
 mod malformed;
 mod mechanisms;
 mod page;

@@ -8,6 +8,7 @@ mod text;
 mod blame;
 mod explanations;
 mod faulty_nodes;
+mod index;
 mod input;
 mod interruptions;
 mod maelstrom;

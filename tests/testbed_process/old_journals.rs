@@ -17,6 +17,7 @@ fn warns_about_old_journals_before_a_run_and_after_a_failure() {
     first.assert_lacks(WARNING);
     before.assert_contains(WARNING);
     after.assert_contains(WARNING);
+    read("old-journals/target/runs/test-g-counter/report.html").assert_contains(WARNING);
     assert!(dir.join("d/n0.journal").exists());
 }
 

@@ -27,6 +27,10 @@ pub fn help(topic: &str) -> Option<String> {
             .replace("target/runs/efficient", "store/latest")
             .replace("target/runs/trace", "store/trace/latest")
             .replace(
+                "in target/runs/, newest first",
+                "in store/, including those of the real Maelstrom",
+            )
+            .replace(
                 "under target/runs/.",
                 "under store/, which keeps the last ten runs.\nstore/latest links to the newest.",
             );

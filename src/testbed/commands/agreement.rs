@@ -1,11 +1,12 @@
 //! Checks that virtual-time runs give the same results as runs with real processes.
 
+use std::path::Path;
 use std::time::Duration;
 
 use super::series::{efficient, measure, metrics};
 use super::{job, open_run_dir, own_program, print};
 use crate::recording::writer::Recording;
-use crate::run::result::RunResult;
+use crate::run::result::{Outcome, RunResult};
 use crate::run::run;
 use crate::support::failure::Failure;
 
@@ -31,7 +32,19 @@ const MAX_LATENCY_DIFFERENCE: u64 = 30;
 /// [`Failure`] if a node dies or files cannot be written.
 pub fn main() -> Result<bool, Failure> {
     let dir = open_run_dir("agreement", "agreement")?;
-    let dir = &dir.path;
+    let is_match = compare(&dir.path)?;
+
+    let outcome = if is_match {
+        Outcome::Pass
+    } else {
+        Outcome::Fail
+    };
+    dir.list_series("agreement", outcome.into())?;
+    Ok(is_match)
+}
+
+/// Performs the runs in `dir`, and prints the table. Returns whether the results agree.
+fn compare(dir: &Path) -> Result<bool, Failure> {
     let program = own_program()?;
 
     let mut text = format!(

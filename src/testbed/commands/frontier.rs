@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use super::open_run_dir;
 use super::series::{efficient, measure, metrics};
+use crate::report::store::entry::Status;
 use crate::run::options::Options;
 use crate::support::failure::Failure;
 
@@ -91,6 +92,7 @@ pub fn main() -> Result<String, Failure> {
              ratio: messages per operation divided by the bound\n";
     let path = dir.path.join("frontier.svg");
     std::fs::write(&path, draw_plots(&by_target, &by_rate)).map_err(Failure::cannot_write)?;
+    dir.list_series("frontier", Status::Finished)?;
     Ok(format!("{text}plot: {}\n", path.display()))
 }
 

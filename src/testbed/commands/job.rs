@@ -11,10 +11,11 @@ use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
 use crate::report::maelstrom::{INVALID, last_line};
 use crate::report::store::RunDir;
-use crate::report::store::listing::{Listed, describe_program};
+use crate::report::store::entry::{Entry, Status};
 use crate::report::summary::Layout;
 use crate::report::{self, page, settings};
 use crate::run::options::{Job, OPTIONS, Options};
+use crate::run::result::Outcome;
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::program::Kind;
@@ -68,7 +69,8 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         find_node(options)?;
     }
 
-    let old_journals = warn_about_old_journals(options, layout).unwrap_or_default();
+    let old_journals = describe_old_journals(options).map(|text| layout.warning(&text));
+    let old_journals = old_journals.unwrap_or_default();
     print(&old_journals);
     let dir = if options.maelstrom {
         open_run_dir("maelstrom", "maelstrom")?
@@ -76,7 +78,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         open_run_dir(&options.directory(), options.workload.name())?
     };
 
-    let result = match execute(options, &dir) {
+    let result = match execute(options, &options.short_command(), &dir) {
         Ok(result) => result,
         Err(failure) => return report_abort(options, failure, &dir.path, &old_journals),
     };
@@ -140,9 +142,9 @@ fn needs_faster_build(result: &ExplainedRun) -> bool {
 /// Reports a run and keeps its files, then replaces this process with the same command on the
 /// optimised build. Returns only if that fails.
 fn repeat_optimised(first: ExplainedRun, dir: RunDir, layout: Layout) -> Failure {
-    let kept = match cleanup::keep_attempt(&dir.path, 1) {
+    let kept = match keep_first_attempt(&dir.path) {
         Ok(kept) => kept,
-        Err(error) => return Failure::cannot_write(error),
+        Err(failure) => return failure,
     };
     drop(dir);
 
@@ -154,9 +156,20 @@ fn repeat_optimised(first: ExplainedRun, dir: RunDir, layout: Layout) -> Failure
     Failure::cannot("repeat the run")(caller::exec_optimised())
 }
 
+/// Moves the run in `dir` out of the way of its repeat, and returns its new directory.
+///
+/// # Errors
+///
+/// [`Failure`] if the files cannot be moved or updated.
+pub fn keep_first_attempt(dir: &Path) -> Result<PathBuf, Failure> {
+    let kept = cleanup::keep_attempt(dir, 1).map_err(Failure::cannot_write)?;
+    page::redirect_commands(dir, &kept).map_err(Failure::cannot_write)?;
+    Ok(kept)
+}
+
 /// Returns a warning if the nodes will find journals in the user's `--data-dir`. The checkers
 /// assume that nodes start empty.
-fn warn_about_old_journals(options: &Options, layout: Layout) -> Option<String> {
+fn describe_old_journals(options: &Options) -> Option<String> {
     let directory = Path::new(options.given_data_dir()?);
     let has_journal = |node: &String| directory.join(format!("{node}.journal")).exists();
     // Virtual nodes keep their journals in memory.
@@ -164,12 +177,11 @@ fn warn_about_old_journals(options: &Options, layout: Layout) -> Option<String> 
         return None;
     }
 
-    let text = format!(
+    Some(format!(
         "{} holds journals from an earlier run. The checker takes their data for mistakes; \
          use an empty --data-dir for each run",
         caller::quote_path(directory)
-    );
-    Some(layout.warning(&text))
+    ))
 }
 
 /// If a node aborted the run, reports that as a failure, followed by `warning`. Other failures are
@@ -228,20 +240,10 @@ pub fn with_maelstrom(mut options: Options) -> Result<Options, Failure> {
     Ok(options)
 }
 
-/// Executes a run in `dir`, and adds it to the list of runs.
-pub fn execute(options: &Options, dir: &RunDir) -> Result<ExplainedRun, Failure> {
-    let result = execute_in(options, &dir.path);
-
-    let verdict = match &result {
-        Ok(result) => result.outcome().label(),
-        Err(_) if signals::signal_received().is_some() => report::INTERRUPTED,
-        Err(_) => "FAIL",
-    };
-    let listed = Listed {
-        verdict: verdict.into(),
-        program: describe_program(options.nodes.bin.as_deref()),
-    };
-    let linked = dir.link_report("", &listed);
+/// Executes a run in `dir`, and links its report to the list of runs, which calls it `command`.
+pub fn execute(options: &Options, command: &str, dir: &RunDir) -> Result<ExplainedRun, Failure> {
+    let result = execute_in(options, command, &dir.path);
+    let linked = dir.link_report("");
 
     // The run's own failure matters more than a failure to list it.
     let result = result.map_err(|failure| match failure.node {
@@ -257,20 +259,51 @@ pub fn execute(options: &Options, dir: &RunDir) -> Result<ExplainedRun, Failure>
     linked.map(|()| result)
 }
 
-/// Executes a run in `dir`, without adding it to the list of runs.
-pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure> {
-    let mut options = options.clone();
-    if options.maelstrom {
-        return run_on_maelstrom(options, dir);
-    }
-
+/// Executes a run in `dir`, and records it for the list of runs, which calls it `command`.
+pub fn execute_in(options: &Options, command: &str, dir: &Path) -> Result<ExplainedRun, Failure> {
     // Reject a bad path before deleting the last run's files.
-    let program = if options.virtual_time {
+    let program = if options.virtual_time && !options.maelstrom {
         PathBuf::new()
     } else {
-        find_node(&options)?
+        find_node(options)?
     };
-    let mut recording = Recording::create(dir)?;
+
+    let entry = Entry::new(command, options.nodes.bin.as_deref());
+    let result = if options.maelstrom {
+        // `./run.sh` reuses the run's directory, and Maelstrom deletes nothing.
+        cleanup::clear(dir).map_err(Failure::cannot_write)?;
+        entry.write(dir, Status::Running)?;
+        run_on_maelstrom(options.clone(), &program, dir)
+    } else {
+        let recording = Recording::create(dir)?;
+        entry.write(dir, Status::Running)?;
+        run_on_testbed(options.clone(), &program, recording, dir)
+    };
+
+    let status = match &result {
+        Ok(result) => result.outcome().into(),
+        Err(_) => status_after_failure(),
+    };
+    let recorded = entry.write(dir, status);
+    result.and_then(|result| recorded.map(|()| result))
+}
+
+/// The status of a run that ended early.
+pub fn status_after_failure() -> Status {
+    match signals::signal_received() {
+        Some(_) => Status::Interrupted,
+        None => Outcome::Fail.into(),
+    }
+}
+
+fn run_on_testbed(
+    mut options: Options,
+    program: &Path,
+    mut recording: Recording,
+    dir: &Path,
+) -> Result<ExplainedRun, Failure> {
+    let old_journals = describe_old_journals(&options);
+    let early_warning = old_journals.as_deref();
     recording.has_values = !options.load.steps.is_empty();
     if options.needs_data_dir() {
         options.nodes.data_dir = Some(dir.join("data").display().to_string());
@@ -285,10 +318,10 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
     } else {
         super::handle_signals();
         let _node_files = NodeFiles::watch(dir);
-        let mut nodes = start_nodes(options, &program, dir)?;
+        let mut nodes = start_nodes(options, program, dir)?;
         let finished = run(options, &mut nodes, recording, show_progress);
         if let Err(failure) = &finished {
-            write_early_end(options, failure, dir);
+            write_early_end(options, failure, early_warning, dir);
         }
 
         // Whatever the nodes log when their stdin closes is not part of the run.
@@ -300,7 +333,7 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
     explained.result.verdict.warnings.extend(warnings);
 
     write_results(&explained, dir)?;
-    page::write(&explained, dir).map_err(Failure::cannot_write)?;
+    page::write(&explained, early_warning, dir).map_err(Failure::cannot_write)?;
     report::maelstrom::write(&explained, &report(&explained, dir, Layout::FILE), dir)
         .map_err(Failure::cannot_write)?;
     Ok(explained)
@@ -308,15 +341,15 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
 
 /// Reports a run up to the point where it ended. As in Maelstrom, there is no results file. Errors
 /// are ignored, because `failure` matters more.
-fn write_early_end(options: &Options, failure: &Failure, dir: &Path) {
+fn write_early_end(options: &Options, failure: &Failure, warning: Option<&str>, dir: &Path) {
     if let Err(interruption) = check_for_signal() {
-        let _ = page::write_interruption(options, &interruption.text, dir);
+        let _ = page::write_interruption(options, &interruption.text, warning, dir);
         return;
     }
 
     // Scripts print the tail of this log.
     let _ = std::fs::write(dir.join("jepsen.log"), format!("{failure}\n"));
-    let _ = page::write_failure(options, &failure.text, dir);
+    let _ = page::write_failure(options, &failure.text, warning, dir);
 }
 
 fn write_results(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {
@@ -346,11 +379,11 @@ fn report_path(dir: &Path) -> String {
     dir.join("report.html").display().to_string()
 }
 
-fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<ExplainedRun, Failure> {
-    let program = find_node(&options)?;
-
-    // `./run.sh` reuses the run's directory, and Maelstrom deletes nothing.
-    cleanup::clear(dir).map_err(Failure::cannot_write)?;
+fn run_on_maelstrom(
+    mut options: Options,
+    program: &Path,
+    dir: &Path,
+) -> Result<ExplainedRun, Failure> {
     if options.needs_data_dir() {
         let data = dir.join("data");
         if data.is_symlink() {
@@ -362,7 +395,7 @@ fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<ExplainedRun, Fa
         }
     }
 
-    let result = ExplainedRun::from(maelstrom::run(&options, &program, dir)?);
+    let result = ExplainedRun::from(maelstrom::run(&options, program, dir)?);
     write_results(&result, dir)?;
     Ok(result)
 }

@@ -4,6 +4,7 @@
 
 use super::open_run_dir;
 use super::series::{efficient, measure, metrics};
+use crate::report::store::entry::Status;
 use crate::support::failure::Failure;
 use hubcast::tree::ONE_HUB_LIMIT;
 
@@ -36,5 +37,7 @@ pub fn main() -> Result<String, Failure> {
             );
         }
     }
+
+    dir.list_series("scale", Status::Finished)?;
     Ok(text + &format!("default: one hub for up to {ONE_HUB_LIMIT} nodes\n"))
 }

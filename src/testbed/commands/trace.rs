@@ -14,26 +14,25 @@ use hubcast::workload::Name;
 
 use super::play::saved_page;
 use super::stories::{find_failed_item, items, read_story, story_options};
+use super::story_ending::Ending;
 use super::{bin_option, job, maelstrom, open_run_dir, print};
 use crate::explain::ExplainedRun;
 use crate::explain::causes;
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::causes::ending::{
-    Findings, check_ending, describe_failure, describe_read, find_missing,
-};
+use crate::explain::causes::ending::{describe_failure, describe_read};
 use crate::explain::causes::timeline::Exchanges;
 use crate::explain::transcript::{self, picture};
 use crate::recording::cleanup;
-use crate::recording::reader::{Completion, Files, Message, Operation, Party, Recorded};
+use crate::recording::reader::{Files, Message, Operation, Party, Recorded};
 use crate::report::store::RunDir;
-use crate::report::store::listing::Listed;
+use crate::report::store::entry::{Entry, Status};
 use crate::report::summary::Layout;
+use crate::run::result::Outcome;
 use crate::sim::nodes::program::Program;
-use crate::sim::nodes::stalls::suspended_time;
 use crate::sim::story::{Action, Story};
 use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::Failure;
-use crate::support::terminal::{Style, fill, paint};
+use crate::support::terminal::fill;
 use crate::support::words::plural;
 
 /// The workloads that support stories.
@@ -90,9 +89,9 @@ impl Trace {
             .map_err(|bad| format!("the built-in story's {bad}"))
     }
 
-    /// The command that reruns the story.
+    /// The command that reruns the story, without the program's name.
     fn command(&self) -> String {
-        let mut command = caller::adapt_text("./run.sh trace");
+        let mut command = String::from("trace");
         if let Some(workload) = self.workload {
             command += &format!(" -w {}", workload.name());
         }
@@ -119,10 +118,20 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
     }
     let (story, command) = (trace.story().map_err(Failure::usage)?, trace.command());
     let dir = open_run_dir("trace", "trace")?;
-    let (text, passed) = match &trace.bin {
-        None if transcript::can_describe(&story) => transcribe(&story, &command, &dir)?,
-        program => run_with_program(&story, program.as_ref(), &command, &dir)?,
+    let ended = match &trace.bin {
+        None if transcript::can_describe(&story) => transcribe(&story, &command, &dir),
+        program => run_with_program(&story, program.as_ref(), &command, &dir),
     };
+
+    let status = match &ended {
+        Ok((_, Some(outcome))) => (*outcome).into(),
+        Ok((_, None)) => Status::Finished,
+        Err(_) => job::status_after_failure(),
+    };
+    let recorded = dir.set_status("", status);
+    let (text, outcome) = ended?;
+    recorded?;
+
     let report = dir.path.join("report.html");
     print(&format!("{text}report: {}\n", report.display()));
     if trace.words.is_empty()
@@ -134,32 +143,49 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
             "\nThat was the built-in story. To trace your latest run, which failed:\n  {command} {run}\n"
         ));
     }
-    Ok(passed)
+    Ok(has_passed(outcome))
 }
 
-/// Runs a story against hubcast and writes its report. Returns the transcript and whether the story
-/// passed.
-fn transcribe(story: &Story, command: &str, dir: &RunDir) -> Result<(String, bool), Failure> {
+/// Whether a story met its expectations. One without any has no outcome.
+fn has_passed(outcome: Option<Outcome>) -> bool {
+    outcome.is_none_or(|outcome| outcome == Outcome::Pass)
+}
+
+/// Runs a story against hubcast and writes its report. Returns the transcript and the outcome.
+fn transcribe(
+    story: &Story,
+    command: &str,
+    dir: &RunDir,
+) -> Result<(String, Option<Outcome>), Failure> {
+    let entry = Entry::new(command, None);
     let transcript = transcript::run_story(story, &dir.path)?;
+    entry.write(&dir.path, Status::Running)?;
+
     let picture = picture::picture(story, &transcript);
     fs::write(dir.path.join("story.svg"), picture).map_err(Failure::cannot_write)?;
     let files = Files::read(&dir.path).map_err(Failure::new)?;
-    let (verdict, passed) = check_expectation(story, &files.parse(), transcript.findings);
-    write_report(story, None, command, "", dir, &transcript.sentences)?;
-    dir.list_report("", &Listed::default())?;
-    Ok((transcript.text + &verdict, passed))
+    let ending = Ending::check(story, &files.parse(), transcript.findings);
+    write_report(
+        story,
+        None,
+        command,
+        &ending.note(),
+        dir,
+        &transcript.sentences,
+    )?;
+    Ok((transcript.text + &ending.text(), ending.outcome()))
 }
 
-/// Runs a story against any node program and writes its report. Returns the item traces and whether
-/// the story passed.
+/// Runs a story against any node program and writes its report. Returns the item traces and the
+/// outcome.
 fn run_with_program(
     story: &Story,
     program: Option<&Program>,
     command: &str,
     dir: &RunDir,
-) -> Result<(String, bool), Failure> {
+) -> Result<(String, Option<Outcome>), Failure> {
     let options = story_options(story, program, &dir.path).map_err(Failure::usage)?;
-    let ended = job::execute(&options, dir);
+    let ended = job::execute(&options, command, dir);
     if let Err(failure) = &ended
         && failure.node.is_some()
     {
@@ -172,14 +198,15 @@ fn run_with_program(
         }
     }
     let result = ended?;
-    write_report(story, program, command, "", dir, &[])?;
 
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let run = files.parse();
     let mut findings = transcript::findings(&result);
     findings.warnings.extend(result.describe_race());
     findings.warnings.extend(result.describe_flood());
-    let (verdict, passed) = check_expectation(story, &run, findings);
+    let ending = Ending::check(story, &run, findings);
+    let passed = has_passed(ending.outcome());
+    write_report(story, program, command, &ending.note(), dir, &[])?;
 
     // After a failure, only the item that failed is traced.
     let failed_item = if passed {
@@ -213,7 +240,7 @@ fn run_with_program(
         text += &fill(&hidden);
     }
     text += &describe_traffic(&run);
-    Ok((text + &verdict, passed))
+    Ok((text + &ending.text(), ending.outcome()))
 }
 
 /// The traces of `items` as text, and the explanations behind them.
@@ -274,7 +301,8 @@ fn write_report(
     sentences: &[Sentence],
 ) -> Result<(), Failure> {
     let files = Files::read(&dir.path).map_err(Failure::new)?;
-    let html = saved_page(story, program, command, note, &files, sentences);
+    let command = caller::adapt_text("./run.sh ") + command;
+    let html = saved_page(story, program, &command, note, &files, sentences);
     let html = dir.add_links("", html);
     fs::write(dir.path.join("report.html"), html).map_err(Failure::cannot_write)
 }
@@ -305,61 +333,6 @@ fn describe_captions_and_reads(story: &Story, run: &Recorded<'_>) -> String {
 
 fn describe_caption(at: Instant, text: &str) -> String {
     fill(&format!("at {:.3} s: {text}", at.as_secs_f64()))
-}
-
-/// Returns the run's warnings, plus a verdict if the story has `expect all`, and whether it passed.
-/// `checked` holds the workload checker's findings.
-fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (String, bool) {
-    let labeled = |style, label: &str, text: &str| {
-        fill(&format!("{label} {text}")).replacen(label, &paint(style, label), 1)
-    };
-
-    let Findings {
-        problems,
-        warnings,
-        has_wrong_reply,
-        has_breakdown,
-    } = if story.expects_all {
-        check_ending(story, run, checked)
-    } else {
-        checked
-    };
-    let warning = |text: &String| labeled(Style::Warning, "warning:", text);
-    let warnings: String = warnings.iter().map(warning).collect();
-
-    let suspended = suspended_time(&run.stalls);
-    let seconds = suspended.as_secs_f64();
-    let stall = (!suspended.is_zero())
-        .then(|| format!("the testbed was suspended or starved of CPU for {seconds:.1} s"));
-    if !story.expects_all {
-        let stall = stall.map(|stall| warning(&format!("{stall}, which delayed the story")));
-        return (warnings + &stall.unwrap_or_default(), true);
-    }
-
-    if !problems.is_empty() {
-        let problems = problems.join("; ");
-        // A stall can make a value or a reply late, but it cannot make a reply wrong.
-        let has_failures = run.operations.iter().any(|it| it.outcome != Completion::Ok);
-        let may_be_late = || has_failures || !find_missing(run).is_empty();
-        let verdict = match stall {
-            Some(stall) if !has_wrong_reply && !has_breakdown && may_be_late() => {
-                let text = format!(
-                    "{problems}, but {stall}, which may be the reason. Run the story again."
-                );
-                labeled(Style::Warning, "INCONCLUSIVE:", &text)
-            }
-            _ => labeled(Style::Fail, "FAIL:", &problems),
-        };
-        return (warnings + &verdict, false);
-    }
-
-    let items = match story.workload {
-        Name::Broadcast => "have all values",
-        Name::Kafka => "have all messages",
-        _ => "return the sum of all increments",
-    };
-    let verdict = paint(Style::Pass, "PASS:") + &format!(" all running nodes {items}\n");
-    (warnings + &verdict, true)
 }
 
 /// Traces what the arguments name: a run, with an optional `item`, or an item in the newest run.
@@ -432,35 +405,4 @@ fn find_newest_run(dir: &Path) -> Option<PathBuf> {
     // The deepest runs look like `store/challenges/20261218T051822.123Z/3d`.
     add_runs(dir, 3, &mut runs);
     runs.into_iter().max().map(|(_, run)| run)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use super::*;
-    use crate::sim::nodes::stalls::Stall;
-    use crate::test_text::Text;
-    use crate::torture::stories::for_workload;
-
-    #[test]
-    fn a_stall_excuses_a_timeout_but_no_wrong_reply() {
-        let story = &for_workload(Name::Broadcast)[0].parsed;
-        let files = causes::tests::files("100 c0 n0 broadcast 11\n900 c0 n0 read ?");
-        let mut run = files.parse();
-        run.stalls.push(Stall {
-            node: None,
-            end: Instant::from_millis(9000),
-            time: Duration::from_secs(8),
-        });
-
-        for (has_wrong_reply, label) in [(false, "INCONCLUSIVE:"), (true, "FAIL:")] {
-            let findings = Findings {
-                has_wrong_reply,
-                ..Findings::default()
-            };
-            let (verdict, _) = check_expectation(story, &run, findings);
-            verdict.assert_contains(label);
-        }
-    }
 }

@@ -36,6 +36,13 @@ pub struct ExplainedRun {
     pub breakdown: Option<MessageBreakdown>,
 }
 
+/// The command that traces the run in `dir`, as the user would type it. An item may follow.
+pub fn trace_command(dir: &Path) -> String {
+    // Strip any trailing slash.
+    let path: PathBuf = dir.components().collect();
+    caller::adapt_text("./run.sh trace ") + &caller::quote_path(&path)
+}
+
 impl From<RunResult> for ExplainedRun {
     /// Wraps a result that has no recording to analyse.
     fn from(result: RunResult) -> ExplainedRun {
@@ -62,10 +69,7 @@ impl ExplainedRun {
     pub fn new(result: RunResult, dir: &Path) -> ExplainedRun {
         let mut this = ExplainedRun::from(result);
 
-        let trace = caller::adapt_text("./run.sh trace");
-        // Strip any trailing slash.
-        let path: PathBuf = dir.components().collect();
-        let command = format!("{trace} {}", caller::quote_path(&path));
+        let command = trace_command(dir);
         let is_slow =
             |check: &Check| check.metric != Metric::Messages && check.outcome == Outcome::Fail;
         if this.checks().iter().any(is_slow) {
@@ -89,7 +93,7 @@ impl ExplainedRun {
             this.causes = Vec::from_iter(causes::unanalysed_flood(&this.counts, &command));
             this.result.verdict.notes.push(format!(
                 "the messages were not analysed, because the recording has {} MB and the limit is \
-                 {} MB; use a shorter --time-limit, or {trace}",
+                 {} MB; use a shorter --time-limit, or {command}",
                 files.size() / 1_000_000,
                 MAX_EXPLAINED / 1_000_000,
             ));

@@ -19,7 +19,7 @@ use std::sync::Mutex;
 use crate::sim::nodes::locked;
 
 /// The files that the testbed writes to the top level of a run's directory.
-const OWN_FILES: [&str; 12] = [
+const OWN_FILES: [&str; 13] = [
     "frontier.svg",
     "history.edn",
     "history.jsonl",
@@ -31,8 +31,12 @@ const OWN_FILES: [&str; 12] = [
     "results.edn",
     "results.json",
     "story.svg",
+    ENTRY,
     NODE_FILES,
 ];
+
+/// Describes the run for the list of runs.
+pub const ENTRY: &str = ".entry.json";
 
 /// Lists the files and directories created by nodes, as NUL-separated relative paths.
 const NODE_FILES: &str = ".node-files";

@@ -20,7 +20,6 @@ use super::schedule::Runner;
 use super::scoreboard::notes_width;
 use super::summary::Summary;
 use crate::commands::{job, print};
-use crate::recording::cleanup;
 use crate::sim::nodes::processes::error_hint;
 use crate::sim::nodes::signals;
 use crate::support::args::caller;
@@ -50,7 +49,7 @@ pub fn run_if_child(challenges: &Challenges) -> bool {
         .map_err(Failure::no_thread)
         .and_then(|_| run.options(challenges))
         .and_then(job::with_maelstrom)
-        .and_then(|options| job::execute_in(&options, &directory));
+        .and_then(|options| job::execute_in(&options, &options.short_command(), &directory));
     print(&format!("\n{}\n", Summary::new(&result, width).encode()));
     true
 }
@@ -200,7 +199,7 @@ impl Runner for Children {
     }
 
     fn keep_files(&mut self, run: &Challenge) -> Result<PathBuf, Failure> {
-        cleanup::keep_attempt(&self.directory.join(run.id), 1).map_err(Failure::cannot_write)
+        job::keep_first_attempt(&self.directory.join(run.id))
     }
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::{job, maelstrom, open_run_dir, print};
-use crate::report::store::listing::{Listed, describe_program};
 use crate::run::options::DEFAULT_SEED;
 use crate::sim::nodes::program::Program;
 use crate::support::args::{Arg, Spec, caller};
@@ -244,11 +243,9 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
     let dir = open_run_dir("challenges", "challenges")?;
     let mut children = Children::new(&dir.path, challenges.runnable().len());
     let link_report = |run: &Challenge, summary: &Summary| {
-        let listed = Listed {
-            verdict: summary.outcome.label().into(),
-            program: describe_program(challenges.program_for(run.number()).as_deref()),
-        };
-        dir.link_report(run.id, &listed)?;
+        // A child that was killed has recorded no verdict.
+        dir.set_status(run.id, summary.outcome.into())?;
+        dir.link_report(run.id)?;
         let report_path = dir.path.join(run.id).join(report);
         Ok(report_path.exists().then_some(report_path))
     };

@@ -10,12 +10,13 @@ use hubcast::time::Instant;
 
 use super::story::Sent;
 use super::{parse_lose_step, parse_story, story};
-use crate::commands::job;
 use crate::commands::stories::story_options;
+use crate::commands::{bin_option, job};
 use crate::recording::cleanup::NodeFiles;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::report::page::{list, string};
+use crate::report::store::entry::{Entry, Status};
 use crate::run::engine::interactive_steps::{InteractiveStep, InteractiveSteps, StepReply};
 use crate::run::options::Concurrency;
 use crate::run::run_live;
@@ -249,6 +250,8 @@ impl Live {
         let mut shared = locked(&self.shared);
         let mut recording = Recording::create(&self.dir)?;
         recording.has_values = true;
+        let command = format!("play{}", bin_option(Some(program)));
+        Entry::new(&command, Some(program)).write(&self.dir, Status::Session)?;
         let path = std::path::absolute(&**program)
             .map_err(Failure::cannot("find the working directory"))?;
         let _node_files = NodeFiles::watch(&self.dir);

@@ -1,4 +1,4 @@
-//! Serves the files and directories under `store/`.
+//! Serves the files and directories in the store: `store/` or `target/runs/`.
 
 use std::ffi::OsStr;
 use std::fs::File;
@@ -20,11 +20,11 @@ fn content_type(file: &Path) -> &'static str {
     }
 }
 
-/// Serves a file or directory under `store/`; `None` if there is nothing to read.
+/// Serves a file or directory under `store`; `None` if there is nothing to read.
 pub fn respond(store: &Path, path: &str) -> Option<Response> {
     let found = find(store, path)?;
     if found.is_dir() {
-        return Some(Response::page(list_directory(&found, path)));
+        return Some(Response::page(list_directory(store, &found, path)));
     }
     // Opening anything but a regular file, such as a pipe, may block.
     let file = File::open(found.is_file().then_some(&found)?).ok()?;
@@ -37,7 +37,7 @@ pub fn respond(store: &Path, path: &str) -> Option<Response> {
 }
 
 /// Renders a directory listing. `path` is the part of the URL after `/files/`.
-fn list_directory(directory: &Path, path: &str) -> String {
+fn list_directory(store: &Path, directory: &Path, path: &str) -> String {
     // Relative links work under a proxy's path prefix, with or without a trailing slash.
     let root = "../".repeat(1 + path.matches('/').count());
     let path = path.trim_matches('/');
@@ -53,7 +53,8 @@ fn list_directory(directory: &Path, path: &str) -> String {
         .collect();
     let content = format!("<ul class=\"directory\">\n{entries}</ul>\n");
     let navigation = index::link(&root, "All runs");
-    index::page(&format!("store/{path}"), &navigation, &content)
+    let title = format!("{}/{path}", store.display());
+    index::page(&title, &navigation, &content)
 }
 
 /// Resolves `path`. Returns `None` if it does not exist, or leads outside the store through

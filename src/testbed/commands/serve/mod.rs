@@ -1,9 +1,9 @@
-//! `serve`: makes the runs in `store/` browsable, like Maelstrom's command of the same name.
+//! `serve`: makes the runs in `store/` or `target/runs/` browsable, like Maelstrom's `serve`.
 //!
 //! | path | response |
 //! |---|---|
 //! | `/` | the runs, newest first |
-//! | `/files/PATH` | the file or the directory at this path below `store/` |
+//! | `/files/PATH` | the file or the directory at this path among the runs |
 //!
 //! The server is read-only. It only accepts requests addressed to its own host names, so that
 //! another site cannot read the files by pointing its domain at this address (DNS rebinding).

@@ -4,12 +4,12 @@ use std::io;
 use std::path::Path;
 
 use super::lines::pack_lines;
-use crate::explain::ExplainedRun;
+use crate::explain::{ExplainedRun, trace_command};
 use crate::report::settings::settings;
 use crate::run::options::Options;
 use crate::run::result::{compared, limits};
 use crate::support::terminal::strip_controls;
-use crate::workloads;
+use crate::workloads::{self, Role};
 use hubcast::{json::Json, tree};
 
 /// The maximum number of stable latencies in the chart.
@@ -50,6 +50,7 @@ pub fn data(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Resul
     let mut members = run_members(result);
     members.extend([
         ("parent", list(parents)),
+        ("trace_command", string(&trace_command(dir))),
         ("names", strings(&names)),
         ("old_answers", list(stale_reads)),
         ("item", string(workload.item)),
@@ -84,7 +85,11 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
     let optional = |figure: Option<String>| figure.map_or("null".into(), |text| string(&text));
     let faults = result.counts.faults.iter();
     let fault_times = faults.map(|fault| strings(&fault.format_times()));
-    let stalls = result.stall_warning().unwrap_or_default();
+    let requests = result.counts.kinds.iter().map(|kind| {
+        let is_operation = kind.role != Role::SubRequest;
+        let (name, count) = (string(kind.name), kind.begun);
+        format!(r#"{{"name":{name},"count":{count},"is_operation":{is_operation}}}"#)
+    });
     vec![
         ("results", result.to_json().to_string()),
         // The terminal's figures. Rounding those in `results` again could give others.
@@ -94,7 +99,7 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         ("fault_times", list(fault_times)),
         ("outcome", string(result.outcome().label())),
         ("verdict", string(&result.verdict_line())),
-        ("stalls", string(&stalls)),
+        ("kinds", list(requests)),
         ("target_rows", list(target)),
         ("other_problems", strings(&result.unexplained_problems())),
         ("command", string(&options.command_line())),

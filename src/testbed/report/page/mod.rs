@@ -20,26 +20,25 @@
 
 mod data;
 mod explanations;
+mod findings;
 mod lines;
 mod pack;
+mod recount;
 
 use std::fs;
 use std::io;
+use std::iter::zip;
 use std::path::Path;
 
-use crate::explain::ExplainedRun;
-use crate::recording::MESSAGES;
-use crate::recording::event::{RunEvent, text_of};
-use crate::recording::stream::Stream;
+use crate::explain::{ExplainedRun, trace_command};
 use crate::report::INTERRUPTED;
 use crate::report::style;
 use crate::run::options::Options;
-use crate::run::result::{Counts, KindCounts, RunResult};
 use crate::support::html::escape_html;
 use crate::support::words::plural;
-use crate::workloads::{Kind, Verdict};
 use data::{Member, data};
 pub use data::{list, string, strings};
+use recount::recount;
 
 const TEMPLATE: &str = include_str!("page.html");
 
@@ -69,13 +68,15 @@ const SCRIPT: &str = script!(
 );
 
 /// Writes `report.html` to the run's directory, which must already hold `messages.jsonl`.
+/// `warning` is one that the terminal showed before the run.
 ///
 /// # Errors
 ///
 /// If a file cannot be read or written.
-pub fn write(result: &ExplainedRun, dir: &Path) -> io::Result<()> {
-    let traces = explanations::members(result, dir);
-    fs::write(dir.join("report.html"), render(result, dir, traces)?)
+pub fn write(result: &ExplainedRun, warning: Option<&str>, dir: &Path) -> io::Result<()> {
+    let mut members = explanations::members(result, dir);
+    members.extend(findings::members(result, warning));
+    fs::write(dir.join("report.html"), render(result, dir, members)?)
 }
 
 /// Writes `report.html` for a run that ended in `failure`, covering the events up to that point.
@@ -83,10 +84,16 @@ pub fn write(result: &ExplainedRun, dir: &Path) -> io::Result<()> {
 /// # Errors
 ///
 /// If a file cannot be read or written.
-pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result<()> {
+pub fn write_failure(
+    options: &Options,
+    failure: &str,
+    warning: Option<&str>,
+    dir: &Path,
+) -> io::Result<()> {
     let result = recount(options, failure, dir)?;
     // The report opens where the run ended.
-    let ended = vec![("has_failed", "true".into())];
+    let mut ended = findings::members_after_early_end(warning);
+    ended.push(("has_failed", "true".into()));
     fs::write(dir.join("report.html"), render(&result, dir, ended)?)
 }
 
@@ -95,64 +102,62 @@ pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result
 /// # Errors
 ///
 /// If a file cannot be read or written.
-pub fn write_interruption(options: &Options, reason: &str, dir: &Path) -> io::Result<()> {
+pub fn write_interruption(
+    options: &Options,
+    reason: &str,
+    warning: Option<&str>,
+    dir: &Path,
+) -> io::Result<()> {
     let summary = format!("the run was {reason}, so nothing was checked");
     let result = recount(options, &summary, dir)?;
 
     let verdict = format!("{INTERRUPTED}: {summary}");
     let results = result.to_json_with_verdict(INTERRUPTED);
-    let members = vec![
+    let mut members = findings::members_after_early_end(warning);
+    members.extend([
         ("results", results.to_string()),
         ("outcome", string(INTERRUPTED)),
         ("verdict", string(&verdict)),
-    ];
+    ]);
     let data = data(&result, dir, members)?;
 
     let page = fill(&data::program(options), &title(options), &verdict, &data);
     fs::write(dir.join("report.html"), page)
 }
 
-/// The result of a run that ended early, for this `reason`.
-fn recount(options: &Options, reason: &str, dir: &Path) -> io::Result<ExplainedRun> {
-    let mut counts = empty_counts(options);
-    counts.problems.add(reason.to_owned());
-    let nodes = options.node_ids();
-
-    // The run's counts are gone, so recount from the recording.
-    Stream::open(&dir.join(MESSAGES))?.for_each(|entry| {
-        let RunEvent::Send { message, .. } = entry.event else {
-            return Ok(());
-        };
-
-        // The user may have given a node a name that starts with `c`.
-        let is_client = |end| {
-            let name = text_of(message, end);
-            name.starts_with('c') && !nodes.iter().any(|node| node == name)
-        };
-        let kind = message.get("body").map_or("", |body| text_of(body, "type"));
-        let is_operation = is_client("src") && !["init", "topology"].contains(&kind);
-
-        if is_operation {
-            counts.ops += 1;
-        }
-        if !is_client("src") && !is_client("dest") {
-            counts.server.total += 1;
-        }
-        Ok(())
-    })?;
-    Ok(RunResult::new(options, counts, Verdict::default()).into())
-}
-
-/// Zero counts for each kind of request in the workload.
-fn empty_counts(options: &Options) -> Counts {
-    let kind = |kind: Kind| KindCounts {
-        name: kind.name(),
-        ..KindCounts::default()
-    };
-    Counts {
-        kinds: options.create_load().profile().kinds().map(kind).collect(),
-        ..Counts::default()
+/// Updates the `trace` commands in the report of a run that has moved from `old` to `new`.
+///
+/// # Errors
+///
+/// If the report cannot be read or written.
+pub fn redirect_commands(old: &Path, new: &Path) -> io::Result<()> {
+    let path = new.join("report.html");
+    // The real Maelstrom's runs have no report.
+    if !path.exists() {
+        return Ok(());
     }
+
+    // A command ends with its line or its JSON string, or goes on with an item.
+    let in_data = |command: &str, end: &str| {
+        let json = escape_for_script(&string(command));
+        format!("{}{end}", &json[..json.len() - 1])
+    };
+    let in_text = |command: &str, end: &str| escape_html(command) + end;
+    let forms = |dir| {
+        let command = trace_command(dir);
+        [
+            in_data(&command, " "),
+            in_data(&command, "\""),
+            in_text(&command, " "),
+            in_text(&command, "\n"),
+        ]
+    };
+
+    let mut page = fs::read_to_string(&path)?;
+    for (old, new) in zip(forms(old), forms(new)) {
+        page = page.replace(&old, &new);
+    }
+    fs::write(path, page)
 }
 
 /// Renders a run's report. `others` are the optional members of its data.
@@ -209,8 +214,12 @@ pub fn escape_for_script(json: &str) -> String {
 mod tests {
     use super::*;
     use crate::cli::run_options;
+    use crate::recording::MESSAGES;
+    use crate::recording::event::text_of;
+    use crate::run::result::{Counts, RunResult};
     use crate::test_text::Text;
     use crate::tests::in_scratch_dir;
+    use crate::workloads::Verdict;
     use hubcast::json::Json;
 
     fn empty_run(line: &str) -> RunResult {
@@ -257,11 +266,36 @@ mod tests {
         let page = in_scratch_dir(|dir| {
             fs::create_dir_all(dir).unwrap();
             fs::write(dir.join(MESSAGES), "").unwrap();
-            write_interruption(&run_options("efficient"), "interrupted", dir).unwrap();
+            write_interruption(&run_options("efficient"), "interrupted", None, dir).unwrap();
             fs::read_to_string(dir.join("report.html")).unwrap()
         });
         page.assert_contains(r#""verdict":"INTERRUPTED""#);
         page.assert_lacks(r#""verdict":"FAIL"#);
+    }
+
+    #[test]
+    fn a_moved_report_traces_the_run_in_its_new_directory() {
+        for name in ["3d", "it's <3d>"] {
+            in_scratch_dir(|dir| {
+                let (old, new) = (dir.join(name), dir.join(format!("{name}-attempt-1")));
+                let page = |dir| {
+                    let command = trace_command(dir);
+                    let data = strings(&[format!("{command} 7"), command.clone()]);
+                    fill(
+                        "my.py",
+                        "a run",
+                        &format!("{command} 7\n{command}\n"),
+                        &data,
+                    )
+                };
+                fs::create_dir_all(&new).unwrap();
+                fs::write(new.join("report.html"), page(&old)).unwrap();
+
+                redirect_commands(&old, &new).unwrap();
+                let moved = fs::read_to_string(new.join("report.html")).unwrap();
+                assert!(moved == page(&new), "a command still names {name}");
+            });
+        }
     }
 
     #[test]

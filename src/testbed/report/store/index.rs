@@ -5,21 +5,32 @@
 
 use std::cmp::Reverse;
 use std::fs::{self, File};
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io::{self, Write};
 use std::path::Path;
 
 use hubcast::json::Json;
 
-use super::MAELSTROM_LOG;
-use super::listing::{self, Listed};
+use super::entry::{Entry, Status};
+use super::eviction::{Kind, name_of};
+use super::{MAELSTROM_LOG, listing, reconstruct, timestamp};
 use crate::recording::cleanup;
-use crate::report::INTERRUPTED;
 use crate::report::style::{STYLESHEET, header};
+use crate::run::result::Outcome;
+use crate::support::args::caller;
 use crate::support::html::escape_html;
 use crate::support::words::plural;
 
 /// The maximum number of runs in the list.
 const MAX_RUNS: usize = 1000;
+
+/// A directory with any of these files is a run.
+const RUN_FILES: [&str; 5] = [
+    cleanup::ENTRY,
+    "results.edn",
+    "history.txt",
+    "messages.jsonl",
+    MAELSTROM_LOG,
+];
 
 /// Files to link to for each run, if they exist.
 const FILES: [(&str, &str); 6] = [
@@ -99,23 +110,16 @@ pub fn names(directory: &Path) -> Vec<String> {
 /// Returns the page that lists the runs, newest first. `base` is the relative URL of `store`:
 /// empty, or ending in a slash.
 pub fn render(store: &Path, base: &str) -> String {
-    let mut runs = Vec::new();
-    for name in names(store) {
-        add_runs(store, &name, 0, &mut runs);
-    }
-    // A run's directory is named after its start time.
-    let time = |run: &String| run.split('/').nth(1).unwrap_or_default().to_owned();
-    runs.sort_by_cached_key(|run| (Reverse(time(run)), run.clone()));
-    runs.truncate(MAX_RUNS);
-    let listed = listing::read(store);
-    let rows: String = runs
+    let rows: String = find_runs(store)
         .iter()
-        .map(|run| row(store, base, run, listed.get(run)))
+        .map(|(run, entry)| row(store, base, run, entry))
         .collect();
     let content = if rows.is_empty() {
         format!(
-            "<p>There are no runs in {}/ yet. Try <code>hubcast test -w echo --bin PATH</code>.",
-            escape_html(&store.display().to_string())
+            "<p>There are no runs in {}/ yet. Try <code>{}</code>, and add <code>--bin</code> with \
+             the path of your node to test that.",
+            escape_html(&store.display().to_string()),
+            escape_html(&caller::adapt_text("./run.sh test -w echo"))
         )
     } else {
         let figures = FIGURES.map(|(heading, ..)| format!("<th class=\"n\">{heading}"));
@@ -131,6 +135,26 @@ pub fn render(store: &Path, base: &str) -> String {
     page("all runs", "", &content)
 }
 
+/// Each run's path under `store` and its entry, newest first.
+fn find_runs(store: &Path) -> Vec<(String, Entry)> {
+    let mut paths = Vec::new();
+    for name in names(store) {
+        add_runs(store, &name, 0, &mut paths);
+    }
+
+    let listed = listing::read(store);
+    let with_entry = |run: String| {
+        let entry = Entry::read(&store.join(&run))
+            .unwrap_or_else(|| reconstruct::entry(store, &run, listed.get(&run)));
+        (run, entry)
+    };
+    let mut runs: Vec<_> = paths.into_iter().map(with_entry).collect();
+
+    runs.sort_by_key(|(_, entry)| Reverse(entry.started));
+    runs.truncate(MAX_RUNS);
+    runs
+}
+
 /// Adds the runs at `path`: the directory itself or, for a series, its subdirectories.
 fn add_runs(store: &Path, path: &str, depth: usize, runs: &mut Vec<String>) {
     let dir = store.join(path);
@@ -138,15 +162,7 @@ fn add_runs(store: &Path, path: &str, depth: usize, runs: &mut Vec<String>) {
     if dir.is_symlink() || !dir.is_dir() {
         return;
     }
-    if [
-        "results.edn",
-        "history.txt",
-        "messages.jsonl",
-        MAELSTROM_LOG,
-    ]
-    .iter()
-    .any(|file| dir.join(file).exists())
-    {
+    if RUN_FILES.iter().any(|file| dir.join(file).exists()) {
         runs.push(path.to_owned());
     } else if depth < 2 {
         for name in names(&dir) {
@@ -155,18 +171,14 @@ fn add_runs(store: &Path, path: &str, depth: usize, runs: &mut Vec<String>) {
     }
 }
 
-/// Renders a run's table row. Only hubcast's own runs are `listed` and have metrics.
-fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
+/// Renders a run's table row. Only hubcast's own runs have metrics.
+fn row(store: &Path, base: &str, run: &str, entry: &Entry) -> String {
     let dir = store.join(run);
     let results = fs::read(dir.join("results.json")).unwrap_or_default();
     let results = Json::parse(&results).unwrap_or(Json::Null);
-    let is_maelstrom = dir.join(MAELSTROM_LOG).exists();
-    let mut parts = run.split('/');
-    let [name, time, part] = [(); 3].map(|()| parts.next().unwrap_or_default());
     let link = |file: &str, text: &str| link(&format!("{base}{run}/{file}"), text);
     let report = Some("report.html").filter(|file| dir.join(file).exists());
-    let command = command(&results, name, part);
-    let own_store = if is_maelstrom { "store/latest" } else { "" };
+
     let figures = FIGURES.map(|(heading, path, decimals, unit)| {
         let figure = path.iter().try_fold(&results, |json, key| json.get(key));
         match figure.and_then(|figure| figure.to_string().parse::<f64>().ok()) {
@@ -182,81 +194,51 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
         .filter(|(file, _)| dir.join(file).exists())
         .chain([(String::new(), "all")])
         .map(|(file, text)| link(&file, text));
+
     format!(
         "<tr><td class=\"run\">{}<div class=\"soft small\">{}</div><td class=\"verdict\">{}{}\
          <td class=\"started\">{}<td class=\"files\">{}\n",
-        link(report.unwrap_or_default(), command.trim_end()),
-        escape_html(&describe_setup(&results, listed, is_maelstrom)),
-        verdict(&dir.join(own_store), name, listed),
+        link(report.unwrap_or_default(), &entry.command),
+        escape_html(&describe_setup(&dir, run, entry, &results)),
+        render_status(&entry.status),
         figures.concat(),
-        escape_html(&readable_time(time)),
+        timestamp::format_readable(entry.started),
         files.collect::<Vec<_>>().join(" ")
     )
 }
 
-/// The command that produced a run. Without results, falls back to the directory's `name` and
-/// `part`.
-fn command(results: &Json<'_>, name: &str, part: &str) -> String {
-    let text = |key| results.get(key).and_then(Json::as_str);
-    match (text("command"), text("workload").unwrap_or(name)) {
-        (None, _) => format!("{name} {part}"),
-        (Some(_), _) if name == "challenges" => format!("challenges --only {part}"),
-        (Some("workload"), workload) => format!("workload {workload} {part}"),
-        (Some(command), "broadcast") if command != "test" => format!("{command} {part}"),
-        (Some(command), workload) => format!("{command} -w {workload} {part}"),
-    }
-}
-
-/// A run's program, cluster size, seed and clock, where known.
-fn describe_setup(results: &Json<'_>, listed: Option<&Listed>, is_maelstrom: bool) -> String {
-    let mut parts = Vec::from_iter(listed.map(|listed| listed.program.clone()));
-    parts.retain(|program| !program.is_empty());
+/// A run's program, cluster size, seed and clock, where known, and whether it was repeated.
+fn describe_setup(dir: &Path, run: &str, entry: &Entry, results: &Json<'_>) -> String {
+    let mut parts = Vec::from_iter(entry.program.clone());
     let nodes = results.get("nodes").and_then(Json::as_count);
     parts.extend(nodes.map(|nodes| plural(nodes as usize, "node")));
-    parts.extend(match results.get("seed") {
-        _ if is_maelstrom => Some("on Maelstrom".into()),
-        seed => seed.map(|seed| format!("seed {seed}")),
-    });
-    parts.extend((results.get("virtual") == Some(&Json::Bool(true))).then(|| "virtual".into()));
+
+    if Kind::of(name_of(run)) == Kind::Story {
+        parts.push("story".into());
+    } else if dir.join(MAELSTROM_LOG).exists() {
+        parts.push("on Maelstrom".into());
+    } else if let Some(seed) = results.get("seed") {
+        parts.push(format!("seed {seed}"));
+    }
+    if results.get("virtual") == Some(&Json::Bool(true)) {
+        parts.push("virtual".into());
+    }
+    if cleanup::strip_attempt(run) != run {
+        parts.push("first attempt".into());
+    }
     parts.join(", ")
 }
 
-/// Renders a run's verdict as HTML.
-fn verdict(dir: &Path, name: &str, listed: Option<&Listed>) -> String {
-    let listed = listed.map(|listed| listed.verdict.as_str());
-    let (class, text) = match (listed, read_final_validity(dir).as_deref()) {
-        (Some(""), _) => ("soft", "story"),
-        (Some(INTERRUPTED), _) => ("soft", "interrupted"),
-        (Some("PASS"), _) | (None, Some("true")) => ("badge", "PASS"),
-        (Some("INCONCLUSIVE"), _) => ("badge inconclusive", "INCONCLUSIVE"),
-        (Some(_), _) | (None, Some("false")) => ("badge bad", "FAIL"),
-        (None, Some(_)) => ("soft", "not decided"),
-        (None, None) if name == "play" => ("soft", "session"),
-        (None, None) => ("soft", "running or interrupted"),
+/// Renders a run's status as HTML.
+fn render_status(status: &Status) -> String {
+    let (class, text) = match status {
+        Status::Running => ("soft", "running or interrupted"),
+        Status::Session => ("soft", "session"),
+        Status::Finished => ("soft", "finished"),
+        Status::Interrupted => ("soft", "interrupted"),
+        Status::Verdict(label) if label == Outcome::Pass.label() => ("badge", &**label),
+        Status::Verdict(label) if label == Outcome::Fail.label() => ("badge bad", &**label),
+        Status::Verdict(label) => ("badge inconclusive", &**label),
     };
-    format!("<span class=\"{class}\">{text}</span>")
-}
-
-/// Formats `20261223T172250.313Z` as 2026-12-23 17:22:50 UTC. Other names are returned unchanged.
-fn readable_time(name: &str) -> String {
-    let is_time = name.is_ascii() && name.len() > 15 && name.as_bytes()[8] == b'T';
-    if !is_time {
-        return name.to_owned();
-    }
-    let [month, day, hour, minute, second] = [4, 6, 9, 11, 13].map(|at| &name[at..at + 2]);
-    format!("{}-{month}-{day} {hour}:{minute}:{second} UTC", &name[..4])
-}
-
-/// The last `:valid?` in `results.edn`, which is the run's verdict. The file may be long, so only
-/// its end is read.
-fn read_final_validity(dir: &Path) -> Option<String> {
-    let mut file = File::open(dir.join("results.edn")).ok()?;
-    let length = file.metadata().ok()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(100)))
-        .ok()?;
-    let mut end = Vec::new();
-    file.take(100).read_to_end(&mut end).ok()?;
-    let end = String::from_utf8_lossy(&end);
-    let (_, word) = end.rsplit_once(":valid? ")?;
-    Some(word.trim_end().trim_end_matches('}').to_owned())
+    format!("<span class=\"{class}\">{}</span>", escape_html(text))
 }

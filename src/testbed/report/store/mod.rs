@@ -7,30 +7,33 @@
 //! their place. The run then continues without the link, or moves the directory aside, with a
 //! warning.
 //!
-//! `store/runs.js` records which runs are hubcast's, for eviction and for the
-//! [list of runs](index):
+//! In both places, a run's directory holds its [entry] for the [list of runs](index).
+//! `store/runs.js` records which runs are hubcast's, for eviction:
 //!
 //! ```text
 //! hubcastRun("broadcast/20261218T051822.123Z");
-//! hubcastPage("broadcast/20261218T051822.123Z/report.html", "PASS", "node.py");
 //! ```
 
+pub mod entry;
 mod eviction;
 pub mod index;
-pub mod listing;
+mod listing;
+mod reconstruct;
+mod timestamp;
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use crate::recording::cleanup;
 use crate::recording::writer::cannot_write;
 use crate::support::args::caller;
 use crate::support::failure::{Failure, with_path};
+use entry::{Entry, Status};
 use eviction::{Kind, MAX_RUNS};
-use listing::{Listed, RUN};
+use listing::RUN;
 
 /// The file that holds the output of the real Maelstrom, which keeps its own `store` next to it.
 pub const MAELSTROM_LOG: &str = "maelstrom.log";
@@ -39,6 +42,8 @@ pub const MAELSTROM_LOG: &str = "maelstrom.log";
 #[derive(Debug)]
 pub struct RunDir {
     pub path: PathBuf,
+    /// The Unix time at which the command took the directory.
+    opened: Duration,
     /// The store's list of runs; `None` if the directory is not in `store`.
     list: Option<File>,
     /// Warnings about eviction and the links in `store`.
@@ -69,6 +74,7 @@ impl RunDir {
         Ok(RunDir {
             _lock: Some(lock(&runs, command)?),
             path: runs.join(command),
+            opened: timestamp::now(),
             list: None,
             warnings: Vec::new(),
         })
@@ -110,6 +116,7 @@ impl RunDir {
         warnings.extend(update_links(store, name, &time, &text));
         Ok(RunDir {
             path: store.join(run),
+            opened: timestamp::now(),
             list: Some(list),
             warnings,
             _lock: None,
@@ -141,34 +148,51 @@ impl RunDir {
     /// # Errors
     ///
     /// [`Failure`] if the files cannot be written.
-    pub fn link_report(&self, part: &str, listed: &Listed) -> Result<(), Failure> {
+    pub fn link_report(&self, part: &str) -> Result<(), Failure> {
         let report = self.path.join(part).join("report.html");
-        if report.with_file_name(MAELSTROM_LOG).exists() {
-            return self.list_report(part, listed);
+        let is_ours = report.exists() && !report.with_file_name(MAELSTROM_LOG).exists();
+        if self.list.is_some() && is_ours {
+            let text = fs::read_to_string(&report)
+                .map_err(with_path(&report))
+                .map_err(Failure::cannot("read the report"))?;
+            fs::write(&report, self.add_links(part, text)).map_err(cannot_write(&report))?;
         }
-        if self.list.is_none() || !report.exists() {
-            return Ok(());
-        }
-        let text = fs::read_to_string(&report)
-            .map_err(with_path(&report))
-            .map_err(Failure::cannot("read the report"))?;
-        fs::write(&report, self.add_links(part, text)).map_err(cannot_write(&report))?;
-        self.list_report(part, listed)
+        self.update_index()
     }
 
-    /// Adds an already linked report to the list of runs.
+    /// Changes the status of the run in this directory, or in its subdirectory `part`. Does nothing
+    /// if that run never started.
     ///
     /// # Errors
     ///
-    /// [`Failure`] if the list cannot be written.
-    pub fn list_report(&self, part: &str, listed: &Listed) -> Result<(), Failure> {
-        let Some(mut list) = self.list.as_ref() else {
-            return Ok(());
+    /// [`Failure`] if the entry cannot be written.
+    pub fn set_status(&self, part: &str, status: Status) -> Result<(), Failure> {
+        let dir = self.path.join(part);
+        // A reused directory may still hold the previous command's run.
+        match Entry::read(&dir).filter(|entry| entry.started >= self.opened) {
+            Some(entry) => entry.write(&dir, status),
+            None => Ok(()),
+        }
+    }
+
+    /// Lists a `command` that has ended, after running hubcast several times in this directory.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if the entry cannot be written.
+    pub fn list_series(&self, command: &str, status: Status) -> Result<(), Failure> {
+        let entry = Entry {
+            started: self.opened,
+            ..Entry::new(command, None)
         };
-        let report = self.path.join(part).join("report.html");
-        let name = report.strip_prefix(self.store()).unwrap_or(&report);
-        writeln!(list, "{}", listing::line(&name.to_string_lossy(), listed))
-            .map_err(Failure::cannot_write)?;
+        entry.write(&self.path, status)
+    }
+
+    /// Rewrites `store/index.html`. Other directories are only listed by `serve`.
+    fn update_index(&self) -> Result<(), Failure> {
+        if self.list.is_none() {
+            return Ok(());
+        }
         index::write(self.store()).map_err(Failure::cannot_write)
     }
 }
@@ -177,7 +201,7 @@ impl RunDir {
 fn create_timestamped_dir(parent: &Path) -> io::Result<String> {
     fs::create_dir_all(parent)?;
     loop {
-        let time = format_timestamp(UNIX_EPOCH.elapsed().unwrap_or_default());
+        let time = timestamp::format_name(timestamp::now());
         match fs::create_dir(parent.join(&time)) {
             Ok(()) => return Ok(time),
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
@@ -223,6 +247,8 @@ impl Drop for RunDir {
     fn drop(&mut self) {
         if self.list.is_some() {
             cleanup::seal(&self.path);
+            // The run is complete without the index, and the next run rewrites it.
+            let _ = self.update_index();
         }
     }
 }
@@ -308,29 +334,6 @@ fn is_run_link(link: &Path) -> bool {
         .to_string_lossy()
         .split_once('T')
         .is_some_and(|(date, _)| date.len() == 8 && date.parse::<u32>().is_ok())
-}
-
-/// Formats a Unix time as a directory name, in UTC: `20261218T051822.123Z`.
-fn format_timestamp(since_epoch: Duration) -> String {
-    let (seconds, millis) = (since_epoch.as_secs(), since_epoch.subsec_millis());
-    let (mut days, second) = (seconds / 86_400, seconds % 86_400);
-    let (mut year, mut month) = (1970, 1);
-    while days >= days_in_month(year, month) {
-        days -= days_in_month(year, month);
-        (year, month) = (year + month / 12, month % 12 + 1);
-    }
-    let (day, hour, minute, second) = (days + 1, second / 3600, second / 60 % 60, second % 60);
-    format!("{year}{month:02}{day:02}T{hour:02}{minute:02}{second:02}.{millis:03}Z")
-}
-
-/// January is month 1.
-fn days_in_month(year: u64, month: u64) -> u64 {
-    let is_leap = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
-    match month {
-        2 => 28 + u64::from(is_leap),
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    }
 }
 
 #[cfg(test)]

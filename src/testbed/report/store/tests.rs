@@ -1,4 +1,5 @@
 use super::*;
+use crate::run::result::Outcome;
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
 
@@ -16,14 +17,6 @@ fn finish_runs(store: &Path, name: &str, count: usize) -> Vec<PathBuf> {
 #[track_caller]
 fn assert_links_to(link: &Path, run: &Path) {
     assert_eq!(link.canonicalize().unwrap(), run.canonicalize().unwrap());
-}
-
-#[test]
-fn directory_names_are_utc_timestamps() {
-    let name = |seconds| format_timestamp(Duration::from_secs(seconds));
-    assert_eq!(name(0), "19700101T000000.000Z");
-    assert_eq!(name(951_782_400), "20000229T000000.000Z");
-    assert_eq!(name(1_767_225_599), "20251231T235959.000Z");
 }
 
 #[test]
@@ -166,4 +159,53 @@ fn eviction_preserves_user_files() {
             fs::read_to_string(path).unwrap().assert_contains("mine");
         }
     });
+}
+
+#[test]
+fn a_repeated_run_keeps_its_command_and_its_verdict() {
+    in_scratch_dir(|store| {
+        let dir = store.join("challenges/3d");
+        let record = |seconds, outcome: Outcome| {
+            let entry = Entry {
+                started: Duration::from_secs(seconds),
+                ..Entry::new("challenges --only 3d", Some("my.py".as_ref()))
+            };
+            entry.write(&dir, outcome.into()).unwrap();
+            fs::write(dir.join("results.edn"), "{:valid? true}\n").unwrap();
+        };
+        record(1, Outcome::Inconclusive);
+        cleanup::keep_attempt(&dir, 1).unwrap();
+        record(2, Outcome::Fail);
+
+        let page = index::render(store, "");
+        let rows: Vec<&str> = page.split("<tr><td").skip(1).collect();
+        let command = ">challenges --only 3d<";
+        rows[0].assert_contains_all(&[command, ">my.py<", ">FAIL<"]);
+        rows[1].assert_contains_all(&[command, ">my.py, first attempt<", ">INCONCLUSIVE<"]);
+    });
+}
+
+#[test]
+fn runs_of_older_versions_are_listed_with_what_they_recorded() {
+    let failed = r#"{"command":"workload","workload":"broadcast","verdict":"FAIL"}"#;
+    for (run, expected) in [
+        (
+            "challenges/3d-attempt-1",
+            [">challenges --only 3d<", ">FAIL<"],
+        ),
+        ("trace", [">trace<", ">finished<"]),
+        (
+            "broadcast/20261218T051822.123Z",
+            [">old.py<", ">interrupted<"],
+        ),
+    ] {
+        in_scratch_dir(|store| {
+            fs::create_dir_all(store.join(run)).unwrap();
+            fs::write(store.join(run).join("results.json"), failed).unwrap();
+            fs::write(store.join(run).join("results.edn"), "{:valid? true}\n").unwrap();
+            let line = r#"hubcastPage("broadcast/20261218T051822.123Z/report.html", "INTERRUPTED", "old.py");"#;
+            fs::write(store.join("runs.js"), line).unwrap();
+            index::render(store, "").assert_contains_all(&expected);
+        });
+    }
 }

@@ -34,7 +34,8 @@ impl ExplainedRun {
             if layout.is_verbose {
                 sections.extend([self.operations_table(), self.counters(layout)]);
             }
-            sections.push(self.summary(layout) + &self.notes(layout));
+            let notes: String = self.notes().iter().map(|it| layout.sentence(it)).collect();
+            sections.push(self.summary(layout) + &notes);
         }
         sections.push(self.verdict_text(layout));
         sections.retain(|section| !section.is_empty());
@@ -150,7 +151,7 @@ impl ExplainedRun {
     }
 
     /// Observations that do not affect the verdict.
-    fn notes(&self, layout: Layout) -> String {
+    pub fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         // Otherwise this already appears as a warning, or as the first cause below the verdict.
         if self.causes.is_empty() && self.outcome() == Outcome::Fail {
@@ -164,7 +165,7 @@ impl ExplainedRun {
             notes.extend(stricter.iter().map(label));
         }
         notes.extend(self.verdict.notes.iter().cloned());
-        notes.iter().map(|note| layout.sentence(note)).collect()
+        notes
     }
 }
 

@@ -21,8 +21,7 @@ impl ExplainedRun {
         if is_delayed && !self.fails() {
             warnings.push(self.describe_delay());
         } else if !self.fails() {
-            let causes = self.causes.iter().map(Cause::to_string);
-            warnings.extend(causes.map(|cause| self.omit_quoted_exception(&cause, false)));
+            warnings.extend(self.causes.iter().map(|cause| self.warn_about(cause)));
             warnings.extend(self.describe_stuck_goroutines());
         }
         if self.input_cause().is_none() {
@@ -42,6 +41,11 @@ impl ExplainedRun {
         warnings.extend(self.describe_failed_requests());
         warnings.extend(self.describe_harmless_partitions());
         warnings
+    }
+
+    /// A cause as a warning, for a run that does not fail.
+    pub fn warn_about(&self, cause: &Cause) -> String {
+        self.omit_quoted_exception(&cause.to_string(), false)
     }
 
     /// Describes a valid run in which most requests failed. A checker has little to object to in
@@ -83,7 +87,7 @@ impl ExplainedRun {
 
     /// What only the stricter rules object to, in a run that fails with nothing to show for it. That
     /// may be why it proves too little.
-    pub(super) fn describe_unchecked_replies(&self) -> Vec<String> {
+    pub fn describe_unchecked_replies(&self) -> Vec<String> {
         let is_unexplained = self.validity == Validity::NotValid && self.causes.is_empty();
         if is_unexplained && !self.options.is_strict() {
             self.verdict.problems.select(&[Rule::Stricter])

@@ -16,6 +16,14 @@ impl Options {
         }
     }
 
+    /// The run's command without the program's name or any settings, such as `test -w echo`.
+    pub fn short_command(&self) -> String {
+        match self.job {
+            Job::Challenge(id) => format!("challenges --only {id}"),
+            _ => self.title(),
+        }
+    }
+
     /// The command that reproduces the run, with its seed.
     pub fn command_line(&self) -> String {
         let mut words = vec![self.job.name()];

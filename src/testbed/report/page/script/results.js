@@ -14,10 +14,12 @@ const showResults = () => {
   $('verdict').textContent = capitalizeUnlessName(headline) + (/[.:]$/.test(headline) ? '' : '.');
   if (logLines.length)
     $('problems').append(element('p', {className: 'note bad log'}, logLines.join('\n')));
-  if (data.stalls) appendNote('problems', `${capitalize(data.stalls)}.`);
-  $('problems').append(...results.causes.map(causeNote), ...listProblems());
-  $('problems').append(...mistakes.map(mistakeNote));
-  if (results.bill) appendNote('problems', `${capitalize(results.bill.text)}.`);
+  const causes = results.causes.filter((_, k) => !data.warnings.some(({cause}) => cause === k));
+  $('problems').append(...causes.map(causeNote), ...listProblems());
+  $('problems').append(...data.warnings.map(warningNote), ...mistakes.map(mistakeNote));
+  $('problems').append(...data.remarks.map(text => sentenceNote(capitalizeUnlessName(text))));
+  if (results.bill && !data.warnings.some(({text}) => text.includes(results.bill.text)))
+    appendNote('problems', `${capitalize(results.bill.text)}.`);
   listDisorders();
   showMetrics();
   showCounts();
@@ -26,11 +28,36 @@ const showResults = () => {
   if (results.faults.length) showFaults();
   if (!data.has_all_lines) appendNote('leftout', describeBeginning());
   if (data.lacks_traces) {
-    const note = 'The run is too long for this report to trace every item. Use the trace command.';
-    appendNote('leftout', note);
+    const note = 'The run is too long for this report to trace every item. To trace one, add it to ';
+    const command = element('code', {}, data.trace_command);
+    $('leftout').append(element('p', {className: 'note'}, note, command));
   }
   $('foot').textContent = describeSources();
 };
+
+/**
+ * Returns a note with a sentence from the terminal. Only quotations from a log have line breaks.
+ * @param {string} text
+ */
+const sentenceNote = text => {
+  if (text.includes('\n')) return element('p', {className: 'note log'}, text);
+  return element('p', {className: 'note'}, /[.!?]$/.test(text) ? text : `${text}.`);
+};
+
+/** @param {{text: string, cause: number | null}} warning `cause` is an index in `results.causes`. */
+const warningNote = ({text, cause}) => {
+  const note = sentenceNote(text);
+  note.prepend(element('b', {}, 'Warning:'), ' ');
+  if (cause !== null) note.append(' ', offerTrace(results.causes[cause]));
+  return note;
+};
+
+/**
+ * Returns a button that shows a cause's trace, or its command if the report has no such trace.
+ * @param {{item: string, command: string}} cause
+ */
+const offerTrace = ({item, command}) =>
+  stories.has(item) ? storyButton('Watch it', item) : element('code', {}, command);
 
 // Returns a note with a cause of the problems, and the story that shows it.
 const causeNote = ({title, count, why, item, command}) => {
@@ -38,9 +65,7 @@ const causeNote = ({title, count, why, item, command}) => {
   // The reason may begin with the title, as in "key 0 is not linearizable".
   const reason = why.startsWith(`${title} `) ? `it${why.slice(title.length)}` : why;
   const parts = [element('b', {}, `${capitalize(title)}${others}:`), ` ${reason} `];
-  if (stories.has(item)) parts.push(storyButton('Watch it', item));
-  else parts.push(element('code', {}, command));
-  return element('p', {className: 'note bad'}, ...parts);
+  return element('p', {className: 'note bad'}, ...parts, offerTrace({item, command}));
 };
 
 // Returns the problems. Those that the causes explain are folded, with a button for each item.
@@ -108,7 +133,7 @@ const showMetrics = () => {
     ['messages per operation', data.messages_per_op, '', results.msgs_per_op, 1],
     ['median stable latency', whole(quantiles?.p50), 'ms', quantiles?.p50, 2],
     ['maximum stable latency', whole(quantiles?.p100), 'ms', quantiles?.p100, 3],
-    ['of operations succeeded', data.availability?.replace('%', ''), '%'],
+    ['of operations succeeded', crashCount ? null : data.availability?.replace('%', ''), '%'],
     ['operations', whole(results.ops), ''],
   ];
   const measured = metrics.filter(([, text]) => text);
@@ -154,31 +179,73 @@ const appendFacts = (id, facts) => {
   $(id).append(...items);
 };
 
-const showCounts = () => {
-  const {server_messages: server, operations, broadcasts} = results;
-  const kinds = Object.entries(operations).map(
-    ([kind, {ok, failed, indeterminate}]) => `${formatNumber(ok + failed + indeterminate)} ${kind}`,
-  );
-  const share = broadcasts ? plural(broadcasts, 'broadcast') : kinds.join(', ');
-  const facts = [
-    ['Operations', `${formatNumber(results.ops)}, including ${share}`],
-    ['Messages between nodes', formatNumber(server.total)],
-    ['Dropped', formatNumber(server.dropped)],
-    ['Timeouts', formatNumber(results.timeouts)],
-    ['Availability', data.availability ?? '\u2013'],
+/** @type {{name: string, count: number, is_operation: boolean}[]} */
+const usedKinds = data.kinds.filter(({count}) => count > 0);
+
+// How often the test replaced a client. That lowers the availability, through no fault of the node.
+const crashCount = usedKinds.find(({name}) => name === 'crash')?.count ?? 0;
+
+/**
+ * Formats a total with those of its parts that are not zero.
+ * @param {number} total
+ * @param {{name: string, count: number}[]} parts
+ */
+const formatTotal = (total, parts) => {
+  const shown = parts.filter(({count}) => count > 0);
+  const texts = shown.map(({name, count}) => `${formatNumber(count)} ${name}`);
+  return formatNumber(total) + (texts.length ? `, including ${texts.join(', ')}` : '');
+};
+
+// Returns hubcast's messages by type. Other programs have their own types.
+const listMessageParts = () => {
+  if (isForeign || data.has_ended_early) return [];
+  const {total, delta, ack, sync} = results.server_messages;
+  return [
+    {name: 'delta', count: delta},
+    {name: 'standalone ack', count: ack},
+    {name: 'digest', count: sync},
+    {name: 'other', count: total - delta - ack - sync},
   ];
-  if (!isForeign)
-    facts.splice(
-      2,
-      0,
-      ['Deltas, standalone acks', `${formatNumber(server.delta)}, ${formatNumber(server.ack)}`],
-      ['Retransmitted', formatNumber(server.retransmitted)],
-    );
+};
+
+// Returns the facts that are known only if the run reached its end.
+const listOutcomes = () => {
+  const server = results.server_messages;
+  const facts = isForeign ? [] : [['Deltas retransmitted', formatNumber(server.retransmitted)]];
+  facts.push(['Dropped', formatNumber(server.dropped)]);
   if (server.duplicated) facts.push(['Duplicated', formatNumber(server.duplicated)]);
+
+  facts.push(['Timeouts', formatNumber(results.timeouts)]);
+  facts.push(['Availability', data.availability ?? '\u2013']);
   if (results.item) facts.push([`${capitalize(ITEMS)} lost`, formatNumber(results.lost.length)]);
   if (data.quiet_after)
     facts.push(['Last message between nodes', `${data.quiet_after} after the last operation`]);
-  appendFacts('counts', facts);
+  return facts;
+};
+
+// Returns a sentence for each kind of operation that is not simply one request.
+const explainKinds = () => {
+  const sentences = usedKinds
+    .filter(kind => !kind.is_operation)
+    .map(({name, count}) => `The clients also sent ${plural(count, `${name} request`)}, as part of their polls.`);
+  if (crashCount)
+    sentences.push(
+      'A \u201Ccrash\u201D is a client\u2019s, not a node\u2019s: as in Maelstrom, the test replaces a client on purpose, and the new one polls from the start.',
+      'It sends no request and never counts as a success, so it lowers the availability of a correct node, too.',
+    );
+  return sentences;
+};
+
+const showCounts = () => {
+  const operations = usedKinds.filter(kind => kind.is_operation);
+  appendFacts('counts', [
+    ['Operations', formatTotal(results.ops, operations)],
+    ['Messages between nodes', formatTotal(results.server_messages.total, listMessageParts())],
+    ...(data.has_ended_early ? [] : listOutcomes()),
+  ]);
+
+  const explanation = explainKinds().join(' ');
+  if (explanation) $('counts').after(element('p', {id: 'kinds', className: 'soft small'}, explanation));
 };
 
 // Shows the table of the faults. If all are partitions, it uses their words. If all were too short,

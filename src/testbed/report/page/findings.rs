@@ -1,0 +1,48 @@
+//! The warnings and notes that the terminal prints around the verdict, as the report's data.
+
+use super::data::{Member, list, string, strings};
+use crate::explain::ExplainedRun;
+
+/// The members `warnings` and `remarks`. `early_warning` was printed before the run.
+pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member> {
+    let mut warnings = Vec::from_iter(early_warning.map(String::from));
+    warnings.extend(result.stall_warning());
+    warnings.extend(result.warnings());
+    warnings.extend(result.describe_unchecked_replies());
+
+    let mut remarks = result.notes();
+    if result.fails() {
+        remarks.extend(result.describe_stuck_goroutines());
+        remarks.extend(result.describe_logged_error());
+    }
+    let said = warnings.iter().chain(&result.problems);
+    remarks.retain(|remark| !said.clone().any(|text| remark.ends_with(text)));
+
+    let with_cause = |text: &String| {
+        let mut causes = result.causes.iter();
+        encode_warning(
+            text,
+            causes.position(|cause| result.warn_about(cause) == *text),
+        )
+    };
+    vec![
+        ("warnings", list(warnings.iter().map(with_cause))),
+        ("remarks", strings(&remarks)),
+    ]
+}
+
+/// The same members for a run that ended before it could be checked, and `has_ended_early`.
+pub fn members_after_early_end(early_warning: Option<&str>) -> Vec<Member> {
+    let warning = early_warning.map(|text| encode_warning(text, None));
+    vec![
+        ("warnings", list(warning)),
+        ("remarks", strings(&[])),
+        ("has_ended_early", "true".into()),
+    ]
+}
+
+/// Encodes a warning. `cause` is the index of the cause that it describes, if any.
+fn encode_warning(text: &str, cause: Option<usize>) -> String {
+    let cause = cause.map_or("null".into(), |index| index.to_string());
+    format!(r#"{{"text":{},"cause":{cause}}}"#, string(text))
+}

@@ -1,0 +1,62 @@
+//! Recounts a run that ended early. Its own counts are gone, but its recording remains.
+
+use std::io;
+use std::path::Path;
+
+use crate::explain::ExplainedRun;
+use crate::recording::MESSAGES;
+use crate::recording::event::{RunEvent, text_of};
+use crate::recording::stream::Stream;
+use crate::run::options::Options;
+use crate::run::result::{Counts, KindCounts, RunResult};
+use crate::workloads::{Kind, Role, Verdict};
+
+/// The result of a run that ended early, for this `reason`. It only counts what was sent.
+///
+/// # Errors
+///
+/// If the recording cannot be read.
+pub fn recount(options: &Options, reason: &str, dir: &Path) -> io::Result<ExplainedRun> {
+    let mut kinds = empty_kinds(options);
+    let mut counts = Counts::default();
+    counts.problems.add(reason.to_owned());
+
+    let nodes = options.node_ids();
+    Stream::open(&dir.join(MESSAGES))?.for_each(|entry| {
+        let RunEvent::Send { message, .. } = entry.event else {
+            return Ok(());
+        };
+
+        // The user may have given a node a name that starts with `c`.
+        let is_client = |end| {
+            let name = text_of(message, end);
+            name.starts_with('c') && !nodes.iter().any(|node| node == name)
+        };
+        let name = message.get("body").map_or("", |body| text_of(body, "type"));
+
+        if is_client("src") {
+            if let Some(kind) = kinds.iter_mut().find(|kind| kind.name == name) {
+                kind.begun += 1;
+                counts.ops += u64::from(kind.role != Role::SubRequest);
+            }
+        } else if !is_client("dest") {
+            counts.server.total += 1;
+        }
+        Ok(())
+    })?;
+
+    // The outcomes are unknown, so the kinds must have no part in the verdict.
+    let mut result = RunResult::new(options, counts, Verdict::default());
+    result.counts.kinds = kinds;
+    Ok(result.into())
+}
+
+/// Zero counts for each kind of request in the workload.
+fn empty_kinds(options: &Options) -> Vec<KindCounts> {
+    let kind = |kind: Kind| KindCounts {
+        name: kind.name(),
+        role: kind.role(),
+        ..KindCounts::default()
+    };
+    options.create_load().profile().kinds().map(kind).collect()
+}

@@ -1,0 +1,177 @@
+//! A run's entry in the [list of runs](super::index).
+//!
+//! The entry is a file in the run's directory, so it is moved, replaced and deleted with the run:
+//!
+//! ```text
+//! {"command":"test -w echo","program":"node.py","started_ms":1797571102123,"status":"PASS"}
+//! ```
+
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, Read};
+use std::path::Path;
+use std::time::Duration;
+
+use hubcast::json::Json;
+
+use super::timestamp;
+use crate::recording::cleanup::ENTRY;
+use crate::recording::writer::cannot_write;
+use crate::report::INTERRUPTED;
+use crate::run::result::Outcome;
+use crate::support::failure::Failure;
+
+/// How many bytes of a script's shebang line are read.
+const MAX_FIRST_LINE: u64 = 256;
+
+/// How far a run has got.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Status {
+    /// The run has not ended, or the testbed was killed before it could say so.
+    Running,
+    /// A `play` session, which lasts until the user quits.
+    Session,
+    /// The run ended, and the command gives no verdict.
+    Finished,
+    /// A signal stopped the run.
+    Interrupted,
+    /// The verdict's label, as the terminal showed it.
+    Verdict(String),
+}
+
+impl From<Outcome> for Status {
+    fn from(outcome: Outcome) -> Status {
+        Status::Verdict(outcome.label().into())
+    }
+}
+
+impl Status {
+    fn label(&self) -> &str {
+        match self {
+            Status::Running => "RUNNING",
+            Status::Session => "SESSION",
+            Status::Finished => "FINISHED",
+            Status::Interrupted => INTERRUPTED,
+            Status::Verdict(label) => label,
+        }
+    }
+
+    pub(super) fn from_label(label: &str) -> Status {
+        use Status::{Finished, Interrupted, Running, Session};
+        [Running, Session, Finished, Interrupted]
+            .into_iter()
+            .find(|status| status.label() == label)
+            .unwrap_or_else(|| Status::Verdict(label.into()))
+    }
+}
+
+/// What the list of runs says about a run, apart from its figures.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Entry {
+    /// The words after `hubcast` or `./run.sh` that start such a run, quoted for the shell.
+    pub command: String,
+    /// The node program's display name; `None` if the run did not record it.
+    pub program: Option<String>,
+    /// The Unix time, in whole milliseconds.
+    pub started: Duration,
+    pub status: Status,
+}
+
+impl Entry {
+    /// The entry for a run that starts now. If `program` is `None`, the node is hubcast.
+    pub fn new(command: &str, program: Option<&Path>) -> Entry {
+        Entry {
+            command: command.into(),
+            program: Some(describe_program(program)),
+            started: timestamp::now(),
+            status: Status::Running,
+        }
+    }
+
+    /// Writes the entry to a run's directory, with this status. Clearing the directory deletes it.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if the file cannot be written.
+    pub fn write(&self, dir: &Path, status: Status) -> Result<(), Failure> {
+        let string = |text: &str| Json::String(text.to_owned().into());
+        let program = self.program.as_deref().map_or(Json::Null, string);
+        let members = [
+            ("command", string(&self.command)),
+            ("program", program),
+            ("started_ms", Json::Int(self.started.as_millis() as i64)),
+            ("status", string(status.label())),
+        ];
+        let json = Json::Object(members.map(|(name, value)| (name.into(), value)).into());
+
+        fs::create_dir_all(dir).map_err(cannot_write(dir))?;
+        fs::write(dir.join(ENTRY), format!("{json}\n")).map_err(cannot_write(dir))
+    }
+
+    /// The entry in a run's directory; `None` if it is missing or damaged.
+    pub fn read(dir: &Path) -> Option<Entry> {
+        let bytes = fs::read(dir.join(ENTRY)).ok()?;
+        let json = Json::parse(bytes.trim_ascii()).ok()?;
+        let text = |name| json.get(name).and_then(Json::as_str);
+        let started = u64::try_from(json.get("started_ms")?.as_int()?).ok()?;
+
+        Some(Entry {
+            command: text("command")?.into(),
+            program: text("program").map(String::from),
+            started: Duration::from_millis(started),
+            status: Status::from_label(text("status")?),
+        })
+    }
+}
+
+/// A program's display name. A script without an extension also shows its interpreter: `echo
+/// (python3)`. `None` means hubcast.
+fn describe_program(path: Option<&Path>) -> String {
+    let Some(path) = path else {
+        return "hubcast".into();
+    };
+    let name = path.file_name().unwrap_or(path.as_os_str()).display();
+    match find_interpreter(path).filter(|_| path.extension().is_none()) {
+        Some(interpreter) => format!("{name} ({interpreter})"),
+        None => name.to_string(),
+    }
+}
+
+/// A script's shebang interpreter, such as `python3` for `#!/usr/bin/env python3`.
+fn find_interpreter(path: &Path) -> Option<String> {
+    let mut line = Vec::new();
+    let file = File::open(path).ok()?.take(MAX_FIRST_LINE);
+    BufReader::new(file).read_until(b'\n', &mut line).ok()?;
+    let line = String::from_utf8(line).ok()?;
+    let mut words = line.strip_prefix("#!")?.split_whitespace();
+    let name = |word: &str| word.rsplit('/').next().unwrap_or_default().to_owned();
+    let first = name(words.next()?);
+    match first.as_str() {
+        // env may have options before the program's name.
+        "env" => words.find(|word| !word.starts_with('-')).map(name),
+        _ => Some(first),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::in_scratch_dir;
+
+    #[test]
+    fn a_script_without_an_extension_is_listed_with_its_interpreter() {
+        in_scratch_dir(|dir| {
+            fs::create_dir_all(dir).unwrap();
+            for (name, first, expected) in [
+                ("echo", "#!/usr/bin/env -S python3 -u", "echo (python3)"),
+                ("node", "#! /bin/sh", "node (sh)"),
+                ("node.py", "#!/usr/bin/env python3", "node.py"),
+                ("binary", "\u{7f}ELF", "binary"),
+            ] {
+                let path = dir.join(name);
+                fs::write(&path, format!("{first}\nprint()\n")).unwrap();
+                assert_eq!(describe_program(Some(&path)), expected);
+            }
+        });
+        assert_eq!(describe_program(None), "hubcast");
+    }
+}
