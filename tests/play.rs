@@ -397,6 +397,72 @@ fn a_story_cannot_inject_markup() {
     assert!(error.is_err_and(|text| text.contains("unknown event 'shout'")));
 }
 
+/// The commands that a page suggests: to replay its story, and to continue it.
+fn suggested_commands(page: &str) -> [String; 2] {
+    let (_, data) = page.split_once(r#"type="application/json">"#).unwrap();
+    let (data, _) = data.split_once("</script>").unwrap();
+    let data = Json::parse(data.as_bytes()).unwrap();
+    ["trace", "play"].map(|name| str_field(data.get("commands").unwrap(), name).into())
+}
+
+#[test]
+fn live_and_exported_pages_suggest_what_the_user_can_type() {
+    let dir = empty_dir("commands");
+    let mut installed_copy = installed(&dir, "play --bin star");
+    installed_copy.env_remove("RUN_SH");
+    let mut script = testbed(&dir, "play --bin star");
+    script.env("RUN_SH", "my checkout/run.sh");
+
+    for (command, caller) in [
+        (installed_copy, "hubcast"),
+        (script, "'my checkout/run.sh'"),
+    ] {
+        let session = Session::spawn(command);
+        let expected = ["trace", "play --story"]
+            .map(|command| format!("{caller} {command} my.story --bin star"));
+        let live = session.send("GET /", &session.host(), "");
+        assert_eq!(suggested_commands(&live), expected);
+        let exported = session.request_json("POST /page", "0 broadcast n1 11");
+        assert_eq!(suggested_commands(str_field(&exported, "page")), expected);
+    }
+}
+
+#[test]
+fn a_traced_story_suggests_how_to_replay_and_continue_it() {
+    let dir = empty_dir("traced-commands");
+    std::fs::write(dir.join("a trace b.story"), "0 broadcast n1 11").unwrap();
+    let file = "'a trace b.story' --bin flood";
+
+    for (args, story) in [(file, file), ("-w kafka", "my.story")] {
+        let mut command = testbed(&dir, &format!("trace {args}"));
+        command.env("RUN_SH", "./run.sh");
+        run_command(0, command);
+        let page = std::fs::read_to_string(dir.join("target/runs/trace/report.html")).unwrap();
+        let expected = [
+            format!("./run.sh trace {args}"),
+            format!("./run.sh play --story {story}"),
+        ];
+        assert_eq!(suggested_commands(&page), expected);
+    }
+}
+
+#[test]
+fn the_playground_names_the_node_under_test() {
+    let dir = empty_dir("node-name");
+    write_node(&dir.join("<b>.sh"), 13);
+
+    for (args, name) in [
+        ("", "hubcast"),
+        ("--bin flood", "flood"),
+        ("--bin './<b>.sh'", "&lt;b&gt;.sh"),
+    ] {
+        let session = Session::spawn(testbed(&dir, &format!("play {args}")));
+        let page = session.send("GET /", &session.host(), "");
+        page.assert_contains(&format!("<title>{name} in the playground"));
+        page.assert_contains(&format!("<h1>{name} <small"));
+    }
+}
+
 /// Writes a node that sends each value once to the others, and crashes on `fatal_value`. Each
 /// process appends its ID to `pids` in the same directory.
 fn write_node(path: &Path, fatal_value: i64) {

@@ -13,6 +13,8 @@ mod page;
 mod picking;
 mod play;
 mod play_by_mouse;
+mod play_outcome;
+mod play_saved;
 #[path = "../support/processes.rs"]
 mod processes;
 mod remote;

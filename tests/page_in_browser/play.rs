@@ -247,6 +247,11 @@ pub fn check_play_with_user_node(page: &mut Page) {
         "play: 'why?' says so",
         "until(() => $('answer').textContent.includes('.') && $('answer').textContent).then(text => /^n2 sent it to n0 at 0\\.\\d+ s, but the network dropped/.test(text) || text)",
     );
+    page.check(
+        "play: the headline names the missing value",
+        "until(isQuiet).then(drawn).then(() => $('say').textContent)
+           .then(text => text === 'The nodes are silent, but 11 is missing from n0.' || text)",
+    );
     page.save_viewport("play-own-node");
     page.check(
         "play: stderr is hidden at first",
@@ -281,7 +286,7 @@ pub fn check_play_with_user_node(page: &mut Page) {
         "play: the page names the command for the story",
         &format!(
             "$('command').textContent === {:?}",
-            format!("hubcast trace my.story {bin}")
+            format!("testbed trace my.story {bin}")
         ),
     );
     close_session(page, session);
@@ -298,6 +303,11 @@ pub fn check_play_with_user_counter(page: &mut Page) {
     page.check(
         "play: a click adds 1 to a counter, and the page shows each node's sum",
         "until(() => $('values').querySelector('[data-why=n0]')).then(() => [0, 1, 2].map(node => valuesAt(node, t).values[0] ?? 0).join() === '0,1,1')",
+    );
+    page.check(
+        "play: the headline names the wrong sum",
+        "until(isQuiet).then(drawn).then(() => $('say').textContent)
+           .then(text => text === 'The nodes are silent, but n0 has 0 instead of 1.' || text)",
     );
     page.click("read-1");
     page.check(
@@ -344,6 +354,11 @@ fn check_play_with_service(page: &mut Page) {
     page.check(
         "play: unanswered reads are reported",
         "until(() => $('silent').textContent).then(text => /n4 have not answered any read/.test(text) || text)",
+    );
+    page.check(
+        "play: the headline claims nothing about nodes that do not answer",
+        "until(isQuiet).then(drawn).then(() => $('say').textContent)
+           .then(text => /^The nodes are silent, but n0, .* have not answered any read/.test(text) || text)",
     );
     page.check(
         "play: each node has a link to seq-kv, and unused links between nodes are hidden",

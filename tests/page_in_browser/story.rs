@@ -35,10 +35,9 @@ pub fn check_story(page: &mut Page) {
         "$('values').querySelector('[data-why=\"11\"]').click();
          drawn().then(() => /^reached all 5 nodes in/.test($('answer').textContent) || $('answer').textContent)",
     );
-    page.click("node-1");
     page.check(
-        "a click changes nothing, and names the command that goes on with the story",
-        "$('error').textContent.endsWith('./run.sh play') || $('error').textContent",
+        "the page names the command that continues the story",
+        "$('continue').innerText === './run.sh play --story my.story' || $('continue').innerText",
     );
     page.eval("follow('#t=1.5')");
     page.check("a link leads to a moment", "t === 1500 || t");

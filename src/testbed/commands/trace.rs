@@ -12,10 +12,10 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use super::play::saved_page;
+use super::play::{Source, saved_page};
 use super::stories::{find_failed_item, items, read_story, story_options};
 use super::story_ending::Ending;
-use super::{bin_option, job, maelstrom, open_run_dir, print};
+use super::{job, maelstrom, open_run_dir, print};
 use crate::explain::ExplainedRun;
 use crate::explain::causes;
 use crate::explain::causes::diagram::Sentence;
@@ -89,16 +89,12 @@ impl Trace {
             .map_err(|bad| format!("the built-in story's {bad}"))
     }
 
-    /// The command that reruns the story, without the program's name.
-    fn command(&self) -> String {
-        let mut command = String::from("trace");
-        if let Some(workload) = self.workload {
-            command += &format!(" -w {}", workload.name());
+    /// Where [`Trace::story`] comes from.
+    fn source(&self) -> Source<'_> {
+        match self.words.first() {
+            Some(file) => Source::File(file),
+            None => Source::BuiltIn(self.workload),
         }
-        if let Some(file) = self.words.first() {
-            command += &format!(" {}", caller::quote(file));
-        }
-        command + &bin_option(self.bin.as_deref())
     }
 }
 
@@ -116,11 +112,11 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
         print(&text);
         return Ok(true);
     }
-    let (story, command) = (trace.story().map_err(Failure::usage)?, trace.command());
+    let (story, source) = (trace.story().map_err(Failure::usage)?, trace.source());
     let dir = open_run_dir("trace", "trace")?;
     let ended = match &trace.bin {
-        None if transcript::can_describe(&story) => transcribe(&story, &command, &dir),
-        program => run_with_program(&story, program.as_ref(), &command, &dir),
+        None if transcript::can_describe(&story) => transcribe(&story, source, &dir),
+        program => run_with_program(&story, program.as_ref(), source, &dir),
     };
 
     let status = match &ended {
@@ -154,10 +150,10 @@ fn has_passed(outcome: Option<Outcome>) -> bool {
 /// Runs a story against hubcast and writes its report. Returns the transcript and the outcome.
 fn transcribe(
     story: &Story,
-    command: &str,
+    source: Source<'_>,
     dir: &RunDir,
 ) -> Result<(String, Option<Outcome>), Failure> {
-    let entry = Entry::new(command, None);
+    let entry = Entry::new(&source.trace_command(None), None);
     let transcript = transcript::run_story(story, &dir.path)?;
     entry.write(&dir.path, Status::Running)?;
 
@@ -168,7 +164,7 @@ fn transcribe(
     write_report(
         story,
         None,
-        command,
+        source,
         &ending.note(),
         dir,
         &transcript.sentences,
@@ -181,16 +177,16 @@ fn transcribe(
 fn run_with_program(
     story: &Story,
     program: Option<&Program>,
-    command: &str,
+    source: Source<'_>,
     dir: &RunDir,
 ) -> Result<(String, Option<Outcome>), Failure> {
     let options = story_options(story, program, &dir.path).map_err(Failure::usage)?;
-    let ended = job::execute(&options, command, dir);
+    let ended = job::execute(&options, &source.trace_command(program), dir);
     if let Err(failure) = &ended
         && failure.node.is_some()
     {
         // The report shows the story up to the point where a node aborted it.
-        write_report(story, program, command, &failure.text, dir, &[])?;
+        write_report(story, program, source, &failure.text, dir, &[])?;
         for (at, action) in &story.actions {
             if let Action::Say(text) = action {
                 print(&describe_caption(*at, text));
@@ -206,7 +202,7 @@ fn run_with_program(
     findings.warnings.extend(result.describe_flood());
     let ending = Ending::check(story, &run, findings);
     let passed = has_passed(ending.outcome());
-    write_report(story, program, command, &ending.note(), dir, &[])?;
+    write_report(story, program, source, &ending.note(), dir, &[])?;
 
     // After a failure, only the item that failed is traced.
     let failed_item = if passed {
@@ -295,14 +291,13 @@ fn describe_traffic(run: &Recorded<'_>) -> String {
 fn write_report(
     story: &Story,
     program: Option<&Program>,
-    command: &str,
+    source: Source<'_>,
     note: &str,
     dir: &RunDir,
     sentences: &[Sentence],
 ) -> Result<(), Failure> {
     let files = Files::read(&dir.path).map_err(Failure::new)?;
-    let command = caller::adapt_text("./run.sh ") + command;
-    let html = saved_page(story, program, &command, note, &files, sentences);
+    let html = saved_page(story, program, source, note, &files, sentences);
     let html = dir.add_links("", html);
     fs::write(dir.path.join("report.html"), html).map_err(Failure::cannot_write)
 }

@@ -23,6 +23,7 @@ mod examples;
 mod live;
 mod memory;
 mod page;
+mod source;
 mod story;
 
 use std::net::{Ipv4Addr, TcpListener};
@@ -37,7 +38,7 @@ use hubcast::json::Json;
 use super::serve::browser;
 use super::serve::http::{self, Request, Response, Status};
 use super::stories::{is_in_memory, read_story, story_options};
-use super::{bin_option, job, open_run_dir, print, print_error};
+use super::{job, open_run_dir, print, print_error};
 use crate::explain::causes;
 use crate::recording::reader::Files;
 use crate::recording::scratch::Scratch;
@@ -49,6 +50,7 @@ use crate::support::args::{Arg, Spec};
 use crate::support::failure::Failure;
 use live::Live;
 pub use page::saved_page;
+pub use source::Source;
 
 /// The initial story of a session.
 const NEW_STORY: &str = "nodes 5\n";
@@ -218,7 +220,7 @@ impl Site {
             string(&self.initial.text),
             examples::as_json(program, self.initial.workload),
         );
-        page::fill(&locked(&self.current), program, &self.command(), &fields)
+        page::fill(&locked(&self.current), program, Source::Playground, &fields)
     }
 
     /// Makes `story` the current story and returns it as JSON object members.
@@ -229,20 +231,15 @@ impl Site {
         Ok(format!(r#""story":{text},"parsed":{json}"#))
     }
 
-    /// The command that runs the saved story.
-    fn command(&self) -> String {
-        "hubcast trace my.story".to_owned() + &bin_option(self.program.as_deref())
-    }
-
     /// A standalone page with the story so far and its recording.
     fn save(&self, story: &str) -> Result<String, String> {
         let parsed = parse_story(story)?;
-        let (program, command) = (self.program.as_ref(), self.command());
+        let program = self.program.as_ref();
         let (files, sentences) = match &self.live {
             Some(live) => (live.read()?, Vec::new()),
             None => memory::run(&parsed, program)?,
         };
-        let page = saved_page(&parsed, program, &command, "", &files, &sentences);
+        let page = saved_page(&parsed, program, Source::Playground, "", &files, &sentences);
         Ok(format!(r#""page":{}"#, Json::String(page.into())))
     }
 

@@ -2,7 +2,7 @@
 
 use hubcast::time::Instant;
 
-use super::explain_why;
+use super::{Source, explain_why};
 use crate::commands::stories::items;
 use crate::explain::causes;
 use crate::explain::causes::diagram::Sentence;
@@ -11,6 +11,8 @@ use crate::report::page::{escape_for_script, list, script, string};
 use crate::report::style::{STYLESHEET, header};
 use crate::sim::nodes::program::{Kind, Program};
 use crate::sim::story::{Action, Story};
+use crate::support::args::caller;
+use crate::support::html::escape_html;
 use crate::support::terminal::strip_controls;
 
 const TEMPLATE: &str = include_str!("page.html");
@@ -19,7 +21,7 @@ const STYLE: &str = include_str!("page.css");
 /// The scripts share one scope. Each starts with a one-line description.
 const SCRIPT: &str = script!(
     "basics" "recording" "wording" "clients" "protocol" "actions" "layout" "graph" "table"
-    "timeline" "events" "playback" "live" "why" "controls" "start"
+    "timeline" "outcome" "events" "playback" "live" "why" "controls" "start"
 );
 
 /// The header button that hides everything but the headline, graph and timeline.
@@ -30,11 +32,11 @@ const PRESENT: &str =
 const MAX_SAVED: u64 = 4_000_000;
 
 /// Returns a page that shows a story's recording without a server. `program` ran the story (`None`
-/// for hubcast), `command` runs it again, and `note` is shown when the page opens.
+/// for hubcast), and `note` is shown when the page opens.
 pub fn saved_page(
     parsed: &Story,
     program: Option<&Program>,
-    command: &str,
+    source: Source<'_>,
     note: &str,
     files: &Files,
     sentences: &[Sentence],
@@ -51,33 +53,58 @@ pub fn saved_page(
         .join(",");
     let mut note = note.to_owned();
     if files.messages.size() > MAX_SAVED {
-        note += "The story is too long to show in full; this is its beginning.";
+        note += " The story is too long to show in full; this is its beginning.";
     }
     if omitted > 0 {
         note += &format!(" Only {} of its items are explained here.", items.len());
     }
     let run = run_as_json(files, sentences, MAX_SAVED);
-    let note = string(&note);
+    let note = string(note.trim_start());
     let fields = format!(r#""isLive":false,"note":{note},"whys":{{{explanations}}},"run":{run}"#);
-    fill(parsed, program, command, &fields)
+    fill(parsed, program, source, &fields)
 }
 
 /// Returns the page for a story. `fields` are the remaining members of `PageData` in `basics.js`,
 /// as JSON.
-pub fn fill(story: &Story, program: Option<&Program>, command: &str, fields: &str) -> String {
+pub fn fill(story: &Story, program: Option<&Program>, source: Source<'_>, fields: &str) -> String {
     let kind = match program.map_or(Kind::Hubcast, |program| program.kind) {
         Kind::Hubcast => "hubcast",
         Kind::Star => "star",
         Kind::Flood | Kind::External => "other",
     };
-    let (story, command) = (story_as_json(story), string(command));
-    let data = format!(r#"{{"story":{story},"program":"{kind}","command":{command},{fields}}}"#);
+    let (story, commands) = (story_as_json(story), commands_as_json(source, program));
+    let data = format!(r#"{{"story":{story},"program":"{kind}","commands":{commands},{fields}}}"#);
+    let node = node_name(program);
+
     // The data goes in last, so that nothing in it is mistaken for a placeholder.
     TEMPLATE
         .replace("<!--STYLE-->", &[STYLESHEET, STYLE].concat())
-        .replace("<!--HEADER-->", &header("hubcast", "playground", PRESENT))
+        .replace("<!--NODE-->", &escape_html(&node))
+        .replace(
+            "<!--HEADER-->",
+            &header(&node, "in the playground", PRESENT),
+        )
         .replace("<!--SCRIPT-->", SCRIPT)
         .replace("<!--DATA-->", &escape_for_script(&data))
+}
+
+/// The file name of the node under test.
+fn node_name(program: Option<&Program>) -> String {
+    program
+        .and_then(|program| program.file_name())
+        .map_or("hubcast".into(), |name| name.to_string_lossy().into_owned())
+}
+
+/// Returns the commands that the page suggests: `Commands` in `basics.js`.
+fn commands_as_json(source: Source<'_>, program: Option<&Program>) -> String {
+    let caller = caller::adapt_text("./run.sh");
+    format!(
+        r#"{{"caller":{},"trace":{},"play":{},"needsDownload":{}}}"#,
+        string(&caller),
+        string(&format!("{caller} {}", source.trace_command(program))),
+        string(&format!("{caller} {}", source.play_command(program))),
+        source.needs_download(),
+    )
 }
 
 /// Returns a run as JSON for the page, with the first `max` bytes of its recording.

@@ -34,10 +34,6 @@ const openStory = async text => {
 
 /** @type {(step: () => string) => Promise<void>} Adds a step at the time on screen, and discards all later ones. */
 const act = async step => {
-  if (DATA.run) {
-    showError(`This page is a recording. To continue the story, run: ${DATA.command.replace(/ trace( (?!-)|(?= |$))/, (_, space) => (space ? ' play --story ' : ' play'))}`);
-    return;
-  }
   const [wasFollowing, at] = [isFollowing || isUpToDate(), t];
   const isDone = await change('step', () => `${wasFollowing ? 'now' : Math.round(at * 1000)} ${step()}\n${editor.value}`);
   if (!isDone) return;
@@ -63,7 +59,7 @@ const toggleNode = node => act(() => `${isDownAt(node, t) ? 'start' : 'kill'} n$
 const toggleLinks = node => act(() => `${isCutOff(node, t) ? 'heal' : 'cut'} n${node}`);
 
 /** @type {(message: Message) => boolean} */
-const canDrop = message => !DATA.run && !isDropped(message) && Math.max(message.from, message.to) < SERVICE;
+const canDrop = message => !isSaved && !isDropped(message) && Math.max(message.from, message.to) < SERVICE;
 /** @type {(message: Message) => unknown} */
 const drop = message => {
   dropPoints.set(dropKey(message), Math.min(0.9, (t - message.sent) / run.latency));

@@ -18,10 +18,16 @@
  * @property {{at: number, mark: string, message: number | null, words: string}[]} sentences
  *   The transcript, with times in microseconds. Only built-in hubcast nodes have one.
  *
+ * @typedef {object} Commands What the user can type, quoted for a shell.
+ * @property {string} caller The program that made this page, such as `./run.sh`.
+ * @property {string} trace Replays the story.
+ * @property {string} play Continues the story in the playground.
+ * @property {boolean} needsDownload Whether `play` reads the file that "Download" writes.
+ *
  * @typedef {object} PageData
  * @property {Story} story
  * @property {'hubcast' | 'star' | 'other'} program
- * @property {string} command The command that replays the story.
+ * @property {Commands} commands
  * @property {boolean} isLive Whether the nodes are processes on the real clock.
  * @property {string} [initial] The story that "New" returns to.
  * @property {[string, string][]} [examples] The title and text of each story in the menu.
@@ -41,6 +47,8 @@ const speedMenu = /** @type {HTMLSelectElement} */ ($('speed'));
 const linkTool = /** @type {HTMLSelectElement} */ ($('linktool'));
 const stderrToggle = /** @type {HTMLInputElement} */ ($('stderr'));
 const isHubcast = DATA.program === 'hubcast';
+/** Whether the page is a recording without a server, so that its story cannot change. */
+const isSaved = DATA.run !== undefined;
 
 let story = DATA.story;
 /** @type {Run} */

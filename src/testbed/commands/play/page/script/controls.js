@@ -40,7 +40,7 @@ const findKeyAction = event => {
     if (message) return () => pressMessage(message);
     if (button) return () => button.dispatchEvent(new MouseEvent('click'));
   }
-  if (/^\d$/.test(key) && Number(key) < run.nodes) return () => giveValue(Number(key));
+  if (!isSaved && /^\d$/.test(key) && Number(key) < run.nodes) return () => giveValue(Number(key));
   if (event.shiftKey && (key === 'ArrowRight' || key === 'ArrowLeft')) return () => stepToCaption(key === 'ArrowRight');
   return KEYS[key.length > 1 ? key : key.toLowerCase()];
 };
@@ -51,7 +51,7 @@ const setUpPlayback = () => {
   $('back').onclick = stepBack;
   $('now').onclick = follow;
   linkTool.onchange = () => linkTool.blur();
-  $('first').onclick = () => goTo(0);
+  $('first').onclick = rewind;
   $('present').onclick = () => setPresenting();
   $('close').onclick = closeDetails;
   $('lanes').onclick = seekInTimeline;
@@ -74,7 +74,7 @@ const setUpPlayback = () => {
   };
   $('save').onclick = () => {
     download(editor.value, 'my.story');
-    $('downloaded').hidden = false;
+    $('downloaded').hidden = !DATA.commands.needsDownload;
   };
 };
 

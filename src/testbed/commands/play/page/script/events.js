@@ -32,32 +32,21 @@ const drawEvents = () => {
   $('log').scrollTop = $('log').scrollHeight;
 };
 
-/** What to try next, by the kind of step that it adds. */
-const HINTS = [
-  ['lose', 'Click a link to drop its next message, then click a node.'],
-  ['kill', 'Try killing a node.'],
-  ['cut', 'Try cutting a node off.'],
-];
-
-const describeQuiet = () => {
-  const armed = [...$('links').children].find(link => isArmedAt(link.id, t));
-  if (armed) return `The next message between ${listOf(endsOf(armed).map(nameOf))} will be dropped. Click a node to ${clickAction()[0]}.`;
-  return `All is quiet. ${HINTS.find(([kind]) => !story.steps.some(step => step.kind === kind))?.[1] ?? 'What next?'}`;
-};
-
 /** @type {() => {words: string, message?: Message}} */
 const findHeadline = () => {
   if (hasEnded) return {words: 'The run has ended. Fix your program, then click Rerun.'};
-  if (!story.steps.length) return {words: `Click a node to ${clickAction()[0]}.`};
-  if (isFollowing && (isQuiet() || !run.sentences.length)) return {words: isRestarting ? 'Restarting your nodes\u2026' : describeQuiet()};
-  if (t >= run.end && !isFollowing && !(DATA.isLive && isPlaying) && !DATA.run && shownEvent === null) {
-    // The recording stops after a while even if the nodes keep trying.
-    const isBusy = run.messages.some(each => each.sent > run.end - 4000 && (each.fate === 'partition' || each.fate === ''));
-    if (DATA.isLive) return {words: 'Paused. Your nodes are still running.'};
-    if (isBusy) return {words: 'The recording stops here. Heal the partition or restart the dead node to continue.'};
-    return {words: describeQuiet()};
-  }
+  if (!story.steps.length) return {words: isSaved ? 'This story has no steps.' : `Click a node to ${clickAction()[0]}.`};
+  if (isFollowing && isRestarting) return {words: 'Restarting your nodes\u2026'};
+  if (isFollowing && (isQuiet() || !run.sentences.length)) return {words: isStarting() ? 'Starting your nodes\u2026' : describeSilence()};
+
+  const isAtEnd = t >= run.end && !isFollowing && shownEvent === null;
+  if (isAtEnd && DATA.isLive && !isPlaying) return {words: 'Paused. Your nodes are still running.'};
+  if (isAtEnd && !DATA.isLive && !isSaved) return {words: describeEnd()};
   const sentences = run.sentences.slice(0, currentEvent() + 1);
+  // A transcript ends with a summary of its own, and an author's caption has the last word.
+  const needsSummary = isAtEnd && isSaved && !run.hasTranscript && !sentences.at(-1)?.isCaption;
+  if (needsSummary) return {words: afterShortfalls('The recording stops here.')};
+
   // While the story plays, its last caption stays.
   const caption = isPlaying || isFollowing ? sentences.findLast(each => each.isCaption) : undefined;
   return caption ?? sentences.at(-1) ?? {words: ''};
@@ -74,6 +63,8 @@ const drawHeadline = () => {
 };
 
 const isPollOverdue = () => DATA.isLive && !isTxn() && liveNow() > POLL_PATIENCE;
+/** Whether a node has yet to answer its first poll, and still has time to. */
+const isStarting = () => !isTxn() && !isPollOverdue() && allNodes().some(node => !run.responsive.has(node) && !isDownAt(node, t));
 
 const drawNotes = () => {
   const silent = allNodes().filter(node => isPollOverdue() && !run.responsive.has(node) && !isDownAt(node, t));

@@ -116,7 +116,10 @@ const drawNodes = () => {
     box.setAttribute('x', String(-width / 2));
     box.setAttribute('width', String(width));
     setText(label, role);
+    // Elsewhere, the node's "heal" button shows this.
+    if (isSaved && hasCutLink(node, t) && isCutOff(node, t)) status.push('cut off');
     $(`status-${node}`).querySelectorAll('text').forEach((text, row) => setText(text, status[row] ?? ''));
+    if (isSaved) continue;
     setText($(`kill-${node}`).children[1], isDownAt(node, t) ? 'start' : 'kill');
     setText($(`cut-${node}`).children[1], isCutOff(node, t) ? 'heal' : 'cut');
   }

@@ -59,7 +59,7 @@ const findNearestLink = ({clientX, clientY, detail}) => {
 const addLink = (a, b) => {
   const d = `M${place(a)}Q${bendOf(a, b)} ${place(b)}`;
   const link = draw('g', {class: 'link', id: linkId(a, b)}, draw('path', {class: 'line', d}));
-  if (b !== SERVICE) {
+  if (b !== SERVICE && !isSaved) {
     link.append(draw('path', {class: 'hit', d}));
     makeButton(link, `the link between n${a} and n${b}`, event => pressLink(...(findNearestLink(event) ?? [a, b])));
   }
@@ -67,31 +67,43 @@ const addLink = (a, b) => {
   $('links').prepend(link);
 };
 
+/** The height of the row of buttons between a node and its status. */
+const TOOL_ROW = isSaved ? 0 : 32;
 /** The room above and below the ring for buttons and status. Only hubcast's nodes have a second line of it. */
-const ringMargin = () => (isHubcast ? 136 : 119) * nodeScale();
+const ringMargin = () => ((isHubcast ? 104 : 87) + TOOL_ROW) * nodeScale();
 const ringTop = () => Math.min(...places.map(([, y]) => y)) - ringMargin();
 /** The height of the row with a central hub's buttons. */
-const HUB_ROW = 40;
+const HUB_ROW = isSaved ? 0 : 40;
+
+/** @type {(node: number) => string} */
+const transformOf = node => `translate(${place(node).join(' ')}) scale(${nodeScale()})`;
+/** @type {(node: number) => boolean} A node's buttons and status face outwards, away from the links. */
+const isLow = node => place(node)[1] > 1;
 
 /** @type {(node: number) => void} */
 const addNode = node => {
-  const [x, y] = place(node);
-  const transform = `translate(${x} ${y}) scale(${nodeScale()})`;
-  // The buttons and the status face outwards, away from the links.
-  const isLow = y > 1;
+  const transform = transformOf(node);
   const group = draw('g', {class: 'node', id: `node-${node}`, transform},
     draw('circle', {class: 'body', r: 48}), draw('text', {class: 'name', y: -16}, `n${node}`),
     ...[3, 20, 36].map(y => draw('text', {class: 'has', y})),
     draw('g', {class: 'role'}, draw('rect', {y: -58, height: 20, rx: 10}), draw('text', {y: -43})));
-  $('nodes').append(makeButton(group, `n${node}: ${clickAction()[0]}${node < 10 ? ` (key ${node})` : ''}`, () => giveValue(node)));
-  $('labels').append(draw('g', {class: 'status', id: `status-${node}`, transform}, ...(isLow ? [104, 121] : [-102, -119]).map(y => draw('text', {x: shiftOf(node), y}))));
+  $('nodes').append(group);
+  const rows = isLow(node) ? [72 + TOOL_ROW, 89 + TOOL_ROW] : [-70 - TOOL_ROW, -87 - TOOL_ROW];
+  $('labels').append(draw('g', {class: 'status', id: `status-${node}`, transform}, ...rows.map(y => draw('text', {x: shiftOf(node), y}))));
+  if (!isSaved) addButtons(node, group);
+};
+
+/** @type {(node: number, group: SVGElement) => void} Makes a node clickable, and puts its buttons beside it. */
+const addButtons = (node, group) => {
+  const transform = transformOf(node);
+  makeButton(group, `n${node}: ${clickAction()[0]}${node < 10 ? ` (key ${node})` : ''}`, () => giveValue(node));
   /** @type {[string, string, () => unknown][]} */
   const tools = [['kill', `kill or restart n${node}`, () => toggleNode(node)], ['cut', `cut n${node} off, or heal its links`, () => toggleLinks(node)]];
   // Broadcast nodes show their values anyway.
   if (run.workload !== 'broadcast') tools.push(['read', `read from n${node}`, () => readFrom(node)]);
   // Links leave a central hub in every direction, so its buttons get a row above the ring.
   const isCentral = node === 0 && isHubCentred();
-  const toolsY = isCentral ? ringTop() / nodeScale() - HUB_ROW / 2 : isLow ? 70 : -78;
+  const toolsY = isCentral ? ringTop() / nodeScale() - HUB_ROW / 2 : isLow(node) ? 70 : -78;
   if (isCentral) $('labels').append(draw('g', {class: 'node', transform}, draw('text', {class: 'name', x: -29 * tools.length - 20, y: toolsY + 6}, 'n0')));
   for (const [index, [name, title, action]] of tools.entries()) {
     const offset = `translate(${shiftOf(node) + (index - (tools.length - 1) / 2) * 57} ${toolsY})`;

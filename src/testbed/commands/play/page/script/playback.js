@@ -7,6 +7,26 @@ let stepEnd = null;
 /** Whether nothing more will happen unless the user acts. */
 const isFinished = () => t >= run.end && story.steps.length > 0 && !isFollowing && (!DATA.isLive || hasEnded);
 
+/** Disables the playback controls that would do nothing. */
+const disableIdleControls = () => {
+  const index = currentEvent();
+  const isEmpty = isSaved && (run.end === 0 || !story.steps.length);
+  const isStill = isEmpty || (!isPlaying && !isFollowing);
+  const isIdle = {
+    first: isStill && t === 0 && index <= 0,
+    back: index < 0 || (isStill && index === 0 && t <= run.sentences[0].at),
+    step: index + 1 >= run.sentences.length || !story.steps.length,
+    play: isEmpty,
+    speed: isEmpty,
+    time: isEmpty,
+  };
+  for (const [id, isDisabled] of Object.entries(isIdle)) {
+    // A disabled control that keeps the focus would swallow the keys.
+    if (isDisabled) $(id).blur();
+    $(id).toggleAttribute('disabled', isDisabled);
+  }
+};
+
 /** @type {unknown[]} What the page was last drawn from. */
 let drawnState = [];
 const drawAll = () => {
@@ -22,6 +42,7 @@ const drawAll = () => {
   drawTimeline();
   drawHeadline();
   drawNotes();
+  disableIdleControls();
   setText($('clock'), `${seconds(t)}, ${plural(run.messages.filter(each => each.sent <= t).length, 'message')}`);
   setText($('play'), isFinished() ? 'Replay' : isPlaying || isFollowing ? 'Pause' : 'Play');
   $('speedlabel').hidden = isFollowing;
@@ -76,6 +97,8 @@ const showEvent = index => {
   goTo(run.sentences[index].at);
   shownEvent = index;
 };
+
+const rewind = () => (run.sentences[0]?.at === 0 ? showEvent(0) : goTo(0));
 
 const stepForward = () => {
   const from = t;

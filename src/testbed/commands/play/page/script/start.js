@@ -21,12 +21,15 @@ const resumeSession = () => {
 
 const start = async () => {
   editor.value = story.text;
-  $('command').textContent = DATA.command;
-  document.body.dataset.mode = DATA.run ? 'saved' : DATA.isLive ? 'live' : 'memory';
+  $('command').textContent = DATA.commands.trace;
+  $('continue').textContent = DATA.commands.play;
+  $('caller').textContent = DATA.commands.caller;
+  document.body.dataset.mode = isSaved ? 'saved' : DATA.isLive ? 'live' : 'memory';
   resetRun();
   setUpPlayback();
   if (DATA.run) {
     editor.readOnly = true;
+    $('downloaded').hidden = !DATA.commands.needsDownload;
     loadRun(DATA.run);
     showError(DATA.note);
     isPlaying = false;

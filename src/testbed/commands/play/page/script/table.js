@@ -6,8 +6,8 @@ const whyButton = (item, label = 'why?') => html('button', {class: 'text', 'data
 const cell = (text, isMarked) => html('td', isMarked ? {class: 'has'} : {}, text);
 /** @type {(name: (Node | string)[], cells: HTMLElement[], result: Node | string) => HTMLElement} */
 const tableRow = (name, cells, result) => html('tr', {}, html('th', {}, ...name), ...cells, html('td', {class: 'result'}, result));
-/** @type {(at: number) => boolean} */
-const isOverdue = at => t - at > 3 * run.latency;
+/** @type {(at: number) => boolean} Whether what was sent then has had its time to spread. */
+const isOverdue = at => t - at > 3 * run.latency || (!DATA.isLive && t >= run.end);
 
 /** The sum of the increments that have been acknowledged so far. */
 const expectedSum = () => run.requests.filter(each => each.confirmed <= t).reduce((sum, each) => sum + each.delta, 0);
@@ -18,7 +18,7 @@ const sumRow = given => {
   const sums = allNodes().map(node => (isDownAt(node, t) ? '\u2013' : valuesAt(node, t).values[0] ?? (run.isInferred ? '?' : 0)));
   const wrong = sums.findIndex(each => typeof each === 'number' && each !== sum);
   const last = given.findLast(each => each.kind === 'add' && each.confirmed <= t);
-  const result = wrong < 0 ? (sums.includes('?') ? '' : 'all') : last && isOverdue(last.t) ? whyButton(`n${wrong}`) : '';
+  const result = wrong < 0 ? (sums.includes(sum) && !sums.includes('?') ? 'all' : '') : last && isOverdue(last.t) ? whyButton(`n${wrong}`) : '';
   return [tableRow([`sum ${sum}`], sums.map(each => cell(String(each), each === sum)), result)];
 };
 
