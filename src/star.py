@@ -9,7 +9,8 @@ The values from one node to another form a numbered stream, as in TCP. Nodes sen
 
 "You have my first 7 values. Here are the rest. I have your first 12."
 If a message is dropped, the next one supersedes it, so nobody needs to notice.
-A value is any JSON, and a long backlog travels 1 MiB at a time.
+A value is any JSON, and a long backlog travels 1 MiB at a time. Every delta resends all
+unacknowledged values, so the bytes sent grow with the square of the rate of new values.
 """
 import json
 import os
@@ -35,8 +36,8 @@ seen = set()              # every value as JSON text, because to Python 1 == 1.0
 class Link:
     """A neighbour, and the streams to and from it."""
     def __init__(self):
-        self.stream = []          # every value queued for the neighbour, in order
-        self.acked = 0            # how many of them the neighbour has acknowledged
+        self.acked = 0            # how many of our values it has acknowledged
+        self.unacked = []         # the values after those, each kept until it is acknowledged
         self.received = 0         # how many values we have received from it: our ack
         self.send_at = NEVER      # when to send the unacknowledged values
         self.ack_at = NEVER       # when to send our ack if it cannot piggyback
@@ -44,11 +45,11 @@ class Link:
 
     def next_values(self):
         """The unacknowledged values, or as many of them as fill a delta."""
-        end, length = self.acked, 0
-        while end < len(self.stream) and length < FULL_DELTA:
-            length += len(self.stream[end])
+        end, length = 0, 0
+        while end < len(self.unacked) and length < FULL_DELTA:
+            length += len(self.unacked[end])
             end += 1
-        return self.stream[self.acked:end]
+        return self.unacked[:end]
 
 
 def init(name, nodes):
@@ -69,7 +70,7 @@ def add_value(value, sender):
 
     for name, link in links.items():
         if name != sender:
-            link.stream.append(value)
+            link.unacked.append(value)
             if not link.has_backlog:  # The first value in a batch sets the batch's deadline.
                 link.send_at = min(link.send_at, clock() + (BATCH_TIME if is_hub else 0))
 
@@ -84,11 +85,12 @@ def handle_delta(sender, offset, values, ack):
     texts = [encode(value) for value in values if type(value) is not bytes or value not in seen]
 
     # A lower ack was delayed. A higher one was meant for an earlier run of this node.
-    if link.acked < ack <= len(link.stream):
+    if link.acked < ack <= link.acked + len(link.unacked):
+        del link.unacked[:ack - link.acked]
         link.acked = ack
         if link.has_backlog:
             link.send_at = clock()
-        elif ack == len(link.stream):
+        elif not link.unacked:
             link.send_at = NEVER
 
     # `offset` is an ack we sent, so we have every value before it, unless we have restarted.
@@ -148,7 +150,7 @@ def end_turn():
             values = link.next_values()
             send(me, name, type="delta", offset=link.acked, values=join(values), ack=link.received)
 
-            link.has_backlog = link.acked + len(values) < len(link.stream)
+            link.has_backlog = len(values) < len(link.unacked)
             link.send_at = clock() + RETRANSMIT_AFTER if values else NEVER
             link.ack_at = NEVER
 

@@ -21,16 +21,23 @@
 //! whether or not they arrived. A value is any JSON, and a long backlog travels 1 MiB at a time.
 //!
 //! The star solves challenges 3a to 3e and loses no values to dropped messages or partitions. It
-//! has four limitations, and the lesson (`src/lesson`) shows how hubcast, this project's full
+//! has five limitations, and the lesson (`src/lesson`) shows how hubcast, this project's full
 //! node, overcomes them:
 //!
 //! - It does not adapt. Its timers are constants tuned for 100 ms of latency (`timetable.md`).
+//! - It resends every unacknowledged value in every delta, so the bytes that it sends grow with the
+//!   square of the rate of new values (chapter 6).
 //! - It never gives up on a neighbour. An unreachable one gets the same values forever (chapter 6).
 //! - Values stop spreading while the hub is cut off (chapter 7).
 //! - A restarted node comes back empty, and its neighbours do not notice (chapter 8).
 //!
+//! To watch it work, `trace` prints a short story message by message, and `play` lets you drop the
+//! messages yourself:
+//!
 //! ```text
 //! rustc --edition 2024 -O src/star.rs --out-dir target
+//! ./run.sh trace --bin star
+//! ./run.sh play --bin star
 //! ./run.sh efficient --bin star
 //! ./run.sh partition --bin star --virtual
 //! ```
@@ -75,13 +82,13 @@ const FULL_DELTA: usize = 1 << 20;
 #[derive(Debug, Default)]
 struct Link {
     neighbour: String,
-    /// Every value queued for the neighbour. A value's index is its offset in the stream.
-    stream: Vec<Value>,
-    /// How many values in `stream` the neighbour has acknowledged.
+    /// How many of our values the neighbour has acknowledged. This is the offset of `unacked[0]`.
     acked: usize,
+    /// The values after those. We keep each one until it is acknowledged.
+    unacked: Vec<Value>,
     /// How many values we have received from the neighbour. This is our ack.
     received: usize,
-    /// When to send or retransmit `stream[acked..]`.
+    /// When to send or retransmit `unacked`.
     send_at: Option<Instant>,
     /// The deadline for sending our ack.
     ack_at: Option<Instant>,
@@ -92,13 +99,13 @@ struct Link {
 impl Link {
     /// The unacknowledged values, or as many of them as fill a delta.
     fn next_values(&self) -> &[Value] {
-        let mut end = self.acked;
+        let mut end = 0;
         let mut bytes = 0;
-        while end < self.stream.len() && bytes < FULL_DELTA {
-            bytes += self.stream[end].length();
+        while end < self.unacked.len() && bytes < FULL_DELTA {
+            bytes += self.unacked[end].length();
             end += 1;
         }
-        &self.stream[self.acked..end]
+        &self.unacked[..end]
     }
 }
 
@@ -203,7 +210,7 @@ impl Star {
         let send_at = if self.is_hub { now + BATCH_TIME } else { now };
         for link in &mut self.links {
             if link.neighbour != sender {
-                link.stream.push(value.clone());
+                link.unacked.push(value.clone());
                 // The first value in a batch sets the batch's deadline. If only a retransmission
                 // is pending, the new value brings it forward.
                 if !link.has_backlog && link.send_at.is_none_or(|time| time > send_at) {
@@ -227,11 +234,12 @@ impl Star {
 
         // A delayed message carries a stale ack, so keep the highest. An ack past the end of the
         // stream was meant for an earlier run of this node.
-        if link.acked < ack && ack <= link.stream.len() {
+        if link.acked < ack && ack <= link.acked + link.unacked.len() {
+            link.unacked.drain(..ack - link.acked);
             link.acked = ack;
             if link.has_backlog {
                 link.send_at = Some(now);
-            } else if ack == link.stream.len() {
+            } else if link.unacked.is_empty() {
                 link.send_at = None;
             }
         }
@@ -270,7 +278,7 @@ impl Star {
             });
 
             let sent = values.len();
-            link.has_backlog = link.acked + sent < link.stream.len();
+            link.has_backlog = sent < link.unacked.len();
             link.send_at = (sent > 0).then_some(now + RETRANSMIT_AFTER);
             link.ack_at = None;
         }
