@@ -134,11 +134,16 @@ impl<'a> Spread<'a> {
         ))
     }
 
-    /// When a node last received the value, from a client or in one of these messages.
-    fn last_receipt(&self, node: usize, messages: &[usize]) -> Option<Mark> {
+    /// Each time that a node received the value, from a client or in one of these messages.
+    fn receipts(&self, node: usize, messages: &[usize]) -> Vec<Mark> {
         let given = self.item.given.iter().filter(|(_, to)| *to == node);
         let arrivals = self.messages_to(node, messages).filter_map(|it| it.arrived);
-        given.map(|(at, _)| *at).chain(arrivals).max()
+        given.map(|(at, _)| *at).chain(arrivals).collect()
+    }
+
+    /// The last of the [`receipts`](Self::receipts).
+    fn last_receipt(&self, node: usize, messages: &[usize]) -> Option<Mark> {
+        self.receipts(node, messages).into_iter().max()
     }
 
     /// The first delivered message that mentions the value and was sent to `node` after `since`.
@@ -174,7 +179,12 @@ impl<'a> Spread<'a> {
             let failure = "dropped and not sent again";
             (Progress::Sent, first.sent, failure, text)
         } else if let Some(received) = received {
-            let [at, killed] = [received, since].map(|at| seconds(at.time));
+            // Later copies added nothing, so name the first one that this kill wiped out.
+            let receipts = self.receipts(node, &self.carriers).into_iter();
+            let first = receipts
+                .filter(|at| self.run.next_kill(node, *at) == Some(since))
+                .min();
+            let [at, killed] = [first.unwrap_or(received), since].map(|at| seconds(at.time));
             let text = format!(
                 "{name} received it at {at} and was killed at {killed}. It was never retransmitted."
             );

@@ -119,6 +119,9 @@ fn a_value_is_lost_when_all_its_holders_are_killed() {
     let forgotten =
         "n0 received it at 0.300 s and was killed at 0.330 s. It was never retransmitted.";
     check(&one, forgotten);
+
+    let copy = "315 n1 n0 {\"type\":\"gossip\",\"value\":6}\n330 kill 0";
+    check(&one.replace("330 kill 0", copy), forgotten);
 }
 
 #[test]
