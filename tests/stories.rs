@@ -171,8 +171,10 @@ fn end_stops_a_story_for_other_programs_too() {
 #[test]
 fn warming_up_does_not_shift_a_storys_step_times() {
     let story = "nodes 3\nwarm\n300 broadcast n1 11\n";
+    let traces = trace_text(0, "warm", "--bin flood", story).stdout;
+    traces.assert_contains("0.300 s  |    @    |     c1 sends it to n1");
     let transcript = trace_text(0, "warm", "--bin star", story).stdout;
-    transcript.assert_contains("0.300 s  |    @    |     c1 sends it to n1");
+    transcript.assert_contains("0.300 s  |    @    |     a client sends n1 the value 11");
 }
 
 #[test]

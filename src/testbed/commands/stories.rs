@@ -23,13 +23,27 @@ const SETTLE_TIME: Duration = Duration::from_secs(5);
 /// The delay between sending the warm-up values and starting the story.
 const WARM_UP: Duration = Duration::from_secs(2);
 
-/// Reads a story from `file`, or returns the default story.
-pub fn read_story(file: Option<&Path>) -> Result<Story, String> {
-    let Some(path) = file else {
-        return transcript::DEFAULT_STORY
-            .parse()
-            .map_err(|bad| format!("the default story's {bad}"));
+/// The story that `trace` runs on `program` if it is given none.
+pub fn default_story(program: Option<&Program>) -> Story {
+    let text = match program.map_or(Kind::Hubcast, |program| program.kind) {
+        Kind::Hubcast => transcript::DEFAULT_STORY.into(),
+        Kind::Star => transcript::star::STORY.into(),
+        // The captions describe hubcast's protocol, so other nodes get only the events.
+        Kind::Flood | Kind::External => {
+            let is_caption = |line: &&str| line.split(' ').nth(1) == Some("say");
+            let lines = transcript::DEFAULT_STORY.split_inclusive('\n');
+            lines.filter(|line| !is_caption(line)).collect::<String>()
+        }
     };
+    text.parse().expect("a built-in story should be valid")
+}
+
+/// Reads a story file.
+///
+/// # Errors
+///
+/// If the file is unreadable or not a valid story.
+pub fn read_story(path: &Path) -> Result<Story, String> {
     let text = std::fs::read(caller::find_path(path))
         .map_err(|error| error.to_string())
         .and_then(|bytes| text::decode(&bytes))

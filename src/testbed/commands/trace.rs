@@ -13,7 +13,7 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use super::play::{Source, saved_page};
-use super::stories::{find_failed_item, items, read_story, story_options};
+use super::stories::{default_story, find_failed_item, items, read_story, story_options};
 use super::story_ending::Ending;
 use super::{job, maelstrom, open_run_dir, print};
 use crate::explain::ExplainedRun;
@@ -21,7 +21,7 @@ use crate::explain::causes;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::ending::{describe_failure, describe_read};
 use crate::explain::causes::timeline::Exchanges;
-use crate::explain::transcript::{self, picture};
+use crate::explain::transcript::{self, Transcript, picture, star};
 use crate::recording::cleanup;
 use crate::recording::reader::{Files, Message, Operation, Party, Recorded};
 use crate::report::store::RunDir;
@@ -70,7 +70,10 @@ impl Trace {
     /// The story to run: the built-in story for `-w`, the given file, or the default.
     fn story(&self) -> Result<Story, String> {
         let Some(workload) = self.workload else {
-            return read_story(self.words.first().map(Path::new));
+            return match self.words.first() {
+                Some(file) => read_story(Path::new(file)),
+                None => Ok(default_story(self.bin.as_ref())),
+            };
         };
         let name = workload.name();
         if let Some(word) = self.words.first() {
@@ -82,7 +85,7 @@ impl Trace {
             Name::Kafka => "0 send n1 11\n0 send n2 12\n2000 read n0\n",
             Name::GCounter | Name::PnCounter => "0 add n1 1\n0 add n2 2\n2000 read n0\n",
             Name::Txn => "0 txn n1 r 1 w 1 6\n2000 txn n2 r 1\n",
-            _ => return read_story(None),
+            _ => return Ok(default_story(self.bin.as_ref())),
         };
         format!("workload {name}\nnodes 3\n{events}")
             .parse()
@@ -157,8 +160,7 @@ fn transcribe(
     let transcript = transcript::run_story(story, &dir.path)?;
     entry.write(&dir.path, Status::Running)?;
 
-    let picture = picture::picture(story, &transcript);
-    fs::write(dir.path.join("story.svg"), picture).map_err(Failure::cannot_write)?;
+    write_picture(story, &transcript, dir)?;
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let ending = Ending::check(story, &files.parse(), transcript.findings);
     write_report(
@@ -172,8 +174,8 @@ fn transcribe(
     Ok((transcript.text + &ending.text(), ending.outcome()))
 }
 
-/// Runs a story against any node program and writes its report. Returns the item traces and the
-/// outcome.
+/// Runs a story against any node program and writes its report. Returns the transcript if it is a
+/// star or else the item traces, and the outcome.
 fn run_with_program(
     story: &Story,
     program: Option<&Program>,
@@ -202,7 +204,15 @@ fn run_with_program(
     findings.warnings.extend(result.describe_flood());
     let ending = Ending::check(story, &run, findings);
     let passed = has_passed(ending.outcome());
-    write_report(story, program, source, &ending.note(), dir, &[])?;
+
+    let transcript = program.and_then(|program| star::narrate(story, program, &run));
+    let sentences = transcript.as_ref().map_or(&[][..], |it| &it.sentences);
+    write_report(story, program, source, &ending.note(), dir, sentences)?;
+    let mut text = String::new();
+    if let Some(transcript) = &transcript {
+        write_picture(story, transcript, dir)?;
+        text += &transcript.text;
+    }
 
     // After a failure, only the item that failed is traced.
     let failed_item = if passed {
@@ -212,9 +222,14 @@ fn run_with_program(
     };
     let (items, omitted) = match failed_item {
         Some(item) => (vec![item], 0),
+        None if transcript.is_some() => (Vec::new(), 0),
         None => items(story, &run),
     };
-    let (mut text, explanations) = trace_items(&result, &run, &items, !passed);
+    let (traces, explanations) = trace_items(&result, &run, &items, !passed);
+    if !text.is_empty() && !traces.is_empty() {
+        text.push('\n');
+    }
+    text += &traces;
     if omitted > 0 {
         let command = caller::adapt_text("./run.sh trace");
         let dir = caller::quote_path(&dir.path);
@@ -231,11 +246,16 @@ fn run_with_program(
         text += &Layout::for_stdout(&options).paragraph(0, 0, &finding);
     }
 
-    text += &describe_captions_and_reads(story, &run);
+    // A transcript has the captions, the reads and the number of messages already.
+    if transcript.is_none() {
+        text += &describe_captions_and_reads(story, &run);
+    }
     if let Some(hidden) = run.describe_hidden_lines(&explanations) {
         text += &fill(&hidden);
     }
-    text += &describe_traffic(&run);
+    if transcript.is_none() {
+        text += &describe_traffic(&run);
+    }
     Ok((text + &ending.text(), ending.outcome()))
 }
 
@@ -285,6 +305,11 @@ fn describe_traffic(run: &Recorded<'_>) -> String {
         count => format!(", and {} to services", plural(count, "request")),
     };
     format!("The nodes sent {messages}{requests}.\n")
+}
+
+fn write_picture(story: &Story, transcript: &Transcript, dir: &RunDir) -> Result<(), Failure> {
+    let picture = picture::picture(story, transcript);
+    fs::write(dir.path.join("story.svg"), picture).map_err(Failure::cannot_write)
 }
 
 /// Writes a story's report from the recording in `dir`.

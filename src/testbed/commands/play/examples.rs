@@ -2,6 +2,7 @@
 
 use hubcast::workload::Name;
 
+use crate::explain::transcript::star;
 use crate::report::page::{list, strings};
 use crate::sim::nodes::program::{Kind, Program};
 
@@ -22,6 +23,9 @@ const FOR_HUBCAST: &[(&str, &str)] = &[
     example!("The hub dies", "tests/stories/hub-away.story"),
     example!("The leader dies", "tests/stories/leader-dies.story"),
 ];
+
+/// Shown for the star, before the lesson's stories.
+const FOR_STAR: &[(&str, &str)] = &[("The star at work", star::STORY)];
 
 /// The lesson's stories, which suit any broadcast node.
 const FOR_BROADCAST: &[(&str, &str)] = &[
@@ -91,6 +95,7 @@ const FOR_LOG: &[(&str, &str)] = &[
 pub fn as_json(program: Option<&Program>, workload: Name) -> String {
     let examples = match (program.map(|program| program.kind), workload) {
         (None | Some(Kind::Hubcast), _) => FOR_HUBCAST,
+        (Some(Kind::Star), _) => &[FOR_STAR, FOR_BROADCAST].concat(),
         (_, Name::Broadcast) => FOR_BROADCAST,
         (_, Name::GCounter | Name::PnCounter) => FOR_COUNTER,
         (_, Name::Kafka) => FOR_LOG,

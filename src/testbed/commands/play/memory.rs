@@ -2,7 +2,7 @@
 
 use crate::commands::stories::story_options;
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::transcript;
+use crate::explain::transcript::{self, star};
 use crate::recording::reader::Files;
 use crate::recording::scratch::Scratch;
 use crate::recording::writer::Recording;
@@ -12,7 +12,7 @@ use crate::sim::story::Story;
 use crate::support::failure::Failure;
 
 /// Runs a story against hubcast or one of the lesson's nodes. Returns the recording and, for
-/// hubcast only, the transcript's sentences.
+/// hubcast and the star, the transcript's sentences.
 ///
 /// # Errors
 ///
@@ -20,14 +20,18 @@ use crate::support::failure::Failure;
 /// written.
 pub fn run(story: &Story, program: Option<&Program>) -> Result<(Files, Vec<Sentence>), String> {
     let dir = Scratch::new().map_err(|error| Failure::cannot_write(error).text)?;
-    let sentences = if program.is_none() && transcript::can_describe(story) {
-        transcript::run_story(story, dir.path()).map(|transcript| transcript.sentences)
-    } else {
-        let mut recording = Recording::create(dir.path()).map_err(|failure| failure.text)?;
-        recording.has_values = true;
-        let options = story_options(story, program, dir.path())?;
-        run_virtual(&options, recording, None, false).map(|_| Vec::new())
-    };
-    let sentences = sentences.map_err(|failure| failure.text)?;
-    Ok((Files::read(dir.path())?, sentences))
+    if program.is_none() && transcript::can_describe(story) {
+        let transcript =
+            transcript::run_story(story, dir.path()).map_err(|failure| failure.text)?;
+        return Ok((Files::read(dir.path())?, transcript.sentences));
+    }
+
+    let mut recording = Recording::create(dir.path()).map_err(|failure| failure.text)?;
+    recording.has_values = true;
+    let options = story_options(story, program, dir.path())?;
+    run_virtual(&options, recording, None, false).map_err(|failure| failure.text)?;
+
+    let files = Files::read(dir.path())?;
+    let transcript = program.and_then(|program| star::narrate(story, program, &files.parse()));
+    Ok((files, transcript.unwrap_or_default().sentences))
 }

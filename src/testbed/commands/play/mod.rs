@@ -105,7 +105,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         NEW_STORY
     };
     let story = match (&options.file, &options.workload) {
-        (Some(file), _) => read_story(Some(file)).map_err(Failure::usage)?.text,
+        (Some(file), _) => read_story(file).map_err(Failure::usage)?.text,
         (None, Some(name)) => format!("workload {name}\n{initial}"),
         (None, None) => initial.into(),
     };

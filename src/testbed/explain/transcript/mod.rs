@@ -14,6 +14,9 @@
 //!
 //! **The run.** The [engine](crate::run::engine) executes the story, as it does for any program.
 //! The tracer is the nodes' [`Host`], so it can inspect each node before and after a turn.
+//!
+//! **The star** has no log events and is not inspected. [`star`] writes its transcript afterwards,
+//! from the recording.
 
 mod events;
 mod forecast;
@@ -22,7 +25,9 @@ mod log;
 mod messages;
 mod packet;
 pub mod picture;
+pub mod star;
 mod steps;
+mod text;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
@@ -35,7 +40,7 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 use hubcast::workload::json_set::JsonBroadcast;
 
-use crate::explain::causes::diagram::{self, Sentence};
+use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::ending::Findings;
 use crate::recording::writer::Recording;
 use crate::run::engine::Engine;
@@ -59,9 +64,6 @@ pub const DEFAULT_STORY: &str = include_str!("../../sim/story/default.story");
 ///
 /// It leaves enough time for a leaf to probe three times, or for a node to recover from a restart.
 pub const MAX_REST: Duration = Duration::from_secs(10);
-
-/// How many lanes fit next to the text in 80 columns. Larger stories get only the text.
-const MAX_LANES: usize = 9;
 
 const LEGEND: &str = "\
 @ client request   o sent   *<--- received   x--- dropped
@@ -312,26 +314,10 @@ fn spaced(items: impl IntoIterator<Item = impl ToString>) -> String {
 
 impl Tracer<'_> {
     fn describe_start(&mut self) {
-        let names: Vec<String> = (0..self.story.nodes).map(cluster::name).collect();
-        let leaves = match self.story.nodes {
-            2 => "n1 is its leaf".into(),
-            3 => "n1 and n2 are its leaves".into(),
-            nodes => format!("n1 to n{} are its leaves", nodes - 1),
-        };
-        let ms = self.story.latency.as_millis();
-        let rest = if self.story.is_log() {
-            " and the leader of term 0".into()
-        } else {
-            format!(", {leaves}")
-        };
-        let words = format!("n0 is the hub{rest}; latency {ms} ms");
-        if self.story.nodes > MAX_LANES {
-            self.transcript.text = diagram::head([], &words);
-            return;
+        if text::has_lanes(self.story) {
+            self.transcript.text = LEGEND.lines().map(terminal::fill).collect();
         }
-        let names = names.iter().map(String::as_str);
-        self.transcript.text =
-            LEGEND.lines().map(terminal::fill).collect::<String>() + &diagram::head(names, &words);
+        self.transcript.text += &text::heading(self.story, "");
     }
 
     /// Adds the closing summary: why the run ended and which values each node has.
@@ -346,39 +332,12 @@ impl Tracer<'_> {
         let result = if self.story.is_log() {
             self.logs()
         } else {
-            self.describe_values()
+            let has_value = |node, value| self.values(node).contains(value);
+            let is_down = |node| self.is_down(node);
+            text::describe_values(self.story, &self.accepted, is_down, has_value)
         };
         let words = format!("{reason} after {messages} messages: {result}");
         self.line(Style::Bold, &[], &words);
-    }
-
-    /// Describes which accepted values each node has, for the closing summary.
-    fn describe_values(&self) -> String {
-        let (mut incomplete, mut down, mut lost) =
-            (Vec::new(), String::new(), self.accepted.clone());
-        for node in 0..self.story.nodes {
-            if self.is_down(node) {
-                down += &format!("; n{node} is down");
-                continue;
-            }
-            let is_missing = |value: &i64| !self.values(node).contains(*value);
-            lost.retain(is_missing);
-            let missing = spaced(self.accepted.iter().copied().filter(is_missing));
-            if !missing.is_empty() {
-                incomplete.push(format!("n{node} is missing {missing}"));
-            }
-        }
-        let accepted = spaced(&self.accepted);
-        match lost.len() {
-            _ if accepted.is_empty() => "no node has accepted a value".into(),
-            0 if !incomplete.is_empty() => {
-                format!("of the values {accepted}, {}{down}", incomplete.join(", "))
-            }
-            0 if down.is_empty() => format!("all nodes have {accepted}"),
-            0 => format!("all running nodes have {accepted}{down}"),
-            1 => format!("the acknowledged value {} was lost", spaced(lost)),
-            _ => format!("the acknowledged values {} were lost", spaced(lost)),
-        }
     }
 
     fn values(&self, node: usize) -> &IntervalSet {
@@ -413,11 +372,7 @@ impl Tracer<'_> {
             is_fault: false,
             words: words.into(),
         };
-        self.transcript.text += &match self.story.nodes {
-            lanes @ ..=MAX_LANES => diagram::draw(lanes, marks, &sentence, style),
-            _ => diagram::draw(0, &[], &sentence, style),
-        };
-        self.transcript.sentences.push(sentence);
+        self.transcript.add(self.story, style, sentence);
     }
 
     fn is_down(&self, node: usize) -> bool {

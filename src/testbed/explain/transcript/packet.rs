@@ -7,7 +7,8 @@ use hubcast::link::Segment;
 use hubcast::message::{Fields, Message};
 
 use super::log::describe;
-use super::{Kind, Style, cluster, spaced};
+use super::text::describe_delta;
+use super::{Kind, Style, cluster};
 use crate::recording::event::read_pair;
 
 /// A message in flight between two nodes, with its description.
@@ -138,11 +139,7 @@ fn describe_flags(packet: &mut Packet) {
 
 /// Describes a segment: its first offset, items, ack and reported gaps.
 fn describe_segment(segment: &Segment<i64>) -> String {
-    let mut text = format!("ack {}", segment.ack);
-    if !segment.items.is_empty() {
-        let items = spaced(&segment.items);
-        text = format!("delta {}:[{items}], {text}", segment.offset);
-    }
+    let mut text = describe_delta(segment.offset, &segment.items, segment.ack);
     if let Some((next, _)) = segment.next {
         let _ = write!(text, ", next {next}");
     }

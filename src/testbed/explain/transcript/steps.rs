@@ -1,64 +1,26 @@
 //! Describes story steps: client requests and faults.
 
+use std::collections::BTreeSet;
+
 use super::{Style, Tracer};
 use crate::sim::story::Action;
 
 impl Tracer<'_> {
     /// Describes a step just before it is executed.
     pub(super) fn describe_step(&mut self, step: &Action) {
-        let (node, words) = match step {
+        match step {
             Action::Broadcast(node, value) | Action::Send(node, value) => {
-                return self.describe_request(*node, *value);
+                self.describe_request(*node, *value);
             }
-            Action::Say(text) => return self.line(Style::Bold, &[], text),
-            // Stories with these requests are never transcribed.
-            Action::Add(..) | Action::Read(_) | Action::Txn(..) => return,
-            Action::Commit(..) | Action::Committed(_) => return,
-            Action::Lose(..) | Action::LoseEither(..) | Action::End => return,
-
-            Action::Isolate(node) => {
-                let words = format!("PARTITION: n{node} is cut off from all other nodes");
-                (*node, words)
+            Action::Say(text) => self.line(Style::Bold, &[], text),
+            _ => {
+                let (nodes, has_journal) = (self.story.nodes, self.story.has_journals);
+                if let Some((node, words)) = describe_fault(step, nodes, has_journal, &mut self.cut)
+                {
+                    self.line(Style::Bold, &[(node, '#')], &words);
+                }
             }
-            Action::Cut(src, dest) => {
-                let words = format!("ONE-WAY CUT: n{dest} receives no messages from n{src}");
-                (*src, words)
-            }
-            Action::CutLink(one, other) => {
-                let words = format!("CUT: n{one} and n{other} cannot reach each other");
-                (*one, words)
-            }
-
-            Action::HealNode(node) => {
-                let words = format!("HEAL: n{node} is reconnected to the other nodes");
-                (*node, words)
-            }
-            Action::HealLink(one, other) => {
-                let words = format!("HEAL: the link between n{one} and n{other} is restored");
-                (*one, words)
-            }
-            Action::Heal => {
-                // The step names no node, so its mark goes to the one with the most cut links.
-                let count = |node: usize| self.cut.iter().filter(|(src, _)| *src == node).count();
-                let node = (0..self.story.nodes).max_by_key(|node| count(*node));
-                let words = "HEAL: all links are restored; the nodes are not notified";
-                (node.unwrap_or_default(), words.into())
-            }
-
-            Action::Kill(node) => {
-                let journal = if self.story.has_journals {
-                    ", but not its journal"
-                } else {
-                    ""
-                };
-                let words = format!("KILL: n{node} crashes and loses its memory{journal}");
-                (*node, words)
-            }
-            Action::Start(node) => (*node, format!("START: n{node} restarts")),
-        };
-
-        step.change_cuts(self.story.nodes, &mut self.cut);
-        self.line(Style::Bold, &[(node, '#')], &words);
+        }
     }
 
     fn describe_request(&mut self, node: usize, value: i64) {
@@ -75,4 +37,60 @@ impl Tracer<'_> {
         let words = format!("a client sends n{node} the {item} {value}{reply}");
         self.line(Style::Plain, &[(node, '@')], &words);
     }
+}
+
+/// Describes a step that begins or ends a fault, and applies it to the `cut` links. Returns the node
+/// whose lane it marks, and the sentence. `None` for other steps, and for `lose`, which shows only
+/// once it drops a message.
+pub(super) fn describe_fault(
+    step: &Action,
+    nodes: usize,
+    has_journal: bool,
+    cut: &mut BTreeSet<(usize, usize)>,
+) -> Option<(usize, String)> {
+    let described = match step {
+        Action::Isolate(node) => {
+            let words = format!("PARTITION: n{node} is cut off from all other nodes");
+            (*node, words)
+        }
+        Action::Cut(src, dest) => {
+            let words = format!("ONE-WAY CUT: n{dest} receives no messages from n{src}");
+            (*src, words)
+        }
+        Action::CutLink(one, other) => {
+            let words = format!("CUT: n{one} and n{other} cannot reach each other");
+            (*one, words)
+        }
+
+        Action::HealNode(node) => {
+            let words = format!("HEAL: n{node} is reconnected to the other nodes");
+            (*node, words)
+        }
+        Action::HealLink(one, other) => {
+            let words = format!("HEAL: the link between n{one} and n{other} is restored");
+            (*one, words)
+        }
+        Action::Heal => {
+            // The step names no node, so its mark goes to the one with the most cut links.
+            let count = |node: usize| cut.iter().filter(|(src, _)| *src == node).count();
+            let node = (0..nodes).max_by_key(|node| count(*node));
+            let words = "HEAL: all links are restored; the nodes are not notified";
+            (node.unwrap_or_default(), words.into())
+        }
+
+        Action::Kill(node) => {
+            let journal = if has_journal {
+                ", but not its journal"
+            } else {
+                ""
+            };
+            let words = format!("KILL: n{node} crashes and loses its memory{journal}");
+            (*node, words)
+        }
+        Action::Start(node) => (*node, format!("START: n{node} restarts")),
+        _ => return None,
+    };
+
+    step.change_cuts(nodes, cut);
+    Some(described)
 }

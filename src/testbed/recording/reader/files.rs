@@ -211,6 +211,7 @@ impl<'a> Recorded<'a> {
                 self.flood = Some(flood);
             }
 
+            RunEvent::Begin => self.began = now,
             RunEvent::InputEnd => self.input_ended = Some(now),
             RunEvent::Truncated => self.is_truncated = true,
             _ => {}

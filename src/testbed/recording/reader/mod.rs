@@ -60,6 +60,8 @@ pub struct Recorded<'a> {
     pub flood: Option<Flood>,
     /// Indices into [`Recorded::operations`] where the testbed replaced a client.
     pub replaced_clients: Vec<usize>,
+    /// Where the story begins. Anything earlier is its setup and warm-up.
+    pub began: Mark,
     /// When the nodes' stdin was closed. Any later output had been stuck in a buffer.
     pub input_ended: Option<Mark>,
     /// The consistency models for transactions, if the caller knows them.
@@ -226,6 +228,12 @@ impl<'a> Recorded<'a> {
                 Some(wanted) => wanted == id,
                 None => message.kind().strip_suffix("_ok") == Some(request.kind()),
             })
+    }
+
+    /// Whether a node was killed or paused `at` that point.
+    pub fn is_down_at(&self, node: usize, at: Mark) -> bool {
+        let covers = |outage: &Outage| outage.start <= at && outage.end.is_none_or(|end| at < end);
+        self.outages[node].iter().any(covers)
     }
 
     /// When the node was next killed after `after`.

@@ -1,0 +1,160 @@
+//! Merges a story's steps with its recording into one list of events, in time order.
+
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+use super::HUB;
+use crate::explain::transcript::warm_up;
+use crate::recording::reader::{Completion, Message, Operation, Recorded, content};
+use crate::sim::story::{Action, Story};
+use crate::sim::world::network::DropReason;
+use crate::workloads::Mark;
+
+/// A message between two nodes, in the star's wire format.
+#[derive(Debug)]
+pub struct Delta {
+    pub src: usize,
+    pub dest: usize,
+    pub offset: u64,
+    pub values: Vec<i64>,
+    pub ack: u64,
+    pub sent: Mark,
+    pub arrived: Option<Mark>,
+    pub dropped: Option<(Mark, DropReason)>,
+}
+
+/// Something that a transcript describes. A number is an index into the run's deltas.
+#[derive(Debug)]
+pub enum Event<'a> {
+    /// A step of the story other than a request.
+    Step(&'a Action),
+    /// A client sends a request to this node.
+    Request(usize, &'a Operation<'a>),
+    /// A node replies to a request that was sent to it while it was down.
+    LateReply(usize, &'a Operation<'a>),
+    Sent(usize),
+    Arrived(usize),
+    Dropped(usize, DropReason),
+}
+
+impl Delta {
+    /// Reads a message between nodes. `None` unless it has exactly a delta's fields, and is from or
+    /// to the hub.
+    fn read(message: &Message<'_>) -> Option<Delta> {
+        let (src, dest) = message.link()?;
+        let body = message.body.load();
+        let is_spoke = (src == HUB) != (dest == HUB);
+        if !is_spoke || message.kind() != "delta" || content(&body).count() != 3 {
+            return None;
+        }
+
+        let count = |name| u64::try_from(body.get(name)?.as_int()?).ok();
+        let values = body.get("values")?.as_array()?.iter().map(Json::as_int);
+        Some(Delta {
+            src,
+            dest,
+            offset: count("offset")?,
+            values: values.collect::<Option<_>>()?,
+            ack: count("ack")?,
+            sent: message.sent,
+            arrived: message.arrived,
+            dropped: message.dropped,
+        })
+    }
+
+    /// One past the offset of its last value.
+    pub fn end(&self) -> u64 {
+        self.offset + self.values.len() as u64
+    }
+}
+
+/// The messages between nodes, in send order. `None` if any of them is not a delta.
+pub fn read_deltas(run: &Recorded<'_>) -> Option<Vec<Delta>> {
+    let messages = run.messages.iter();
+    messages
+        .filter(|message| message.is_between_servers())
+        .map(Delta::read)
+        .collect()
+}
+
+/// The events of the warm-up and the story, in time order.
+pub fn list_events<'a>(
+    story: &'a Story,
+    run: &'a Recorded<'a>,
+    deltas: &[Delta],
+) -> Vec<(Mark, Event<'a>)> {
+    let mut events = list_steps(story, run);
+    for (index, delta) in deltas.iter().enumerate() {
+        events.push((delta.sent, Event::Sent(index)));
+        events.extend(delta.arrived.map(|at| (at, Event::Arrived(index))));
+        if let Some((at, reason)) = delta.dropped {
+            events.push((at, Event::Dropped(index, reason)));
+        }
+    }
+
+    // The sort is stable, so a step stays ahead of whatever it causes.
+    events.sort_by_key(|(at, _)| order(*at));
+    events
+}
+
+/// Orders events by time, and simultaneous ones as they were recorded.
+fn order(at: Mark) -> (Instant, u64) {
+    (at.time, at.index)
+}
+
+/// The steps of the warm-up and the story, each at its place in the recording.
+fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'a>)> {
+    // Each request is one operation. Those that are left over are the final reads.
+    let mut operations = run.operations.iter();
+    let mut events = Vec::new();
+    for (node, operation) in operations.by_ref().take(warm_up(story).len()).enumerate() {
+        events.push((operation.begun, Event::Request(node, operation)));
+    }
+
+    let mut previous = run.began;
+    for (time, action) in &story.actions {
+        // A step that left no trace in the recording directly follows the step before it.
+        let earliest = Mark {
+            index: previous.index,
+            time: previous.time.max(*time),
+        };
+
+        let request = action
+            .target_node()
+            .and_then(|node| Some((node, operations.next()?)));
+        let (at, event) = match request {
+            Some((node, operation)) => (operation.begun, Event::Request(node, operation)),
+            None => (
+                find_outage(run, action, earliest).unwrap_or(earliest),
+                Event::Step(action),
+            ),
+        };
+        events.push((at, event));
+        events.extend(request.and_then(|(node, operation)| find_late_reply(run, node, operation)));
+        previous = at;
+    }
+    events
+}
+
+/// Where the recording has a step that kills or starts a node, if `action` is one.
+fn find_outage(run: &Recorded<'_>, action: &Action, earliest: Mark) -> Option<Mark> {
+    let is_due = |at: &Mark| at.index > earliest.index;
+    match *action {
+        Action::Kill(node) => run.outages[node].iter().map(|it| it.start).find(is_due),
+        Action::Start(node) => run.outages[node]
+            .iter()
+            .filter_map(|it| it.end)
+            .find(is_due),
+        _ => None,
+    }
+}
+
+fn find_late_reply<'a>(
+    run: &Recorded<'_>,
+    node: usize,
+    operation: &'a Operation<'a>,
+) -> Option<(Mark, Event<'a>)> {
+    let is_late = operation.outcome == Completion::Ok && run.is_down_at(node, operation.begun);
+    let at = operation.ended.filter(|_| is_late)?;
+    Some((at, Event::LateReply(node, operation)))
+}

@@ -1,0 +1,91 @@
+//! The parts of a transcript that are the same for every node: its heading, rows and summary.
+
+use std::collections::BTreeSet;
+
+use super::{Transcript, spaced};
+use crate::explain::causes::diagram::{self, Sentence};
+use crate::sim::nodes::cluster;
+use crate::sim::story::Story;
+use crate::support::terminal::Style;
+
+/// How many lanes fit next to the text in 80 columns. Larger stories get only the text.
+const MAX_LANES: usize = 9;
+
+/// Whether a story's transcript has a space-time diagram, and so needs a legend for its marks.
+pub(super) fn has_lanes(story: &Story) -> bool {
+    story.nodes <= MAX_LANES
+}
+
+/// The row that names the lanes and the nodes' roles. `remark` follows the roles.
+pub(super) fn heading(story: &Story, remark: &str) -> String {
+    let roles = match story.nodes {
+        _ if story.is_log() => " and the leader of term 0".into(),
+        2 => ", n1 is its leaf".into(),
+        3 => ", n1 and n2 are its leaves".into(),
+        nodes => format!(", n1 to n{} are its leaves", nodes - 1),
+    };
+    let latency = story.latency.as_millis();
+    let words = format!("n0 is the hub{roles}{remark}; latency {latency} ms");
+
+    let lanes = if has_lanes(story) { story.nodes } else { 0 };
+    let names: Vec<String> = (0..lanes).map(cluster::name).collect();
+    diagram::head(names.iter().map(String::as_str), &words)
+}
+
+impl Transcript {
+    /// Adds a sentence, and its row to the text.
+    pub(super) fn add(&mut self, story: &Story, style: Style, sentence: Sentence) {
+        self.text += &if has_lanes(story) {
+            diagram::draw(story.nodes, &sentence.marks, &sentence, style)
+        } else {
+            diagram::draw(0, &[], &sentence, style)
+        };
+        self.sentences.push(sentence);
+    }
+}
+
+/// A delta in the transcript's notation: `delta 4:[11 12], ack 2`, or `ack 2` without values.
+pub(super) fn describe_delta(offset: u64, values: &[i64], ack: u64) -> String {
+    if values.is_empty() {
+        format!("ack {ack}")
+    } else {
+        format!("delta {offset}:[{}], ack {ack}", spaced(values))
+    }
+}
+
+/// Says which of the `accepted` values the nodes have at the end of a story.
+pub(super) fn describe_values(
+    story: &Story,
+    accepted: &BTreeSet<i64>,
+    is_down: impl Fn(usize) -> bool,
+    has_value: impl Fn(usize, i64) -> bool,
+) -> String {
+    let mut incomplete = Vec::new();
+    let mut down = String::new();
+    let mut lost = accepted.clone();
+    for node in 0..story.nodes {
+        if is_down(node) {
+            down += &format!("; n{node} is down");
+            continue;
+        }
+
+        let is_missing = |value: &i64| !has_value(node, *value);
+        lost.retain(is_missing);
+        let missing = spaced(accepted.iter().copied().filter(is_missing));
+        if !missing.is_empty() {
+            incomplete.push(format!("n{node} is missing {missing}"));
+        }
+    }
+
+    let accepted = spaced(accepted);
+    match lost.len() {
+        _ if accepted.is_empty() => "no node has accepted a value".into(),
+        0 if !incomplete.is_empty() => {
+            format!("of the values {accepted}, {}{down}", incomplete.join(", "))
+        }
+        0 if down.is_empty() => format!("all nodes have {accepted}"),
+        0 => format!("all running nodes have {accepted}{down}"),
+        1 => format!("the acknowledged value {} was lost", spaced(lost)),
+        _ => format!("the acknowledged values {} were lost", spaced(lost)),
+    }
+}
