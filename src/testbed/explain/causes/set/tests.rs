@@ -120,8 +120,9 @@ fn a_value_is_lost_when_all_its_holders_are_killed() {
         "n0 received it at 0.300 s and was killed at 0.330 s. It was never retransmitted.";
     check(&one, forgotten);
 
-    let copy = "315 n1 n0 {\"type\":\"gossip\",\"value\":6}\n330 kill 0";
-    check(&one.replace("330 kill 0", copy), forgotten);
+    let copy = "315 n1 n0 {\"type\":\"gossip\",\"value\":6}\n350 kill 0";
+    let forgotten = forgotten.replace("0.330", "0.350");
+    check(&one.replace("330 kill 0", copy), &forgotten);
 }
 
 #[test]

@@ -153,10 +153,7 @@ fn explain_sending(delta: &Delta, stream: &Stream) -> (Kind, String) {
         ([], []) => match stream.owes_ack_since {
             Some(since) => {
                 let wait = duration(now - since);
-                (
-                    Kind::Ack,
-                    format!("{sends} (waited {wait} to piggyback it)"),
-                )
+                (Kind::Ack, format!("{sends} (alone, after waiting {wait})"))
             }
             None => (Kind::Ack, sends),
         },
