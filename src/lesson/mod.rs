@@ -25,6 +25,7 @@ pages! {
     "03-silence.md" => silence
     "04-the-bill.md" => the_bill
     "05-the-bus.md" => the_bus
+    "underneath.md" => underneath
     "the-full-node.md" => the_full_node
     "06-late-lost-or-dead.md" => late_lost_or_dead
     "07-the-hub-dies.md" => the_hub_dies

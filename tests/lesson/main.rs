@@ -2,7 +2,7 @@
 //!
 //! | command | what it checks |
 //! |---|---|
-//! | `cargo test --test lesson` | listings and links |
+//! | `cargo test --test lesson` | listings, links, and the Rust programs' warnings and JSON |
 //! | `./run.sh lesson` | each program's stories, all commands in virtual time, and the links in `cargo doc` |
 //! | `./run.sh lesson challenges` | the challenges and the chapters' other slow runs |
 //!
@@ -22,11 +22,13 @@
 mod commands;
 mod compare;
 mod figures;
+mod json;
 mod links;
 mod outputs;
 mod pages;
 mod pictures;
 mod programs;
+mod rust;
 
 #[path = "../support/processes.rs"]
 mod processes;

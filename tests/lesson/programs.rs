@@ -10,6 +10,7 @@
 //! | `log STORY PROGRAM NODE` | this node's stderr during the story |
 //! | `break STORY PROGRAM` | the output of chapter 12's tester for this program |
 //! | `hubcast ARGUMENTS` | this command's output |
+//! | `shell` | the output of the `sh` block above it, which `rust.rs` checks |
 //! | `excerpt` | code that needs a package, and so is not tested here |
 //!
 //! An output may be an excerpt, with `...` in place of the lines it leaves out. `break` and
@@ -27,6 +28,7 @@ use crate::compare::{Match, Tolerance, compare, correct, split};
 use crate::outputs::capture;
 use crate::pages::{chapters, code_blocks, find_files, may_refresh, read, reference, root, write};
 use crate::processes::require;
+use crate::rust;
 
 const PROGRAMS: &str = "src/lesson/programs";
 const STORIES: &str = "src/lesson/stories";
@@ -168,18 +170,25 @@ fn the_contents_list_only_challenges_each_chapter_passes() {
     );
 }
 
-/// Returns the path to a runnable program, building it first if it is written in Go.
+/// Returns the path to a runnable program, building it first if it is written in Go or Rust.
 fn prepare(program: &str) -> PathBuf {
     let path = root().join(PROGRAMS).join(program);
-    let Some(name) = program.strip_suffix(".go") else {
-        return path;
-    };
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("programs");
-    let built = dir.join(name);
-    let mut go = Command::new("go");
-    go.args(["build", "-o"]).args([&built, &path]);
-    go.env("GOCACHE", dir.join("go")).env("GOPROXY", "off");
-    let status = go.status().expect("go should be installed");
+    let built = dir.join(program.replace('.', "-"));
+    let mut compiler = match program.rsplit_once('.') {
+        Some((_, "go")) => {
+            let mut go = Command::new("go");
+            go.env("GOCACHE", dir.join("go")).env("GOPROXY", "off");
+            go.arg("build");
+            go
+        }
+        Some((_, "rs")) => rust::compiler(&["-O"]),
+        _ => return path,
+    };
+
+    std::fs::create_dir_all(&dir).unwrap();
+    let status = compiler.arg("-o").args([&built, &path]).status();
+    let status = status.expect("the compiler should be installed");
     assert!(status.success(), "{program} does not compile");
     built
 }
@@ -346,8 +355,8 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
         for program in programs {
             let (_, actual) = program.rsplit_once('.').unwrap();
             assert!(
-                ["py", "js", "go"].contains(&actual),
-                "{program} should end in .py, .js or .go"
+                ["py", "js", "go", "rs"].contains(&actual),
+                "{program} should end in .py, .js, .go or .rs"
             );
             if actual != extension {
                 continue;
@@ -388,6 +397,21 @@ fn go_story_output_matches_the_lesson() {
     play_stories("go", "go", 2);
 }
 
+#[test]
+#[ignore = "compiles Rust, and plays stories in real time: ./run.sh lesson"]
+fn rust_story_output_matches_the_lesson() {
+    play_stories("rs", "rustc", 8);
+}
+
+/// Replaces the name of a Rust program with the path to its build.
+fn build_argument(word: String) -> String {
+    if word.ends_with(".rs") {
+        prepare(&word).to_string_lossy().into_owned()
+    } else {
+        word
+    }
+}
+
 /// Runs the chapters' commands, filtered by tolerance.
 fn run_commands(name: &str, jobs: usize, is_selected: impl Fn(Tolerance) -> bool) {
     let blocks = blocks();
@@ -411,9 +435,9 @@ fn run_commands(name: &str, jobs: usize, is_selected: impl Fn(Tolerance) -> bool
             Tolerance::Figures
         };
         let can_run = || command[0] != "python3" || require("python3");
-        (is_selected(tolerance) && can_run()).then_some(Run {
+        (is_selected(tolerance) && can_run()).then(|| Run {
             block,
-            command,
+            command: command.into_iter().map(build_argument).collect(),
             tolerance,
         })
     });

@@ -28,6 +28,9 @@ const FILES: &[(&str, &str)] = files! {
         "13-log.go" "13-log.py" "13-reads.py" "13-same.py" "13-write.py"
         "timetable-1-late.py" "timetable-2-both.py"
         "timetable-3-clock.py" "timetable-4-wrong.py" "timetable-5-next.py"
+        "01-alone.rs" "01-flood.rs" "02-memory.rs" "03-clock.rs" "03-tidy.rs" "04-star.rs"
+        "05-acks.rs" "json.rs"
+        "underneath-1-search.rs" "underneath-2-buffered.rs" "underneath-3-poll.rs"
     ]
     "stories": [
         "away.story" "bus.story" "busy.story" "chance.story" "coin.story"
@@ -35,7 +38,7 @@ const FILES: &[(&str, &str)] = files! {
         "killed.story" "leader-dies.story" "lost-ack.story" "lost-answer.story" "lost.story"
         "one-way.story" "one.story" "quiet-death.story" "seat-later.story" "seat-restart.story"
         "seat.story" "second.story" "three.story" "three-coins.story" "two-coins.story"
-        "two-logs.story" "two-sends.story" "two-votes.story" "waking.story"
+        "two-logs.story" "two-sends.story" "two-votes.story" "waking.story" "tricky.jsonl"
     ]
 };
 

@@ -1,0 +1,84 @@
+//! Builds the lesson's Rust programs as `hubcast examples` writes them, and runs the shell commands
+//! of "Underneath".
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use crate::pages::{code_blocks, read};
+use crate::processes::files::list_visible;
+use crate::processes::{
+    broadcast, empty_dir, init, installed, output, read_request, run_command, run_with_input, shell,
+};
+
+/// Returns the lesson's `rustc` command, with warnings as errors and these options.
+pub fn compiler(options: &[&str]) -> Command {
+    let mut rustc = Command::new("rustc");
+    rustc.args(["--edition", "2024", "-D", "warnings"]);
+    rustc.args(options);
+    rustc
+}
+
+/// Returns a new directory with the files that a reader gets.
+fn write_examples(name: &str) -> PathBuf {
+    let dir = empty_dir(name);
+    run_command(0, installed(&dir, "examples ."));
+    dir
+}
+
+#[test]
+fn the_rust_programs_compile_without_warnings() {
+    let dir = write_examples("warnings");
+    let mut programs = list_visible(dir.clone());
+    programs.retain(|path| path.extension() == Some("rs".as_ref()) && !path.ends_with("json.rs"));
+    assert!(programs.len() >= 10, "too few programs: {programs:?}");
+
+    // Generating code would take many times as long. The long tests do that.
+    for program in programs {
+        let mut rustc = compiler(&["--emit", "metadata"]);
+        run_command(0, rustc.arg(program).current_dir(&dir));
+    }
+}
+
+#[test]
+#[ignore = "compiles Rust: ./run.sh lesson"]
+fn the_poll_node_joins_a_line_that_takes_several_reads() {
+    let dir = write_examples("long-line");
+    run_command(0, compiler(&["underneath-3-poll.rs"]).current_dir(&dir));
+
+    // Reads of a power of two in size end within these three-byte characters.
+    let value = format!("\"{}\"", "€".repeat(100_000));
+    let input = init("n1") + &broadcast(2, 777).replace("777", &value) + &read_request(3);
+    let node = Command::new(dir.join("underneath-3-poll"));
+    let replies = run_with_input(node, input).with_status(0).stdout;
+    assert_eq!(replies.lines().count(), 3);
+    assert!(replies.contains(&format!(r#""messages":[{value}]"#)));
+}
+
+/// Runs the commands above each `shell` block in one directory, in the page's order. The block
+/// shows consecutive lines of their stdout and stderr, as a terminal would.
+#[test]
+#[ignore = "compiles Rust, and waits: ./run.sh lesson"]
+fn the_shell_commands_print_what_underneath_shows() {
+    let dir = write_examples("shell");
+    let page = read("src/lesson/underneath.md");
+    let blocks = code_blocks(&page);
+
+    let mut count = 0;
+    for (commands, shown) in blocks.iter().zip(&blocks[1..]) {
+        if shown.line_above != "<!-- shell -->" {
+            continue;
+        }
+        assert_eq!(commands.language, "sh", "line {}", commands.start);
+
+        // One node overflows its stack, and needn't leave a core file.
+        let script = format!("ulimit -c 0; exec 2>&1\n{}", commands.lines.join("\n"));
+        let printed = output(shell(&script, "sh").current_dir(&dir)).stdout;
+        let expected = shown.lines.join("\n");
+        assert!(
+            printed.contains(&expected),
+            "the page shows:\n{expected}\nbut the commands print:\n{printed}"
+        );
+        count += 1;
+    }
+    assert!(count >= 6, "expected at least 6 outputs, got {count}");
+}
