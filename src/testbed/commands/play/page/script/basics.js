@@ -16,7 +16,7 @@
  * @typedef {object} Recording
  * @property {any[]} lines The events of `messages.jsonl`.
  * @property {{at: number, mark: string, message: number | null, words: string}[]} sentences
- *   The transcript, with times in microseconds. Only built-in hubcast nodes have one.
+ *   The transcript, with times in microseconds. Only hubcast and the star have one.
  *
  * @typedef {object} Commands What the user can type, quoted for a shell.
  * @property {string} caller The program that made this page, such as `./run.sh`.
@@ -49,6 +49,20 @@ const stderrToggle = /** @type {HTMLInputElement} */ ($('stderr'));
 const isHubcast = DATA.program === 'hubcast';
 /** Whether the page is a recording without a server, so that its story cannot change. */
 const isSaved = DATA.run !== undefined;
+
+/** @type {(body: any) => boolean} Whether a message has the wire format of `src/star.rs`. */
+const isStarDelta = body => body.type === 'delta' && Object.keys(body).length === 4
+  && Number.isInteger(body.offset) && Number.isInteger(body.ack) && Array.isArray(body.values);
+/** @type {(recording: Recording) => boolean} Whether the nodes only exchange such deltas with n0. */
+const isStarRecording = ({lines}) => {
+  const traffic = lines.filter(line => line.event === 'send').map(line => line.message)
+    .filter(({src, dest}) => !/^c\d+$/.test(src) && !/^c\d+$/.test(dest));
+  return traffic.length > 0 && traffic.every(({src, dest, body}) => isStarDelta(body) && (src === 'n0') !== (dest === 'n0'));
+};
+/** Whether the nodes are the star, or a recording of a port of it. */
+const isStar = DATA.program === 'star' || (!isHubcast && DATA.run !== undefined && isStarRecording(DATA.run));
+/** Whether n0 is a hub that batches, and every sender keeps its values until they are acknowledged. */
+const hasHub = isHubcast || isStar;
 
 let story = DATA.story;
 /** @type {Run} */

@@ -89,7 +89,7 @@ const contentsOf = node => {
 /** @type {(a: number, b: number) => boolean} Whether the nodes are expected to use a link. */
 const isMainLink = (a, b) => {
   if (b === SERVICE) return true;
-  return hasHub() ? a === 0 : run.topology?.has(linkId(a, b)) ?? !run.service;
+  return hasHub ? a === 0 : run.topology?.has(linkId(a, b)) ?? !run.service;
 };
 
 const drawLinks = () => {
@@ -99,8 +99,8 @@ const drawLinks = () => {
     link.classList.toggle('cut', isCutAt(a, b, t));
     link.classList.toggle('armed', isArmedAt(link.id, t));
     link.classList.toggle('used', isUsed);
-    // A hub's leaves fall back on their other links. Any other program's appear once it uses them.
-    link.classList.toggle(hasHub() ? 'spare' : 'absent', !isMainLink(a, b) && !isUsed);
+    // hubcast's leaves fall back on their other links. Any other program's appear once it uses them.
+    link.classList.toggle(isHubcast ? 'spare' : 'absent', !isMainLink(a, b) && !isUsed);
   }
 };
 

@@ -3,7 +3,7 @@
 const narrowScreen = matchMedia('(max-width: 600px)');
 const nodeScale = () => Math.min(1, (narrowScreen.matches ? 8 : 9) / (run.nodes + 3));
 /** On the ring, a node's outer side is free of links. But a big ring leaves no room for a hub's messages. */
-const isHubCentred = () => hasHub() && run.nodes > 7;
+const isHubCentred = () => hasHub && run.nodes > 7;
 
 /** @type {number[][]} The position of each node. */
 let places = [];
@@ -69,8 +69,8 @@ const addLink = (a, b) => {
 
 /** The height of the row of buttons between a node and its status. */
 const TOOL_ROW = isSaved ? 0 : 32;
-/** The room above and below the ring for buttons and status. Only hubcast's nodes have a second line of it. */
-const ringMargin = () => ((isHubcast ? 104 : 87) + TOOL_ROW) * nodeScale();
+/** The room above and below the ring for buttons and status. Only hubcast and the star have a second line of it. */
+const ringMargin = () => ((hasHub ? 104 : 87) + TOOL_ROW) * nodeScale();
 const ringTop = () => Math.min(...places.map(([, y]) => y)) - ringMargin();
 /** The height of the row with a central hub's buttons. */
 const HUB_ROW = isSaved ? 0 : 40;
@@ -129,5 +129,5 @@ const layOut = () => {
   for (const a of allNodes()) for (const b of servers.slice(a + 1)) addLink(a, b);
   allNodes().forEach(addNode);
   if (run.service) $('nodes').append(draw('g', {id: 'service', class: 'node'}, draw('circle', {class: 'body', r: 38}), draw('text', {y: 5}, run.service)));
-  $('legend').dataset.shows = [DATA.program, run.workload === 'kafka' ? 'log' : 'gossip'].join(' ');
+  $('legend').dataset.shows = [isStar ? 'star' : DATA.program, run.workload === 'kafka' ? 'log' : 'gossip'].join(' ');
 };

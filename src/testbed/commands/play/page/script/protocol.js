@@ -1,26 +1,38 @@
-// Works out from the messages so far what hubcast's nodes are doing: their roles, and what waits.
+// Works out from the messages so far what hubcast or the star is doing: their roles, and what waits.
 
 /** @typedef {{role: string, status: string[], batch: unknown[]}} NodeState */
 
-const hasHub = () => DATA.program !== 'other';
-
 /**
- * The values that the hub has yet to send to a reachable leaf, or a leaf to the hub.
- * @type {(node: number, sent: Message[], received: Message[]) => unknown[]}
+ * The values that the hub has yet to send to each leaf, or a leaf to the hub. Peers with none are left out.
+ * @type {(node: number, sent: Message[], received: Message[]) => {peer: number, items: unknown[]}[]}
  */
-const findBatch = (node, sent, received) => {
+const findBatches = (node, sent, received) => {
   if (run.workload === 'kafka') return [];
   const arrived = received.flatMap(each => each.payload);
   // A counter's total, like a write, replaces the earlier ones for its key.
   const items = run.workload === 'broadcast'
     ? valuesAt(node, t).values.filter(value => run.requests.some(each => each.value === value))
     : node === 0 ? [...new Map(arrived.map(item => [String(item).split('=')[0], item])).values()] : [];
-  const peers = (node === 0 ? allNodes().slice(1) : [0]).filter(peer => !isDownAt(peer, t) && !isCutAt(node, peer, t));
-  const known = peers.map(peer => new Set([
-    ...(isCounter() ? [] : valuesAt(peer, t).values),
-    ...[...sent, ...received].filter(each => each.from === peer || each.to === peer).flatMap(each => each.payload),
-  ]));
-  return items.filter(item => known.some(has => !has.has(item)));
+  // The star batches for a peer whether or not it is reachable.
+  const peers = (node === 0 ? allNodes().slice(1) : [0]).filter(peer => isStar || (!isDownAt(peer, t) && !isCutAt(node, peer, t)));
+  return peers.map(peer => {
+    const known = new Set([
+      ...(isCounter() || isStar ? [] : valuesAt(peer, t).values),
+      ...[...sent, ...received].filter(each => each.from === peer || each.to === peer).flatMap(each => each.payload),
+    ]);
+    return {peer, items: items.filter(item => !known.has(item))};
+  }).filter(batch => batch.items.length);
+};
+
+/**
+ * The status line for a node's batches, which hold `all` between them. The star's hub flushes each leaf's on its own.
+ * @type {(batches: {peer: number, items: unknown[]}[], all: unknown[]) => string}
+ */
+const describeBatches = (batches, all) => {
+  const areAlike = batches.every(({items}) => items.length === all.length);
+  if (!isStar || (areAlike && batches.length > 1)) return `next batch: ${abbreviate(all)}`;
+  if (batches.length > 2) return `next batches: ${abbreviate(all)}`;
+  return `next batch: ${batches.map(({peer, items}) => `${abbreviate(items)} for n${peer}`).join(', ')}`;
 };
 
 /**
@@ -29,7 +41,9 @@ const findBatch = (node, sent, received) => {
  */
 const findUnacked = (sent, received) => {
   const acks = new Map();
-  for (const {from, body} of received) acks.set(`${from} ${body.peer}`, Math.max(body.ack ?? 0, acks.get(`${from} ${body.peer}`) ?? 0));
+  /** @type {(ack: Message) => boolean} The star has no epochs, but ignores an ack past the end of its stream. */
+  const isValid = ({from, end, body}) => !isStar || sent.some(each => each.to === from && each.sent <= end && streamEndOf(each) >= body.ack);
+  for (const {from, body} of received.filter(isValid)) acks.set(`${from} ${body.peer}`, Math.max(body.ack ?? 0, acks.get(`${from} ${body.peer}`) ?? 0));
   const unacked = sent.filter(each => each.payload.length).flatMap(({to, body}) =>
     payloadOf({values: body.values?.slice(Math.max(0, (acks.get(`${to} ${body.epoch}`) ?? 0) - body.offset))}));
   return [...new Set(unacked)];
@@ -41,12 +55,12 @@ const logItemsOf = ({from, body}) => /** @type {any[]} */ (body.values ?? []).fi
 /** @type {() => NodeState[]} The state of each node at the time on screen. */
 const findNodeStates = () => {
   /** @type {NodeState[]} */
-  const states = allNodes().map(node => ({role: node === 0 && hasHub() ? 'hub' : '', status: [], batch: []}));
+  const states = allNodes().map(node => ({role: node === 0 && hasHub ? 'hub' : '', status: [], batch: []}));
   for (const node of allNodes().filter(node => isDownAt(node, t))) {
     const queued = run.messages.filter(each => each.to === node && isQueuedAt(each, t)).length;
     if (queued) states[node].status.push(`${plural(queued, 'message')} queued`);
   }
-  if (!isHubcast) return states;
+  if (!hasHub) return states;
   const messages = run.messages.filter(each => each.sent <= t);
   let leader = {node: 0, term: 0};
   for (const node of allNodes().filter(node => !isDownAt(node, t))) {
@@ -65,9 +79,12 @@ const findNodeStates = () => {
       if (append?.term > leader.term) leader = {node, term: append.term};
       continue;
     }
-    const [batch, unacked] = [findBatch(node, sent, received), findUnacked(sent, received)];
+    const [batches, unacked] = [findBatches(node, sent, received), findUnacked(sent, received)];
+    const waiting = new Set(batches.flatMap(each => each.items));
+    // In the order in which the node holds them, whichever peer they wait for.
+    const batch = [...new Set([...valuesAt(node, t).values.filter(value => waiting.has(value)), ...waiting])];
     states[node].batch = batch;
-    if (batch.length) states[node].status.push(`next batch: ${abbreviate(batch)}`);
+    if (batch.length) states[node].status.push(describeBatches(batches, batch));
     if (unacked.length) states[node].status.push(`awaits ack: ${abbreviate(unacked)}`);
   }
   if (run.workload === 'kafka' && !isDownAt(leader.node, t)) states[leader.node].role = [states[leader.node].role, 'leader'].filter(Boolean).join(', ');

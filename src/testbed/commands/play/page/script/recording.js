@@ -12,7 +12,7 @@
  * @property {number} sent
  * @property {number} end When it arrived or was dropped; `Infinity` until then.
  * @property {string} fate Empty, `arrived`, or why it was dropped: `loss`, `partition` or `down`.
- * @property {Message} [original] The last message on this link with the same content.
+ * @property {Message} [original] The last message on this link that had all of its content.
  *
  * @typedef {object} Sentence
  * @property {number} at
@@ -52,7 +52,7 @@ class Run {
   messages = [];
   /** @type {Map<number, Message>} */
   byId = new Map();
-  /** @type {Map<string, Message>} The last message with each link and content. */
+  /** @type {Map<string, Message>} The last message with each link and content, or the star's last delta on each link. */
   byContent = new Map();
   /** @type {Message | undefined} The first retransmission that came before a reply could. */
   premature;
@@ -120,6 +120,23 @@ const sortByTime = list => list.sort((a, b) => a.at - b.at);
 /** @type {(at: number, words: string, message?: Message) => unknown} Describes an event, unless the transcript does. */
 const tell = (at, words, message) => run.hasTranscript || run.sentences.push({at, words, message});
 
+/** @type {(delta: Message) => number} The offset after a delta's last value. */
+const streamEndOf = ({body}) => body.offset + body.values.length;
+
+/**
+ * Remembers a message with a payload, and returns the one that it retransmits, if any.
+ * @type {(message: Message) => Message | undefined}
+ */
+const findOriginal = message => {
+  const {from, to, body, phrase, sent} = message;
+  // The star's deltas shrink as acks arrive, so their offsets show what is new. A restart resets those.
+  const isInStream = isStarDelta(body);
+  const key = `${from} ${to} ${isInStream ? lastKill(from, sent) : `${asText(body.type)} ${phrase}`}`;
+  const last = run.byContent.get(key);
+  run.byContent.set(key, message);
+  return isInStream && last && streamEndOf(message) > streamEndOf(last) ? undefined : last;
+};
+
 /** @type {(at: number, id: number, from: number, to: number, body: any) => void} */
 const addMessage = (at, id, from, to, body) => {
   const payload = payloadOf(body);
@@ -127,9 +144,7 @@ const addMessage = (at, id, from, to, body) => {
   /** @type {Message} */
   const message = {id, from, to, body, payload, label: clip(label, 24), phrase, sent: at, end: Infinity, fate: ''};
   if (payload.length && Math.max(from, to) < SERVICE && body.in_reply_to === undefined) {
-    const content = `${from} ${to} ${asText(body.type)} ${phrase}`;
-    message.original = run.byContent.get(content);
-    run.byContent.set(content, message);
+    message.original = findOriginal(message);
     if (isPremature(message)) run.premature ??= message;
   }
   run.messages.push(message);

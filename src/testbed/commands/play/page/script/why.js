@@ -16,7 +16,7 @@ const describeAttempts = (messages, node, what) => {
 
 /** The faults that keep values from spreading at the time on screen, each as a sentence. */
 const describeFaults = () => allNodes().flatMap(node => {
-  const name = node === 0 && hasHub() ? 'The hub, n0,' : `n${node}`;
+  const name = node === 0 && hasHub ? 'The hub, n0,' : `n${node}`;
   if (isDownAt(node, t)) return [`${name} has been down since ${seconds(lastKill(node, t))}.`];
   return isCutOff(node, t) ? [`${name} is cut off.`] : [];
 }).slice(0, 4);

@@ -57,12 +57,16 @@ const describeLogItem = item => {
   return item.term === undefined ? ['offset', 'a committed offset'] : ['vote?', `a vote request for term ${item.term}`];
 };
 
+/** @type {(items: unknown[], noun: string) => string} Names a few items, and counts many. */
+const describeItems = (items, noun) => (items.length > 6 ? plural(items.length, noun) : `the ${noun}${items.length > 1 ? 's' : ''} ${listOf(items)}`);
+
 /**
  * The label of a message's pill, and the noun phrase for it in a sentence.
  * @type {(body: any, payload: (string | number)[]) => [string, string]}
  */
 const describeBody = (body, payload) => {
   const [short, type] = [asText(abbreviate(payload)), asText(body.type)];
+  if (isStarDelta(body)) return body.values.length ? [short || 'delta', `a delta with ${describeItems(payload.length ? payload : body.values.map(asText), 'value')}`] : ['ack', 'an ack'];
   if (!isHubcast) return payload.length ? [short, `${short} in a \u201c${type}\u201d message`] : [type, `a \u201c${type}\u201d message`];
   if (body.type === 'sync') return ['digest', 'a digest'];
   if (run.workload === 'kafka' && body.values?.length) {
@@ -71,8 +75,7 @@ const describeBody = (body, payload) => {
   }
   if (!payload.length) return body.missing ? ['gap!', 'a report of a gap'] : body.probe ? ['probe', 'a probe'] : ['ack', 'an ack'];
   if (isCounter()) return [short, listOf(payload.map(each => String(each).replace(/=(.*)/, "'s total of $1")))];
-  const noun = isTxn() ? 'write' : 'value';
-  return [short, payload.length > 6 ? plural(payload.length, noun) : `the ${noun}${payload.length > 1 ? 's' : ''} ${listOf(payload)}`];
+  return [short, describeItems(payload, isTxn() ? 'write' : 'value')];
 };
 
 /** @type {(message: Message) => string} */
