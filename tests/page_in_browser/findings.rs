@@ -45,3 +45,23 @@ fn the_report_has_the_warnings_of_a_passing_run() {
     );
     page.finish();
 }
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_table_of_faults_says_who_was_hit() {
+    let page = &mut Page::start();
+    let run = "partition --virtual --seed 1 --node-count 5 --time-limit 6 --nemesis-interval 0.3";
+    page.open("victims", run);
+    page.check(
+        "a column says who was cut off",
+        "const column = all('#faults th').findIndex(each => each.textContent === 'cut off');
+         const cells = all('#faults tbody tr').map(row => row.children[column]?.textContent);
+         cells.every(Boolean) && cells.some(text => /from the rest/.test(text)) || cells",
+    );
+    page.check(
+        "an interrupted recovery is explained",
+        "/interrupted/.test($('faults').textContent)
+           && /Interrupted: the next fault came first/.test($('partitions').textContent)",
+    );
+    page.finish();
+}

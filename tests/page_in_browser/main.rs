@@ -19,6 +19,7 @@ mod play_saved;
 mod processes;
 mod remote;
 mod replay;
+mod star;
 mod story;
 mod strange;
 mod talk;

@@ -85,6 +85,7 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
     let optional = |figure: Option<String>| figure.map_or("null".into(), |text| string(&text));
     let faults = result.counts.faults.iter();
     let fault_times = faults.map(|fault| strings(&fault.format_times()));
+    let interruptions = result.describe_interruptions().map(String::from);
     let requests = result.counts.kinds.iter().map(|kind| {
         let is_operation = kind.role != Role::SubRequest;
         let (name, count) = (string(kind.name), kind.begun);
@@ -97,6 +98,9 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         ("availability", optional(result.format_availability())),
         ("quiet_after", optional(result.format_quiet_after())),
         ("fault_times", list(fault_times)),
+        ("fault_victims", strings(&result.fault_victims())),
+        ("victims_heading", string(result.victims_heading())),
+        ("interruptions", optional(interruptions)),
         ("outcome", string(result.outcome().label())),
         ("verdict", string(&result.verdict_line())),
         ("kinds", list(requests)),

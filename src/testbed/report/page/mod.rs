@@ -15,8 +15,12 @@
 //! cause. The [`explanations`] come from [`causes`](crate::explain::causes), which also finds the
 //! items in other programs' messages.
 //!
+//! **The star**, and any port of it, is recognised by its messages (`protocol.js`). It gets
+//! hubcast's deltas, acks, batches and backlog.
+//!
 //! **Other programs.** Their messages keep their own types, and travel along the links that the
-//! nodes use. How full a node is drawn depends on what its reads return.
+//! nodes use, around the hub if there is one. How full a node is drawn depends on what its reads
+//! return.
 
 mod data;
 mod explanations;
@@ -58,7 +62,7 @@ pub(crate) use script;
 /// The files share one scope, and at load time each may use the earlier ones.
 const SCRIPT: &str = script!(
     // The run.
-    "basics" "unpack" "recording" "run" "links" "history" "notes"
+    "basics" "unpack" "protocol" "recording" "run" "links" "history" "notes"
     // Pictures.
     "drawing" "tree" "diagram" "descriptions" "legend" "charts" "latency_chart" "message_charts"
     // The reader's selection.

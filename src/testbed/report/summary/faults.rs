@@ -41,12 +41,7 @@ impl ExplainedRun {
             append_last_cell(&row, who, layout)
         };
 
-        let who = match only {
-            Some(FaultType::Partition) => "cut off",
-            Some(FaultType::Kill) => "killed",
-            Some(FaultType::Pause) => "paused",
-            None => "who was hit",
-        };
+        let who = self.victims_heading();
         let mut text = row([
             heading,
             "from",
@@ -57,10 +52,8 @@ impl ExplainedRun {
             who,
         ]);
 
-        let names = self.options.node_ids();
-        for fault in faults {
+        for (fault, who) in faults.iter().zip(self.fault_victims()) {
             let [from, to, recovery] = fault.format_times();
-            let who = describe_victims(fault, &names);
             text += &row([
                 &name(fault),
                 &from,
@@ -91,6 +84,23 @@ impl ExplainedRun {
             text += &layout.sentence("took: their median and maximum time");
         }
         text
+    }
+
+    /// The heading of the column with the [`fault_victims`](Self::fault_victims).
+    pub fn victims_heading(&self) -> &'static str {
+        match self.options.faults.types[..] {
+            [FaultType::Partition] => "cut off",
+            [FaultType::Kill] => "killed",
+            [FaultType::Pause] => "paused",
+            _ => "who was hit",
+        }
+    }
+
+    /// Who each fault cut off, killed or paused.
+    pub fn fault_victims(&self) -> Vec<String> {
+        let names = self.options.node_ids();
+        let describe = |fault| describe_victims(fault, &names);
+        self.counts.faults.iter().map(describe).collect()
     }
 
     /// What "interrupted" means, if a recovery time reads so.

@@ -212,34 +212,56 @@ const drawBatches = () => {
   const {begin, end} = plot;
   for (const node of laneIndices.keys())
     for (const {batches} of [directionsToHub[node], directionsToLeaves[node]]) {
-      let index = upperBound(batches, begin, batch => batch.end);
-      for (; batches[index]?.start <= end; index++) drawBatch(batches[index]);
+      const later = batches.slice(upperBound(batches, begin, batch => batch.end));
+      // A leaf that sends at once has no batch.
+      const visible = later.filter(batch => batch.start <= end && isHeld(batch));
+      // The star's batches overlap, so no bar may be drawn over another's flush.
+      visible.forEach(drawBatchBar);
+      visible.forEach((batch, k) => {
+        const overlaps = visible[k - 1]?.end > batch.start || visible[k + 1]?.start < batch.end;
+        drawFlush(batch, !(isStar && overlaps));
+      });
     }
 };
 
-// The bar of a hub's batch for its leaves is higher than that of a leaf, and has the number of
-// items.
-const drawBatch = batch => {
-  const {c, x, y, pitch} = plot;
-  const {node, start, end, isForLeaves, isLost, count} = batch;
-  // A leaf that sends at once has no batch.
-  if (!isForLeaves && end - start < 1000) return;
-  const [x1, x2, lane] = [x(start), x(end), y(node)];
-  const height = Math.min(isTalk ? 16 : 9, pitch * 0.5) * (isForLeaves ? 1.35 : 0.8);
+/** @type {(batch: {start: number, end: number, isForLeaves: boolean}) => boolean} */
+const isHeld = ({start, end, isForLeaves}) => isForLeaves || end - start >= 1000;
+
+/** @type {(batch: {isForLeaves: boolean}) => number} A hub's bar is higher than a leaf's. */
+const batchHeight = ({isForLeaves}) =>
+  Math.min(isTalk ? 16 : 9, plot.pitch * 0.5) * (isForLeaves ? 1.35 : 0.8);
+
+/** @param {{node: number, start: number, end: number, isForLeaves: boolean}} batch */
+const drawBatchBar = batch => {
+  const {c, x, y} = plot;
+  const {node, start, end, isForLeaves} = batch;
+  const [x1, x2, lane, height] = [x(start), x(end), y(node), batchHeight(batch)];
   c.fillStyle = colours.hold;
   c.globalAlpha = isForLeaves ? 1 : 0.8;
   c.fillRect(x1, lane - height / 2, x2 - x1, height);
   c.globalAlpha = 1;
+};
+
+/**
+ * Marks the end of a batch. A hub's batch also gets the number of its items, if `hasBarToItself`.
+ * @type {(batch: any, hasBarToItself: boolean) => void}
+ */
+const drawFlush = (batch, hasBarToItself) => {
+  const {c, x, y} = plot;
+  const {node, start, end, isForLeaves, isLost, count} = batch;
+  const [x1, x2, lane, height] = [x(start), x(end), y(node), batchHeight(batch)];
   c.strokeStyle = colours.delta;
   c.lineWidth = isForLeaves ? 2.4 : 1.6;
   if (!isLost) drawLine(c, x2, lane - height * 0.75, x2, lane + height * 0.75);
-  if (isForLeaves && x2 - x1 > 22) {
+  if (isForLeaves && hasBarToItself && x2 - x1 > 22) {
     c.fillStyle = colours.ink;
     setFont(c, Math.round(Math.max(textSize(8), height * 0.85)), 600);
     alignText(c, 'center', 'middle');
     c.fillText(count, (x1 + x2) / 2, lane + 0.5);
   }
-  diagramMarks.push({x1, y1: lane, x2, y2: lane, reach: height / 2, hint: describeBatch(batch)});
+  // Where bars overlap, only the flush tells them apart.
+  const left = hasBarToItself ? x1 : Math.max(x1, x2 - 4);
+  diagramMarks.push({x1: left, y1: lane, x2, y2: lane, reach: height / 2, hint: describeBatch(batch)});
 };
 
 // Draws a line below the lane of a node while the node has suspects.

@@ -58,7 +58,8 @@ const findDepartures = (direction, t) => {
     const last = batches.at(-1);
     // A batch departs to one neighbour after the other. A neighbour does not receive its own
     // values, so some values depart with a later message of the same batch.
-    if (last && start <= last.end && end - last.end < 1000) {
+    if (isStar) addStarBatch(direction, {start, end, count});
+    else if (last && start <= last.end && end - last.end < 1000) {
       last.start = Math.min(last.start, start);
       last.end = end;
       last.count = isNumbered ? Math.max(last.count, size) : last.count + size;
@@ -68,6 +69,26 @@ const findDepartures = (direction, t) => {
   direction.size = 0;
 };
 
+/**
+ * Adds the batch for one neighbour. Batches that end together become one, with several `peers`.
+ * @param {{node: number, isForLeaves: boolean, links: {to: number}[], batches: any[]}} direction
+ * @param {{start: number, end: number, count: number, isLost?: boolean}} batch
+ */
+const addStarBatch = ({node, isForLeaves, links: [{to}], batches}, batch) => {
+  const last = batches.at(-1);
+  const isSameFlush =
+    last && batch.end - last.end < 1000 && last.isLost === batch.isLost && !last.peers.includes(to);
+  if (!isSameFlush) {
+    batches.push({...batch, node, isForLeaves, peers: [to]});
+    return;
+  }
+
+  last.start = Math.min(last.start, batch.start);
+  last.end = batch.end;
+  last.count = Math.max(last.count, batch.count);
+  last.peers.push(to);
+};
+
 // Removes the items that wait on a node when it is killed.
 const dropBatch = (direction, t) => {
   findDepartures(direction, t);
@@ -75,7 +96,9 @@ const dropBatch = (direction, t) => {
   const count = queue.length - direction.head;
   if (count) {
     const [, start] = queue[direction.head];
-    batches.push({start, end: t, count, node, isForLeaves, isLost: true});
+    const batch = {start, end: t, count, isLost: true};
+    if (isStar) addStarBatch(direction, batch);
+    else batches.push({...batch, node, isForLeaves});
   }
   direction.head = queue.length;
   direction.sentAt = -1;
@@ -103,13 +126,14 @@ const storeItem = (node, item, t, source = -1, message = -1) => {
   storedItems[node].add(item);
   const isNew = !arrivals.has(item);
   if (isNew) arrivals.set(item, []);
-  arrivals.get(item).push([node, t, message]);
+  const isBack = isStar && killCounts[node] && arrivals.get(item).some(([other]) => other === node);
+  if (!isBack) arrivals.get(item).push([node, t, message]);
   const addressee = addressees.get(item);
   if (addressee !== undefined) {
     if (addressee !== node) addWaitingItem(linkBetween(node, nextHop(node, addressee)), item, t);
     return;
   }
-  storeTimes[node].push(t);
+  if (!isBack) storeTimes[node].push(t);
   if (isNew) firstTimes.push(t);
   if (isForeign) return;
   for (const other of neighbours[node])
@@ -122,7 +146,7 @@ const handleSend = (i, t) => {
   if (isNumbered) for (const item of messages.items[i]) storeItem(src, item, t);
   if (kind === DIGEST) addNote(t, src, 'sync', dest);
   const link = linkBetween(src, dest);
-  if (!link && !isForeign && kind !== ACK && kind !== OTHER) {
+  if (!link && isHubcast && kind !== ACK && kind !== OTHER) {
     const [hub, node] = [Math.min(src, dest), Math.max(src, dest)];
     const key = pairKey(hub, node);
     if (!backupLinks.has(key)) backupLinks.set(key, [hub, node, []]);
@@ -176,7 +200,10 @@ const handleReceive = (i, t) => {
 
 const receiveSegment = (link, i) => {
   const {offset, ack, epoch, peer} = messages.body[i];
-  const isForThisIncarnation = !(peer > 0 && link.epoch > 0 && peer !== link.epoch);
+  // The star has no epochs. There, an ack past the end of the stream is for an earlier incarnation.
+  const isForThisIncarnation = isStar
+    ? ack <= link.end
+    : !(peer > 0 && link.epoch > 0 && peer !== link.epoch);
   if (isForThisIncarnation && ack > link.acked) {
     link.acked = Math.min(ack, link.end);
     link.sent = Math.max(link.sent, link.acked);
@@ -203,13 +230,15 @@ const receiveSegment = (link, i) => {
   }
 };
 
-// A node that is killed loses its batches and its suspects.
+// A node that is killed loses its batches and its suspects. The star also loses its values and streams.
 const handleKill = (node, t) => {
-  dropBatch(directionsToHub[node], t);
-  dropBatch(directionsToLeaves[node], t);
+  for (const direction of new Set(neighbours[node].map(other => directionTo(node, other))))
+    dropBatch(direction, t);
+  if (isStar) storedItems[node].clear();
   for (const other of neighbours[node]) {
     const link = linkBetween(node, other);
     link.isRestarted = true;
+    if (isStar) changeLink(link, t, link => (link.sent = link.acked = link.received = 0));
     if (link.isSuspect) changeLink(link, t, link => (link.isSuspect = false));
   }
 };
@@ -233,7 +262,7 @@ const handleReply = (i, t) => {
   replyTimes[i] = t;
   const [node, shown] = [requests.node[i], requests.shown[i]];
   if (requests.type[i] === ADD_REQUEST) storeItem(node, requests.value[i], t);
-  if (isForeign && ADD_REQUEST && shown >= 0)
+  if (showsReads && ADD_REQUEST && shown >= 0)
     reads[node].push({t, shown, of: upperBound(firstTimes, requestTimes[i])});
 };
 

@@ -19,7 +19,7 @@ const showTreeLegend = () => {
   if (suspectCounts.some(list => list.length > 1))
     marks.push(['suspect', 'suspected by the node at this end']);
   if (backupLinks.size) marks.push(['backup hub', 'backup hub and its links']);
-  if (!isForeign) marks.push(['node', `fill: share of all ${ITEMS} received`]);
+  if (!showsReads) marks.push(['node', `fill: share of all ${ITEMS} received`]);
   else if (hasReads) marks.push(['node', `fill: share of all ${ITEMS} in its last read`]);
   const items = marks.map(([mark, text]) => legendItem(mark, text));
   if (!isForeign) {
@@ -46,17 +46,19 @@ const showDiagramLegend = () => {
   }
   if (isForeign) return;
   const marks = [];
+  const perLeaf = isStar ? '; the hub has one for each leaf' : '';
   if (departures.length)
-    marks.push(['batch', `batch collecting ${ITEMS} until it is flushed`]);
-  if (directionsToHub.some(({batches}) => batches.length))
-    marks.push(['leaf batch', `${ITEMS} that a leaf holds for the hub\u2019s next batch`]);
+    marks.push(['batch', `batch collecting ${ITEMS} until it is flushed${perLeaf}`]);
+  const held = isStar ? 'has yet to send' : 'holds for the hub\u2019s next batch';
+  if (directionsToHub.some(({batches}) => batches.some(isHeld)))
+    marks.push(['leaf batch', `${ITEMS} that a leaf ${held}`]);
   if (slotTimes.some(times => times.length)) marks.push(['slot', 'slot that the hub announced']);
   if (suspectCounts.some(list => list.length > 1))
     marks.push(['suspect time', 'the node has suspects']);
   const signs = {
     suspect: 'suspect',
     healthy: 'healthy',
-    start: 'restart, new incarnation',
+    start: isHubcast ? 'restart, new incarnation' : 'restart',
     restarted: 'restart, new incarnation',
     restored: 'restart, new incarnation',
     sync: 'digest (sync)',
@@ -86,6 +88,8 @@ const adaptTexts = () => {
     $('decides').textContent = 'previous or next message between nodes, or fault';
     $('next').title = 'To the next message between nodes, or fault (right arrow)';
     $('before').title = 'To the previous message between nodes, or fault (left arrow)';
+  }
+  if (showsReads) {
     const fill = reads.some(list => list.length)
       ? ` A node\u2019s fill shows how many of the ${ITEMS} sent so far its last read returned.`
       : '';

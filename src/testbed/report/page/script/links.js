@@ -67,8 +67,8 @@ const backupLinksAt = t =>
 
 // The items that a node sends in one direction: to its hub, or to its leaves. Those in the `queue`
 // wait. `batches` has the batches that have departed: {start, end, count, node, isForLeaves,
-// isLost}. A batch starts with its first item.
-const newDirection = (node, peers, isForLeaves) => ({
+// isLost, peers}. A batch starts with its first item. Only the star's batches have `peers`.
+const newDirection = (node, peers, isForLeaves, batches = []) => ({
   node,
   isForLeaves,
   links: peers.map(peer => linkBetween(node, peer)),
@@ -76,7 +76,7 @@ const newDirection = (node, peers, isForLeaves) => ({
   head: 0, // the index of the first item in the queue that has not departed
   sentAt: -1, // when the first item of the queue was sent; -1 if it was not
   size: 0, // the maximum number of items in a message since the last departure
-  batches: [],
+  batches,
 });
 const directionsToHub = neighbours.map((list, node) =>
   newDirection(
@@ -86,13 +86,23 @@ const directionsToHub = neighbours.map((list, node) =>
   ),
 );
 const directionsToLeaves = neighbours.map((_, node) => newDirection(node, childrenOf(node), true));
+// The star's hub has a deadline for each leaf, so each is a direction. They share a list of batches.
+const directionsToOneLeaf = new Map(
+  (isStar ? childrenOf(root) : []).map(leaf => [
+    leaf,
+    newDirection(root, [leaf], true, directionsToLeaves[root].batches),
+  ]),
+);
 const directionTo = (node, other) =>
-  (other === parentOf(node) ? directionsToHub : directionsToLeaves)[node];
+  other === parentOf(node)
+    ? directionsToHub[node]
+    : (directionsToOneLeaf.get(other) ?? directionsToLeaves[node]);
 
-// Returns the batch that waits at this moment.
+// Returns the batch that waits at this moment. If several do, it is the next one to be flushed.
 const batchAt = (batches, t) => {
-  const next = batches[upperBound(batches, t, batch => batch.end)];
-  return next && next.start <= t ? next : undefined;
+  for (let index = upperBound(batches, t, batch => batch.end); index < batches.length; index++)
+    if (batches[index].start <= t) return batches[index];
+  return undefined;
 };
 
 // The slots that each hub announces: {t, at, every}.
@@ -107,7 +117,7 @@ const firstTimes = [];
 // For each item, its arrival at each node: [node, time, message or -1].
 const arrivals = new Map();
 
-// The results of the reads from each node of another program: {t, shown, of}.
+// The results of the reads from each node, if the report shows them: {t, shown, of}.
 const reads = Array.from({length: serverCount}, () => []);
 const readAt = (node, t) => reads[node].findLast(read => read.t <= t);
 

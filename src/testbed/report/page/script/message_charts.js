@@ -87,20 +87,24 @@ const addBacklogChart = () => {
   const time = backlog.times[backlog.all.indexOf(maximum)];
   const at = t => {
     const index = upperBound(backlog.times, t) - 1;
-    return [backlog.all[index], backlog.suspect[index]];
+    return isHubcast ? [backlog.all[index], backlog.suspect[index]] : [backlog.all[index]];
   };
   addChart({
     title: 'Backlog',
     about: [
       `Unacknowledged ${ITEMS}, summed over all links.`,
       `The peak is ${formatNumber(maximum)}, at ${formatSeconds(time, 1)}.`,
-      'A healthy neighbour may delay its acks by more than a second, so some backlog is normal',
-      'under load. It should drain to zero afterwards.',
+      isHubcast
+        ? 'A healthy neighbour may delay its acks by more than a second,'
+        : 'A value counts while it waits in a batch and until its ack arrives,',
+      'so some backlog is normal under load. It should drain to zero afterwards.',
     ].join(' '),
-    legend: [
-      ['area', 'on healthy links', 'delta'],
-      ['area', 'on suspect links', 'cut'],
-    ],
+    legend: isHubcast
+      ? [
+          ['area', 'on healthy links', 'delta'],
+          ['area', 'on suspect links', 'cut'],
+        ]
+      : [['area', 'unacknowledged', 'delta']],
     draw(area) {
       const {c, left, right, bottom} = area;
       const [, y] = drawAxes(area, Math.max(10, maximum) * 1.06);
@@ -129,10 +133,11 @@ const addBacklogChart = () => {
     },
     describe(t) {
       const [all, suspect] = at(t);
-      return `${formatSeconds(t, 1)}: ${plural(all, ITEM)} unacknowledged, ${formatNumber(suspect)} of them on suspect links`;
+      const share = isHubcast ? `, ${formatNumber(suspect)} of them on suspect links` : '';
+      return `${formatSeconds(t, 1)}: ${plural(all, ITEM)} unacknowledged${share}`;
     },
     open: seek,
-    columns: ['second', 'unacknowledged', 'on suspect links'],
+    columns: ['second', 'unacknowledged', ...(isHubcast ? ['on suspect links'] : [])],
     rows: () => seconds.map(second => [second, ...at(second * 1e6).map(count => formatNumber(count))]), // prettier-ignore
     points: binPoints,
   });

@@ -72,6 +72,7 @@ const explainFields = (i, from, to) => {
     every: 'The time between two slots after that, in milliseconds.',
     missing: `The gaps in ${to}\u2019s stream, as pairs of first and last number. Later ${ITEMS} have arrived. ${to} retransmits only the missing ones.`,
     probe: `${from} requests an immediate reply. A suspect receives nothing but probes until it replies.`,
+    ...(isStar ? explainStarFields(i, from, to) : {}),
   };
   const receiver = isTreeLink
     ? 'The receiver, a neighbour in the tree.'
@@ -82,6 +83,30 @@ const explainFields = (i, from, to) => {
     return [name, value, explanations[name]];
   });
   return [['src', from, 'The sender.'], ['dest', to, receiver], ...fields];
+};
+
+/**
+ * Explains the fields that differ in the star, whose deltas repeat every unacknowledged value.
+ * @type {(i: number, from: string, to: string) => Record<string, string>}
+ */
+const explainStarFields = (i, from, to) => {
+  const {offset, values, ack} = messages.body[i];
+  const repeats = messages.repeats[i];
+  const repeated = repeats
+    ? ` It also repeats ${plural(repeats, ITEM)} for which ${from} has no ack yet.`
+    : '';
+  const types = {
+    [DELTA]: `A delta with ${plural(values.length - repeats, `new ${ITEM}`)}.${repeated}`,
+    [RETRANSMISSION]: `A retransmission: ${from} has sent these ${ITEMS} before, and has no ack for them yet.`,
+    [ACK]: `A standalone ack: a delta without ${ITEMS}.`,
+  };
+  const piggybacked = values.length && ack ? ' This ack is piggybacked, so it costs no message.' : '';
+  return {
+    type: types[messages.kind[i]],
+    offset: `${to} has acknowledged the first ${plural(offset, ITEM)} of ${from}\u2019s stream, so this message starts after them.`,
+    values: values.length ? `The unacknowledged ${ITEMS}, in stream order.` : 'Nothing awaits an ack.',
+    ack: `${from} has received the first ${plural(ack, ITEM)} of ${to}\u2019s stream.${piggybacked}`,
+  };
 };
 
 const explainDelta = (i, to) =>

@@ -6,14 +6,14 @@ const nodeDetails = node => {
   const name = nodeName(node);
   const [count, total] = [upperBound(storeTimes[node], t), upperBound(firstTimes, t)];
   let role = `a leaf of ${nodeName(parentOf(node))}`;
-  if (node === root) role = 'the root hub';
+  if (node === root) role = isStar ? 'the hub' : 'the root hub';
   else if (isHub(node)) role = 'a hub';
   const rows = neighbours[node].map(other => {
     const {end, acked, sent, received, isSuspect} = linkAt(linkBetween(node, other), t);
     const mark = element('span', {textContent: isSuspect ? 'suspect' : 'healthy'});
     if (isSuspect) [mark.style.color, mark.style.fontWeight] = ['var(--cut)', 600];
     const numbers = [end - acked, acked, sent, received].map(number => formatNumber(number));
-    return [nodeName(other), ...numbers, mark];
+    return [nodeName(other), ...numbers, ...(isHubcast ? [mark] : [])];
   });
   const source = hasNodeLogs
     ? `They are derived from the messages, and the suspects are from ${name}\u2019s log.`
@@ -21,16 +21,21 @@ const nodeDetails = node => {
   const meaning = hasNodeLogs
     ? 'no reply came in time'
     : 'a probe was sent, and no new ack has arrived since';
+  const suspects = isHubcast
+    ? ` suspect: ${meaning}, so the neighbour receives nothing but probes.`
+    : '';
+  const holdings = showsReads
+    ? `By ${formatSeconds(t)} it has received ${formatNumber(count)} of ${plural(total, ITEM)}.`
+    : `At ${formatSeconds(t)} it holds ${formatNumber(count)} of ${plural(total, ITEM)}.`;
+  const columns = ['to', 'unacked', 'acked', 'sent', 'received', ...(isHubcast ? ['state'] : [])];
   const explanation = paragraph(
-    `unacked: the ${ITEMS} without an ack. acked and sent: offsets in the stream to the neighbour. received: the neighbour\u2019s stream has arrived below this offset. suspect: ${meaning}, so the neighbour receives nothing but probes.`,
+    `unacked: the ${ITEMS} without an ack. acked and sent: offsets in the stream to the neighbour. received: the neighbour\u2019s stream has arrived below this offset.${suspects}`,
   );
   explanation.style.marginTop = '8px';
   return [
     pickedHeading(`Node ${name}, ${role}`),
-    paragraph(
-      `At ${formatSeconds(t)} it holds ${formatNumber(count)} of ${plural(total, ITEM)}. These are its links at that time. ${source}`,
-    ),
-    scrollingTable('links', ['to', 'unacked', 'acked', 'sent', 'received', 'state'], rows),
+    paragraph(`${holdings} These are its links at that time. ${source}${describeLastRead(node)}`),
+    scrollingTable('links', columns, rows),
     explanation,
   ];
 };
@@ -38,20 +43,24 @@ const nodeDetails = node => {
 // Describes a node of another program: its messages, and the result of its last read.
 const foreignNodeDetails = node => {
   const {t} = state;
-  const read = readAt(node, t);
   const countUntil = (ends, times) => ends.filter((end, i) => end === node && times[i] <= t).length;
   const sent = countUntil(messages.src, sendTimes);
   const received = messages.dest.filter(
     (dest, i) => dest === node && fates[i] === RECEIVED && arrivalTimes[i] <= t,
   ).length;
   const text = `Until ${formatSeconds(t)} it has sent ${plural(sent, 'message')} to other nodes and services, and received ${formatNumber(received)}.`;
-  const shown = read
-    ? ` Its last read, at ${formatSeconds(read.t)}, showed ${plural(read.shown, ITEM)} of the ${formatNumber(read.of)} that clients had sent before.`
-    : '';
   return [
     pickedHeading((isService(node) ? 'Service ' : 'Node ') + nodeName(node)),
-    paragraph(text + shown),
+    paragraph(text + describeLastRead(node)),
   ];
+};
+
+/** @type {(node: number) => string} A sentence that starts with a space, or nothing. */
+const describeLastRead = node => {
+  const read = readAt(node, state.t);
+  return read
+    ? ` Its last read, at ${formatSeconds(read.t)}, showed ${plural(read.shown, ITEM)} of the ${formatNumber(read.of)} that clients had sent before.`
+    : '';
 };
 
 // Lists when each node received an item, and from which node.

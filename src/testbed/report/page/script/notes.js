@@ -102,11 +102,13 @@ const departures = isForeign
       .flatMap(direction => direction.batches)
       .filter(batch => !batch.isLost)
       .sort((a, b) => a.end - b.end);
-const describeBatch = ({node, start, end, count, isForLeaves, isLost}) => {
+const describeBatch = ({node, start, end, count, isForLeaves, isLost, peers}) => {
   const name = nodeName(node);
   const hold = end - start >= 1000 ? ', held for up to ' + formatMillis(end - start) : '';
-  const items = plural(count, ITEM) + hold;
+  // A leaf's batch does not have its own values, so the sizes of a flush can differ.
+  const items = (peers?.length > 1 && count > 1 ? 'up to ' : '') + plural(count, ITEM) + hold;
   if (isLost) return `${name} is killed, and loses its batch: ${items}`;
+  if (peers) return `${name} flushes its batch for ${listNodes(peers)}: ${items}`;
   if (isForLeaves) return `${name}\u2019s batch is flushed: ${items}`;
   return `${name} sends what it held for the hub\u2019s next batch: ${items}`;
 };

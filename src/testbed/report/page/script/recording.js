@@ -17,7 +17,8 @@ const addRow = (table, row) => {
 };
 
 const events = table('t kind index');
-const messages = table('id text body src dest kind type items');
+// `repeats` is how many of a delta's items were sent before.
+const messages = table('id text body src dest kind type items repeats');
 const requests = table('text answer id node client type value shown');
 const recordedCuts = [];
 const nodeChanges = []; // {kind, nodes} of each kill, start, pause and resume
@@ -46,8 +47,6 @@ const numberItem = item => {
   return itemNumbers.get(text);
 };
 
-const isForeign = data.foreign;
-
 // A line of messages.jsonl is a number. The testbed has found out which messages of another program
 // carry which items.
 let lineCount = 0;
@@ -59,11 +58,11 @@ if (isForeign)
       if (!itemsByLine.has(line)) itemsByLine.set(line, []);
       itemsByLine.get(line).push(isNumbered ? numberItem(item) : Number(item));
     }
-const isClient = name => /^c\d+$/.test(name);
 const serverIndices = new Map(data.names.map((name, index) => [name, index]));
 const messageIndices = new Map(); // by the id in the recording
 const waiting = new Map(); // the requests without an answer, by client and msg_id
 const streamEnds = new Map(); // by sender, receiver and incarnation of the sender
+const killCounts = data.names.map(() => 0); // by node
 
 const addEvent = (t, kind, index) => addRow(events, {t, kind, index});
 
@@ -81,6 +80,8 @@ const addMessage = (t, id, {src, dest, body}, text) => {
   const ownItems = () => (isNumbered ? values.map(numberItem) : values);
   const items = isForeign ? (itemsByLine.get(lineCount) ?? []) : ownItems();
   const index = messages.id.length;
+  const incarnation = isStar ? killCounts[serverIndices.get(src)] : body.epoch;
+  const repeats = isForeign ? 0 : countRepeats(body, `${src} ${dest} ${incarnation}`);
   messagesByLine.set(lineCount, index);
   messageIndices.set(id, index);
   addEvent(t, SEND, index);
@@ -90,9 +91,10 @@ const addMessage = (t, id, {src, dest, body}, text) => {
     body,
     src: serverIndices.get(src),
     dest: serverIndices.get(dest),
-    kind: isForeign ? OTHER : kindOf(body, `${src} ${dest} ${body.epoch}`),
+    kind: isForeign ? OTHER : kindOf(body, repeats),
     type: isForeign ? typeIndex(body.type) : 0,
     items,
+    repeats,
   });
   const isOld = ([node, request]) => node === dest && request === body.in_reply_to;
   if (src !== 'seq-kv' || !data.old_answers.some(isOld)) return;
@@ -106,16 +108,26 @@ const addMessage = (t, id, {src, dest, body}, text) => {
   mistakes.push([t, mistake, index, -1, item]);
 };
 
-// A delta without items beyond those sent before in its stream is a retransmission. Each
-// incarnation of a node begins new streams.
-const kindOf = ({type, missing, offset, values = []}, stream) => {
+/**
+ * Advances a stream past a delta, and returns how many of its items were sent before. Each
+ * incarnation of a node begins new streams.
+ * @type {(body: {type: string, offset: number, values?: unknown[]}, stream: string) => number}
+ */
+const countRepeats = ({type, offset, values = []}, stream) => {
+  if (type !== 'delta') return 0;
+  const before = streamEnds.get(stream) ?? 0;
+  streamEnds.set(stream, Math.max(before, offset + values.length));
+  return Math.max(0, Math.min(values.length, before - offset));
+};
+
+// A delta without new items is a retransmission.
+const kindOf = ({type, missing, values = []}, repeats) => {
   if (type === 'sync') return DIGEST;
   if (type === 'ack') return missing ? HOLE_REPORT : ACK;
   if (type !== 'delta') return OTHER;
-  const end = offset + values.length;
-  const before = streamEnds.get(stream) ?? 0;
-  streamEnds.set(stream, Math.max(before, end));
-  return end <= before ? RETRANSMISSION : DELTA;
+  // The star has only one message type.
+  if (isStar && !values.length) return ACK;
+  return repeats === values.length ? RETRANSMISSION : DELTA;
 };
 
 const typeIndex = type => {
@@ -162,7 +174,7 @@ const addLogLine = line => {
   const [, name, seconds, text] = line.match(LOG_LINE) ?? [];
   const [, level, what, peer, detail = ''] = text?.match(LOG_EVENT) ?? [];
   const [t, node] = [Math.round(seconds * 1e6), serverIndices.get(name)];
-  if (what === 'init') hasNodeLogs = true;
+  if (what === 'init') hasNodeLogs = !isStar;
   else if (!what && text) logEvents.push({t, node, what: 'log', peer: -1, detail: clip(text, 200)});
   // The other events of the level `debug` are visible in the messages.
   else if (what && (level !== 'debug' || what === 'from-the-past'))
@@ -170,9 +182,10 @@ const addLogLine = line => {
 };
 
 const addLine = line => {
-  if (line[0] !== '{') return addLogLine(line);
-  const {t, event, id, message, kind, src_dest: pairs, nodes} = JSON.parse(line);
-  if (event === 'send') addMessage(t, id, message, line.slice(line.indexOf('"message":') + 10, -1));
+  if (typeof line === 'string') return addLogLine(line);
+  const {t, event, id, message, kind, src_dest: pairs, nodes, text} = line;
+  if (event === 'kill') for (const node of nodes) killCounts[node]++;
+  if (event === 'send') addMessage(t, id, message, text.slice(text.indexOf('"message":') + 10, -1));
   else if (event === 'recv' || event === 'drop') {
     if (messageIndices.has(id)) addEvent(t, EVENTS.indexOf(event), messageIndices.get(id));
   } else if (event === 'cut') addEvent(t, CUT, recordedCuts.push({kind, pairs}) - 1);
@@ -180,5 +193,4 @@ const addLine = line => {
   else if (nodes) addEvent(t, EVENTS.indexOf(event), nodeChanges.push({kind, nodes}) - 1);
   lineCount++;
 };
-// The text ends with a line break.
-unpack(data.lines).split('\n').slice(0, -1).forEach(addLine);
+lines.forEach(addLine);

@@ -4,7 +4,7 @@ const REQUEST_MEANINGS = {
   broadcast: 'It adds a value, which must reach all nodes.',
   read: 'It requests all values that the node has.',
   init: 'It contains the name of the node, and those of all nodes.',
-  topology: 'It suggests neighbours.' + (isForeign ? '' : ' hubcast ignores them.'),
+  topology: 'It suggests neighbours.' + (isHubcast ? ' hubcast ignores them.' : ''),
   stats: 'It requests the counters of the node\u2019s links.',
   add: 'It adds a value.',
   echo: 'It requests a reply with the same content.',

@@ -16,10 +16,10 @@ const fates = new Uint8Array(messageCount);
 const hasFailed = i => fates[i] === DROPPED || fates[i] === LOST;
 
 const hasItem = (i, item) => messages.items[i].includes(item);
-const isProbe = i => !isForeign && messages.body[i].probe === true;
+const isProbe = i => isHubcast && messages.body[i].probe === true;
 
-// Whether the nodes are another program than hubcast. Its messages have types of their own. The
-// five most frequent types look like hubcast's kinds, and all others look the same.
+// The messages of an unknown protocol have types of their own. The five most frequent types look
+// like hubcast's kinds, and all others look the same.
 const typeCounts = messageTypes.map(() => 0);
 if (isForeign) for (const type of messages.type) typeCounts[type]++;
 const typeLooks = typeCounts.map((count, type) => {
@@ -31,7 +31,7 @@ const typesLike = kind => messageTypes.filter((_, type) => typeLooks[type] === k
 // Returns the kind whose colour and shape a message has.
 const lookOf = i => (isForeign ? typeLooks[messages.type[i]] : messages.kind[i]);
 const kindName = i => (isForeign ? messageTypes[messages.type[i]] : KIND_NAMES[messages.kind[i]]);
-// Whether the message is a delta or an ack of hubcast.
+// Whether the message is a delta or an ack of hubcast or the star.
 const isSegment = i => !isForeign && ![OTHER, DIGEST].includes(messages.kind[i]);
 
 // The events of each message's sending and arrival, and of each request.
@@ -68,14 +68,15 @@ const serverCount = data.names.length;
 const isService = node => node >= nodeCount;
 const nodeName = node => data.names[node];
 const pairKey = (src, dest) => src * serverCount + dest;
-const parentOf = node => (isForeign ? -1 : data.parent[node]);
-const root = data.parent.indexOf(-1);
+const root = isStar ? trafficHub : data.parent.indexOf(-1);
+const parents = isStar ? data.names.map((_, node) => (node === root ? -1 : root)) : data.parent;
+const parentOf = node => (isForeign ? -1 : parents[node]);
 
 // The edges of the tree. Another program has no tree: there, two servers are neighbours if one
 // sends the other a message.
 const edges = isForeign
   ? []
-  : data.parent.flatMap((parent, node) => (parent >= 0 ? [[node, parent]] : []));
+  : parents.flatMap((parent, node) => (parent >= 0 ? [[node, parent]] : []));
 // The directions in which another program has sent messages.
 const used = new Set(isForeign ? messages.src.map((src, i) => pairKey(src, messages.dest[i])) : []);
 for (const pair of used) {
@@ -90,4 +91,10 @@ for (const [a, b] of edges) {
 }
 neighbours.forEach(list => list.sort((a, b) => a - b));
 const childrenOf = node => neighbours[node].filter(other => other !== parentOf(node));
-const isHub = node => !isForeign && (neighbours[node].length > 1 || parentOf(node) < 0);
+// The node that is drawn in the centre, or -1. Another program has one if its traffic forms a star.
+const centre = isForeign ? (neighbours[trafficHub]?.length > 1 ? trafficHub : -1) : root;
+const isHub = node => node === centre || (!isForeign && neighbours[node].length > 1);
+
+// Whether a node is filled by what its reads return, rather than by what it has received. The two
+// can differ in a star that fails the run, or whose nodes restart empty.
+const showsReads = isForeign || (isStar && (data.outcome !== 'PASS' || killCounts.some(Boolean)));

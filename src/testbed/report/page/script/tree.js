@@ -1,5 +1,5 @@
 // The picture of the tree: the root in the middle, hubs around it, and leaves outside. The nodes of
-// another program form a ring, with the services that they use inside.
+// another program form a ring, with their hub or the services that they use inside.
 
 // The position of each node, from -1 to 1 in both directions, and the distance between two leaves.
 const positions = Array.from({length: serverCount}, () => [0, 0]);
@@ -7,13 +7,19 @@ const placeNode = (node, slot, slots, radius) => {
   const angle = (slot / slots - 0.25) * 2 * Math.PI;
   positions[node] = [Math.cos(angle) * radius, Math.sin(angle) * radius];
 };
-const placeForeignNodes = () => {
+const placeRing = () => {
   const serviceCount = serverCount - nodeCount;
   for (let node = 0; node < serverCount; node++)
     if (isService(node))
       placeNode(node, node - nodeCount, serviceCount, serviceCount > 1 ? 0.3 : 0);
     else placeNode(node, node, nodeCount, serverCount > 1 ? 0.8 : 0);
   return (2 * Math.PI * 0.8) / nodeCount;
+};
+/** @returns {number} */
+const placeStar = () => {
+  const leaves = [...data.names.keys()].filter(node => node !== centre);
+  leaves.forEach((leaf, slot) => placeNode(leaf, slot, leaves.length, 0.8));
+  return (2 * Math.PI * 0.8) / leaves.length;
 };
 const placeTree = () => {
   const hubs = childrenOf(root).filter(node => childrenOf(node).length);
@@ -27,7 +33,7 @@ const placeTree = () => {
   }
   return (2 * Math.PI * 0.84) / slots;
 };
-const leafDistance = isForeign ? placeForeignNodes() : placeTree();
+const leafDistance = !isForeign ? placeTree() : centre >= 0 ? placeStar() : placeRing();
 
 // The present picture: its canvas and size, the time, the positions, and the picked item's
 // arrivals.
@@ -136,7 +142,7 @@ const drawBackupLinks = () => {
 const drawSuspectLinks = () => {
   const {c, x, y, t, rim, radius} = tree;
   state.suspectLinks = 0;
-  if (isForeign) return;
+  if (!isHubcast) return;
   for (const [from, to] of edges.flatMap(([node, parent]) => [
     [node, parent],
     [parent, node],
@@ -178,7 +184,7 @@ const isCutOff = node => {
 // program, that its last read has shown. If an item is picked, it is all or nothing.
 const fillLevel = (node, arrival) => {
   if (tree.arrived) return arrival ? 1 : 0;
-  if (isForeign) {
+  if (showsReads) {
     const read = readAt(node, tree.t);
     return read?.of ? read.shown / read.of : 0;
   }
@@ -249,7 +255,7 @@ const fillNode = (node, level) => {
 // arrived. For another program, it is the result of the last read.
 const numberAtNode = (node, arrival) => {
   const {t, arrived} = tree;
-  if (isForeign) {
+  if (showsReads) {
     const read = readAt(node, t);
     return read?.shown || read?.of ? `${read.shown}/${read.of}` : '';
   }
@@ -277,7 +283,7 @@ const writeAtNode = (node, arrival, isApart, takenPlaces) => {
   // The text is outside the tree, and for a node in the middle below it.
   const distance = Math.hypot(...positions[node]) || 1;
   const [right, down] = positions[node].map(part => part / distance);
-  const isInside = isForeign ? isService(node) || serverCount === 1 : node === root;
+  const isInside = node === centre || isService(node) || serverCount === 1;
   if (isInside || Math.abs(right) < 0.3) c.textAlign = 'center';
   else c.textAlign = right > 0 ? 'left' : 'right';
   // In a talk, the ring of a batch needs room between the node and its name.
@@ -432,7 +438,7 @@ const drawRequests = () => {
 
 // Returns the lines that explain the numbers beside the nodes. A picked item has its own.
 const explainNumbers = () => {
-  if (!isForeign) return tree.arrived ? [] : [`\u2212N: ${ITEMS} that`, 'the node is missing'];
+  if (!showsReads) return tree.arrived ? [] : [`\u2212N: ${ITEMS} that`, 'the node is missing'];
   const hasReads = reads.some(list => list.length);
   return hasReads ? ['N/M: the last read returned', `N of the M ${ITEMS} sent`] : [];
 };
@@ -479,5 +485,5 @@ const describeHub = () => {
   const batch = batchAt(directionsToLeaves[root].batches, state.t);
   if (!batch) return `${name} has no batch`;
   const rest = formatMillis(Math.round((batch.end - state.t) / 1000) * 1000);
-  return `${name}\u2019s batch ${batch.isLost ? 'will be lost' : 'is flushed'} in ${rest}`;
+  return `${name}\u2019s ${isStar ? 'next ' : ''}batch ${batch.isLost ? 'will be lost' : 'is flushed'} in ${rest}`;
 };

@@ -1,0 +1,55 @@
+// Works out from the recording which protocol the nodes speak, and which node is their hub.
+
+/** @type {(string | any)[]} The run's lines: log lines as strings, and events with their `text`. */
+const lines = unpack(data.lines)
+  .split('\n')
+  .slice(0, -1) // The text ends with a line break.
+  .map(text => (text[0] === '{' ? Object.assign(JSON.parse(text), {text}) : text));
+
+/** @type {(name: string) => boolean} */
+const isClient = name => /^c\d+$/.test(name);
+
+/** @type {{src: string, dest: string, body: any}[]} The messages between nodes and services. */
+const traffic = lines
+  .filter(line => line.event === 'send')
+  .map(line => line.message)
+  .filter(({src, dest}) => !isClient(src) && !isClient(dest));
+
+/** The fraction of messages that must involve a hub, as in `motion/layout.rs`. */
+const MIN_HUB_SHARE = 0.9;
+
+/**
+ * Returns the node that nearly all messages go to or come from, or -1 if there is none.
+ * @returns {number}
+ */
+const findHub = () => {
+  const counts = new Map(data.names.map(name => [name, 0]));
+  for (const {src, dest} of traffic) {
+    const usesService = !counts.has(src) || !counts.has(dest);
+    if (usesService) return -1;
+    for (const name of new Set([src, dest])) counts.set(name, counts.get(name) + 1);
+  }
+
+  const byNode = [...counts.values()];
+  const most = Math.max(...byNode);
+  return most > 0 && most >= MIN_HUB_SHARE * traffic.length ? byNode.indexOf(most) : -1;
+};
+const trafficHub = findHub();
+
+/**
+ * Whether a message is a delta of `src/star.rs` with integer values, between the hub and a leaf.
+ * @param {{src: string, dest: string, body: any}} message
+ */
+const isStarDelta = ({src, dest, body}) =>
+  body.type === 'delta' &&
+  Object.keys(body).length === 4 &&
+  [body.offset, body.ack].every(count => Number.isInteger(count) && count >= 0) &&
+  Array.isArray(body.values) &&
+  body.values.every(Number.isInteger) &&
+  [src, dest].filter(name => name === data.names[trafficHub]).length === 1;
+
+const isHubcast = !data.foreign;
+/** Whether the nodes are the star, or a port of it: they have streams and batches, but no more. */
+const isStar = !isHubcast && data.has_integers && trafficHub >= 0 && traffic.every(isStarDelta);
+/** Whether the report knows nothing about the nodes' protocol. */
+const isForeign = !isHubcast && !isStar;

@@ -1,0 +1,190 @@
+//! Checks that the pages know the star, and say nothing of it that is true only of the full node.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+
+use crate::page::{DIR, Page, WIDE};
+use crate::play::{close_session, open_session};
+use crate::processes::{quote, root};
+
+/// Collects the report's text with each kind of message and two nodes selected, and lists the
+/// full node's terms in it.
+const FULL_NODE_TERMS: &str = "(async () => {
+  const texts = [];
+  const read = async () => {
+    await drawn();
+    texts.push($('main').textContent, $('foot').textContent, ...all('[aria-label]').map(each => each.ariaLabel));
+  };
+  for (const kind of new Set(hubcast.messageKinds)) {
+    hubcast.pickMessage(hubcast.messageKinds.indexOf(kind));
+    await read();
+  }
+  for (const node of [0, 1]) {
+    $('node').value = node;
+    $('node').onchange();
+    await read();
+  }
+  $('clear').click();
+  return [...new Set(texts.join(' ').match(/epoch|incarnation|probe|suspect|healthy|backup|latency target|digest|slot|undefined|NaN/gi))];
+})()";
+
+/// Selects a message of each kind, and returns the details: a delta, an ack, a retransmission.
+const DETAILS: &str = "[0, 1, 2].map(kind => {
+  hubcast.pickMessage(hubcast.messageKinds.indexOf(kind));
+  return $('picked').textContent;
+})";
+
+/// Checks that `hub` is drawn in the centre, or that no node is.
+fn check_centre(page: &mut Page, hub: Option<usize>) {
+    let expected = hub.map_or(String::new(), |hub| hub.to_string());
+    page.check(
+        &format!("the node in the centre is {hub:?}"),
+        &format!(
+            "const {{width, height}} = $('tree').getBoundingClientRect();
+             const offset = ([x, y]) => Math.hypot(x - width / 2, y - height / 2);
+             const central = hubcast.lanes.filter(node => offset(hubcast.positionOf(node)) < 2);
+             central.join() === '{expected}' || central"
+        ),
+    );
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_report_knows_the_star() {
+    let page = &mut Page::start();
+    page.open("star", "efficient --virtual --seed 1 --bin star");
+    page.save_full_page("star-light");
+    check_centre(page, Some(0));
+    page.check(
+        "the hub's batches last as long as star.rs says, or end early with an ack",
+        "const longest = Math.max(...hubcast.departures.map(({start, end}) => end - start));
+         longest === 190000 || longest",
+    );
+    page.check(
+        "each flush is for the leaves that get a delta with new values at that time",
+        "const flushed = hubcast.departures.flatMap(({peers}) => peers).length;
+         const sent = hubcast.messageKinds.filter((kind, i) => kind === 0 && hubcast.arrivalOf(i).dest !== 0).length;
+         flushed === sent || [flushed, sent]",
+    );
+    page.check_none("nothing is said of the full node", FULL_NODE_TERMS);
+
+    page.open("star-cut", "partition --virtual --seed 1 --bin star");
+    page.save_full_page("star-cut-light");
+    page.check(
+        "the legend and the counts name the kinds of messages",
+        "/deltastandalone ackretransmission/.test($('legend').textContent)
+           && /standalone ack.*Deltas retransmitted[1-9]/.test($('counts').textContent) || $('counts').textContent",
+    );
+    page.check(
+        "the details explain each kind",
+        &format!(
+            r"const [delta, ack, again] = {DETAILS};
+              /^Delta .*A delta with 1 new value\./.test(delta) && /^Ack .*A standalone ack/.test(ack)
+                && /^Retransmission .*has no ack for them yet/.test(again) || [delta, ack, again]"
+        ),
+    );
+    page.check(
+        "in the end, nothing awaits an ack",
+        "hubcast.seek(hubcast.end); $('node').value = 0; $('node').onchange();
+         const unacked = all('#links td:nth-child(2)').map(each => each.textContent);
+         unacked.length === 24 && unacked.every(count => count === '0') || unacked",
+    );
+    page.check_none("nothing is said of the full node", FULL_NODE_TERMS);
+    page.check_console();
+
+    let run = "crash --virtual --seed 1 --node-count 5 --bin star";
+    page.open_failed("star-crash", run);
+    page.check(
+        "a star whose nodes restart empty is filled by its reads",
+        "/in its last read/.test($('legend').textContent) || $('legend').textContent",
+    );
+    page.check_none("nothing is said of the full node", FULL_NODE_TERMS);
+    page.check_console();
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_report_draws_any_hub_in_the_centre() {
+    let page = &mut Page::start();
+    let run = "workload broadcast --node-count 5 --rate 20 --time-limit 2 --latency 10 --bin";
+
+    // The same programs, but with the last node as their hub.
+    for (name, path, from, to) in [
+        (
+            "last-hub",
+            "src/lesson/programs/04-star.py",
+            "hub, *leaves =",
+            "*leaves, hub =",
+        ),
+        (
+            "last-hub-port",
+            "src/star.py",
+            r#"field(body, "node_ids", list))"#,
+            r#"field(body, "node_ids", list)[::-1])"#,
+        ),
+    ] {
+        let source = fs::read_to_string(root().join(path)).unwrap();
+        assert!(source.contains(from), "{path} should contain {from}");
+        let program = format!("{DIR}/{name}.py");
+        fs::write(&program, source.replace(from, to)).unwrap();
+        fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();
+
+        page.open(name, &format!("{run} {}", quote(program)));
+        page.save_viewport(name);
+        check_centre(page, Some(4));
+        let is_port = path == "src/star.py";
+        page.check(
+            "only the star's wire format is taken for the star",
+            &format!("hubcast.departures.length > 0 === {is_port}"),
+        );
+        page.check_none("nothing is said of the full node", FULL_NODE_TERMS);
+        page.check_console();
+    }
+
+    page.open("no-hub", &format!("{run} flood --virtual"));
+    check_centre(page, None);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_playground_knows_the_star() {
+    let page = &mut Page::start();
+    page.resize(WIDE);
+    let session = open_session(page, "--bin star");
+    let story = "nodes 3\nlatency 100\n0 lose n0 n2\n0 broadcast n1 11\n60 broadcast n2 12\n150 broadcast n0 13\n";
+    page.eval(&format!("submit({story:?}).then(drawn)"));
+
+    let mut check_status = |at: u32, node: usize, expected: &str| {
+        page.check(
+            &format!("at {at} ms, n{node} shows \"{expected}\""),
+            &format!(
+                "goTo({at}); drawn().then(() => {{
+                   const status = all('#status-{node} text').map(each => each.textContent).filter(Boolean).join('; ');
+                   return status === '{expected}' || status;
+                 }})"
+            ),
+        );
+    };
+    check_status(50, 1, "awaits ack: 11");
+    check_status(120, 0, "next batch: 11 for n2");
+    check_status(200, 0, "next batch: 12 13 for n1, 11 13 for n2");
+    check_status(300, 0, "next batch: 12 13 for n1; awaits ack: 11 13");
+    check_status(9000, 0, "");
+    page.eval("goTo(330)");
+    page.save_viewport("star-play");
+
+    page.check_none(
+        "the sentences call the messages what they are",
+        "const said = run.sentences.map(each => each.words).join('\\n');
+         ['n1 sends a delta with the value 11 to n0', 'n1 sends an ack to n0',
+          'n0 retransmits a delta with the values 11 and 13 to n2'].filter(words => !said.includes(words))",
+    );
+    page.check(
+        "the legend is the star's",
+        "/delta.*ack.*retransmission.*a batch for each leaf/s.test($('legend').innerText) || $('legend').innerText",
+    );
+    close_session(page, session);
+    page.finish();
+}
