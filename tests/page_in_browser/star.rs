@@ -56,6 +56,10 @@ fn the_report_knows_the_star() {
     page.save_full_page("star-light");
     check_centre(page, Some(0));
     page.check(
+        "the message breakdown calls an empty delta an ack",
+        "$('problems').textContent.includes('carried no value (ack)') || $('problems').textContent",
+    );
+    page.check(
         "the hub's batches last as long as star.rs says, or end early with an ack",
         "const longest = Math.max(...hubcast.departures.map(({start, end}) => end - start));
          longest === 190000 || longest",
@@ -74,6 +78,11 @@ fn the_report_knows_the_star() {
         "the legend and the counts name the kinds of messages",
         "/deltastandalone ackretransmission/.test($('legend').textContent)
            && /standalone ack.*Deltas retransmitted[1-9]/.test($('counts').textContent) || $('counts').textContent",
+    );
+    page.check(
+        "results.json counts the same retransmissions",
+        "const {retransmitted} = JSON.parse($('data').textContent).results.server_messages;
+         retransmitted === hubcast.messageKinds.filter(kind => kind === 2).length || retransmitted",
     );
     page.check(
         "the details explain each kind",
@@ -186,5 +195,15 @@ fn the_playground_knows_the_star() {
         "/delta.*ack.*retransmission.*a batch for each leaf/s.test($('legend').innerText) || $('legend').innerText",
     );
     close_session(page, session);
+
+    let port = quote(root().join("src/star.py"));
+    let story = quote(root().join("src/testbed/sim/story/star.story"));
+    page.open("star-port", &format!("trace {story} --bin {port}"));
+    page.check(
+        "the saved page of a port shows the retransmission, its reason and what waits",
+        r"goTo(run.messages.find(each => each.original).sent + 1);
+          drawn().then(() => /^n0 retransmits a delta with .* \(still unacknowledged/.test($('say').textContent)
+            && $('status-0').textContent === 'awaits ack: 11 12' || $('say').textContent)",
+    );
     page.finish();
 }

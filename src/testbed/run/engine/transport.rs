@@ -176,7 +176,9 @@ impl Transport {
                 if let Some(Ok(offset)) = offset.map(u64::try_from) {
                     let highest_end = self.stream_ends.entry((src, dest)).or_default();
                     let end = offset.saturating_add(values.len() as u64);
-                    server.retransmitted += u64::from(end <= *highest_end);
+                    // The star's acks are deltas without values.
+                    let is_retransmission = !values.is_empty() && end <= *highest_end;
+                    server.retransmitted += u64::from(is_retransmission);
                     *highest_end = (*highest_end).max(end);
                 }
             }

@@ -62,7 +62,10 @@ impl MessageBreakdown {
             } else if message.body.get("in_reply_to").is_some() || message.kind().ends_with("_ok") {
                 breakdown.replies += 1;
             } else {
-                *breakdown.others.entry(message.kind().into()).or_default() += 1;
+                // The star's acks are deltas without values.
+                let is_ack = message.kind() == "delta" && message.body.get("ack").is_some();
+                let kind = if is_ack { "ack" } else { message.kind() };
+                *breakdown.others.entry(kind.into()).or_default() += 1;
             }
         }
         Some(breakdown)

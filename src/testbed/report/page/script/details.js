@@ -69,7 +69,9 @@ const scrollingTable = (id, columns, rows) => {
   const head = element('tr', {}, ...columns.map(content => cell('th', content)));
   [...head.children].forEach((each, k) => {
     each.scope = 'col';
-    each.className = body[0]?.children[k].className ?? '';
+    // A word among numbers, such as "interrupted", is aligned with them.
+    const cells = body.map(row => row.children[k]);
+    if (cells.some(cell => cell.className)) for (const cell of [each, ...cells]) cell.className = 'n';
   });
   const table = element('table', {id}, element('thead', {}, head), element('tbody', {}, ...body));
   return element('div', {className: 'scroll'}, table);
