@@ -60,7 +60,7 @@ fn a_story_is_finished_or_has_the_verdict_of_the_terminal() {
         ] {
             run_command(status, launch(&dir, command));
             let link = format!(">{command}<");
-            fetch_rows(&dir, launch)[0].assert_contains_all(&[&link, node, shown]);
+            fetch_rows(&dir, launch)[0].assert_contains_all(&[link.as_str(), node, shown]);
         }
     }
 }
