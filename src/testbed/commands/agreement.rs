@@ -64,7 +64,10 @@ fn compare(dir: &Path) -> Result<bool, Failure> {
 
         // Two broken runs could agree, too.
         if let Some(problem) = result.problems.iter().chain(&in_memory.problems).next() {
-            print(&format!("{text}\nFAIL: a run is invalid: {problem}\n"));
+            print(&format!(
+                "{text}\nFAIL: a run is invalid: {}\n",
+                problem.text
+            ));
             return Ok(false);
         }
 

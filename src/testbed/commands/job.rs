@@ -15,14 +15,13 @@ use crate::report::store::entry::{Entry, Status};
 use crate::report::summary::Layout;
 use crate::report::{self, page, settings};
 use crate::run::options::{Job, OPTIONS, Options};
-use crate::run::result::Outcome;
+use crate::run::result::Ranking;
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::program::Kind;
 use crate::sim::nodes::{file_limit, log_warnings, signals};
 use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path, with_path};
-use crate::support::terminal::Style;
 
 /// The permission bits that let a file's owner, its group or others execute it.
 const EXECUTE_BITS: u32 = 0o111;
@@ -136,7 +135,7 @@ fn needs_faster_build(result: &ExplainedRun) -> bool {
         && !options.virtual_time
         && can_start_afresh
         && !result.exits_successfully()
-        && result.may_be_repeated()
+        && result.ranking().may_be_repeated()
 }
 
 /// Reports a run and keeps its files, then replaces this process with the same command on the
@@ -198,7 +197,8 @@ fn report_abort(
     };
 
     let summary = format!("{} aborted the run", options.node_ids()[node]);
-    print(&layout.labeled(Style::Fail, "FAIL", &summary));
+    let outcome = Ranking::of_abort(&failure).outcome();
+    print(&layout.labeled(outcome.style(), outcome.label(), &summary));
     print_error(&shorten_paths(&failure.text, dir));
     print(warning);
     if options.job == Job::Test {
@@ -282,17 +282,17 @@ pub fn execute_in(options: &Options, command: &str, dir: &Path) -> Result<Explai
 
     let status = match &result {
         Ok(result) => result.outcome().into(),
-        Err(_) => status_after_failure(),
+        Err(failure) => status_after_failure(failure),
     };
     let recorded = entry.write(dir, status);
     result.and_then(|result| recorded.map(|()| result))
 }
 
 /// The status of a run that ended early.
-pub fn status_after_failure() -> Status {
+pub fn status_after_failure(failure: &Failure) -> Status {
     match signals::signal_received() {
         Some(_) => Status::Interrupted,
-        None => Outcome::Fail.into(),
+        None => Ranking::of_abort(failure).outcome().into(),
     }
 }
 

@@ -15,7 +15,7 @@ pub mod series;
 pub mod serve;
 mod stderr;
 mod stories;
-mod story_ending;
+pub mod story_ending;
 pub mod torture;
 pub mod trace;
 

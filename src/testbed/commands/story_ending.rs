@@ -2,12 +2,13 @@
 
 use hubcast::workload::Name;
 
-use crate::explain::causes::ending::{Findings, check_ending, find_missing};
-use crate::recording::reader::{Completion, Recorded};
-use crate::run::result::Outcome;
+use crate::explain::causes::ending::{Findings, check_ending};
+use crate::recording::reader::Recorded;
+use crate::run::result::{Outcome, Ranking};
 use crate::sim::nodes::stalls::suspended_time;
 use crate::sim::story::Story;
 use crate::support::terminal::{Style, fill, paint};
+use crate::support::words::join;
 
 /// What there is to say at the end of a story.
 pub struct Ending {
@@ -33,10 +34,20 @@ impl Ending {
             };
         }
 
-        let findings = check_ending(story, run, checked);
+        let (ranking, warnings) = check_ending(story, run, checked);
+        let outcome = ranking.outcome();
+        let reason = match outcome {
+            Outcome::Pass => describe_success(story),
+            Outcome::Inconclusive => {
+                let stall = stall.unwrap_or("the machine stalled".into());
+                let problems = describe_problems(&ranking);
+                format!("{problems}, but {stall}, which may be the reason. Run the story again.")
+            }
+            Outcome::Fail => describe_problems(&ranking),
+        };
         Ending {
-            verdict: Some(decide(story, run, &findings, stall)),
-            warnings: findings.warnings,
+            warnings,
+            verdict: Some((outcome, reason)),
         }
     }
 
@@ -66,68 +77,17 @@ impl Ending {
     }
 }
 
-/// The outcome of a story with `expect all`, and its reason. `stall` describes any suspension.
-fn decide(
-    story: &Story,
-    run: &Recorded<'_>,
-    findings: &Findings,
-    stall: Option<String>,
-) -> (Outcome, String) {
-    if findings.problems.is_empty() {
-        let items = match story.workload {
-            Name::Broadcast => "have all values",
-            Name::Kafka => "have all messages",
-            _ => "return the sum of all increments",
-        };
-        return (Outcome::Pass, format!("all running nodes {items}"));
-    }
-
-    // A stall can make a value or a reply late, but it cannot make a reply wrong.
-    let is_excusable = !findings.has_wrong_reply && !findings.has_breakdown;
-    let has_failures = run.operations.iter().any(|it| it.outcome != Completion::Ok);
-    let may_be_late = || has_failures || !find_missing(run).is_empty();
-
-    let problems = findings.problems.join("; ");
-    match stall {
-        Some(stall) if is_excusable && may_be_late() => (
-            Outcome::Inconclusive,
-            format!("{problems}, but {stall}, which may be the reason. Run the story again."),
-        ),
-        _ => (Outcome::Fail, problems),
-    }
+/// A story's findings as one sentence, the leading one first.
+pub fn describe_problems(ranking: &Ranking) -> String {
+    let texts = ranking.findings.iter().map(|it| &it.finding.text);
+    join(texts, "; ")
 }
 
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use hubcast::time::Instant;
-
-    use super::*;
-    use crate::explain::causes;
-    use crate::sim::nodes::stalls::Stall;
-    use crate::test_text::Text;
-    use crate::torture::stories::for_workload;
-
-    #[test]
-    fn a_stall_excuses_a_timeout_but_no_wrong_reply() {
-        let story = &for_workload(Name::Broadcast)[0].parsed;
-        let files = causes::tests::files("100 c0 n0 broadcast 11\n900 c0 n0 read ?");
-        let mut run = files.parse();
-        run.stalls.push(Stall {
-            node: None,
-            end: Instant::from_millis(9000),
-            time: Duration::from_secs(8),
-        });
-
-        for (has_wrong_reply, label) in [(false, "INCONCLUSIVE:"), (true, "FAIL:")] {
-            let findings = Findings {
-                has_wrong_reply,
-                ..Findings::default()
-            };
-            Ending::check(story, &run, findings)
-                .text()
-                .assert_contains(label);
-        }
-    }
+fn describe_success(story: &Story) -> String {
+    let items = match story.workload {
+        Name::Broadcast => "have all values",
+        Name::Kafka => "have all messages",
+        _ => "return the sum of all increments",
+    };
+    format!("all running nodes {items}")
 }

@@ -3,7 +3,7 @@
 
 mod news;
 mod node;
-mod plays;
+pub mod plays;
 mod report;
 mod verdict;
 

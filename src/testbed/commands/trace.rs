@@ -19,7 +19,7 @@ use super::{job, maelstrom, open_run_dir, print};
 use crate::explain::ExplainedRun;
 use crate::explain::causes;
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::causes::ending::{describe_failure, describe_read};
+use crate::explain::causes::ending::{Findings, describe_failure, describe_read};
 use crate::explain::causes::timeline::Exchanges;
 use crate::explain::transcript::{self, Transcript, picture, star};
 use crate::recording::cleanup;
@@ -125,7 +125,7 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
     let status = match &ended {
         Ok((_, Some(outcome))) => (*outcome).into(),
         Ok((_, None)) => Status::Finished,
-        Err(_) => job::status_after_failure(),
+        Err(failure) => job::status_after_failure(failure),
     };
     let recorded = dir.set_status("", status);
     let (text, outcome) = ended?;
@@ -199,7 +199,7 @@ fn run_with_program(
 
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let run = files.parse();
-    let mut findings = transcript::findings(&result);
+    let mut findings = Findings::of(&result);
     findings.warnings.extend(result.describe_race());
     findings.warnings.extend(result.describe_flood());
     let ending = Ending::check(story, &run, findings);

@@ -13,9 +13,10 @@ use std::path::{Path, PathBuf};
 
 use crate::recording::reader::{Files, Recorded};
 use crate::run::options::Job;
-use crate::run::result::{Check, Metric, Outcome, RunResult, Validity};
+use crate::run::result::{Check, Metric, Outcome, RunResult, Validity, compared};
 use crate::support::{args::caller, screen};
-use crate::workloads::{Role, entry};
+use crate::workloads::{FindingKind, Role, Rule, entry};
+use causes::retransmissions::count_caused_by_stalls;
 use causes::{Cause, MessageBreakdown};
 
 /// The largest recording to analyse for causes, in bytes. At this size, the analysis takes a few
@@ -82,7 +83,8 @@ impl ExplainedRun {
             || !this.is_available();
         let needs_breakdown =
             this.options.nodes.bin.is_some() && entry(this.options.workload).has_integer_items;
-        if !(needs_causes || needs_breakdown) {
+        let needs_retransmissions = this.may_owe_messages_to_stalls();
+        if !(needs_causes || needs_breakdown || needs_retransmissions) {
             return this;
         }
 
@@ -102,8 +104,14 @@ impl ExplainedRun {
 
         let mut run = files.parse();
         run.consistency = this.options.consistency();
-        run.timeline_lines =
-            matches!(this.options.job, Job::Challenge(_)).then_some(screen::TIMELINE_LINES);
+        let is_brief =
+            matches!(this.options.job, Job::Challenge(_)) || !this.options.output.verbose;
+        run.timeline_lines = is_brief.then_some(screen::TIMELINE_LINES);
+        if needs_retransmissions {
+            let ignored = run.unread.first().filter(|_| this.delays().replies);
+            let since = ignored.map(|unread| unread.start.time);
+            this.result.counts.messages_from_stalls = count_caused_by_stalls(&run, since);
+        }
         if needs_causes {
             this.find_causes(&run, &command);
         }
@@ -113,20 +121,21 @@ impl ExplainedRun {
         this
     }
 
+    /// Whether the run is over a message limit, enforced or not, and stalls may have added to that.
+    fn may_owe_messages_to_stalls(&self) -> bool {
+        let checks = self.check_limits(compared(&self.options));
+        let is_over = |it: &Check| it.metric == Metric::Messages && it.outcome != Outcome::Pass;
+        checks.iter().any(is_over) && !self.counts.stalls.is_empty() && self.counts.flood.is_none()
+    }
+
     fn find_causes(&mut self, run: &Recorded<'_>, command: &str) {
         self.causes = causes::causes(run, &self.verdict.problems.items(), command);
-        self.result.counts.has_confirmed_stop = self.causes.iter().any(Cause::is_stop);
-        if self.input_cause().is_some() {
-            self.causes.extend(self.explain_wrong_replies(run, command));
-            return;
-        }
+        self.result.counts.has_confirmed_stop = self.has_cause(FindingKind::StoppedReading);
+        let lacks_successes = self.lacks_successes() && self.input_cause().is_none();
 
-        let lacks_successes = self.lacks_successes();
-        if self.causes.is_empty()
-            && let Some((check, problem)) = self.result.leading_violation()
-        {
-            self.causes
-                .extend(causes::broken_rule(run, check, problem, command));
+        if let Some(cause) = self.find_broken_rule(run, command) {
+            let place = self.causes.partition_point(|it| !it.kind.may_be_slowness());
+            self.causes.insert(place, cause);
         }
         if lacks_successes && let Some(mut cause) = causes::unsuccessful_operations(run, command) {
             // One example is enough.
@@ -137,17 +146,24 @@ impl ExplainedRun {
         }
     }
 
-    /// The evidence for the problems that missing replies cannot account for.
-    fn explain_wrong_replies(&self, run: &Recorded<'_>, command: &str) -> Vec<Cause> {
-        let Some((check, problem)) = self.find_wrong_reply() else {
-            return Vec::new();
-        };
+    /// The evidence for the checker's leading problem, if no cause covers it yet.
+    fn find_broken_rule(&self, run: &Recorded<'_>, command: &str) -> Option<Cause> {
+        let rules = Rule::deciding(self.options.is_strict());
+        let groups = self.verdict.problems.groups_of(rules);
+        let first = groups.min_by_key(|group| group.check.kind().may_be_slowness())?;
 
-        let mut found = causes::anomalies(run, &self.excusable_anomalies(), command);
-        if found.is_empty() {
-            found.extend(causes::broken_rule(run, check, problem, command));
-        }
-        found
+        let kind = first.check.kind();
+        let is_needed = if kind.may_be_slowness() {
+            self.causes.is_empty() && self.ranking().kinds().next() == Some(kind)
+        } else {
+            !self.has_cause(kind)
+        };
+        is_needed.then(|| causes::broken_rule(run, first.check, first.first(), command))?
+    }
+
+    /// Whether a cause is evidence for this kind of finding.
+    pub fn has_cause(&self, kind: FindingKind) -> bool {
+        self.causes.iter().any(|cause| cause.kind == kind)
     }
 
     /// The first cause, if it is that a node stopped reading or that the nodes were flooded.
@@ -155,19 +171,8 @@ impl ExplainedRun {
         self.causes.first().filter(|cause| cause.is_about_input())
     }
 
-    /// The problems that the causes do not explain.
-    pub fn unexplained_problems(&self) -> Vec<String> {
-        let lacks_witness =
-            self.find_wrong_reply().is_some() && self.causes.iter().all(Cause::is_about_input);
-        if self.causes.is_empty() || lacks_witness {
-            self.problems.clone()
-        } else {
-            self.problems_without_items()
-        }
-    }
-
     /// Whether the run fails because too few operations succeeded.
-    pub fn lacks_successes(&self) -> bool {
+    fn lacks_successes(&self) -> bool {
         let has_few = self
             .counts
             .kinds_with(Role::Required)

@@ -37,6 +37,7 @@ use super::flood::Flood;
 use crate::sim::nodes::intake::StoppedReader;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::network::DropReason;
+use crate::workloads::FindingKind;
 
 /// Something that happened in a run.
 ///
@@ -127,6 +128,15 @@ pub enum Stage {
     /// The testbed replaced the client, as Maelstrom does in `kafka`. No request was sent. Stored
     /// as an `info` event for the `crash` operation.
     Replaced,
+}
+
+impl Trigger {
+    pub fn finding_kind(&self) -> FindingKind {
+        match self {
+            Trigger::LateReply { .. } => FindingKind::LateReply,
+            Trigger::Malformed { .. } => FindingKind::MalformedLine,
+        }
+    }
 }
 
 impl NodeChange {

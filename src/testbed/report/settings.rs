@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use super::summary::{Layout, millis};
+use super::summary::Layout;
 use crate::run::options::{self, Job, Options};
 use crate::sim::world::network::Distribution;
+use crate::support::words::millis;
 use crate::support::words::{list, plural};
 
 fn seconds(time: Duration) -> String {

@@ -7,10 +7,10 @@
 use hubcast::workload::Name;
 
 use super::options::{Job, Options};
-use super::result::{KindCounts, RunResult, Validity, deciding, silence};
+use super::result::{Finding, RunResult, Validity, deciding, find_silence, find_unusable_replies};
 use crate::sim::world::nemesis::FaultType;
 use crate::support::words::list;
-use crate::workloads::Role;
+use crate::workloads::{FindingKind, Role};
 
 /// The fraction of broadcasts that may vanish before the message count becomes misleading.
 const MAX_DROPPED: f64 = 0.01;
@@ -22,37 +22,43 @@ pub fn require(result: &mut RunResult) {
     if result.validity != Validity::Valid || !options.load.steps.is_empty() {
         return;
     }
+
+    let of_kind = |kind| move |text| Finding::new(kind, text);
     let mut gaps = result.counts.unread_nodes.clone();
-    gaps.extend(missing_final_reads(result));
+    gaps.extend(missing_final_reads(result).map(of_kind(FindingKind::NoFinalReply)));
     gaps.extend(too_few_successes(result));
-    gaps.extend(dropped_broadcasts(result));
+    gaps.extend(dropped_broadcasts(result).map(of_kind(FindingKind::FewSuccesses)));
     // Weak consistency models allow nodes that never talk.
-    gaps.extend(silence(options, &result.counts));
-    gaps.extend(missing_kills(result));
+    gaps.extend(find_silence(options, &result.counts));
+    gaps.extend(missing_kills(result).map(of_kind(FindingKind::Unchecked)));
     if matches!(options.job, Job::Test | Job::Workload) && !options.rules.strict {
-        result.verdict.warnings.extend(gaps);
+        result
+            .verdict
+            .warnings
+            .extend(gaps.into_iter().map(|gap| gap.text));
         return;
     }
-    gaps.append(&mut result.verdict.warnings);
+
+    let skipped_checks = std::mem::take(&mut result.verdict.warnings);
+    gaps.extend(
+        skipped_checks
+            .into_iter()
+            .map(of_kind(FindingKind::Unchecked)),
+    );
     if gaps.is_empty() && result.counts.timeouts_in_flood() > 0 {
-        gaps.push("requests timed out during a flood".into());
+        let text = "requests timed out during a flood";
+        gaps.push(Finding::new(FindingKind::FewSuccesses, text));
     }
 
     if !gaps.is_empty() {
         // A valid run shows these as notes, and they may be the reason for the gaps.
-        let mut unusable = result.unusable_replies();
-        unusable.retain(|reply| !is_quoted(result, &gaps, reply));
+        let mut unusable = find_unusable_replies(&result.counts, &result.verdict);
+        unusable.retain(|reply| !gaps.iter().any(|gap| result.counts.is_quoted(reply, gap)));
         gaps.extend(unusable);
 
         (result.validity, result.lacks_evidence) = (Validity::NotValid, true);
         result.problems = gaps;
     }
-}
-
-/// Whether one of the `gaps` already gives this unusable reply as its cause.
-fn is_quoted(result: &RunResult, gaps: &[String], reply: &str) -> bool {
-    let mut causes = result.counts.kinds.iter().map(KindCounts::cause);
-    causes.any(|cause| reply.starts_with(&cause) && gaps.iter().any(|gap| gap.ends_with(&cause)))
 }
 
 /// Reports nodes whose final state was never checked.
@@ -94,26 +100,28 @@ fn required_share(options: &Options) -> f64 {
 }
 
 /// Reports request kinds that were never sent or rarely succeeded.
-fn too_few_successes(result: &RunResult) -> Vec<String> {
+fn too_few_successes(result: &RunResult) -> Vec<Finding> {
     let counts = &result.counts;
     if let Some(first) = counts.kinds.first().filter(|kind| kind.begun == 0) {
-        return vec![format!(
+        let text = format!(
             "no {} was sent, so nothing was checked; raise --rate or --time-limit",
             first.name
-        )];
+        );
+        return vec![Finding::new(FindingKind::Unchecked, text)];
     }
     let share = required_share(&result.options);
     counts
         .kinds_with(Role::Required)
         .filter(|kind| (kind.sent().ok as f64) < share * kind.sent().all() as f64)
         .map(|kind| {
-            format!(
+            let text = format!(
                 "{} of {} {} requests succeeded, too few to check the node: {}",
                 kind.sent().ok,
                 kind.sent().all(),
                 kind.name,
                 kind.cause()
-            )
+            );
+            Finding::new(kind.blame().unwrap_or(FindingKind::FewSuccesses), text)
         })
         .collect()
 }

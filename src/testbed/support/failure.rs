@@ -12,6 +12,8 @@ pub struct Failure {
     /// The reason, worded to follow the node's name if there is one.
     pub text: String,
     pub kind: FailureKind,
+    /// Whether the node was still waiting for a CPU when its reply was due.
+    pub was_stalled: bool,
 }
 
 /// The kinds of failure that callers distinguish.
@@ -39,6 +41,7 @@ impl Failure {
             node: None,
             text: text.into(),
             kind: FailureKind::Other,
+            was_stalled: false,
         }
     }
 

@@ -55,6 +55,25 @@ pub fn duration(time: Duration) -> String {
     }
 }
 
+/// Rounds down to `decimals` places, so that 99.999% is not shown as 100%.
+pub fn floor(part: f64, decimals: i32) -> f64 {
+    let scale = 10_f64.powi(decimals);
+    (part * scale).floor() / scale
+}
+
+/// Formats a share between 0 and 1 as a percentage.
+pub fn percent(part: f64) -> String {
+    if part >= 1.0 {
+        return "100%".into();
+    }
+    format!("{:.2}%", floor(part, 4) * 100.0)
+}
+
+/// Formats a time in milliseconds, with decimals only where needed.
+pub fn millis(time: Duration) -> String {
+    format!("{} ms", time.as_micros() as f64 / 1e3)
+}
+
 /// Formats a repeat count: "once", "twice", "3 times".
 pub fn times(count: usize) -> String {
     match count {

@@ -7,6 +7,7 @@ mod layers;
 mod lines;
 pub mod misbehaving;
 mod random_node;
+mod ranking;
 pub mod scenarios;
 mod sentences;
 mod transcripts;

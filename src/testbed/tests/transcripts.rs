@@ -33,7 +33,7 @@ fn recording_size_grows_linearly_with_story_length() {
             .collect();
         in_scratch_dir(|dir| {
             let transcript = run_story(&steps.parse().unwrap(), dir).unwrap();
-            assert_eq!(transcript.findings.problems, [""; 0]);
+            assert_eq!(transcript.findings.problems, []);
             fs::metadata(dir.join("messages.jsonl")).unwrap().len()
         })
     };

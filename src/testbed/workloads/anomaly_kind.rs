@@ -1,5 +1,6 @@
 //! The kinds of anomaly that the checkers report.
 
+use super::FindingKind;
 use super::transactions::models::{Cycle, Order};
 
 /// What a checker found.
@@ -28,7 +29,10 @@ pub enum AnomalyKind {
     LostValue,
     /// A read returns a value that no client sent.
     UnknownValue,
+    /// A final read is not a possible sum, as happens when an addition is missing from it.
     WrongSum,
+    /// A counter that only grows returns more than was ever added.
+    ExcessSum,
     WrongEcho,
     RejectedEcho,
     DuplicateId,
@@ -94,19 +98,14 @@ impl AnomalyKind {
         }
     }
 
-    /// The anomalies that mean something is missing, rather than wrong.
-    pub const ABSENCES: [AnomalyKind; 6] = [
-        Self::LostValue,
-        Self::WrongSum,
-        Self::UnseenMessage,
-        Self::UnpolledMessage,
-        Self::NothingStable,
-        Self::EmptyGraph,
-    ];
-
-    /// Whether this just means that there was too little data to check.
-    pub fn is_inconclusive(self) -> bool {
-        matches!(self, Self::EmptyGraph | Self::NothingStable)
+    /// Whether something is wrong, or else what is missing.
+    pub fn finding_kind(self) -> FindingKind {
+        match self {
+            Self::LostValue | Self::WrongSum | Self::UnseenMessage => FindingKind::MissingData,
+            Self::UnpolledMessage => FindingKind::NoFinalReply,
+            Self::NothingStable | Self::EmptyGraph => FindingKind::Unchecked,
+            _ => FindingKind::WrongReply,
+        }
     }
 
     fn names(self) -> (&'static str, Option<&'static str>) {
@@ -134,7 +133,7 @@ impl AnomalyKind {
             Self::EmptyGraph => ("empty graph", Some("empty-transaction-graph")),
             Self::NothingStable => ("nothing stable", None),
             Self::LostValue => ("lost value", None),
-            Self::WrongSum => ("wrong sum", None),
+            Self::WrongSum | Self::ExcessSum => ("wrong sum", None),
             Self::WrongEcho => ("wrong echo", None),
             Self::RejectedEcho => ("rejected echo", None),
             Self::DuplicateId => ("id given twice", None),

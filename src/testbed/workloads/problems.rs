@@ -7,7 +7,9 @@
 use std::collections::BTreeSet;
 use std::panic::Location;
 
-use super::{AnomalyKind, Contradiction, OperationId, Verdict};
+use hubcast::time::Instant;
+
+use super::{AnomalyKind, Contradiction, FindingKind, OperationId, Verdict};
 
 /// The maximum number of problems stored per check. The rest are only counted.
 const MAX_PROBLEMS: usize = 20;
@@ -46,23 +48,38 @@ impl Rule {
 pub struct CheckId {
     rule: Rule,
     anomaly: Option<AnomalyKind>,
+    kind: FindingKind,
     /// The call site that added the problem. Loggers key their rate limits the same way.
     site: &'static Location<'static>,
 }
 
 impl CheckId {
-    fn is_one_of(self, kinds: &[AnomalyKind]) -> bool {
+    /// Whether this check looks for one of these anomalies.
+    pub fn is_one_of(self, kinds: &[AnomalyKind]) -> bool {
         self.anomaly.is_some_and(|kind| kinds.contains(&kind))
     }
 
     #[track_caller]
-    fn here(rule: Rule, anomaly: Option<AnomalyKind>) -> CheckId {
-        let site = Location::caller();
+    fn here(rule: Rule, kind: FindingKind) -> CheckId {
         CheckId {
             rule,
-            anomaly,
-            site,
+            anomaly: None,
+            kind,
+            site: Location::caller(),
         }
+    }
+
+    #[track_caller]
+    fn of_anomaly(rule: Rule, anomaly: AnomalyKind) -> CheckId {
+        CheckId {
+            anomaly: Some(anomaly),
+            ..CheckId::here(rule, anomaly.finding_kind())
+        }
+    }
+
+    /// The kind of thing that this check finds.
+    pub fn kind(self) -> FindingKind {
+        self.kind
     }
 }
 
@@ -83,10 +100,12 @@ struct Problem {
 
 /// The problems that one check found.
 #[derive(Clone, Debug, PartialEq)]
-struct Group {
-    check: CheckId,
+pub struct Group {
+    pub check: CheckId,
+    /// When the first of them showed, if that is known.
+    pub at: Option<Instant>,
     /// Whether the problems concern specific items, whose explanations may then replace them.
-    is_about_items: bool,
+    pub is_about_items: bool,
     /// The first few problems.
     stored: Vec<Problem>,
     /// How many more were found but not stored.
@@ -100,28 +119,41 @@ pub struct Problems {
 }
 
 impl Problems {
-    /// Adds a problem that makes the run invalid in Maelstrom.
+    /// Adds a wrong reply that makes the run invalid in Maelstrom.
     #[track_caller]
     pub fn add(&mut self, text: String) {
-        self.insert(CheckId::here(Rule::Maelstrom, None), text, None, false);
+        self.add_finding(Rule::Maelstrom, FindingKind::WrongReply, text);
     }
 
-    /// Adds a problem that only breaks the testbed's stricter rules.
+    /// Adds a wrong reply that only breaks the testbed's stricter rules.
     #[track_caller]
     pub fn add_stricter(&mut self, text: String) {
-        self.insert(CheckId::here(Rule::Stricter, None), text, None, false);
+        self.add_finding(Rule::Stricter, FindingKind::WrongReply, text);
     }
 
     /// Adds a reply that Maelstrom's clients reject or cannot use.
     #[track_caller]
     pub fn add_unusable_reply(&mut self, text: String) {
-        self.insert(CheckId::here(Rule::UnusableReply, None), text, None, false);
+        self.add_finding(Rule::UnusableReply, FindingKind::UnusableReply, text);
+    }
+
+    /// Adds a problem of any kind.
+    #[track_caller]
+    pub fn add_finding(&mut self, rule: Rule, kind: FindingKind, text: String) {
+        self.insert(CheckId::here(rule, kind), text, None, false);
     }
 
     /// Adds an anomaly that is not tied to specific operations.
     #[track_caller]
     pub fn add_anomaly(&mut self, rule: Rule, kind: AnomalyKind, text: String) {
-        self.insert(CheckId::here(rule, Some(kind)), text, None, false);
+        self.insert(CheckId::of_anomaly(rule, kind), text, None, false);
+    }
+
+    /// Gives this time to the problems that have none yet.
+    pub fn set_time(&mut self, at: Instant) {
+        for group in &mut self.groups {
+            group.at.get_or_insert(at);
+        }
     }
 
     /// Adds a contradiction, which makes the run invalid in Maelstrom.
@@ -133,7 +165,7 @@ impl Problems {
     /// Like [`add_about`](Self::add_about), but appends `details` to the contradiction's text.
     #[track_caller]
     pub fn add_with_details(&mut self, found: Contradiction, details: &str) {
-        let check = CheckId::here(Rule::Maelstrom, Some(found.kind));
+        let check = CheckId::of_anomaly(Rule::Maelstrom, found.kind);
         let operation = found.operations.last().copied();
         self.insert(
             check,
@@ -163,6 +195,7 @@ impl Problems {
         let index = found.unwrap_or_else(|| {
             self.groups.push(Group {
                 check,
+                at: operation.map(|id| id.begun.time),
                 is_about_items,
                 stored: Vec::new(),
                 more: 0,
@@ -188,6 +221,7 @@ impl Problems {
             for Problem { text, operation } in &group.stored {
                 let own = self.insert(group.check, text.clone(), *operation, group.is_about_items);
                 own.more += std::mem::take(&mut more);
+                own.at = own.at.or(group.at);
             }
         }
         self.contradictions.extend_from_slice(&other.contradictions);
@@ -210,20 +244,10 @@ impl Problems {
         }
     }
 
-    /// Whether these anomalies account for every violation of these rules.
-    pub fn has_only(&self, rules: &[Rule], kinds: &[AnomalyKind]) -> bool {
-        self.groups_of(rules)
-            .all(|group| group.check.is_one_of(kinds))
-    }
-
     /// Removes problems that just mean there was too little data to check.
     pub fn ignore_inconclusive(&mut self) {
-        self.groups.retain(|group| {
-            !group
-                .check
-                .anomaly
-                .is_some_and(AnomalyKind::is_inconclusive)
-        });
+        self.groups
+            .retain(|group| group.check.kind != FindingKind::Unchecked);
     }
 
     /// The contradictions that caused the problems.
@@ -242,41 +266,9 @@ impl Problems {
             .collect()
     }
 
-    /// The problems that are not about items.
-    pub fn without_items(&self) -> Problems {
-        let mut others = self.clone();
-        others.groups.retain(|group| !group.is_about_items);
-        others
-    }
-
     /// Summarises each check that enforces one of `rules`.
     pub fn select(&self, rules: &[Rule]) -> Vec<String> {
-        self.select_except(rules, &[])
-    }
-
-    /// Like [`select`](Self::select), but skips checks whose first problem is in `quoted`.
-    pub fn select_except(&self, rules: &[Rule], quoted: &[String]) -> Vec<String> {
-        self.groups_of(rules)
-            .filter(|group| !quoted.contains(&group.stored[0].text))
-            .map(Group::summary)
-            .collect()
-    }
-
-    /// The first problem that breaks one of these rules, and the check that found it.
-    pub fn first(&self, rules: &[Rule]) -> Option<(CheckId, &str)> {
-        self.first_except(rules, |_| false)
-    }
-
-    /// Like [`first`](Self::first), but skips problems whose kind of anomaly `is_excused`.
-    pub fn first_except(
-        &self,
-        rules: &[Rule],
-        is_excused: impl Fn(Option<AnomalyKind>) -> bool,
-    ) -> Option<(CheckId, &str)> {
-        let group = self
-            .groups_of(rules)
-            .find(|group| !is_excused(group.check.anomaly))?;
-        Some((group.check, &group.stored[0].text))
+        self.groups_of(rules).map(Group::summary).collect()
     }
 
     /// The [summary](Self::select) that quotes this problem, if there is one.
@@ -312,7 +304,8 @@ impl Problems {
         self.select(&[Rule::UnusableReply])
     }
 
-    fn groups_of(&self, rules: &[Rule]) -> impl Iterator<Item = &Group> {
+    /// The failed checks that enforce one of `rules`.
+    pub fn groups_of(&self, rules: &[Rule]) -> impl Iterator<Item = &Group> {
         self.groups
             .iter()
             .filter(|group| rules.contains(&group.check.rule))
@@ -328,11 +321,16 @@ impl Problems {
 }
 
 impl Group {
+    /// The first problem.
+    pub fn first(&self) -> &str {
+        &self.stored[0].text
+    }
+
     /// The first problem, plus a count of the rest.
-    fn summary(&self) -> String {
-        let first = &self.stored[0].text;
+    pub fn summary(&self) -> String {
+        let first = self.first();
         match self.stored.len() as u64 - 1 + self.more {
-            0 => first.clone(),
+            0 => first.into(),
             others => format!("{first} (and {others} more like this)"),
         }
     }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hubcast::time::Instant;
-use hubcast::workload::Name;
 
 use super::broadcast::element::Element;
 use super::{Mark, Problems, linearizable};
@@ -84,14 +83,6 @@ impl Verdict {
             known: known.time,
             latency,
         });
-    }
-
-    /// Whether a grow-only counter returned more than was ever added, which no delay can cause.
-    pub fn has_excess_sum(&self, workload: Name) -> bool {
-        self.sums.as_ref().is_some_and(|sums| {
-            let highest = sums.ranges.last().map(|(_, high)| high);
-            workload == Name::GCounter && sums.final_reads.iter().max() > highest
-        })
     }
 
     /// The stable latencies in milliseconds, sorted.

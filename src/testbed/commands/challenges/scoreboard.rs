@@ -18,8 +18,9 @@ use crate::support::terminal::{self, Style, fill, paint};
 /// The workloads that `torture` has stories for.
 const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
 
-/// The most lines that the table may take from the screen for a failure.
-const MAX_TABLE: usize = 7;
+/// The most lines that the table may take from the screen for a failure. That is enough for 3d and
+/// 3e, with a repeat of each.
+const MAX_TABLE: usize = 11;
 
 /// Executes the chosen runs with `runner` and prints the scoreboard with `print`. Rows appear in
 /// order, as soon as they are final. `finish` takes each final summary and returns the run's
@@ -185,7 +186,9 @@ fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> 
         parts.push(Rank::Verdict.of(format!("rerun:  {command}\n")));
     }
 
-    parts.push(Rank::Verdict.of(describe_total(challenges, results, Outcome::Fail)));
+    let worst = others.iter().map(|it| it.summary.outcome).max();
+    let total = describe_total(challenges, results, worst.unwrap_or(Outcome::Fail));
+    parts.push(Rank::Verdict.of(total));
     for it in &others {
         let min_rank = match shown {
             _ if is_shown(it) => Rank::Verdict,

@@ -4,7 +4,7 @@ use hubcast::json::Json;
 
 use crate::explain::ExplainedRun;
 use crate::report::summary::{Brief, Layout};
-use crate::run::result::Outcome;
+use crate::run::result::{Outcome, Ranking};
 use crate::support::failure::Failure;
 use crate::support::screen::{Part, Rank};
 
@@ -70,11 +70,12 @@ impl Summary {
             result.brief(wide, layout)
         };
 
+        let ranking = result.ranking();
         Summary {
-            outcome: result.outcome(),
-            missed_only_limits: result.missed_only_limits(),
+            outcome: ranking.outcome(),
+            missed_only_limits: ranking.has_only_limits(),
             // In virtual time, a repeat would give the same result.
-            may_be_repeated: result.may_be_repeated() && !result.options.virtual_time,
+            may_be_repeated: ranking.may_be_repeated() && !result.options.virtual_time,
             figures: figures(result),
             brief,
         }
@@ -84,10 +85,11 @@ impl Summary {
     fn aborted(failure: &Failure, wide: Layout, layout: Layout) -> Summary {
         let (reason, evidence) = Brief::split_abort(failure, wide);
         let reasons = vec![Rank::Verdict.of(layout.sentence(reason))];
+        let ranking = Ranking::of_abort(failure);
         Summary {
-            outcome: Outcome::Fail,
+            outcome: ranking.outcome(),
             missed_only_limits: false,
-            may_be_repeated: false,
+            may_be_repeated: ranking.may_be_repeated(),
             figures: [NO_FIGURE; 3].map(String::from),
             brief: Brief { evidence, reasons },
         }

@@ -317,7 +317,7 @@ fn an_inconclusive_run_is_retried_once_on_its_own() {
     assert_eq!(starts[2..], [vec!["3b", "3d", "3d-partition"], vec!["3d"]]);
     text.assert_contains_all(&[
         "\nINCONCLUSIVE  3d efficient broadcast I          1.25     420 ms     752 ms\n",
-        "\nFAIL: 1 of 2 passed, 1 inconclusive\n",
+        "\nINCONCLUSIVE: 1 of 2 passed, 1 inconclusive\n",
         "challenges 3d --jobs 3\n",
     ]);
     assert!(

@@ -51,7 +51,7 @@ pub fn describe(
         Failure::new(format!("Maelstrom {what} ({status}){quoted}"))
     });
     for warning in unread::describe_unread_nodes(log) {
-        failure.text += &format!("\n{warning}");
+        failure.text += &format!("\n{}", warning.text);
     }
     failure.text += &format!("\nMaelstrom's log: {}", path.display());
     failure

@@ -1,6 +1,7 @@
 //! Reads from Maelstrom's operations what its totals omit: why they failed, and which nodes answered
 //! a final read.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -18,6 +19,8 @@ use crate::workloads::Profile;
 pub struct History {
     /// For each `:f`, the first operation with an exception, and the first with only an error.
     pub failures: Vec<Json<'static>>,
+    /// For each `:f` with an error, how many operations timed out.
+    pub timeouts: BTreeMap<String, u64>,
     /// The nodes whose final read succeeded; `None` if no operation is marked as final.
     pub final_readers: Option<Vec<String>>,
 }
@@ -45,7 +48,14 @@ impl History {
             text_of(other, "f") == text_of(operation, "f")
                 && other.get("exception").is_some() == operation.get("exception").is_some()
         };
-        if operation.get("error").is_some() && !self.failures.iter().any(is_alike) {
+        let Some(error) = operation.get("error") else {
+            return;
+        };
+
+        let function = text_of(operation, "f").into();
+        *self.timeouts.entry(function).or_default() +=
+            u64::from(error.as_str() == Some("net-timeout"));
+        if !self.failures.iter().any(is_alike) {
             self.failures.push(operation.to_static());
         }
     }

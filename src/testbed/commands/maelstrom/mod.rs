@@ -22,7 +22,7 @@ use crate::recording::MESSAGES;
 use crate::report::store::MAELSTROM_LOG;
 use crate::run::evidence;
 use crate::run::options::{Job, Options};
-use crate::run::result::RunResult;
+use crate::run::result::{Finding, RunResult};
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::log_path;
 use crate::sim::nodes::processes::with_absolute_paths;
@@ -212,7 +212,11 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
 }
 
 /// Reads what Maelstrom left in `dir` when it exited.
-fn read_run(options: &Options, dir: &Path, status: ExitStatus) -> Result<RunResult, Failure> {
+///
+/// # Errors
+///
+/// [`Failure`] with the reason if it left no results.
+pub fn read_run(options: &Options, dir: &Path, status: ExitStatus) -> Result<RunResult, Failure> {
     let output = dir.join(MAELSTROM_LOG);
     let log = fs::read(&output).map_err(Failure::cannot("read Maelstrom's log"))?;
     let log = String::from_utf8_lossy(&log);
@@ -226,8 +230,6 @@ fn read_run(options: &Options, dir: &Path, status: ExitStatus) -> Result<RunResu
     let mut result = results::read_results(options, &results, history)
         .ok_or_else(|| failure("produced unreadable results"))?;
 
-    result.counts.has_late_reply =
-        unread::has_late_reply(&log) && results::has_only_absences(&results);
     let diagnose = |node: &String| Diagnosis::of_file(&log_path(&latest, node));
     result.counts.diagnoses = options.node_ids().iter().map(diagnose).collect();
 
@@ -237,7 +239,7 @@ fn read_run(options: &Options, dir: &Path, status: ExitStatus) -> Result<RunResu
 
 /// Requires the evidence that the built-in testbed requires. Ignored nodes and rejected replies
 /// become warnings unless they are already among the reasons.
-fn apply_own_rules(result: &mut RunResult, unread_nodes: Vec<String>) {
+fn apply_own_rules(result: &mut RunResult, unread_nodes: Vec<Finding>) {
     // After a pause or a restart, even a correct node replies late and is ignored.
     let faults = &result.options.faults.types;
     if faults.iter().all(|fault| *fault == FaultType::Partition) {
@@ -252,8 +254,10 @@ fn apply_own_rules(result: &mut RunResult, unread_nodes: Vec<String>) {
         .kinds
         .iter()
         .filter_map(|kind| kind.refused.clone());
-    for finding in unread_nodes.into_iter().chain(rejections) {
-        let mut said = result.problems.iter().chain(&result.verdict.warnings);
+    let unread_nodes = unread_nodes.into_iter().map(|finding| finding.text);
+    for finding in unread_nodes.chain(rejections) {
+        let problems = result.problems.iter().map(|problem| &problem.text);
+        let mut said = problems.chain(&result.verdict.warnings);
         if !said.any(|text| text.contains(&finding)) {
             result.verdict.warnings.push(finding);
         }

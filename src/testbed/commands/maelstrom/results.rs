@@ -2,9 +2,10 @@
 
 use super::history::History;
 use crate::recording::event::array_of;
+use crate::run::engine::CLIENT_TIMEOUT;
 use crate::run::options::Options;
-use crate::run::result::{Counts, KindCounts, RunResult, Validity};
-use crate::workloads::{Kind, Role, Verdict};
+use crate::run::result::{Counts, Finding, KindCounts, RunResult, Validity};
+use crate::workloads::{FindingKind, Kind, Role, Verdict};
 use hubcast::json::Json;
 use hubcast::message::clip;
 
@@ -106,6 +107,7 @@ fn read_kinds(options: &Options, results: &Json<'_>, history: &History) -> Vec<K
             role: kind.role(),
             begun: count_at(by_function, &[function, "count"]),
             refused: history.describe_rejection(function, profile),
+            timeout: CLIENT_TIMEOUT,
             error: Some(error.unwrap_or("see Maelstrom's history.txt".into())),
             ..KindCounts::default()
         };
@@ -113,6 +115,14 @@ fn read_kinds(options: &Options, results: &Json<'_>, history: &History) -> Vec<K
         counts.outcomes.ok = count_at(by_function, &[function, "ok-count"]);
         counts.outcomes.failed = count_at(by_function, &[function, "fail-count"]);
         counts.outcomes.indeterminate = count_at(by_function, &[function, "info-count"]);
+        // Without a history, any operation that did not succeed may have timed out.
+        let unsuccessful = counts.outcomes.failed + counts.outcomes.indeterminate;
+        let timeouts = history.timeouts.get(function).copied();
+        counts.timeouts = timeouts.unwrap_or(if kind.role() == Role::Optional {
+            0
+        } else {
+            unsuccessful
+        });
         if counts.outcomes.ok == counts.begun {
             counts.error = None;
         }
@@ -121,16 +131,23 @@ fn read_kinds(options: &Options, results: &Json<'_>, history: &History) -> Vec<K
     profile.kinds().map(read).collect()
 }
 
-/// Whether the workload's checker found no wrong replies, but at most missing data.
-pub fn has_only_absences(results: &Json<'_>) -> bool {
-    let Some(workload) = invalid_section(results, "workload") else {
-        return true;
-    };
+/// Whether the workload's checker found a wrong reply, or else only missing data.
+fn classify_workload(workload: &Json<'_>) -> FindingKind {
+    if !matches!(workload.get("valid?"), Some(Json::Bool(_))) {
+        return FindingKind::Unchecked;
+    }
 
     let mut errors = array_of(workload, "bad-error-types").iter();
     let mut wrong = ["duplicated", "anomaly-types", "failures"].into_iter();
-    errors.all(|error| error.as_str() == Some("unseen"))
-        && wrong.all(|name| workload.get(name).is_none_or(is_empty))
+    let has_wrong_echo = |error: &Json<'_>| matches!(error.as_array(), Some([_, _, _, received]) if received.get("echo").is_some());
+    let is_wrong = errors.any(|error| error.as_str() != Some("unseen"))
+        || wrong.any(|name| workload.get(name).is_some_and(|it| !is_empty(it)))
+        || array_of(workload, "errors").iter().any(has_wrong_echo);
+    if is_wrong {
+        FindingKind::WrongReply
+    } else {
+        FindingKind::MissingData
+    }
 }
 
 fn is_empty(value: &Json<'_>) -> bool {
@@ -152,8 +169,8 @@ fn find_exception(section: &Json<'_>) -> Option<String> {
         .map(String::from)
 }
 
-/// The problems that Maelstrom found, one sentence each, with likely root causes first.
-fn list_problems(results: &Json<'_>, result: &RunResult) -> Vec<String> {
+/// The problems that Maelstrom found, with likely root causes first.
+fn list_problems(results: &Json<'_>, result: &RunResult) -> Vec<Finding> {
     let mut problems = Vec::new();
     if result.validity == Validity::Valid {
         return problems;
@@ -161,31 +178,27 @@ fn list_problems(results: &Json<'_>, result: &RunResult) -> Vec<String> {
 
     for kind in result.counts.kinds_with(Role::Required) {
         if kind.begun > 0 && kind.outcomes.ok == 0 {
-            problems.push(format!(
-                "none of the {} {} operations succeeded: {}",
-                kind.begun,
-                kind.name,
-                kind.cause()
+            let (count, name, why) = (kind.begun, kind.name, kind.cause());
+            let text = format!("none of the {count} {name} operations succeeded: {why}");
+            problems.push(Finding::new(
+                kind.blame().unwrap_or(FindingKind::NoReply),
+                text,
             ));
-        } else {
-            problems.extend(kind.refused.clone());
+        } else if let Some(text) = &kind.refused {
+            problems.push(Finding::new(FindingKind::UnusableReply, text));
         }
     }
 
     for (name, _) in results.as_object().unwrap_or_default() {
         if let Some(exception) = invalid_section(results, name).and_then(find_exception) {
-            problems.push(format!(
-                "Maelstrom's {name} checker threw {exception}, so it reached no verdict"
-            ));
+            let text =
+                format!("Maelstrom's {name} checker threw {exception}, so it reached no verdict");
+            problems.push(Finding::new(FindingKind::Unchecked, text));
         }
     }
 
-    let workload = invalid_section(results, "workload");
-    problems.extend(
-        workload
-            .filter(|it| find_exception(it).is_none())
-            .map(describe_workload),
-    );
+    let workload = invalid_section(results, "workload").filter(|it| find_exception(it).is_none());
+    problems.extend(workload.map(|it| Finding::new(classify_workload(it), describe_workload(it))));
     problems
 }
 
@@ -285,7 +298,7 @@ mod tests {
         let options = run_options("workload kafka");
         let result = read_results(&options, &parse(edn).unwrap(), History::default());
         let expected = "none of the 9 poll operations succeeded: see Maelstrom's history.txt";
-        assert_eq!(result.unwrap().problems, [expected]);
+        assert_eq!(result.unwrap().problem_texts(), [expected]);
     }
 
     #[test]
@@ -305,6 +318,9 @@ mod tests {
             .replace(":lost ()", ":lost (17 40)")
             .replace(":workload {", ":workload {:valid? false, ");
         let result = read(&results).unwrap();
-        assert_eq!(result.problems, ["the workload check failed: lost [17,40]"]);
+        assert_eq!(
+            result.problem_texts(),
+            ["the workload check failed: lost [17,40]"]
+        );
     }
 }

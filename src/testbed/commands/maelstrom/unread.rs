@@ -13,13 +13,18 @@ use std::collections::BTreeMap;
 use hubcast::message::clip;
 
 use crate::recording::event::client_number;
+use crate::run::result::Finding;
 use crate::support::words::name_some;
+use crate::workloads::FindingKind;
 
 /// Why Maelstrom stopped reading a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reason<'a> {
-    /// A message to a client that no longer exists.
+    /// A reply to a client that had given up, and was closed.
     LateReply,
+    /// A message to a client that was closed although no operation had an unknown outcome, such as
+    /// the client of `init`.
+    WrongClient,
     /// A message to an unknown destination that is not a client.
     UnknownDestination(&'a str),
     /// A line that is not JSON, or not a message.
@@ -29,14 +34,23 @@ enum Reason<'a> {
 }
 
 impl<'a> Reason<'a> {
-    /// Classifies the first line of an exception.
-    fn parse(line: &'a str) -> Reason<'a> {
+    /// Classifies the first line of an exception. `may_be_late` is whether any client has given up.
+    fn parse(line: &'a str, may_be_late: bool) -> Reason<'a> {
         let malformed = ["not well-formed JSON", "Malformed network message"];
         match undeliverable_field(line, ":dest \"") {
-            Some(dest) if client_number(dest).is_some() => Reason::LateReply,
-            Some(dest) => Reason::UnknownDestination(dest),
+            Some(dest) if client_number(dest).is_none() => Reason::UnknownDestination(dest),
+            Some(_) if may_be_late => Reason::LateReply,
+            Some(_) => Reason::WrongClient,
             None if malformed.iter().any(|text| line.contains(text)) => Reason::MalformedLine,
             None => Reason::Other(line),
+        }
+    }
+
+    fn finding_kind(self) -> FindingKind {
+        match self {
+            Reason::LateReply => FindingKind::LateReply,
+            Reason::WrongClient => FindingKind::UnusableReply,
+            _ => FindingKind::MalformedLine,
         }
     }
 
@@ -44,6 +58,9 @@ impl<'a> Reason<'a> {
         match self {
             Reason::LateReply => "a reply to a client that was gone (Invalid dest), as happens \
                                   when a node is paused or slow for more than 5 s"
+                .into(),
+            Reason::WrongClient => "a reply to a client that was gone (Invalid dest), although \
+                                    none had timed out: send each reply to its request's src"
                 .into(),
             Reason::UnknownDestination(name) => {
                 let name = clip(name);
@@ -74,7 +91,12 @@ fn find_unread_nodes(log: &str) -> BTreeMap<Reason<'_>, Vec<&str>> {
     let mut unread: BTreeMap<Reason<'_>, Vec<&str>> = BTreeMap::new();
     let mut is_shutting_down = false;
     let mut previous = "";
+    // Jepsen logs each operation, and closes a client after an `:info`. A log without operations
+    // cannot rule out a late reply.
+    let mut may_be_late = !log.contains("\t:invoke\t");
     for line in log.lines() {
+        may_be_late |= line.contains("\t:info\t") && !line.contains(":nemesis");
+
         // Nodes are removed one by one at the end, so failed deliveries are harmless.
         if line.contains(" - maelstrom.db Tearing down ") {
             is_shutting_down = true;
@@ -83,7 +105,7 @@ fn find_unread_nodes(log: &str) -> BTreeMap<Reason<'_>, Vec<&str>> {
         }
         let node = failed_reader(previous).or_else(|| undeliverable_field(line, ":src \""));
         if let Some(node) = node.filter(|_| !is_shutting_down) {
-            let nodes = unread.entry(Reason::parse(line)).or_default();
+            let nodes = unread.entry(Reason::parse(line, may_be_late)).or_default();
             if !nodes.contains(&node) {
                 nodes.push(node);
             }
@@ -93,22 +115,18 @@ fn find_unread_nodes(log: &str) -> BTreeMap<Reason<'_>, Vec<&str>> {
     unread
 }
 
-/// Whether Maelstrom stopped reading a node because of a late reply.
-pub fn has_late_reply(log: &str) -> bool {
-    find_unread_nodes(log).contains_key(&Reason::LateReply)
-}
-
 /// Describes the nodes that Maelstrom stopped reading during the run, one sentence per reason.
-pub fn describe_unread_nodes(log: &str) -> Vec<String> {
+pub fn describe_unread_nodes(log: &str) -> Vec<Finding> {
     find_unread_nodes(log)
         .into_iter()
         .map(|(reason, nodes)| {
             let names = name_some(&nodes);
-            format!(
+            let text = format!(
                 "Maelstrom stopped reading {names} after {}. It dropped all later output of such \
                  a process, which can lose acknowledged values; see maelstrom.log",
                 reason.describe()
-            )
+            );
+            Finding::new(reason.finding_kind(), text)
         })
         .collect()
 }
@@ -159,8 +177,23 @@ mod tests {
             "expected one warning per reason, got {warnings:?}"
         );
         for (warning, part) in warnings.iter().zip(expected) {
-            warning.assert_contains(part);
+            warning.text.assert_contains(part);
         }
+    }
+
+    #[test]
+    fn a_reply_is_late_only_if_a_client_has_given_up() {
+        let invoke = "INFO jepsen worker 1 - jepsen.util 1\t:invoke\t:broadcast\t6\n";
+        let timeout = "INFO jepsen worker 1 - jepsen.util 1\t:info\t:broadcast\t6\t:net-timeout\n";
+        let nemesis = "INFO jepsen worker nemesis - jepsen.util :nemesis\t:info\t:start\tnil\n";
+        let error = invalid_dest("n1", "c1");
+        let kind = |lines: &[&str]| describe_unread_nodes(&lines.concat())[0].kind;
+
+        assert_eq!(kind(&[invoke, timeout, &error]), FindingKind::LateReply);
+        assert_eq!(
+            kind(&[nemesis, invoke, &error, timeout]),
+            FindingKind::UnusableReply
+        );
     }
 
     #[test]
@@ -168,7 +201,9 @@ mod tests {
         let log: String = (0..25)
             .map(|i| invalid_dest(&format!("n{i}"), "c1"))
             .collect();
-        describe_unread_nodes(&log)[0].assert_contains("n3, n4 and 20 more after");
+        describe_unread_nodes(&log)[0]
+            .text
+            .assert_contains("n3, n4 and 20 more after");
     }
 
     #[test]

@@ -11,6 +11,7 @@ use super::report::Report;
 use super::verdict::{LONG_SILENCE, Tally, Verdict, count_replays, describe_verdict, labeled};
 use crate::commands::{handle_signals, job, print, stories::story_options};
 use crate::report::store;
+use crate::run::result::Ranking;
 use crate::sim::nodes::file_limit;
 use crate::sim::nodes::program::Program;
 use crate::support::args::caller::{self, quote_path};
@@ -83,12 +84,13 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
         }
         Err(failure) if failure.node.is_some() => {
             report.add_evidence(None, &Finding::abort(&failure).evidence);
-            let verdict = if failure.kind == FailureKind::NoReply {
-                let text = "a story could not be played, because its setup timed out every time";
-                labeled(Style::Warning, "INCONCLUSIVE", text)
+            let outcome = Ranking::of_abort(&failure).outcome();
+            let text = if failure.kind == FailureKind::NoReply {
+                "a story could not be played, because its setup timed out every time"
             } else {
-                labeled(Style::Fail, "FAIL", "a node failed during setup")
+                "a node failed during setup"
             };
+            let verdict = labeled(outcome.style(), outcome.label(), text);
             (verdict, false)
         }
         Err(failure) => return Err(failure),

@@ -12,25 +12,26 @@ use hubcast::json::Json;
 use hubcast::workload::Name;
 
 use crate::commands::stories::{find_failed_item, story_options};
+use crate::commands::story_ending::describe_problems;
 use crate::commands::{check_for_signal, job};
 use crate::explain::ExplainedRun;
+use crate::explain::causes::ending::Findings;
 use crate::explain::causes::{self, Cause, ending};
-use crate::explain::transcript::findings;
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::reader::{Files, Operation, Recorded};
 use crate::recording::writer::Recording;
 use crate::report::summary::{Brief, Layout};
+use crate::run::result::{Outcome, Ranking};
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::program::Program;
-use crate::sim::nodes::stalls::suspended_time;
 use crate::sim::nodes::{file_limit, locked};
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::screen::{self, Part, Rank};
 use crate::support::terminal;
 use crate::torture::stories::BuiltIn;
+use crate::workloads::FindingKind;
 use crate::workloads::errors::find_error;
-use crate::workloads::{AnomalyKind, Rule};
 
 /// The maximum number of nodes running at once, so that a small machine can keep up with them.
 pub const MAX_NODES: usize = 45;
@@ -54,6 +55,8 @@ pub struct Finding {
     pub symptom: Symptom,
     /// Whether the story's fault dropped any message.
     pub had_fault: bool,
+    /// Whether another attempt may replace this one.
+    may_be_repeated: bool,
 }
 
 /// The most serious problem seen in a play.
@@ -263,19 +266,15 @@ impl Player<'_> {
             // Every arm returns, unless it has a reason to repeat the attempt.
             let can_repeat = attempts < MAX_ATTEMPTS;
             let reason = match ended {
-                Ok(result) => match check(story, &result, dir)? {
-                    Some(it)
-                        if can_repeat
-                            && it.symptom == Symptom::Delayed
-                            && result.has_only_timeouts() =>
-                    {
-                        it.summary
-                    }
+                Ok(result) => match check(story, &result, &Files::read(dir).map_err(Failure::new)?)
+                {
+                    Some(it) if can_repeat && it.may_be_repeated => it.summary,
                     finding => return Ok(finding),
                 },
                 Err(failure) if failure.node.is_some() && has_begun.load(Ordering::Relaxed) => {
                     return Ok(Some(Finding::abort(&failure)));
                 }
+                // Other plays compete for the CPU, and macOS does not show a node's stalls.
                 Err(failure) if can_repeat && failure.kind == FailureKind::NoReply => {
                     "the setup timed out".into()
                 }
@@ -313,9 +312,13 @@ impl Finding {
         let (reason, mut evidence) = Brief::split_abort(failure, layout);
         evidence.insert(0, Rank::Cause.of(layout.sentence(reason)));
         let summary = format!("n{} aborted the story", failure.node.unwrap_or_default());
+        let symptom = match Ranking::of_abort(failure).outcome() {
+            Outcome::Inconclusive => Symptom::Delayed,
+            _ => Symptom::Abort,
+        };
         Finding {
             evidence,
-            ..Finding::new(Symptom::Abort, summary)
+            ..Finding::new(symptom, summary)
         }
     }
 
@@ -327,27 +330,26 @@ impl Finding {
             signature: None,
             symptom,
             had_fault: true,
+            may_be_repeated: false,
         }
     }
 }
 
-/// Checks the recording of a story as `expect all` does.
-fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Finding>, Failure> {
-    let files = Files::read(dir).map_err(Failure::new)?;
+/// Checks the recording of a story as `expect all` does. Returns `None` if there is nothing to report.
+pub fn check(story: &BuiltIn, result: &ExplainedRun, files: &Files) -> Option<Finding> {
     let mut run = files.parse();
-    let problems = ending::check_ending(&story.parsed, &run, findings(result)).problems;
-    if problems.is_empty() {
-        return Ok(find_warning(result, &run));
+    let (ranking, _) = ending::check_ending(&story.parsed, &run, Findings::of(result));
+    match ranking.outcome() {
+        Outcome::Pass => return find_warning(result, &run),
+        Outcome::Inconclusive => {
+            return Some(Finding {
+                may_be_repeated: ranking.may_be_repeated(),
+                ..Finding::new(Symptom::Delayed, result.describe_delay())
+            });
+        }
+        Outcome::Fail => {}
     }
-
-    // A busy machine can explain what is late or missing, but not a wrong reply or a breakdown.
-    let symptom = find_symptom(story, result, &run);
-    let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
-    let is_excusable = symptom != Symptom::WrongReply && !result.counts.has_breakdown();
-    if is_excusable && (was_suspended || result.was_delayed()) {
-        let summary = result.describe_delay();
-        return Ok(Some(Finding::new(Symptom::Delayed, summary)));
-    }
+    let symptom = find_symptom(story, &ranking, &run);
 
     let item = find_failed_item(result, &run);
     let layout = Layout::for_terminal();
@@ -374,12 +376,12 @@ fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Fi
             .map(|it| Rank::Cause.of(layout.warning(&it))),
     );
 
-    Ok(Some(Finding {
+    Some(Finding {
         evidence,
         trace,
         had_fault: ending::had_fault(&run),
-        ..Finding::new(symptom, problems.join("; "))
-    }))
+        ..Finding::new(symptom, describe_problems(&ranking))
+    })
 }
 
 /// The most important warning about a story that passed.
@@ -402,30 +404,39 @@ fn find_warning(result: &ExplainedRun, run: &Recorded<'_>) -> Option<Finding> {
     })
 }
 
-fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> Symptom {
-    let is_definite = |operation: &Operation<'_>| {
-        let code = operation.answer.get("code").and_then(Json::as_int);
-        code.and_then(find_error)
-            .is_some_and(|error| error.is_definite)
-    };
-    let has_wrong_read = ending::has_wrong_read(run);
-    let anomalies = result.verdict.problems.anomalies(&[Rule::Maelstrom]);
-    let is_absence = |(kind, _): &(AnomalyKind, _)| AnomalyKind::ABSENCES.contains(kind);
-    if !anomalies.iter().all(is_absence) {
-        Symptom::WrongReply
-    } else if has_wrong_read && ending::may_be_late(&story.parsed, run) {
-        Symptom::Incomplete
-    } else if has_wrong_read {
-        Symptom::WrongReply
-    } else if story.parsed.workload == Name::Broadcast
-        || story.parsed.latency.is_zero()
-        || !run.has_server_traffic()
-        || result.input_cause().is_some()
-        || !result.counts.problems.unusable_replies().is_empty()
-        || run.operations.iter().any(is_definite)
-    {
-        Symptom::Other
-    } else {
-        Symptom::Timeouts
+/// Classifies a story that failed, to decide which replay can tell a slow node from a broken one.
+fn find_symptom(story: &BuiltIn, ranking: &Ranking, run: &Recorded<'_>) -> Symptom {
+    if ranking.has(FindingKind::WrongReply) {
+        return Symptom::WrongReply;
     }
+    if ending::has_wrong_read(run) {
+        return if ending::may_be_late(run) {
+            Symptom::Incomplete
+        } else {
+            Symptom::WrongReply
+        };
+    }
+
+    // A reply waits for the network only if the node asks others first, which `broadcast` need not.
+    let waits_for_network = story.parsed.workload != Name::Broadcast
+        && !story.parsed.latency.is_zero()
+        && run.has_server_traffic();
+    // A node may turn a call that took too long into an indefinite error, or an uncaught one.
+    let may_be_timeout = |kind: FindingKind| {
+        kind.may_be_slowness() || matches!(kind, FindingKind::ErrorReplies | FindingKind::Crash)
+    };
+    let has_only_timeouts =
+        ranking.kinds().all(may_be_timeout) && !run.operations.iter().any(has_definite_error);
+
+    if waits_for_network && has_only_timeouts {
+        Symptom::Timeouts
+    } else {
+        Symptom::Other
+    }
+}
+
+fn has_definite_error(operation: &Operation<'_>) -> bool {
+    let code = operation.answer.get("code").and_then(Json::as_int);
+    code.and_then(find_error)
+        .is_some_and(|error| error.is_definite)
 }

@@ -7,6 +7,7 @@ use hubcast::json::Json;
 use super::Explanation;
 use super::text::shorten_to;
 use super::timeline::{Exchanges, Focus};
+use super::unanswered::{Reason, find_mismatched_operations};
 use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::support::words::{list, plural, seconds};
 
@@ -15,21 +16,6 @@ pub const ITEM: &str = "errors";
 
 /// The maximum number of reasons to describe individually.
 const MAX_REASONS: usize = 3;
-
-/// Why an operation did not succeed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Reason {
-    /// The testbed replaced the client.
-    Replaced,
-    /// The testbed had stopped reading the node's output.
-    Unread,
-    Kill,
-    Pause,
-    Stall,
-    Timeout,
-    Error(i64),
-    Unusable,
-}
 
 /// Counts the unsuccessful operations by reason, and shows an example of the most common. Returns
 /// `None` if all succeeded.
@@ -58,22 +44,27 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
         title: "unsuccessful operations".into(),
         nodes: first.node.into_iter().collect(),
         failure: Some("did not succeed"),
+        kind: reason.finding_kind(),
         is_hang: *reason == Reason::Timeout,
         conclusion: facts.join(" "),
         ..evidence
     })
 }
 
-/// The operations that ended without success, grouped by reason, largest group first.
+/// The operations that did not succeed, grouped by reason. As in a verdict, what slowness cannot
+/// explain comes first. Then the largest group does.
 fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<'a>>)> {
     let mut groups: BTreeMap<Reason, Vec<&Operation<'_>>> = BTreeMap::new();
     let replaced: BTreeSet<&usize> = run.replaced_clients.iter().collect();
+    let mismatched = find_mismatched_operations(run);
     for (index, operation) in run.operations.iter().enumerate() {
-        if operation.outcome == Completion::Ok || operation.ended.is_none() {
+        if operation.outcome == Completion::Ok {
             continue;
         }
         let reason = match run.find_exchange(operation) {
             _ if replaced.contains(&index) => Reason::Replaced,
+            _ if operation.ended.is_none() => Reason::Pending,
+            _ if mismatched.contains(&operation.begun) => Reason::Unusable,
             Some((_, Some(reply))) => {
                 let code = reply.body.get("code").and_then(Json::as_int);
                 code.map_or(Reason::Unusable, Reason::Error)
@@ -84,7 +75,9 @@ fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<
     }
 
     let mut groups: Vec<_> = groups.into_iter().collect();
-    groups.sort_by_key(|(_, operations)| std::cmp::Reverse(operations.len()));
+    groups.sort_by_key(|(reason, operations)| {
+        (reason.finding_kind(), std::cmp::Reverse(operations.len()))
+    });
     groups
 }
 
@@ -103,6 +96,7 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
         Reason::Pause => "timed out while the testbed had paused the node",
         Reason::Stall => "timed out while the machine was starved of CPU",
         Reason::Timeout => "timed out",
+        Reason::Pending => "had no reply yet when the recording ended",
         Reason::Unusable => "got an unusable reply",
         Reason::Error(code) => {
             let exchange = run.find_exchange(operations[0]);

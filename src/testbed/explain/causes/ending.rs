@@ -3,15 +3,18 @@
 use std::collections::BTreeSet;
 
 use hubcast::json::Json;
+use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use super::replay::replay;
 use super::timeline::{Exchanges, Focus, shorten_json};
 use super::witness::{kafka, successes};
 use crate::recording::reader::{Completion, Operation, Recorded};
+use crate::run::result::{Delays, Finding, Ranking, RunResult, Source};
 use crate::sim::story::{KEY, Story};
 use crate::support::words::{duration, join, list, plural, seconds, was_or_were};
 use crate::workloads::transactions::Consistency;
+use crate::workloads::{AnomalyKind, FindingKind};
 
 /// The maximum number of per-node findings to list in a verdict.
 const MAX_CLAUSES: usize = 2;
@@ -19,30 +22,41 @@ const MAX_CLAUSES: usize = 2;
 /// What was wrong with a story's run, and what it left untested.
 #[derive(Clone, Debug, Default)]
 pub struct Findings {
-    /// Why the run failed, one clause per reason.
-    pub problems: Vec<String>,
+    pub problems: Vec<Finding>,
     /// Caveats, such as a fault that had no effect, one clause each.
     pub warnings: Vec<String>,
-    /// Whether a reply was wrong or unusable, rather than late or incomplete.
-    pub has_wrong_reply: bool,
-    /// Whether the nodes [broke down](crate::run::result::Counts::has_breakdown).
-    pub has_breakdown: bool,
+    pub delays: Delays,
 }
 
-/// Checks `expect all`, given the findings of the workload's checker. The story passes if no
-/// problems are returned.
-pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
+impl Findings {
+    /// The findings of the workload's checker and the engine. A story has no limits.
+    pub fn of(result: &RunResult) -> Findings {
+        let mut problems = result.findings();
+        problems.retain(|problem| !problem.kind.is_limit());
+        Findings {
+            problems,
+            warnings: result.verdict.warnings.clone(),
+            delays: result.delays(),
+        }
+    }
+}
+
+/// Checks `expect all`, given the findings of the workload's checker. Returns the story's ranking
+/// and its warnings.
+pub fn check_ending(
+    story: &Story,
+    run: &Recorded<'_>,
+    checked: Findings,
+) -> (Ranking, Vec<String>) {
     let Findings {
         mut problems,
         mut warnings,
-        mut has_wrong_reply,
-        has_breakdown,
+        delays,
     } = checked;
 
     let values: BTreeSet<i64> = story.values().collect();
     if story.is_log() && values.len() < story.values().count() {
-        problems.clear();
-        has_wrong_reply = false;
+        problems.retain(|problem| problem.source == Source::Warning);
         warnings.push("offsets were not checked, because the story sends a message twice".into());
     }
 
@@ -55,23 +69,21 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
     let missing = find_missing(run);
 
     // A story must not pass just because there was nothing to lose.
+    let unchecked = |text: &str| vec![Finding::new(FindingKind::Unchecked, text)];
     if writes == 0 {
         problems =
-            vec!["the story has no broadcast, send or add, so there is nothing to check".into()];
+            unchecked("the story has no broadcast, send or add, so there is nothing to check");
     } else if acknowledged == 0 {
-        // The checker's first problem says why.
-        problems.truncate(1);
-        problems.insert(0, "nothing was acknowledged".into());
+        lead_with_no_acknowledgement(&mut problems);
     } else if (0..run.nodes.len()).all(|node| is_down(run, node)) {
-        problems = vec!["no node is running at the end, so there is nothing to check".into()];
+        problems = unchecked("no node is running at the end, so there is nothing to check");
     } else if !missing.is_empty() {
-        // Unless this is a log story, the checker's problems would only repeat this.
-        if !story.is_log() {
-            problems.clear();
-        }
-        problems.insert(0, missing.join("; "));
-    } else if problems.is_empty() {
-        problems.extend(find_hang(run));
+        lead_with_final_reads(story, &mut problems, missing.join("; "));
+    } else if problems
+        .iter()
+        .all(|problem| problem.source == Source::Warning)
+    {
+        problems.extend(find_hang(run).map(|text| Finding::new(FindingKind::NoReply, text)));
     }
 
     warnings.extend(find_stale_commit(run));
@@ -82,12 +94,48 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
             was_or_were(acknowledged)
         ));
     }
-    Findings {
-        problems,
-        warnings,
-        has_wrong_reply,
-        has_breakdown,
+
+    let ranking = Ranking::new(problems, &delays);
+    warnings.retain(|warning| {
+        !ranking
+            .findings
+            .iter()
+            .any(|it| it.finding.text == *warning)
+    });
+    (ranking, warnings)
+}
+
+/// Says that nothing was acknowledged, in front of the checker's first problem, which says why.
+fn lead_with_no_acknowledgement(problems: &mut Vec<Finding>) {
+    let mut lead = Finding::new(FindingKind::NoReply, "nothing was acknowledged");
+    if let Some(why) = problems.first().filter(|it| it.source != Source::Warning) {
+        lead.kind = why.kind.min(lead.kind);
+        lead.text += &format!("; {}", why.text);
     }
+
+    problems.retain(|problem| problem.source == Source::Warning);
+    problems.insert(0, lead);
+}
+
+/// Adds `text`, which says what is wrong with the final reads, in place of the checker's problems
+/// that would only repeat it.
+fn lead_with_final_reads(story: &Story, problems: &mut Vec<Finding>, text: String) {
+    let is_excess = |it: &Finding| matches!(it.source, Source::Rule { check, .. } if check.is_one_of(&[AnomalyKind::ExcessSum]));
+    let kind = if problems.iter().any(is_excess) {
+        FindingKind::WrongReply
+    } else {
+        FindingKind::MissingData
+    };
+
+    // A log's checker says more than which messages are missing.
+    if !story.is_log() {
+        problems.retain(|it| {
+            let is_repeat =
+                it.kind.is_absence() || it.kind == FindingKind::NoReplication || is_excess(it);
+            it.source == Source::Warning || !is_repeat
+        });
+    }
+    problems.insert(0, Finding::new(kind, text).with_time(Instant::ZERO));
 }
 
 /// How many of a story's writes succeeded. `values` are those that it broadcasts or sends.
@@ -141,10 +189,9 @@ pub fn find_stale_commit(run: &Recorded<'_>) -> Option<String> {
     ))
 }
 
-/// Whether the final reads might have passed given more time: nothing was double-counted or
-/// overwritten, and the nodes are exchanging messages.
-pub fn may_be_late(story: &Story, run: &Recorded<'_>) -> bool {
-    let is_too_high = replay(run, Consistency::default()).has_excess_sum(story.workload);
+/// Whether incomplete final reads might have passed given more time: nothing was overwritten, and
+/// the nodes are exchanging messages.
+pub fn may_be_late(run: &Recorded<'_>) -> bool {
     let exchanges = Exchanges::new(run);
     let ledger = exchanges.ledger();
     let has_lost_update = ledger.calls.values().any(|calls| {
@@ -152,7 +199,7 @@ pub fn may_be_late(story: &Story, run: &Recorded<'_>) -> bool {
         let overwrites = |call: &usize| ledger.overwrites.contains_key(call);
         calls.iter().any(is_read) && calls.iter().any(overwrites)
     });
-    !find_missing(run).is_empty() && run.has_server_traffic() && !is_too_high && !has_lost_update
+    !find_missing(run).is_empty() && run.has_server_traffic() && !has_lost_update
 }
 
 /// Whether any final read got an incomplete or wrong reply, as opposed to no reply.

@@ -11,12 +11,13 @@ use crate::recording::flood::{Flood, Pattern};
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, content};
 use crate::sim::nodes::intake::StoppedReader;
 use crate::support::words::{plural, seconds};
+use crate::workloads::FindingKind;
 
 /// The failure of a node that stopped reading its stdin.
-pub const STOPPED: &str = "were never read";
+const STOPPED: &str = "were never read";
 
 /// The failure of flooded nodes.
-pub const FLOODED: &str = "timed out in a flood";
+const FLOODED: &str = "timed out in a flood";
 
 /// How long a node may take to act on the last line that it read.
 const REACTION_TIME: Duration = Duration::from_secs(1);
@@ -72,6 +73,7 @@ fn explain_stop(exchanges: &Exchanges<'_>, stop: &StoppedReader) -> Option<Expla
         nodes: vec![stop.node],
         conclusion: describe_stop(run, stop, last, reply),
         failure: Some(STOPPED),
+        kind: FindingKind::StoppedReading,
         is_hang: true,
         ..Explanation::default()
     })
@@ -166,6 +168,7 @@ pub fn summarize_flood(flood: &Flood, timeouts: usize) -> Option<Explanation> {
         title: format!("messages from {}", flood.src),
         conclusion: format!("{flood}; {} timed out.", plural(timeouts, "request")),
         failure: Some(FLOODED),
+        kind: FindingKind::Flood,
         ..Explanation::default()
     })
 }

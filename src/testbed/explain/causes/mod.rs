@@ -30,7 +30,7 @@ mod operation;
 pub mod replay;
 mod set;
 pub use set::breakdown::MessageBreakdown;
-pub use set::flights;
+pub use set::{flights, retransmissions};
 #[cfg(test)]
 pub mod tests;
 mod text;
@@ -45,7 +45,7 @@ use crate::recording::reader::Recorded;
 use crate::run::result::Counts;
 use crate::support::args::caller::quote;
 use crate::support::words::list;
-use crate::workloads::{AnomalyKind, CheckId, ProblemId};
+use crate::workloads::{CheckId, FindingKind, ProblemId};
 use diagram::Sentence;
 pub use text::omit_error;
 use timeline::Timeline;
@@ -54,7 +54,7 @@ use witness::Witnesses;
 /// The maximum number of causes reported per run.
 const MAX_CAUSES: usize = 3;
 
-/// The [`Cause::failure`] for [`CauseKind::Unknown`].
+/// The [`Cause::failure`] for [`Basis::Unknown`].
 const UNKNOWN: &str = "went wrong for a reason that is not known";
 
 /// The maximum number of items to explain when looking for causes.
@@ -83,6 +83,8 @@ pub struct Explanation {
     /// The kind of failure, as a verb phrase: "was dropped and not sent again". Items are grouped
     /// by it. `None` if nothing is wrong or no cause was found.
     pub failure: Option<&'static str>,
+    /// The kind of finding that this is evidence for, if anything is wrong.
+    pub kind: FindingKind,
     /// Whether the failure is that requests timed out.
     pub is_hang: bool,
 }
@@ -94,24 +96,25 @@ pub struct Cause {
     pub count: usize,
     /// A suffix for the title that describes the other items; empty if there are none.
     pub others: String,
-    /// The first such item. The next four fields come from its [`Explanation`].
+    /// The first such item. The next five fields come from its [`Explanation`].
     pub item: String,
     pub title: String,
     pub failure: &'static str,
     pub why: String,
+    pub kind: FindingKind,
     pub is_hang: bool,
     /// The first of the [`Explanation::nodes`].
     pub node: Option<usize>,
-    kind: CauseKind,
+    basis: Basis,
     /// The command that traces this item, quoted for the shell.
     pub command: String,
     /// The supporting message timeline.
     pub timeline: Option<Timeline>,
 }
 
-/// Classifies a cause's [`why`](Cause::why).
+/// What a cause's [`why`](Cause::why) rests on.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum CauseKind {
+enum Basis {
     /// The violated rule in the checker's words, which the verdict then quotes.
     Rule(Option<ProblemId>),
     /// A failure visible in the recording.
@@ -217,7 +220,8 @@ pub fn silent_nodes(run: &Recorded<'_>) -> Vec<Explanation> {
     silences.map(|silence| silence.explanation).collect()
 }
 
-/// The causes of a failed run: unresponsive nodes first, then the most frequent item failures.
+/// The causes of a failed run: whatever slowness cannot explain, then unresponsive nodes, then the
+/// most frequent item failures.
 /// `items` are the ones that the checker flagged, if its verdict is available. `command` is the
 /// trace command, minus the item. A truncated recording has no causes.
 pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause> {
@@ -231,28 +235,26 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     let mut found = group_by_failure(silences, command, |items| {
         format!(" (likewise {})", list(&items[1..]))
     });
-    // A total silence could account for every other failure.
     if is_total {
-        return found;
+        // That could account for anything that is missing, but not for a wrong reply.
+        let witnesses = run.workload().and_then(|name| Witnesses::new(run, name));
+        let anomalies = witnesses.map_or(Vec::new(), |it| it.find_causes(items, command));
+        found.extend(
+            anomalies
+                .into_iter()
+                .filter(|it| !it.kind.may_be_slowness()),
+        );
+    } else if let Ok(explanations) = explanations(run) {
+        found.extend(explanations.find_causes(items, command));
     }
-
-    let Ok(explanations) = explanations(run) else {
-        return found;
-    };
-    found.extend(explanations.find_causes(items, command));
 
     // Keep an unknown cause only if there is no known one: it still shows what the nodes saw.
     if found.iter().any(Cause::is_known) {
         found.retain(Cause::is_known);
     }
+    found.sort_by_key(|cause| cause.kind.may_be_slowness());
     found.truncate(MAX_CAUSES);
     found
-}
-
-/// The evidence for each kind of anomaly that has a witness and is not `excused`.
-pub fn anomalies(run: &Recorded<'_>, excused: &[AnomalyKind], command: &str) -> Vec<Cause> {
-    let witnesses = run.workload().and_then(|name| Witnesses::new(run, name));
-    witnesses.map_or(Vec::new(), |it| it.find_causes_except(excused, command))
 }
 
 /// Explains `item` if it names the unsuccessful operations or an operation that broke a rule.
@@ -276,7 +278,8 @@ pub fn broken_rule(
     let explanation = operation::explain(run, &operation::find(run, check)?)?;
     Some(Cause {
         why: format!("{problem}."),
-        kind: CauseKind::Rule(Some(ProblemId::Check(check))),
+        kind: check.kind(),
+        basis: Basis::Rule(Some(ProblemId::Check(check))),
         ..Cause::new(explanation, command)
     })
 }
@@ -300,9 +303,9 @@ fn group_by_failure(
     describe_others: impl Fn(&[String]) -> String,
 ) -> Vec<Cause> {
     // The first explanation of each failure stands for all its items.
-    let mut failures: BTreeMap<Option<&str>, (Explanation, Vec<String>)> = BTreeMap::new();
+    let mut failures: BTreeMap<_, (Explanation, Vec<String>)> = BTreeMap::new();
     for explanation in explanations {
-        let failure = explanation.failure;
+        let failure = (explanation.failure, explanation.kind);
         let item = explanation.item.clone();
         let (_, items) = failures.entry(failure).or_insert((explanation, Vec::new()));
         items.push(item);
@@ -317,7 +320,13 @@ fn group_by_failure(
         }
         causes.push(cause);
     }
-    causes.sort_by_key(|cause| (!cause.is_known(), Reverse(cause.count)));
+    causes.sort_by_key(|cause| {
+        (
+            cause.kind.may_be_slowness(),
+            !cause.is_known(),
+            Reverse(cause.count),
+        )
+    });
 
     // Later causes often stem from the first, and `trace` can show their evidence.
     for cause in causes.iter_mut().skip(1) {
@@ -329,9 +338,9 @@ fn group_by_failure(
 impl Cause {
     /// The cause for a single item. `command` is the trace command, minus the item.
     pub fn new(explanation: Explanation, command: &str) -> Cause {
-        let (kind, failure) = match explanation.failure {
-            Some(failure) => (CauseKind::Observed, failure),
-            None => (CauseKind::Unknown, UNKNOWN),
+        let (basis, failure) = match explanation.failure {
+            Some(failure) => (Basis::Observed, failure),
+            None => (Basis::Unknown, UNKNOWN),
         };
         Cause {
             count: 1,
@@ -344,28 +353,22 @@ impl Cause {
             title: explanation.title,
             failure,
             why: explanation.conclusion,
-            kind,
+            kind: explanation.kind,
+            basis,
         }
     }
 
     /// Whether the testbed stopped reading a node, which may explain every later problem.
     pub fn is_about_ignored_node(&self) -> bool {
-        self.failure == unanswered::IGNORED
+        matches!(
+            self.kind,
+            FindingKind::LateReply | FindingKind::MalformedLine
+        )
     }
 
     /// Whether a node stopped reading or the nodes were flooded, which explains the timeouts.
     pub fn is_about_input(&self) -> bool {
-        self.is_stop() || self.is_flood()
-    }
-
-    /// Whether a node stopped reading.
-    pub fn is_stop(&self) -> bool {
-        self.failure == input::STOPPED
-    }
-
-    /// Whether requests timed out in a flood.
-    pub fn is_flood(&self) -> bool {
-        self.failure == input::FLOODED
+        matches!(self.kind, FindingKind::StoppedReading | FindingKind::Flood)
     }
 
     /// The reason and the other items that it applies to, without a title or a full stop.
@@ -374,12 +377,12 @@ impl Cause {
     }
 
     fn is_known(&self) -> bool {
-        self.kind != CauseKind::Unknown
+        self.basis != Basis::Unknown
     }
 
     /// If this cause came from a checker, returns the problem and the violated rule (no full stop).
     pub fn rule(&self) -> Option<(Option<ProblemId>, &str)> {
-        let CauseKind::Rule(id) = self.kind else {
+        let Basis::Rule(id) = self.basis else {
             return None;
         };
         Some((id, self.why.trim_end_matches('.')))

@@ -9,27 +9,23 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use hubcast::json::Json;
 
-use super::availability::Reason;
 use super::diagram::Sentence;
 use super::timeline::{Exchanges, Focus, count_kinds};
 use super::{Explanation, input};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, Unread};
+use crate::sim::nodes::stalls::{LONG_DELAY, time_held_up};
 use crate::support::words::{duration, plural, seconds};
-use crate::workloads::Mark;
+use crate::workloads::{FindingKind, Mark};
 
 /// How many requests must go unanswered before a node is reported.
 const MIN_UNANSWERED: usize = 2;
 
 /// A request type is only reported if at least this fraction of it went unanswered.
 const MIN_SHARE: f64 = 0.2;
-
-/// A pause or stall this long is more than scheduling noise.
-const LONG_DELAY: Duration = Duration::from_secs(1);
 
 /// The [`Explanation::failure`] of a node that left some requests without a reply.
 const NO_ANSWER: &str = "got no answer";
@@ -38,7 +34,33 @@ const NO_ANSWER: &str = "got no answer";
 const NO_MORE_ANSWERS: &str = "got no answer from some moment on";
 
 /// The failure of a node whose output was ignored.
-pub const IGNORED: &str = "were cut off when the testbed stopped reading the node";
+const IGNORED: &str = "were cut off when the testbed stopped reading the node";
+
+/// Why an operation did not succeed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Reason {
+    /// The testbed replaced the client.
+    Replaced,
+    /// The testbed had stopped reading the node's output.
+    Unread,
+    Kill,
+    Pause,
+    Stall,
+    Timeout,
+    Error(i64),
+    Unusable,
+    /// The run ended early, before the request could time out.
+    Pending,
+}
+
+impl Reason {
+    pub(super) fn finding_kind(self) -> FindingKind {
+        match self {
+            Reason::Unusable => FindingKind::UnusableReply,
+            _ => FindingKind::FewSuccesses,
+        }
+    }
+}
 
 /// A node whose replies are wrong, missing or ignored.
 #[derive(Debug)]
@@ -57,7 +79,9 @@ struct Request<'a> {
     operation: &'a Operation<'a>,
     /// The reply, if it came before the client gave up.
     reply: Option<&'a Message<'a>>,
-    /// Whether the client timed out without the testbed interfering.
+    /// Whether the client timed out.
+    is_unanswered: bool,
+    /// Whether it did so without the testbed or the machine interfering.
     is_open: bool,
 }
 
@@ -119,6 +143,22 @@ fn examine_replies(run: &Recorded<'_>) -> Vec<Silence> {
     silences
 }
 
+/// The operations that timed out because their reply had the wrong `in_reply_to`, by their start.
+pub(super) fn find_mismatched_operations(run: &Recorded<'_>) -> BTreeSet<Mark> {
+    let exchanges = OnceCell::new();
+    let mut starts = BTreeSet::new();
+    for node in 0..run.nodes.len() {
+        let requests = Requests::new(run, &exchanges, node);
+        let mismatched = requests.find_mismatched_replies();
+        starts.extend(
+            mismatched
+                .iter()
+                .map(|(request, _)| request.operation.begun),
+        );
+    }
+    starts
+}
+
 impl<'a> Recorded<'a> {
     /// An operation's request, and the reply if it came before the client gave up.
     pub(super) fn find_exchange(
@@ -157,13 +197,8 @@ impl<'a> Recorded<'a> {
             Some(_) => return Some(Reason::Pause),
             None => {}
         }
-        self.stalls
-            .iter()
-            .filter(|stall| {
-                stall.time >= LONG_DELAY && stall.node.is_none_or(|other| other == node)
-            })
-            .any(|stall| begun.time < stall.end && stall.end < ended.time + stall.time)
-            .then_some(Reason::Stall)
+        let delay = time_held_up(&self.stalls, &[node], &(begun.time..ended.time));
+        (delay >= LONG_DELAY).then_some(Reason::Stall)
     }
 
     /// Says why and when the testbed stopped reading a node.
@@ -221,16 +256,16 @@ impl<'a> Requests<'a> {
             .filter(|operation| operation.node == Some(node))
             .filter_map(|operation| {
                 let (message, reply) = run.find_exchange(operation)?;
-                let is_open = reply.is_none()
+                let is_unanswered = reply.is_none()
                     && operation.outcome != Completion::Ok
                     && operation.ended.is_some()
-                    && message.dropped.is_none()
-                    && run.find_interference(operation).is_none();
+                    && message.dropped.is_none();
                 Some(Request {
                     message,
                     operation,
                     reply,
-                    is_open,
+                    is_unanswered,
+                    is_open: is_unanswered && run.find_interference(operation).is_none(),
                 })
             })
             .collect();
@@ -258,7 +293,7 @@ impl<'a> Requests<'a> {
     /// Reports a total silence, with `requests` and `others` as evidence.
     fn report(
         &self,
-        failure: &'static str,
+        (kind, failure): (FindingKind, &'static str),
         conclusion: String,
         requests: &[&Request<'a>],
         others: impl IntoIterator<Item = &'a Message<'a>>,
@@ -276,6 +311,7 @@ impl<'a> Requests<'a> {
             title: format!("requests to {}", self.name),
             nodes: vec![self.node],
             failure: Some(failure),
+            kind,
             is_hang: matches!(failure, NO_ANSWER | NO_MORE_ANSWERS),
             conclusion,
             ..Explanation::around(exchanges, &focus)
@@ -306,7 +342,12 @@ impl<'a> Requests<'a> {
             let request = self.all.iter().find(is_late);
             let text = self.run.describe_unread(unread)
                 + ". Later timeouts and losses may just be consequences.";
-            self.report(IGNORED, text, request.as_slice(), reply)
+            self.report(
+                (unread.trigger.finding_kind(), IGNORED),
+                text,
+                request.as_slice(),
+                reply,
+            )
         };
         let words = format!("the testbed stops reading {name}");
         let stop = Sentence::fault(at, &[self.node], &words);
@@ -333,7 +374,9 @@ impl<'a> Requests<'a> {
             })
         };
 
-        self.open()
+        // No stall makes an id wrong, so this looks at the requests that were held up, too.
+        let unanswered = self.all.iter().filter(|each| each.is_unanswered);
+        unanswered
             .filter_map(|request| {
                 let client = request.message.src;
                 let ended = request.operation.ended?;
@@ -379,7 +422,10 @@ impl<'a> Requests<'a> {
             text += &format!(" {} replies were like this.", wrong.len());
         }
 
-        let failure = "were answered with a wrong in_reply_to";
+        let failure = (
+            FindingKind::UnusableReply,
+            "were answered with a wrong in_reply_to",
+        );
         Some(Silence {
             is_total: wrong.len() * 2 > self.open().count(),
             ..self.report(failure, text, &[first], Some(reply))
@@ -408,7 +454,8 @@ impl<'a> Requests<'a> {
         };
         let name = self.name;
         let text = format!("{name} replied to {count} only after its stdin was closed{hint}.");
-        Some(self.report("were answered when the input ended", text, &[first], None))
+        let failure = (FindingKind::NoReply, "were answered when the input ended");
+        Some(self.report(failure, text, &[first], None))
     }
 
     /// Detects a node that stopped replying for good.
@@ -436,7 +483,12 @@ impl<'a> Requests<'a> {
         text += &self.run.describe_error(self.node, period);
         let requests: Vec<&Request<'a>> = succeeded.into_iter().chain([first]).collect();
         let others = last_messages.into_iter().chain(self.last_contact(first));
-        Some(self.report(NO_MORE_ANSWERS, text, &requests, others))
+        Some(self.report(
+            (FindingKind::NoReply, NO_MORE_ANSWERS),
+            text,
+            &requests,
+            others,
+        ))
     }
 
     /// The last message that the node exchanged with a peer or service before this request.
@@ -493,7 +545,12 @@ impl<'a> Requests<'a> {
         let requests: Vec<&Request<'a>> = succeeded.into_iter().chain([first]).collect();
         Some(Silence {
             is_total: false,
-            ..self.report(NO_ANSWER, text, &requests, self.last_contact(first))
+            ..self.report(
+                (FindingKind::NoReply, NO_ANSWER),
+                text,
+                &requests,
+                self.last_contact(first),
+            )
         })
     }
 }

@@ -229,7 +229,7 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
     let mut tracer = Tracer::new(story, simulation);
     tracer.describe_start();
     let result = run(&options, &earlier, &mut tracer, recording)?;
-    tracer.transcript.findings = findings(&result);
+    tracer.transcript.findings = Findings::of(&result);
     tracer.describe_end(&options);
     Ok(tracer.transcript)
 }
@@ -256,17 +256,6 @@ fn run(
     let mut engine = Engine::new(options, load, nodes, recording, false);
     engine.has_transcript = true;
     engine.run().map(|(result, _)| result)
-}
-
-/// Extracts the checker's findings from a story's run.
-pub fn findings(result: &RunResult) -> Findings {
-    Findings {
-        problems: result.problems.clone(),
-        warnings: result.verdict.warnings.clone(),
-        has_wrong_reply: result.find_wrong_reply().is_some()
-            || !result.counts.problems.unusable_replies().is_empty(),
-        has_breakdown: result.counts.has_breakdown(),
-    }
 }
 
 /// The warm-up requests for a `warm` story, one per node. Empty for other stories. They avoid the

@@ -174,7 +174,10 @@ fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
     let verdict = &result.verdict;
     let valid = validity(result, result.validity == Validity::Valid);
     let first = result.counts.kinds.first().cloned().unwrap_or_default();
-    let problems = result.problems.iter().map(|problem| Edn::text(problem));
+    let problems = result
+        .problems
+        .iter()
+        .map(|problem| Edn::text(&problem.text));
     let has_errors = !result.problems.is_empty();
     let errors = || (":errors", Edn::list(problems.clone()));
     let mut pairs = statistics.results(verdict);
@@ -215,7 +218,9 @@ mod tests {
     use super::*;
     use crate::run::options::{Job, Options};
     use crate::run::result::Counts;
+    use crate::run::result::Finding;
     use crate::test_text::Text;
+    use crate::workloads::FindingKind;
     use crate::workloads::{AnomalyKind, Verdict};
 
     /// A map's keys in order, including nested ones.
@@ -259,7 +264,10 @@ mod tests {
                 [] => Validity::Valid,
                 _ => Validity::NotValid,
             },
-            problems: problems.iter().map(|text| text.to_string()).collect(),
+            problems: problems
+                .iter()
+                .map(|text| Finding::new(FindingKind::WrongReply, *text))
+                .collect(),
             stable_latency: Some([0; 5]),
             ..RunResult::new(&options, counts, Verdict::default())
         }

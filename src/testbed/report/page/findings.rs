@@ -15,7 +15,8 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
         remarks.extend(result.describe_stuck_goroutines());
         remarks.extend(result.describe_logged_error());
     }
-    let said = warnings.iter().chain(&result.problems);
+    let problems = result.problem_texts();
+    let said = warnings.iter().chain(&problems);
     remarks.retain(|remark| !said.clone().any(|text| remark.ends_with(text)));
 
     let with_cause = |text: &String| {

@@ -1,12 +1,14 @@
 //! A failure in ranked parts, which a command then fits on [one screen](crate::support::screen).
 
 use super::Layout;
+use super::reasons::Reason;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::explain::causes::availability::ITEM as ERRORS;
 use crate::run::result::Outcome;
 use crate::support::failure::Failure;
 use crate::support::screen::{Part, Rank};
+use crate::workloads::FindingKind;
 
 /// What to say about a run that did not pass.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -47,45 +49,50 @@ impl ExplainedRun {
     }
 
     /// The verdict and the other problems.
-    fn rank_reasons(&self, layout: Layout) -> Vec<Part> {
+    pub(super) fn rank_reasons(&self, layout: Layout) -> Vec<Part> {
         let outcome = self.outcome();
         let (summary, problems) = self.reasons();
         let label = |label, text: &str| layout.labeled(outcome.style(), label, text);
-        let mut reasons = vec![Rank::Verdict.of(label(outcome.label(), &summary))];
+        let mut parts = vec![Rank::Verdict.of(label(outcome.label(), &summary))];
 
-        // The first missed limit would otherwise come as a surprise once the run is valid.
-        let excesses = self.describe_excesses(Outcome::Fail);
-        // So would a wrong reply, once the nodes get through their input.
-        let witnessed = self.causes.iter().find_map(|it| Some(it.rule()?.1));
-        let wrong_reply = witnessed
-            .or(self.find_wrong_reply().map(|(_, text)| text))
-            .filter(|_| self.input_cause().is_some());
+        // These would otherwise come as a surprise once the leading failure is fixed.
+        let lead = self.ranking().kinds().next();
+        let first_of = |is_wanted: fn(FindingKind) -> bool| {
+            let is_new = |it: &Reason| is_wanted(it.kind) && !lead.is_some_and(is_wanted);
+            problems.iter().position(is_new)
+        };
+        let surprises = [
+            first_of(|kind| kind == FindingKind::WrongReply),
+            first_of(|kind| kind == FindingKind::MissingData),
+            first_of(FindingKind::is_limit),
+            // The verdict is then about the machine, and this says what it may explain.
+            (outcome == Outcome::Inconclusive).then_some(0),
+        ];
 
-        reasons.extend(problems.iter().map(|problem| {
-            let is_limit = excesses.first() == Some(problem);
-            let is_wrong_reply = wrong_reply.is_some_and(|text| problem.starts_with(text));
-            let rank = if is_limit || is_wrong_reply {
+        for (index, problem) in problems.iter().enumerate() {
+            let is_surprise = surprises.contains(&Some(index));
+            let rank = if is_surprise {
                 Rank::Cause
             } else {
                 Rank::Detail
             };
-            rank.of(label("problem", problem))
-        }));
-        reasons
+            parts.push(rank.of(label("problem", &problem.text)));
+        }
+        parts
     }
 
     /// The evidence in reading order. The ranks decide what is left out if the screen is full.
     fn rank_evidence(&self, layout: Layout) -> Vec<Part> {
         let mut evidence = Vec::new();
         let causes = self.causes_to_show();
-        if let Some(first) = causes.first() {
+        if let Some(&(index, first)) = causes.first() {
             // A count of unsuccessful operations says much the same as the reason.
             let rank = if first.item == ERRORS {
                 Rank::Detail
             } else {
                 Rank::Cause
             };
-            let sentence = self.describe_cause(0, layout).map(|text| rank.of(text));
+            let sentence = self.describe_cause(index, layout).map(|text| rank.of(text));
             evidence = self.show_cause(first, sentence, layout);
         }
         evidence.extend(self.quote_stderr(layout));
@@ -97,7 +104,7 @@ impl ExplainedRun {
         evidence.extend(warnings.map(|text| Rank::Cause.of(layout.warning(&text))));
         evidence.extend(self.closing_paragraphs(layout));
 
-        for (index, cause) in causes.iter().enumerate().skip(1) {
+        for &(index, cause) in causes.iter().skip(1) {
             let rows = self.timeline_of(cause).map(|it| it.text(layout.width));
             let parts = self.describe_cause(index, layout).into_iter().chain(rows);
             evidence.extend(parts.map(|text| Rank::Verbose.of(text)));

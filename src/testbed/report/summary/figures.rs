@@ -1,7 +1,7 @@
 //! Figures that both the terminal and the report show. Each is rounded here, and only here.
 
-use super::percent;
 use crate::run::result::{Fault, RunResult};
+use crate::support::words::percent;
 
 impl RunResult {
     pub fn format_messages_per_op(&self) -> Option<String> {

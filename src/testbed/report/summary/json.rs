@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::floor;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::MessageBreakdown;
 use crate::run::result::{Fault, KindCounts, Metric, Outcome, QUANTILES, Validity, compared};
 use crate::sim::world::nemesis::FaultType;
+use crate::support::words::floor;
 use crate::workloads::quantile;
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -78,7 +78,7 @@ impl ExplainedRun {
             ("limits", object(limits)),
             ("stalls", self.stalls_json()),
             ("latency_judged", Json::Bool(self.is_latency_conclusive())),
-            ("problems", strings(&self.problems)),
+            ("problems", strings(&self.problem_texts())),
             ("causes", self.causes_json()),
             ("bill", or_null(breakdown)),
             ("warnings", strings(&self.warnings())),

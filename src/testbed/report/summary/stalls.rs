@@ -1,36 +1,43 @@
 //! Reports stalls on the host machine.
 
-use std::time::Duration;
-
 use crate::explain::ExplainedRun;
-use crate::run::result::Outcome;
+use crate::run::result::{Limits, Outcome, limits};
+use crate::sim::nodes::stalls::LONG_DELAY;
 use crate::support::words::plural;
 
-/// A stall this long can time out a request, or delay a value until the final reads.
-const LONG_STALL: Duration = Duration::from_secs(1);
+const RERUN: &str = "may be why a limit was exceeded, so rerun when it is idle";
 
 impl ExplainedRun {
-    /// Warns about stalls that may have changed the verdict.
+    /// Warns about stalls that explain something, unless the verdict itself is about them.
     pub fn stall_warning(&self) -> Option<String> {
-        let has_long_stall = self.counts.stalls.iter().any(|it| it.time >= LONG_STALL);
-        let consequence = match self.outcome() {
-            // The verdict itself says so.
-            Outcome::Inconclusive if self.fails() => return None,
-            Outcome::Inconclusive => "a limit was exceeded",
-            Outcome::Fail if has_long_stall && self.has_delay_symptoms() => "the run failed",
+        let ranking = self.ranking();
+        let excused = ranking
+            .findings
+            .iter()
+            .find(|it| it.outcome == Outcome::Inconclusive);
+        let is_inconclusive = |it: &Limits| self.outcome_under(it) == Outcome::Inconclusive;
+
+        let consequence = match (excused, ranking.outcome()) {
+            _ if ranking.is_spoilt_by_stalls() => return None,
+            (Some(it), Outcome::Fail) if it.finding.kind.is_limit() => {
+                "may explain a missed limit, but not the failure below"
+            }
+            (Some(_), Outcome::Fail) => {
+                "may explain missing replies or data, but not the failure below"
+            }
+            (Some(_), _) => RERUN,
+            // A limit that is not enforced is no finding, but the table still marks it.
+            (None, Outcome::Pass) if limits(&self.options).iter().any(is_inconclusive) => RERUN,
             _ => return None,
         };
-        let stalls = self.describe_stalls()?;
-        Some(format!(
-            "{stalls}; this may be why {consequence}, so rerun when it is idle"
-        ))
+        Some(format!("{}; this {consequence}", self.describe_stalls()?))
     }
 
-    /// Says how the machine held up a run that [was delayed](crate::run::result::RunResult::was_delayed).
+    /// Says how the machine held up a run whose replies or data are missing.
     pub fn describe_delay(&self) -> String {
         let backlogs = self.counts.backlogs.iter();
         let longest = backlogs.map(|it| it.end - it.start).max();
-        let backlog = longest.filter(|time| *time >= LONG_STALL).map(|time| {
+        let backlog = longest.filter(|time| *time >= LONG_DELAY).map(|time| {
             let time = time.as_secs_f64();
             format!("the testbed was behind in reading the nodes' output for {time:.1} s")
         });
@@ -61,13 +68,6 @@ impl ExplainedRun {
         Some(format!(
             "{stalls}; this may have delayed {affected} of {all} {item}s"
         ))
-    }
-
-    /// Whether the run has a problem that a delay alone could cause.
-    fn has_delay_symptoms(&self) -> bool {
-        let has_timeouts = !self.counts.timeouts.is_empty() && self.lacks_successes();
-        let is_explained = self.counts.flood.is_some() || self.input_cause().is_some();
-        !is_explained && (has_timeouts || !self.verdict.lost.is_empty())
     }
 
     /// Describes the number of stalls and the worst one; `None` if there were none.

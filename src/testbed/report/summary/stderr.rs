@@ -6,7 +6,7 @@ use super::Layout;
 use crate::explain::{ExplainedRun, causes};
 use crate::sim::nodes::diagnosis::{Diagnosis, Exception, Severity};
 use crate::support::screen::{Part, Rank};
-use crate::workloads::{AnomalyKind, Rule};
+use crate::workloads::FindingKind;
 
 impl ExplainedRun {
     /// Each node's name and diagnosis, starting with the node that the first cause is about.
@@ -32,17 +32,15 @@ impl ExplainedRun {
             let rank = if is_cause { Rank::Cause } else { Rank::Detail };
             text.map(|text| rank.of(layout.paragraph(2, 2, &text)))
         };
-        if self.is_failure_due_to_delay() {
+        let ranking = self.ranking();
+        if ranking.is_spoilt_by_stalls() {
             return Vec::from_iter(show(self.describe_uncaught_exception(), true));
         }
 
         // Next to other evidence, a finding may be beside the point.
         let is_main = self.causes.first().is_none_or(|cause| cause.is_hang);
         let has_exception = self.describe_exception(Severity::Logged).is_some();
-        let has_no_wrong_reply = self
-            .verdict
-            .problems
-            .has_only(&[Rule::Maelstrom], &AnomalyKind::ABSENCES);
+        let has_no_wrong_reply = !ranking.has(FindingKind::WrongReply);
 
         let stuck = show(
             self.describe_stuck_goroutines(),
@@ -67,7 +65,7 @@ impl ExplainedRun {
     /// Removes from `conclusion` the exception that is quoted on its own, with the user's line.
     /// Unless the run `has_failed`, that only happens to an uncaught one.
     pub fn omit_quoted_exception(&self, conclusion: &str, has_failed: bool) -> String {
-        let mildest = if has_failed && !self.is_failure_due_to_delay() {
+        let mildest = if has_failed && !self.ranking().is_spoilt_by_stalls() {
             Severity::Logged
         } else {
             Severity::Uncaught

@@ -1,8 +1,8 @@
 //! The table rows for hubcast's latency target, used in the terminal and the HTML report.
 
-use super::millis;
 use crate::explain::ExplainedRun;
 use crate::run::result::{Check, Metric, Outcome};
+use crate::support::words::millis;
 
 /// A row of the metrics table.
 pub struct TargetRow {

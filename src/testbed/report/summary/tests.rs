@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use super::*;
 use crate::cli::run_options;
 use crate::commands::series::efficient;
@@ -5,16 +7,23 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::unanalysed_flood;
 use crate::recording::flood::{Flood, Pattern};
 use crate::run::options::{Job, Options};
-use crate::run::result::{Counts, Fault, Outcome, RunResult, Timeout, Validity};
+use crate::run::result::{Counts, Fault, KindCounts, Outcome, RunResult, Timeout, Validity};
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::{FaultType, Shape};
 use crate::test_text::Text;
-use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
+use crate::workloads::{AnomalyKind, FindingKind, Rule, StableItem, Verdict};
 use hubcast::time::Instant;
 
 fn explain(options: &Options, counts: Counts, verdict: Verdict) -> ExplainedRun {
     RunResult::new(options, counts, verdict).into()
+}
+
+impl ExplainedRun {
+    fn verdict_text(&self, layout: Layout) -> String {
+        let parts = self.verdict_parts(layout).into_iter();
+        parts.map(|part| part.text).collect()
+    }
 }
 
 /// A valid run with this maximum latency.
@@ -160,18 +169,24 @@ fn harmless_stalls_are_shown_only_with_verbose() {
 }
 
 #[test]
-fn warns_about_a_long_stall_if_values_were_lost() {
-    for (length, is_warning) in [(999, false), (1000, true)] {
-        let mut result = stalled(&Options::new(Job::Partition), &[(9300, length)]);
-        (result.result.validity, result.result.verdict.lost) = (Validity::NotValid, vec![10]);
-        let text = result.report(BRIEF);
-        text.assert_contains(", 1 value lost\n");
-        if is_warning {
-            text.assert_contains("why the run failed");
-        } else {
-            text.assert_lacks("why the run failed");
-        }
-    }
+fn a_stall_explains_a_lost_value_only_if_it_lasts_into_the_final_reads() {
+    let outcome = |end, length| {
+        let mut options = Options::new(Job::Partition);
+        options.load.quiet = Duration::from_secs(10);
+        let counts = Counts {
+            final_start: Instant::from_millis(30_000),
+            stalls: vec![stall(Some(3), end, length)],
+            ..Counts::default()
+        };
+        let mut verdict = Verdict::default();
+        verdict
+            .problems
+            .add_anomaly(Rule::Maelstrom, AnomalyKind::LostValue, "lost".into());
+        explain(&options, counts, verdict).outcome()
+    };
+    assert_eq!(outcome(15_000, 9000), Outcome::Fail);
+    assert_eq!(outcome(29_000, 4999), Outcome::Fail);
+    assert_eq!(outcome(29_000, 5000), Outcome::Inconclusive);
 }
 
 #[test]
@@ -283,8 +298,45 @@ fn frequent_stalls_do_not_excuse_large_overruns() {
     assert_eq!(outcome(2.0, 300, 600), (Outcome::Inconclusive, true));
     assert_eq!(outcome(2.0, 459, 900), (Outcome::Inconclusive, true));
     assert_eq!(outcome(2.0, 460, 900), (Outcome::Fail, false));
-    assert_eq!(outcome(31.0, 300, 400), (Outcome::Inconclusive, false));
-    assert_eq!(outcome(40.0, 300, 400), (Outcome::Fail, false));
+    assert_eq!(outcome(30.0, 300, 400), (Outcome::Fail, false));
+}
+
+#[test]
+fn stalls_excuse_only_the_messages_that_they_can_have_caused() {
+    let outcome = |messages_from_stalls| {
+        let mut run = measured(&FREQUENT_STALLS, 21.0, 300, 400);
+        run.result.counts.ops = 100;
+        run.result.counts.messages_from_stalls = messages_from_stalls;
+        assert!(!run.exits_successfully());
+        run.outcome()
+    };
+    assert_eq!(outcome(100), Outcome::Fail);
+    assert_eq!(outcome(101), Outcome::Inconclusive);
+}
+
+#[test]
+fn on_maelstrom_a_low_rate_is_no_excuse_if_timeouts_cause_it() {
+    let outcome = |timeouts| {
+        let options =
+            run_options("test -w broadcast --node-count 5 --rate 10 --time-limit 20 --maelstrom");
+        let kind = KindCounts {
+            timeouts,
+            timeout: Duration::from_secs(5),
+            ..KindCounts::default()
+        };
+        let mut counts = Counts {
+            ops: 55,
+            kinds: vec![kind],
+            ..Counts::default()
+        };
+        counts.server.total = 10;
+        counts
+            .problems
+            .add_finding(Rule::Maelstrom, FindingKind::NoReply, "late".into());
+        explain(&options, counts, Verdict::default()).outcome()
+    };
+    assert_eq!(outcome(2), Outcome::Inconclusive);
+    assert_eq!(outcome(15), Outcome::Fail);
 }
 
 #[test]
@@ -382,7 +434,7 @@ fn a_timeout_is_inconclusive_only_if_the_machine_held_it_up() {
     let outcome = |change: &dyn Fn(&mut Counts, &mut Verdict)| {
         let (mut counts, mut verdict) = (Counts::default(), Verdict::default());
         let (period, is_final) = (at(1000)..at(6000), false);
-        counts.ops = 10;
+        (counts.ops, counts.server.total) = (10, 10);
         counts.timeouts.push(Timeout {
             node: 0,
             period,
@@ -426,8 +478,10 @@ fn delayed_run() -> ExplainedRun {
         period,
         is_final: false,
     });
-    let mut run = explain(&Options::new(Job::Test), counts, Verdict::default());
-    run.result.validity = Validity::NotValid;
+    counts
+        .problems
+        .add_finding(Rule::Maelstrom, FindingKind::NoReply, "no reply".into());
+    let run = explain(&Options::new(Job::Test), counts, Verdict::default());
     assert_eq!(run.outcome(), Outcome::Inconclusive);
     run
 }
@@ -444,7 +498,10 @@ fn an_uncaught_exception_is_final_unless_it_is_about_a_timeout() {
         run.result.counts.diagnoses.push(diagnosis);
 
         assert_eq!(run.outcome(), outcome);
-        assert_eq!(run.may_be_repeated(), outcome == Outcome::Inconclusive);
+        assert_eq!(
+            run.ranking().may_be_repeated(),
+            outcome == Outcome::Inconclusive
+        );
     }
 }
 
@@ -453,7 +510,7 @@ fn a_stopped_reader_fails_however_busy_the_machine_is() {
     let mut run = delayed_run();
     run.result.counts.has_confirmed_stop = true;
     assert_eq!(run.outcome(), Outcome::Fail);
-    assert!(!run.may_be_repeated());
+    assert!(!run.ranking().may_be_repeated());
 }
 
 #[test]
@@ -473,7 +530,7 @@ fn a_flood_fails_however_busy_the_machine_is() {
 
     let expected = "FAIL: n0 floods n1: it sent `copy` 3000 times; 1 request timed out\n";
     run.verdict_text(BRIEF).assert_starts_with(expected);
-    assert!(!run.may_be_repeated());
+    assert!(!run.ranking().may_be_repeated());
 }
 
 #[test]
@@ -487,16 +544,4 @@ fn a_run_that_proves_too_little_keeps_the_warning_that_says_why() {
 
     let evidence = run.brief(BRIEF, BRIEF).evidence;
     assert_eq!(evidence[0].text, "warning: T1 read no integer\n");
-}
-
-#[test]
-fn a_lost_value_is_no_wrong_reply() {
-    let mut run = delayed_run().result;
-    run.verdict.lost.push(6);
-    run.verdict.problems.add("1 value was lost".into());
-    assert_eq!(run.find_wrong_reply(), None);
-
-    let problems = &mut run.verdict.problems;
-    problems.add_anomaly(Rule::Maelstrom, AnomalyKind::UnknownValue, "read 7".into());
-    assert_eq!(run.find_wrong_reply().unwrap().1, "read 7");
 }

@@ -2,14 +2,19 @@
 
 use super::Layout;
 use crate::explain::ExplainedRun;
-use crate::run::result::{Limits, Outcome, limits};
+use crate::run::options::Job;
+use crate::run::result::{Limits, limits};
 use crate::support::screen::{self, Rank};
 use crate::support::terminal::Style;
 use crate::support::words::plural;
 use crate::workloads::Role;
 
-/// The lines that a command prints around the report: the settings, a path and a last line.
-const SURROUNDING_LINES: usize = 6;
+/// The lines that a command prints around the report: two for the settings, a blank one, and the
+/// report's path.
+const SURROUNDING_LINES: usize = 4;
+
+/// The lines that `test` adds: a blank one, and Maelstrom's last.
+const MAELSTROM_ENDING: usize = 2;
 
 impl ExplainedRun {
     /// The full report, for files.
@@ -17,44 +22,39 @@ impl ExplainedRun {
         self.report(Layout::FILE)
     }
 
-    /// The report, which ends with the verdict.
+    /// The report, which ends with the verdict. A failure is cut down to one screen, unless the
+    /// layout is verbose.
     pub fn report(&self, layout: Layout) -> String {
-        if self.outcome() == Outcome::Fail && self.input_cause().is_some() && !layout.is_verbose {
-            return self.short_report(layout);
-        }
-
         let mut sections = Vec::new();
         // Maelstrom reports only the metrics.
         let has_counts = !self.options.maelstrom;
         if has_counts && !self.counts.faults.is_empty() {
-            sections.push(self.faults_table(layout));
+            sections.push(Rank::Aside.of(self.faults_table(layout)));
         }
-        sections.push(self.metrics_table(layout));
+        sections.push(Rank::Verdict.of(self.metrics_table(layout)));
         if has_counts {
             if layout.is_verbose {
-                sections.extend([self.operations_table(), self.counters(layout)]);
+                let tables = [self.operations_table(), self.counters(layout)];
+                sections.extend(tables.map(|table| Rank::Verbose.of(table)));
             }
-            let notes: String = self.notes().iter().map(|it| layout.sentence(it)).collect();
-            sections.push(self.summary(layout) + &notes);
+            let notes = self.notes();
+            let notes: String = notes.iter().map(|note| layout.sentence(note)).collect();
+            sections.push(Rank::Detail.of(self.summary(layout) + &notes));
         }
-        sections.push(self.verdict_text(layout));
-        sections.retain(|section| !section.is_empty());
-        sections.join("\n")
-    }
 
-    /// The report on one screen, for a failure whose one cause accounts for most of the rest.
-    fn short_report(&self, layout: Layout) -> String {
-        let brief = self.brief(layout, layout);
+        sections.retain(|section| !section.text.is_empty());
+        for section in &mut sections {
+            section.text.push('\n');
+        }
+        sections.extend(self.verdict_parts(layout));
 
-        let mut parts = vec![
-            Rank::Verdict.of(self.metrics_table(layout) + "\n"),
-            Rank::Aside.of(self.summary(layout) + "\n"),
-        ];
-        parts.extend(brief.reasons);
-        parts.push(Rank::Verdict.of("\n"));
-        parts.extend(brief.evidence);
-
-        screen::fit(&parts, SURROUNDING_LINES, false)
+        let is_whole = layout.is_verbose || self.exits_successfully();
+        let ending = if self.options.job == Job::Test {
+            MAELSTROM_ENDING
+        } else {
+            0
+        };
+        screen::fit(&sections, SURROUNDING_LINES + ending, is_whole)
     }
 
     /// The metrics, next to the limits that apply. Scripts look for the labels of the first three
@@ -152,12 +152,7 @@ impl ExplainedRun {
 
     /// Observations that do not affect the verdict.
     pub fn notes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
-        // Otherwise this already appears as a warning, or as the first cause below the verdict.
-        if self.causes.is_empty() && self.outcome() == Outcome::Fail {
-            notes.clone_from(&self.counts.unread_nodes);
-        }
-        notes.extend(self.unusable_replies());
+        let mut notes = self.unusable_replies();
         let stricter = self.stricter_notes();
         // A passing run shows these as warnings instead.
         if self.fails() {
@@ -165,6 +160,8 @@ impl ExplainedRun {
             notes.extend(stricter.iter().map(label));
         }
         notes.extend(self.verdict.notes.iter().cloned());
+
+        notes.retain(|note| !self.is_ranked(note));
         notes
     }
 }

@@ -8,7 +8,7 @@ use crate::run::options::Job;
 use crate::run::result::Validity;
 use crate::sim::world::nemesis::FaultType;
 use crate::support::words::{duration, plural};
-use crate::workloads::Rule;
+use crate::workloads::{FindingKind, Rule};
 
 impl ExplainedRun {
     /// Warnings to show even if the run passes, one sentence each.
@@ -17,19 +17,23 @@ impl ExplainedRun {
         warnings.extend(self.describe_uncaught_exception().filter(|_| !self.fails()));
         warnings.extend(self.describe_flood());
         warnings.extend(self.describe_excess_messages());
-        let is_delayed = self.was_delayed() && !self.counts.timeouts.is_empty();
-        if is_delayed && !self.fails() {
-            warnings.push(self.describe_delay());
-        } else if !self.fails() {
-            warnings.extend(self.causes.iter().map(|cause| self.warn_about(cause)));
-            warnings.extend(self.describe_stuck_goroutines());
+        let is_delayed = self.ranking().delays.replies && !self.counts.timeouts.is_empty();
+        if !self.fails() {
+            let causes = self.causes_to_show().into_iter();
+            warnings.extend(causes.map(|(_, cause)| self.warn_about(cause)));
+            warnings.extend(if is_delayed {
+                Some(self.describe_delay())
+            } else {
+                self.describe_stuck_goroutines()
+            });
         }
         if self.input_cause().is_none() {
             warnings.extend(self.describe_slow_clients());
         }
         // The sentences above already cover the nodes that were ignored.
         let is_said = |text: &&String| {
-            self.counts.unread_nodes.contains(text) && (is_delayed || !self.causes.is_empty())
+            let is_ignored = self.counts.unread_nodes.iter().any(|it| it.text == **text);
+            self.is_ranked(text) || (is_ignored && (is_delayed || !self.causes.is_empty()))
         };
         let from_checker = self.verdict.warnings.iter();
         warnings.extend(from_checker.filter(|it| !is_said(it)).cloned());
@@ -79,10 +83,11 @@ impl ExplainedRun {
         })
     }
 
-    /// Describes a flood that is not already reported as the cause of timeouts.
+    /// Describes a flood that is not already reported as a cause or a reason.
     pub fn describe_flood(&self) -> Option<String> {
         let flood = self.counts.flood.as_ref()?;
-        (!self.causes.iter().any(Cause::is_flood)).then(|| flood.to_string())
+        let is_said = self.has_cause(FindingKind::Flood) || self.ranking().has(FindingKind::Flood);
+        (!is_said).then(|| flood.to_string())
     }
 
     /// What only the stricter rules object to, in a run that fails with nothing to show for it. That
@@ -120,8 +125,11 @@ impl ExplainedRun {
         let actual_rate = self.counts.ops as f64 / seconds;
         let requested_rate = self.options.load.rate;
         let is_story = !self.options.load.steps.is_empty();
-        let why = match self.counts.timeouts.len() {
-            _ if self.options.maelstrom => "the machine is busy, or the nodes are slow".into(),
+        let timeouts = self.counts.kinds.iter().map(|kind| kind.timeouts as usize);
+        let why = match timeouts.sum() {
+            _ if self.options.maelstrom && self.is_machine_slowing_clients() => {
+                "the machine is busy, or the nodes are slow".into()
+            }
             0 => {
                 let times = self.counts.kinds.iter().flat_map(|kind| &kind.latency);
                 let mean = times.clone().sum::<Duration>() / times.count().max(1) as u32;

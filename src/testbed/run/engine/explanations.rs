@@ -161,11 +161,8 @@ impl Engine<'_> {
     pub(super) fn needs_goroutines(&self, result: &RunResult) -> bool {
         match result.counts.timeouts.last() {
             Some(last) => result.fails() || last.is_final || self.is_story(),
-            None if self.is_story() => {
-                let rules = [Rule::Maelstrom, Rule::Stricter];
-                result.verdict.problems.first(&rules).is_some()
-            }
-            None => result.fails() && !result.missed_only_limits(),
+            None if self.is_story() => !result.verdict.problems.select(Rule::STRICT).is_empty(),
+            None => result.fails() && !result.ranking().has_only_limits(),
         }
     }
 

@@ -12,6 +12,7 @@ use super::replies::is_integer;
 use super::{Engine, Phase};
 use crate::recording::event::{RunEvent, Trigger};
 use crate::run::options::Job;
+use crate::run::result::Finding;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::words::seconds;
 use hubcast::json::{Json, JsonError, JsonErrorKind};
@@ -96,7 +97,8 @@ impl Engine<'_> {
             format!("Maelstrom would stop reading {name}'s output at {at}, because {reason}");
 
         // The report lists these one per line.
-        self.counts.unread_nodes.push(text.replace('\n', "; "));
+        let finding = Finding::new(trigger.finding_kind(), text.replace('\n', "; "));
+        self.counts.unread_nodes.push(finding.with_time(now));
         self.outputs.ignored.insert(node, text);
         self.recording
             .record(now, RunEvent::StopReading { node, trigger })

@@ -7,6 +7,7 @@ use super::{Engine, Phase};
 use crate::recording::event::Trigger;
 use crate::run::result::Timeout;
 use crate::support::failure::{Failure, FailureKind};
+use crate::workloads::{FindingKind, Rule};
 use hubcast::json::Json;
 use hubcast::message::clip;
 use hubcast::time::Instant;
@@ -58,7 +59,9 @@ impl Engine<'_> {
             _ => {
                 let name = &self.node_ids[src];
                 let text = format!("{name} replied to {address}, which never sent it a request");
-                self.counts.problems.add_stricter(text);
+                self.counts
+                    .problems
+                    .add_finding(Rule::Stricter, FindingKind::UnusableReply, text);
             }
         }
         Ok(())
@@ -258,9 +261,11 @@ impl Engine<'_> {
         );
 
         if !self.options.has_quirks() {
-            self.counts
-                .problems
-                .add_stricter(format!("{text}; Maelstrom would stop reading its output"));
+            self.counts.problems.add_finding(
+                Rule::Stricter,
+                FindingKind::LateReply,
+                format!("{text}; Maelstrom would stop reading its output"),
+            );
             return Ok(());
         }
 

@@ -62,7 +62,7 @@ use progress::Progress;
 use transport::Transport;
 
 /// How long a client waits for a reply, as in Maelstrom.
-const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
+pub const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a node may take to reply to `init`, as in Maelstrom. This lets a slow runtime start on
 /// a busy machine. `topology` gets the usual [`CLIENT_TIMEOUT`].
@@ -277,6 +277,7 @@ impl<'a> Engine<'a> {
             if let Err(failure) = self.wait_and_handle() {
                 self.check_failure(failure)?;
             }
+            self.counts.problems.set_time(self.host.now());
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use super::{Engine, Phase};
 use crate::recording::event::Stage;
 use crate::support::failure::Failure;
 use crate::workloads::errors::find_error;
-use crate::workloads::{Operation, entry};
+use crate::workloads::{FindingKind, Operation, Rule, entry};
 use hubcast::json::Json;
 use hubcast::message::clip;
 use hubcast::time::Instant;
@@ -267,9 +267,11 @@ impl Engine<'_> {
                 "{name} replied with an error that has no code: {body}"
             ));
         } else if self.phase == Phase::Final {
-            self.counts
-                .problems
-                .add_stricter(format!("{name} replied to its final {kind} with {body}"));
+            self.counts.problems.add_finding(
+                Rule::Stricter,
+                FindingKind::NoFinalReply,
+                format!("{name} replied to its final {kind} with {body}"),
+            );
         }
 
         self.recording

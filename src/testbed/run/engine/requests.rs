@@ -11,7 +11,7 @@ use crate::recording::event::Stage;
 use crate::run::result::Timeout;
 use crate::sim::nodes::cluster;
 use crate::support::failure::{Failure, FailureKind};
-use crate::workloads::{Kind, LocalEnd, Operation};
+use crate::workloads::{FindingKind, Kind, LocalEnd, Operation, Rule};
 use hubcast::json::{self, Json, Object, encode_str};
 use hubcast::time::Instant;
 
@@ -282,6 +282,7 @@ impl Engine<'_> {
         });
 
         let counts = self.counts.of(operation.kind);
+        counts.timeouts += 1;
         if counts.unmatched.is_none() {
             counts.unmatched.clone_from(&unmatched);
         }
@@ -313,7 +314,9 @@ impl Engine<'_> {
         let name = &self.node_ids[node];
         let time = CLIENT_TIMEOUT.as_secs();
         let text = format!("{name} did not reply to its final {kind} within {time} s{detail}");
-        self.counts.problems.add_stricter(text);
+        self.counts
+            .problems
+            .add_finding(Rule::Stricter, FindingKind::NoFinalReply, text);
     }
 
     /// Abandons a request whose outcome is unknown. In most workloads, Maelstrom then closes the

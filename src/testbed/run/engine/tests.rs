@@ -235,6 +235,8 @@ fn a_pause_excuses_a_late_reply_except_with_all_quirks() {
         let words = "--bin node --node-count 2 --rate 5 --time-limit 60 --nemesis pause";
         run_echo(&format!("{words} {quirks}")).unread_nodes
     };
-    unread_nodes("--accidents yes")[0].assert_contains("a pause delayed the reply");
+    unread_nodes("--accidents yes")[0]
+        .text
+        .assert_contains("a pause delayed the reply");
     assert!(unread_nodes("").is_empty());
 }

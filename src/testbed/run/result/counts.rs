@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use super::Finding;
 use crate::recording::flood::Flood;
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::intake::StoppedReader;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::{FaultType, Shape};
-use crate::workloads::{Kind, Problems, Role};
+use crate::workloads::{FindingKind, Kind, Problems, Role};
 use hubcast::time::Instant;
 
 /// Counts of messages between servers.
@@ -60,6 +61,8 @@ pub struct KindCounts {
     /// How many succeeded without sending a request. Maelstrom counts these, but they say nothing
     /// about the node.
     pub local: u64,
+    /// How many timed out.
+    pub timeouts: u64,
     /// The first reply that Maelstrom would reject, with the reason.
     pub refused: Option<String>,
     /// The first reply that could not be matched to a request, with the reason.
@@ -86,6 +89,21 @@ impl KindCounts {
         let mut sorted = self.latency.clone();
         sorted.sort();
         sorted
+    }
+
+    /// Whether there were such operations, and none succeeded.
+    pub fn never_succeeded(&self) -> bool {
+        self.outcomes.ok == 0 && self.outcomes.all() > 0
+    }
+
+    /// What the nodes did wrong to make these operations fail. `None` if they mostly timed out.
+    pub fn blame(&self) -> Option<FindingKind> {
+        let unsuccessful = self.outcomes.all() - self.outcomes.ok;
+        if self.refused.is_some() || self.unmatched.is_some() {
+            Some(FindingKind::UnusableReply)
+        } else {
+            (2 * self.timeouts < unsuccessful).then_some(FindingKind::ErrorReplies)
+        }
     }
 
     /// Why none of these operations succeeded. Prefers the reason that is easiest to fix.
@@ -141,9 +159,6 @@ pub struct Counts {
     pub timeouts: Vec<Timeout>,
     /// The wait for the first late reply that made the testbed stop reading a node.
     pub late_reply: Option<Timeout>,
-    /// Whether the real Maelstrom stopped reading a node after a late reply, and then found nothing
-    /// worse than missing data.
-    pub has_late_reply: bool,
     /// The operations by kind, in the load's order.
     pub kinds: Vec<KindCounts>,
     /// Messages to and from the load's clients, including `init` and `topology`.
@@ -159,6 +174,9 @@ pub struct Counts {
     pub separations: usize,
     /// The periods when the run was starved of CPU.
     pub stalls: Vec<Stall>,
+    /// How many of the messages between nodes those stalls can have caused. Only counted if the
+    /// run is over a message limit.
+    pub messages_from_stalls: u64,
     /// The periods when the testbed could not keep up with the nodes' output.
     pub backlogs: Vec<Range<Instant>>,
     /// The first flood that the nodes caused.
@@ -175,8 +193,8 @@ pub struct Counts {
     pub last_op: Option<Instant>,
     /// When the last message between servers was sent.
     pub last_message: Option<Instant>,
-    /// Why Maelstrom would have stopped reading a node's output, one sentence per affected node.
-    pub unread_nodes: Vec<String>,
+    /// Why Maelstrom would have stopped reading a node's output, for each affected node.
+    pub unread_nodes: Vec<Finding>,
     /// Protocol violations by the nodes.
     pub problems: Problems,
 }
@@ -194,11 +212,10 @@ impl Counts {
         self.kinds.iter().filter(move |kind| kind.role == role)
     }
 
-    /// Whether the nodes broke down in a way that no busy machine explains: they caused a flood,
-    /// stopped reading, or lost a thread to a bug.
-    pub fn has_breakdown(&self) -> bool {
-        let mut exceptions = self.diagnoses.iter().filter_map(Diagnosis::exception);
-        self.flood.is_some() || self.has_confirmed_stop || exceptions.any(|it| it.is_crash())
+    /// Whether `finding` already gives this unusable `reply` as the reason why operations failed.
+    pub fn is_quoted(&self, reply: &Finding, finding: &Finding) -> bool {
+        let mut causes = self.kinds.iter().map(KindCounts::cause);
+        causes.any(|cause| reply.text.starts_with(&cause) && finding.text.ends_with(&cause))
     }
 
     /// How many requests timed out during a flood.

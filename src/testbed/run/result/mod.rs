@@ -4,19 +4,22 @@
 
 mod challenge_limits;
 mod counts;
+mod findings;
 mod outcome;
-mod repeat;
+mod ranking;
 mod stalls;
 mod target;
 
 use std::time::Duration;
 
 use super::options::{Job, Options};
-use crate::workloads::{CheckId, Problems, Role, Rule, Verdict, entry, quantile};
+use crate::workloads::{FindingKind, Role, Rule, Verdict, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts, Timeout};
+pub use findings::{find_silence, find_unusable_replies};
 pub use outcome::{Check, Metric, Outcome};
-pub use stalls::StallEffect;
+pub use ranking::{Finding, Ranked, Ranking, Source};
+pub use stalls::{Delays, StallEffect};
 
 /// The quantiles in [`RunResult::stable_latency`].
 pub const QUANTILES: [(&str, f64); 5] = [
@@ -43,8 +46,8 @@ pub struct RunResult {
     pub validity: Validity,
     /// Whether the run is invalid only because it [proves too little](super::evidence).
     pub lacks_evidence: bool,
-    /// Why the run is invalid, one sentence each.
-    pub problems: Vec<String>,
+    /// Why the run is invalid.
+    pub problems: Vec<Finding>,
     /// Messages between servers per client operation; `None` if there was no operation.
     pub messages_per_op: Option<f64>,
     /// The [`QUANTILES`] of the stable latency in milliseconds; `None` if no value became stable.
@@ -69,7 +72,7 @@ impl RunResult {
         let outcomes = || operations.clone().map(|kind| kind.outcomes);
         let all: u64 = outcomes().map(|outcomes| outcomes.all()).sum();
         let ok: u64 = outcomes().map(|outcomes| outcomes.ok).sum();
-        let mut problems = violations(options, &counts, &verdict, &verdict.problems);
+        let mut problems = findings::find_violations(options, &counts, &verdict);
         let validity = match (problems.is_empty(), verdict.undecided.is_empty()) {
             (true, true) => Validity::Valid,
             (true, false) => Validity::Undecided,
@@ -79,7 +82,7 @@ impl RunResult {
             verdict
                 .undecided
                 .iter()
-                .map(|text| format!("not decided: {text}")),
+                .map(|text| Finding::new(FindingKind::Unchecked, format!("not decided: {text}"))),
         );
         RunResult {
             options: options.clone(),
@@ -97,26 +100,9 @@ impl RunResult {
         }
     }
 
-    /// The run's problems, excluding any about individual items, which are explained separately.
-    pub fn problems_without_items(&self) -> Vec<String> {
-        let list =
-            |checked: &Problems| violations(&self.options, &self.counts, &self.verdict, checked);
-        // If the checker found nothing, the problems are gaps in the evidence, which do not concern
-        // any item.
-        if list(&self.verdict.problems).is_empty() {
-            return self.problems.clone();
-        }
-        list(&self.verdict.problems.without_items())
-    }
-
-    /// The checker's first problem, if it is the main reason the run is invalid.
-    pub fn leading_violation(&self) -> Option<(CheckId, &str)> {
-        let rules = Rule::deciding(self.options.is_strict());
-        let problems = &self.verdict.problems;
-        let is_first = self.problems.first() == problems.select(rules).first();
-        problems
-            .first(rules)
-            .filter(|_| is_first && self.validity == Validity::NotValid)
+    /// The sentences of [`RunResult::problems`].
+    pub fn problem_texts(&self) -> Vec<String> {
+        self.problems.iter().map(|it| it.text.clone()).collect()
     }
 
     /// Whether enough operations succeeded. In `efficient` no node is cut off, so all of them
@@ -137,10 +123,11 @@ impl RunResult {
 
     /// Unusable replies, unless they are already listed as problems.
     pub fn unusable_replies(&self) -> Vec<String> {
-        match self.validity {
-            Validity::NotValid => Vec::new(),
-            _ => unusable_replies(&self.counts, &self.verdict, &[]),
+        if self.validity == Validity::NotValid {
+            return Vec::new();
         }
+        let replies = find_unusable_replies(&self.counts, &self.verdict);
+        replies.into_iter().map(|reply| reply.text).collect()
     }
 
     /// Violations of the testbed's stricter rules that do not invalidate this run, one sentence
@@ -180,63 +167,6 @@ impl RunResult {
     pub fn quiet_after(&self) -> Option<Duration> {
         Some(self.counts.last_message? - self.counts.last_op?)
     }
-}
-
-/// Why a run is invalid, one sentence each, with likely root causes first. `checked` selects which
-/// of the checker's problems to list.
-fn violations(
-    options: &Options,
-    counts: &Counts,
-    verdict: &Verdict,
-    checked: &Problems,
-) -> Vec<String> {
-    let is_strict = options.is_strict();
-    let broken_rules = |checked: &Problems| {
-        [checked, &counts.problems]
-            .map(|all| all.select(Rule::deciding(is_strict)))
-            .concat()
-    };
-    let failed_kinds = counts
-        .kinds
-        .iter()
-        .filter(|kind| kind.outcomes.ok == 0 && kind.outcomes.all() > 0);
-    let is_required = |kind: &KindCounts| kind.role == Role::Required;
-    let is_valid =
-        broken_rules(&verdict.problems).is_empty() && !failed_kinds.clone().any(is_required);
-    if is_valid {
-        return if is_strict {
-            unusable_replies(counts, verdict, &[])
-        } else {
-            Vec::new()
-        };
-    }
-    // An operation that never succeeded may explain the other problems, even if the workload does
-    // not require it.
-    let mut causes: Vec<String> = Vec::new();
-    let mut problems = Vec::new();
-    for kind in failed_kinds.filter(|kind| kind.role != Role::Optional) {
-        let (all, why) = (kind.outcomes.all(), kind.cause());
-        problems.push(format!("no {} succeeded, of {all}: {why}", kind.name));
-        causes.push(why);
-    }
-    problems.extend(unusable_replies(counts, verdict, &causes));
-    problems.extend(silence(options, counts).filter(|_| counts.ops > 0));
-    problems.extend(broken_rules(checked));
-    problems
-}
-
-/// Reports nodes that never talk to each other, in a workload that requires replication.
-pub(super) fn silence(options: &Options, counts: &Counts) -> Option<String> {
-    let is_silent = options.nodes.count > 1 && counts.server.total == 0;
-    let text = "the nodes sent no messages, so nothing was replicated";
-    (entry(options.workload).needs_messages && is_silent).then(|| text.into())
-}
-
-/// One sentence for each kind of unusable reply that is not already `quoted`.
-fn unusable_replies(counts: &Counts, verdict: &Verdict, quoted: &[String]) -> Vec<String> {
-    [&counts.problems, &verdict.problems]
-        .map(|problems| problems.select_except(&[Rule::UnusableReply], quoted))
-        .concat()
 }
 
 /// The [`QUANTILES`] of sorted values; `None` if there are no values.

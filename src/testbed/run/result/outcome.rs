@@ -3,7 +3,7 @@
 //! A *stall* is a period in which the machine kept a node or the testbed waiting for a CPU. A
 //! value's *stable latency* is the time until every read returns it.
 
-use super::{Limits, RunResult, Validity, deciding};
+use super::{Limits, Ranking, RunResult, deciding};
 
 /// The verdict for a run or a single metric, ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,6 +42,13 @@ pub enum Metric {
     FirstRoundTrip,
 }
 
+impl Metric {
+    /// Whether its limit is hubcast's own latency target, rather than a challenge's.
+    pub fn is_target(self) -> bool {
+        matches!(self, Metric::Target | Metric::FirstRoundTrip)
+    }
+}
+
 /// A measurement checked against its limit.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Check {
@@ -56,8 +63,7 @@ pub struct Check {
 impl Check {
     /// Checks a measurement against its limit. `best_case` estimates its value without stalls.
     pub(super) fn new(metric: Metric, measured: f64, best_case: f64, limit: f64) -> Check {
-        let is_inclusive = matches!(metric, Metric::Target | Metric::FirstRoundTrip);
-        let is_within = |value| value < limit || (is_inclusive && value == limit);
+        let is_within = |value| value < limit || (metric.is_target() && value == limit);
 
         let outcome = if is_within(measured) {
             Outcome::Pass
@@ -76,38 +82,30 @@ impl Check {
 }
 
 impl RunResult {
-    /// The run's verdict. Limits only matter if the run is valid and the nodes were available.
+    /// The findings that decide the run.
+    pub fn ranking(&self) -> Ranking {
+        Ranking::new(self.findings(), &self.delays())
+    }
+
+    /// The run's verdict.
     pub fn outcome(&self) -> Outcome {
-        if self.is_failure_due_to_delay() {
-            return Outcome::Inconclusive;
-        }
-        if self.validity != Validity::Valid || !self.is_available() || self.lacks_latency() {
-            return Outcome::Fail;
-        }
-        worst(&self.checks())
+        self.ranking().outcome()
     }
 
     pub fn passes(&self) -> bool {
         self.outcome() == Outcome::Pass
     }
 
-    /// Whether the verdict is [`Outcome::Fail`] or the run is invalid or unavailable, even if due
-    /// to stalls.
+    /// Whether the verdict is [`Outcome::Fail`], or would be but for stalls that made replies or
+    /// data go missing.
     pub fn fails(&self) -> bool {
-        self.outcome() == Outcome::Fail || self.validity != Validity::Valid || !self.is_available()
+        let ranking = self.ranking();
+        ranking.outcome() == Outcome::Fail || ranking.is_spoilt_by_stalls()
     }
 
-    /// Whether a single run exits with 0. A run with inconclusive latency exits with 0, so that a
-    /// busy machine cannot break CI. A run over the message limit never does.
+    /// Whether a single run exits with 0.
     pub fn exits_successfully(&self) -> bool {
-        !self.fails() && !self.exceeds_message_limit()
-    }
-
-    /// Whether the nodes exceed an enforced message limit.
-    pub fn exceeds_message_limit(&self) -> bool {
-        self.checks()
-            .iter()
-            .any(|check| check.metric == Metric::Messages && check.outcome != Outcome::Pass)
+        self.ranking().exits_successfully()
     }
 
     /// Whether a latency limit is enforced, but no value became stable.
@@ -115,15 +113,10 @@ impl RunResult {
         self.stable_latency.is_none() && !deciding(&self.options).is_empty()
     }
 
-    /// The checks that decide the verdict, using the strictest limit for each metric. Missing
-    /// hubcast's own target is excused if stalls can explain it.
+    /// The checks that decide the verdict, using the strictest limit for each metric.
     pub fn checks(&self) -> Vec<Check> {
         let mut checks = self.check_limits(deciding(&self.options));
-        checks.extend(
-            self.check_target()
-                .into_iter()
-                .filter(|check| check.outcome != Outcome::Inconclusive),
-        );
+        checks.extend(self.check_target());
         checks
     }
 
@@ -158,13 +151,7 @@ impl RunResult {
 
     /// Checks a whole-run measurement against its limit.
     pub(super) fn check(&self, metric: Metric, measured: f64, limit: f64) -> Check {
-        let best_case = match self.stall_effect {
-            // Maelstrom does not measure stalls, so they could explain any figure.
-            _ if self.options.maelstrom && self.has_low_load() => 0.0,
-            Some(effect) => effect.best_case(metric, measured),
-            None => measured,
-        };
-        Check::new(metric, measured, best_case, limit)
+        Check::new(metric, measured, self.best_case(metric, measured), limit)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Estimates how much a busy machine affected a run's measurements and its verdict.
+//! Decides which findings the measured stalls can explain.
 //!
 //! A *stall* is a time in which a node or the testbed got no CPU. It may have delayed any value
 //! that was spreading then, or within [`MIN_RECOVERY`] after it (or the latency target, if that is
@@ -7,23 +7,24 @@
 //! - **Latency.** Stalls explain a missed limit if the unaffected values are within it. If most
 //!   values are affected, too few are left to tell. Stalls then explain any maximum, and a median
 //!   that is over by less than [`MAX_MEDIAN_STALLS`] times the longest stall.
-//! - **Messages.** For the affected share of the values, stalls explain one retransmission per
-//!   [`RETRY_INTERVAL`] of the longest stall.
-//! - **Timeouts.** The machine explains a timeout if it held the request up for a second: the
-//!   testbed or that node stalled, or the testbed was behind in reading the nodes' output. If a late
-//!   reply silenced a node, that must hold for this reply, and otherwise for every timeout.
+//! - **Messages.** They explain the retransmissions that followed them, and no other message.
+//! - **Replies.** They explain a timeout if the request was held up for [`LONG_DELAY`]: the testbed
+//!   or that node stalled, or the testbed was behind in reading the nodes' output. That must hold
+//!   for every timeout, or else for the late reply after which a node was ignored.
+//! - **Data.** They explain missing data if they got a node ignored, or lasted into the final
+//!   reads. After an earlier stall, a correct node has time to catch up.
 //!
-//! Nothing explains a wrong reply, or a backlog that the nodes cause by flooding.
+//! The real Maelstrom measures no stalls, so a low rate of requests stands in for them.
 
 use std::ops::Range;
 use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::{Metric, RunResult, Timeout, Validity, quantiles};
+use super::{Finding, Metric, Outcome, RunResult, Source, Timeout, quantiles};
 use crate::run::options::Options;
-use crate::sim::nodes::stalls::Stall;
-use crate::workloads::{AnomalyKind, CheckId, Rule, StableItem, Verdict};
+use crate::sim::nodes::stalls::{LONG_DELAY, Stall, suspended_time, time_held_up};
+use crate::workloads::{FindingKind, StableItem, Verdict};
 
 /// A stall is assumed to keep delaying values for at least this long after it ends.
 ///
@@ -34,9 +35,6 @@ const MIN_RECOVERY: Duration = Duration::from_secs(1);
 /// How many stalls can delay the median value: it crosses two links and is read once.
 const MAX_MEDIAN_STALLS: f64 = 3.0;
 
-/// How often an eager node is assumed to retransmit to a stalled peer, in milliseconds.
-const RETRY_INTERVAL: f64 = 100.0;
-
 /// Up to this many messages per operation is normal for any cluster size. Waiting for peers or
 /// services can take dozens, and so can periodic full-state exchange among a few nodes.
 const MAX_NORMAL_MESSAGES: f64 = 100.0;
@@ -44,7 +42,45 @@ const MAX_NORMAL_MESSAGES: f64 = 100.0;
 /// The load is low if the clients reach less than this share of the requested rate.
 const MIN_RATE_FRACTION: f64 = 0.5;
 
-/// How stalls may have affected a run.
+/// What a run's stalls can have made late or missing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Delays {
+    /// The replies that did not come in time.
+    pub replies: bool,
+    /// The replies to the final requests.
+    pub final_replies: bool,
+    /// Data that the final reads lack.
+    pub data: bool,
+}
+
+impl Delays {
+    /// Whether the stalls can explain this finding.
+    pub fn explain(&self, finding: &Finding) -> bool {
+        match finding.source {
+            Source::Limit(check) => check.outcome == Outcome::Inconclusive,
+            _ => self.explain_kind(finding.kind),
+        }
+    }
+
+    /// The same for any finding of this kind, other than a missed limit.
+    pub fn explain_kind(&self, kind: FindingKind) -> bool {
+        match kind {
+            FindingKind::MissingData => self.data,
+            FindingKind::NoFinalReply => self.final_replies,
+            _ => self.replies && kind.is_absence(),
+        }
+    }
+
+    fn all(are_explained: bool) -> Delays {
+        Delays {
+            replies: are_explained,
+            final_replies: are_explained,
+            data: are_explained,
+        }
+    }
+}
+
+/// How stalls may have affected a run's latencies.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct StallEffect {
     pub longest: Duration,
@@ -74,14 +110,11 @@ impl StallEffect {
         })
     }
 
-    /// Estimates the best result the nodes could have achieved on an idle machine, given the
+    /// Estimates the best latency the nodes could have achieved on an idle machine, given the
     /// `measured` one.
-    pub(super) fn best_case(&self, metric: Metric, measured: f64) -> f64 {
+    fn best_latency(&self, metric: Metric, measured: f64) -> f64 {
         let longest = self.longest.as_millis() as f64;
         match (metric, self.unaffected) {
-            (Metric::Messages, _) => {
-                measured / (1.0 + self.share * (longest / RETRY_INTERVAL).ceil())
-            }
             (Metric::Median, Some([_, median, ..])) => median as f64,
             (Metric::Median, None) => measured - longest * MAX_MEDIAN_STALLS,
             (_, Some([.., max])) => max as f64,
@@ -92,95 +125,122 @@ impl StallEffect {
 }
 
 impl RunResult {
-    /// How long the machine held up a request: the time for which the testbed was behind in reading
-    /// or else stalled, or the node stalled.
-    fn delay_of(&self, Timeout { node, period, .. }: &Timeout) -> Duration {
-        let stalls = self.counts.stalls.iter().filter(|stall| {
-            stall.node.is_none_or(|stalled| stalled == *node)
-                && period.start < stall.end
-                && stall.start() < period.end
-        });
-        let stalled: Duration = stalls.map(|stall| stall.time).sum();
-        // Nodes that send this much cause the backlog themselves.
-        if self.has_excess_messages() && stalled < MIN_RECOVERY {
-            return stalled;
-        }
-        let backlogs = self.counts.backlogs.iter();
-        let behind = backlogs.map(|it| it.end.min(period.end) - it.start.max(period.start));
-        stalled.max(behind.sum())
-    }
-
-    /// Whether the machine can explain the run's missing replies: it held up the late reply after
-    /// which a node was ignored, or else every request that timed out. If there are none, it must
-    /// have held up the messages before the final reads. It never excuses a
-    /// [breakdown](super::Counts::has_breakdown).
-    pub fn was_delayed(&self) -> bool {
+    /// What the run's stalls can have made late or missing.
+    pub fn delays(&self) -> Delays {
         let counts = &self.counts;
         if self.options.maelstrom {
-            return counts.has_late_reply && self.has_low_load();
-        }
-        if counts.has_breakdown() {
-            return false;
+            let is_late = |it: &Finding| it.kind == FindingKind::LateReply;
+            let is_busy = self.is_machine_slowing_clients();
+            return Delays {
+                data: is_busy && counts.unread_nodes.iter().any(is_late),
+                ..Delays::all(is_busy)
+            };
         }
 
-        let is_delayed = |timeout: &Timeout| self.delay_of(timeout) >= MIN_RECOVERY;
-        let rules = Rule::deciding(self.options.is_strict());
-        let problems = &self.verdict.problems;
-        let needs_only_final = problems.first(rules).is_some()
-            && problems.has_only(rules, &[AnomalyKind::UnpolledMessage]);
-        let mut timeouts = counts
-            .timeouts
-            .iter()
-            .filter(|it| it.is_final || !needs_only_final);
-        let is_behind_at_end = |backlog: &Range<Instant>| {
-            counts.final_start - backlog.start >= MIN_RECOVERY && backlog.end >= counts.final_start
-        };
-        match (&counts.late_reply, timeouts.next()) {
-            (Some(late), _) => is_delayed(late),
-            (None, Some(first)) => is_delayed(first) && timeouts.all(is_delayed),
-            (None, None) => {
-                counts.backlogs.iter().any(is_behind_at_end) && !self.has_excess_messages()
+        // A suspension shifts a story's steps against the nodes' timers, which can change anything.
+        let is_story = !self.options.load.steps.is_empty();
+        if is_story && !suspended_time(&counts.stalls).is_zero() {
+            return Delays::all(true);
+        }
+        // Once a node is ignored, whatever else is missing may follow from that.
+        if let Some(late) = &counts.late_reply {
+            return Delays::all(self.is_held_up(late));
+        }
+
+        let is_end_held_up = self.is_end_held_up();
+        let are_held_up = |is_counted: &dyn Fn(&Timeout) -> bool| {
+            let mut timeouts = counts
+                .timeouts
+                .iter()
+                .filter(|it| is_counted(it))
+                .peekable();
+            match timeouts.peek() {
+                Some(_) => timeouts.all(|timeout| self.is_held_up(timeout)),
+                None => is_end_held_up,
             }
+        };
+        Delays {
+            replies: are_held_up(&|_| true),
+            final_replies: are_held_up(&|it| it.is_final),
+            data: are_held_up(&|it| it.period.end + MIN_RECOVERY >= counts.final_start),
         }
     }
 
-    /// Whether the run [was delayed](RunResult::was_delayed), and fails only for missing replies and
-    /// missing data. A delay cannot make a reply wrong.
-    pub fn is_failure_due_to_delay(&self) -> bool {
-        let (verdict, rules) = (&self.verdict, Rule::deciding(self.options.is_strict()));
-        (self.validity == Validity::NotValid || !self.is_available())
-            && verdict.problems.has_only(rules, &AnomalyKind::ABSENCES)
-            && self.counts.problems.unusable_replies().is_empty()
-            && !verdict.has_excess_sum(self.options.workload)
-            && self.was_delayed()
+    /// Whether the machine held up a request for long enough to explain its timeout.
+    fn is_held_up(&self, Timeout { node, period, .. }: &Timeout) -> bool {
+        let stalled = time_held_up(&self.counts.stalls, &[*node], period);
+        stalled >= LONG_DELAY || self.time_behind(period) >= LONG_DELAY
     }
 
-    /// The anomalies that missing replies can account for in this run.
-    pub fn excusable_anomalies(&self) -> Vec<AnomalyKind> {
-        let mut kinds = AnomalyKind::ABSENCES.to_vec();
-        if self.verdict.has_excess_sum(self.options.workload) {
-            kinds.retain(|kind| *kind != AnomalyKind::WrongSum);
+    /// Whether the machine kept the nodes from converging before the final reads: the testbed was
+    /// still behind then, or a node got less than half of the quiet period.
+    fn is_end_held_up(&self) -> bool {
+        let (counts, quiet) = (&self.counts, self.options.load.quiet);
+        let end = counts.final_start;
+        let before_end = |time| Instant::ZERO + (end - Instant::ZERO).saturating_sub(time)..end;
+
+        // The testbed postpones the final reads for its own long stalls.
+        let mut stalls = counts.stalls.clone();
+        stalls.retain(|stall| stall.node.is_some());
+        let stalled = |node| time_held_up(&stalls, &[node], &before_end(quiet));
+        let is_starved = |node| stalled(node) >= LONG_DELAY.max(quiet / 2);
+
+        self.time_behind(&before_end(LONG_DELAY)) >= LONG_DELAY
+            || (0..self.options.nodes.count).any(is_starved)
+    }
+
+    /// For how much of `period` the testbed was behind in reading the nodes' output, unless they
+    /// caused that themselves by sending far too much.
+    fn time_behind(&self, period: &Range<Instant>) -> Duration {
+        if self.has_excess_messages() {
+            return Duration::ZERO;
         }
-        kinds
+        let backlogs = self.counts.backlogs.iter();
+        backlogs
+            .map(|it| it.end.min(period.end) - it.start.max(period.start))
+            .sum()
     }
 
-    /// The checker's first problem that shows a reply to be wrong, rather than incomplete.
-    pub fn find_wrong_reply(&self) -> Option<(CheckId, &str)> {
-        let Verdict { problems, lost, .. } = &self.verdict;
-        let excusable = self.excusable_anomalies();
+    /// Estimates the best result the nodes could have achieved on an idle machine, given the
+    /// `measured` one.
+    pub(super) fn best_case(&self, metric: Metric, measured: f64) -> f64 {
+        let operations = self.counts.ops as f64;
+        let is_busy = self.options.maelstrom && self.is_machine_slowing_clients();
+        match metric {
+            // Nodes that send on a timer would have sent no more for the full load.
+            Metric::Messages if is_busy => measured * operations / self.requested_operations(),
+            Metric::Messages => {
+                measured - self.counts.messages_from_stalls as f64 / operations.max(1.0)
+            }
+            _ if is_busy => 0.0,
+            _ => self
+                .stall_effect
+                .map_or(measured, |it| it.best_latency(metric, measured)),
+        }
+    }
 
-        problems.first_except(&[Rule::Maelstrom], |kind| match kind {
-            Some(kind) => excusable.contains(&kind),
-            // The summary of a set's lost values has no kind.
-            None => !lost.is_empty(),
-        })
+    /// Whether the clients fell far short of the rate, even allowing for the time that they spent
+    /// on requests which the nodes never answered.
+    pub fn is_machine_slowing_clients(&self) -> bool {
+        let kinds = self.counts.kinds.iter();
+        let blocked: f64 = kinds
+            .map(|it| it.timeouts as f64 * it.timeout.as_secs_f64())
+            .sum();
+        let available = self.options.clients() as f64 * self.options.load.time_limit.as_secs_f64();
+        self.is_short_of(self.requested_operations() * (1.0 - blocked / available))
     }
 
     /// Whether the clients fell far short of the requested rate.
     pub fn has_low_load(&self) -> bool {
-        let load = &self.options.load;
-        let requested = load.rate * load.time_limit.as_secs_f64();
-        self.counts.ops > 0 && (self.counts.ops as f64) < requested * MIN_RATE_FRACTION
+        self.is_short_of(self.requested_operations())
+    }
+
+    fn is_short_of(&self, operations: f64) -> bool {
+        self.counts.ops > 0 && (self.counts.ops as f64) < operations * MIN_RATE_FRACTION
+    }
+
+    fn requested_operations(&self) -> f64 {
+        self.options.load.rate * self.options.load.time_limit.as_secs_f64()
     }
 
     /// Whether the nodes sent far more messages than any protocol needs.

@@ -16,6 +16,7 @@
 //! nodes cannot cause this, so it always counts as a stall.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
@@ -30,6 +31,9 @@ pub const MARGIN: Duration = Duration::from_millis(10);
 
 /// A testbed stall at least this long is a *suspension*, which pauses the run's schedule.
 pub const SUSPENSION: Duration = Duration::from_millis(500);
+
+/// A request must be held up for this long before the machine can be blamed for its timeout.
+pub const LONG_DELAY: Duration = Duration::from_secs(1);
 
 /// The time between samples, a few times the margin. It is short enough that many brief waits in
 /// one sample do not add up to a stall, and that a stall can be placed in time.
@@ -61,6 +65,16 @@ impl Stall {
     pub fn start(&self) -> Instant {
         Instant::ZERO + (self.end - Instant::ZERO).saturating_sub(self.time + SAMPLE_INTERVAL)
     }
+}
+
+/// For how long the testbed or any of these nodes stalled, in the stalls that overlap `period`.
+pub fn time_held_up(stalls: &[Stall], nodes: &[usize], period: &Range<Instant>) -> Duration {
+    stalls
+        .iter()
+        .filter(|stall| stall.node.is_none_or(|node| nodes.contains(&node)))
+        .filter(|stall| period.start < stall.end && stall.start() < period.end)
+        .map(|stall| stall.time)
+        .sum()
 }
 
 /// The total length of the [suspensions](SUSPENSION) among these stalls.

@@ -51,7 +51,8 @@ use hubcast::message::clip;
 use super::element::{Element, Fate};
 use crate::support::words::{name_some, plural, times, was_or_were};
 use crate::workloads::{
-    AnomalyKind, Contradiction, FinalRead, Mark, OperationId, Problems, Rule, StableItem, Verdict,
+    AnomalyKind, Contradiction, FinalRead, FindingKind, Mark, OperationId, Problems, Rule,
+    StableItem, Verdict,
 };
 
 /// The checker. Operations must be reported in the order they happen.
@@ -238,8 +239,16 @@ impl Set {
                 .any(|read| lost.iter().all(|&value| read.returned.contains(value)));
 
         verdict.lost = lost.into_iter().collect();
-        if !verdict.lost.is_empty() {
-            verdict.problems.add(self.describe_loss(&verdict.lost));
+        let known = verdict
+            .lost
+            .iter()
+            .filter_map(|value| self.elements[value].known);
+        if let Some(first) = known.map(|(at, _)| at.time).min() {
+            let text = self.describe_loss(&verdict.lost);
+            verdict
+                .problems
+                .add_finding(Rule::Maelstrom, FindingKind::MissingData, text);
+            verdict.problems.set_time(first);
         }
         let lost = verdict
             .lost

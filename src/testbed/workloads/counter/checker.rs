@@ -24,7 +24,8 @@ use std::collections::BTreeMap;
 
 use crate::support::words::join_with_or;
 use crate::workloads::{
-    AnomalyKind, Contradiction, FinalRead, Mark, OperationId, Peak, PossibleSums, Problems, Verdict,
+    AnomalyKind, Contradiction, FinalRead, FindingKind, Mark, OperationId, Peak, PossibleSums,
+    Problems, Rule, Verdict,
 };
 
 /// Addition counts, keyed by delta.
@@ -129,14 +130,22 @@ impl Counter {
             if let [one, other] = pair
                 && one.returned != other.returned
             {
-                problems.add_stricter(format!(
-                    "final reads differ: {} returned {}, {} returned {}",
-                    one.node, one.returned, other.node, other.returned
-                ));
+                problems.add_finding(
+                    Rule::Stricter,
+                    FindingKind::MissingData,
+                    format!(
+                        "final reads differ: {} returned {}, {} returned {}",
+                        one.node, one.returned, other.node, other.returned
+                    ),
+                );
             }
         }
         if self.final_reads.is_empty() {
-            problems.add_stricter("no node replied to its final read".into());
+            problems.add_finding(
+                Rule::Stricter,
+                FindingKind::NoFinalReply,
+                "no node replied to its final read".into(),
+            );
         }
         problems.append(&self.problems);
 
@@ -171,10 +180,18 @@ impl Counter {
 
         if !maelstrom.iter().any(has_value) {
             let sums = format_sums(self.sum, maelstrom);
+            let is_too_high = maelstrom.last().is_some_and(|(_, highest)| value > highest);
+            // If anything was subtracted, a missing addition can raise the sum too.
+            let kind = if is_too_high && self.min == 0 {
+                AnomalyKind::ExcessSum
+            } else {
+                AnomalyKind::WrongSum
+            };
+
             // The sum does not reveal which addition is missing or duplicated.
             problems.add_about(Contradiction {
                 item: None,
-                kind: AnomalyKind::WrongSum,
+                kind,
                 operations: vec![*id],
                 text: format!("{returned} the acknowledged increments add up to {sums}"),
             });

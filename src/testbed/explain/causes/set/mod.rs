@@ -5,6 +5,7 @@ pub mod breakdown;
 mod cause;
 mod counts;
 pub mod flights;
+pub mod retransmissions;
 #[cfg(test)]
 mod tests;
 mod traffic;

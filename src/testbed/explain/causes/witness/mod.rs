@@ -18,10 +18,10 @@ use hubcast::workload::Name;
 
 use super::replay::{find_operation, replay};
 use super::timeline::{Exchanges, Focus};
-use super::{Cause, CauseKind, Explainer, Explanation, MAX_CAUSES, MAX_ITEMS};
+use super::{Basis, Cause, Explainer, Explanation, MAX_CAUSES, MAX_ITEMS};
 use crate::recording::reader::{Completion, Operation, Recorded};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{AnomalyKind, Contradiction, ProblemId};
+use crate::workloads::{AnomalyKind, Contradiction, FindingKind, ProblemId};
 
 /// The operations that show what happened to an item.
 #[derive(Debug, Default)]
@@ -62,6 +62,12 @@ impl<'a> Witness<'a> {
             focus: Focus::on(operations),
             ..Witness::default()
         }
+    }
+
+    fn kind(&self) -> FindingKind {
+        self.anomaly
+            .map(AnomalyKind::finding_kind)
+            .unwrap_or_default()
     }
 
     /// Adds an operation for context, unless it is there already.
@@ -110,38 +116,10 @@ impl<'a> Witnesses<'a> {
         Some(Witnesses { items, exchanges })
     }
 
-    /// One cause for each kind of anomaly that is not `excused`. Only the first has a timeline, as
-    /// the others often follow from it.
-    pub fn find_causes_except(&self, excused: &[AnomalyKind], command: &str) -> Vec<Cause> {
-        let wrong = self.items.wrong();
-        let is_complete = wrong.len() <= MAX_ITEMS;
-        let at_least = if is_complete { "" } else { "at least " };
-        let mut causes: Vec<Cause> = Vec::new();
-        for item in wrong.iter().take(MAX_ITEMS) {
-            let Ok(witness) = self.items.witness(item, &self.exchanges) else {
-                continue;
-            };
-            let anomaly = witness.anomaly.filter(|kind| !excused.contains(kind));
-            let Some(failure) = anomaly.map(AnomalyKind::term) else {
-                continue;
-            };
-            if let Some(cause) = causes.iter_mut().find(|cause| cause.failure == failure) {
-                cause.others = format!(" (and {at_least}{} more like this)", cause.count);
-                cause.count += 1;
-            } else if causes.len() < MAX_CAUSES {
-                let kind = CauseKind::Rule(witness.problem);
-                let mut cause = Cause::new(self.describe(item, witness), command);
-                cause.kind = kind;
-                cause.timeline.take_if(|_| !causes.is_empty());
-                causes.push(cause);
-            }
-        }
-        causes
-    }
-
     fn describe(&self, item: &str, witness: Witness<'a>) -> Explanation {
         Explanation {
             item: item.into(),
+            kind: witness.kind(),
             title: witness.title,
             word: witness.focus.values.first().cloned(),
             failure: witness.anomaly.map(AnomalyKind::term),
@@ -165,8 +143,41 @@ impl Explainer for Witnesses<'_> {
         Ok(self.describe(item, witness))
     }
 
+    /// One cause for each kind of anomaly. Only the first has a timeline, as the others often follow
+    /// from it.
     fn find_causes(&self, _: &[String], command: &str) -> Vec<Cause> {
-        self.find_causes_except(&[], command)
+        let wrong = self.items.wrong();
+        let at_least = if wrong.len() > MAX_ITEMS {
+            "at least "
+        } else {
+            ""
+        };
+        let witness = |item| Some((item, self.items.witness(item, &self.exchanges).ok()?));
+        let mut witnesses: Vec<_> = wrong
+            .iter()
+            .take(MAX_ITEMS)
+            .map(String::as_str)
+            .filter_map(witness)
+            .collect();
+        witnesses.sort_by_key(|(_, witness)| witness.kind().may_be_slowness());
+
+        let mut causes: Vec<Cause> = Vec::new();
+        for (item, witness) in witnesses {
+            let Some(failure) = witness.anomaly.map(AnomalyKind::term) else {
+                continue;
+            };
+            if let Some(cause) = causes.iter_mut().find(|cause| cause.failure == failure) {
+                cause.others = format!(" (and {at_least}{} more like this)", cause.count);
+                cause.count += 1;
+            } else if causes.len() < MAX_CAUSES {
+                let basis = Basis::Rule(witness.problem);
+                let mut cause = Cause::new(self.describe(item, witness), command);
+                cause.basis = basis;
+                cause.timeline.take_if(|_| !causes.is_empty());
+                causes.push(cause);
+            }
+        }
+        causes
     }
 }
 

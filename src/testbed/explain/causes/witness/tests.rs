@@ -1,7 +1,7 @@
 use crate::explain::causes::tests::sample::Sample;
-use crate::explain::causes::{Explanation, anomalies};
+use crate::explain::causes::{Explanation, causes};
 use crate::test_text::Text;
-use crate::workloads::AnomalyKind;
+use crate::workloads::FindingKind;
 
 const READ: &str = r#""op":"read""#;
 const WRITE_OK: &str = r#""type":"write_ok""#;
@@ -160,13 +160,15 @@ fn an_unsent_message_is_shown_with_the_last_send_to_its_key() {
 }
 
 #[test]
-fn an_anomaly_keeps_its_evidence_unless_it_is_excused() {
-    let mut sample = Sample::new(&["n0"]);
-    sample.add_op([10, 19], (0, "n0"), r#""op":"add","delta":2"#, "");
-    sample.add_op([900, 910], (0, "n0"), READ, r#""value":4"#);
-    let files = sample.into_files();
-    let run = files.parse();
+fn a_sum_that_is_too_high_is_a_wrong_reply() {
+    for (sum, kind) in [(4, FindingKind::WrongReply), (1, FindingKind::MissingData)] {
+        let mut sample = Sample::new(&["n0"]);
+        sample.add_op([10, 19], (0, "n0"), r#""op":"add","delta":2"#, "");
+        sample.add_op([900, 910], (0, "n0"), READ, &format!(r#""value":{sum}"#));
+        let files = sample.into_files();
 
-    assert!(anomalies(&run, &[], "trace")[0].timeline.is_some());
-    assert_eq!(anomalies(&run, &[AnomalyKind::WrongSum], "trace"), []);
+        let found = causes(&files.parse(), &[], "trace");
+        assert_eq!(found[0].kind, kind);
+        assert!(found[0].timeline.is_some());
+    }
 }

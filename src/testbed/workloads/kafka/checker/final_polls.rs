@@ -10,7 +10,7 @@ use hubcast::interval_set::IntervalSet;
 use super::Entries;
 use super::key::KeyLog;
 use crate::support::words::{name_some, plural, was_or_were};
-use crate::workloads::Problems;
+use crate::workloads::{FindingKind, Problems, Rule};
 
 #[derive(Debug, Default)]
 pub struct FinalPolls {
@@ -61,17 +61,23 @@ impl FinalPolls {
             }
 
             if !missing.is_empty() {
-                problems.add_stricter(format!(
-                    "{node} is missing {} that {} acknowledged or seen: {}",
-                    plural(missing.len(), "message"),
-                    was_or_were(missing.len()),
-                    name_some(&missing)
-                ));
+                problems.add_finding(
+                    Rule::Stricter,
+                    FindingKind::MissingData,
+                    format!(
+                        "{node} is missing {} that {} acknowledged or seen: {}",
+                        plural(missing.len(), "message"),
+                        was_or_were(missing.len()),
+                        name_some(&missing)
+                    ),
+                );
             } else if unreached > 0 {
                 let messages = plural(unreached, "message");
-                problems.add_stricter(format!(
-                    "{node}'s final polls ran out of time with {messages} to go"
-                ));
+                problems.add_finding(
+                    Rule::Stricter,
+                    FindingKind::NoFinalReply,
+                    format!("{node}'s final polls ran out of time with {messages} to go"),
+                );
             }
         }
     }

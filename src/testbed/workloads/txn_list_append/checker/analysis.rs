@@ -8,7 +8,7 @@ use super::{ListTxnState, Lists, StoredStep, Txn, format_list};
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Kind, Span};
 use crate::workloads::transactions::report_empty_graph;
-use crate::workloads::{AnomalyKind, Problems};
+use crate::workloads::{AnomalyKind, FindingKind, Problems, Rule};
 
 /// Why one transaction depends on another. The first field is the key.
 #[derive(Clone, Copy, Debug)]
@@ -296,7 +296,7 @@ impl<'a> Analysis<'a> {
             for (&(_, element), &(number, _)) in appends {
                 let is_done = matches!(self.outcome(number), ListTxnState::Done { .. });
                 if is_done && !returned.contains(&element) {
-                    self.problems.add_stricter(format!(
+                    self.problems.add_finding(Rule::Stricter, FindingKind::MissingData, format!(
                         "{node}'s final read of key {key} is missing {element}, which T{number} \
                          appended"
                     ));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::workloads::AnomalyKind;
+use crate::workloads::{AnomalyKind, FindingKind, Rule};
 
 use super::{HistoryAnalysis, RegisterOp, Reply, TxnState, format_value};
 
@@ -130,17 +130,25 @@ impl<'a> HistoryAnalysis<'a> {
                     continue;
                 };
                 match last {
-                    None => self.final_problems.add_stricter(format!(
-                        "the final reads of key {key} returned nothing, but T{number} wrote \
+                    None => self.final_problems.add_finding(
+                        Rule::Stricter,
+                        FindingKind::MissingData,
+                        format!(
+                            "the final reads of key {key} returned nothing, but T{number} wrote \
                          {value} to it"
-                    )),
+                        ),
+                    ),
                     Some(last)
                         if last != value && self.version_before(key, value) == Some(Some(last)) =>
                     {
-                        self.final_problems.add_stricter(format!(
-                            "the final reads of key {key} returned {last}, but T{number} had \
+                        self.final_problems.add_finding(
+                            Rule::Stricter,
+                            FindingKind::MissingData,
+                            format!(
+                                "the final reads of key {key} returned {last}, but T{number} had \
                              overwritten it with {value}"
-                        ));
+                            ),
+                        );
                     }
                     Some(_) => continue,
                 }
@@ -170,7 +178,7 @@ impl<'a> HistoryAnalysis<'a> {
                 let (other, first_value) = *first.entry(key).or_insert((node, value));
                 if first_value != value {
                     disputed.insert(key);
-                    self.final_problems.add_stricter(format!(
+                    self.final_problems.add_finding(Rule::Stricter, FindingKind::MissingData, format!(
                         "final reads of key {key} differ: {other} returned {}, {node} returned {}",
                         format_value(first_value),
                         format_value(value)

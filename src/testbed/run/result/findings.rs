@@ -1,0 +1,213 @@
+//! Collects what the checkers, the engine and the limits have found wrong with a run.
+
+use super::ranking::{Finding, Source};
+use super::{Check, Counts, KindCounts, Metric, Outcome, RunResult, Validity};
+use crate::run::options::{Job, Options};
+use crate::support::words::{millis, percent};
+use crate::workloads::{FindingKind, Problems, Role, Rule, Verdict, entry};
+
+impl RunResult {
+    /// Everything that the [ranking](super::ranking) has to weigh.
+    pub fn findings(&self) -> Vec<Finding> {
+        let mut findings = self.problems.clone();
+        if self.validity != Validity::Valid && findings.is_empty() && self.is_available() {
+            findings.push(Finding::new(FindingKind::Unchecked, "the run is invalid"));
+        }
+
+        findings.extend(self.find_low_availability());
+        if self.lacks_latency() && !findings.iter().any(|it| it.kind == FindingKind::Unchecked) {
+            let text = "no value became stable, so there is no latency to check";
+            findings.push(Finding::new(FindingKind::Unchecked, text));
+        }
+        let missed = self
+            .checks()
+            .into_iter()
+            .filter(|it| it.outcome != Outcome::Pass);
+        findings.extend(missed.map(|check| self.describe_excess(check)));
+
+        let mut warnings = self.find_warnings();
+        warnings.retain(|warning| {
+            !findings
+                .iter()
+                .any(|it| it.text == warning.text || self.counts.is_quoted(warning, it))
+        });
+        findings.extend(warnings);
+        findings
+    }
+
+    /// What does not fail a run by itself, but can make replies or data go missing.
+    pub fn find_warnings(&self) -> Vec<Finding> {
+        let counts = &self.counts;
+        let mut warnings = counts.unread_nodes.clone();
+
+        if counts.has_confirmed_stop {
+            let text = "a node stopped reading its stdin";
+            warnings.push(Finding::new(FindingKind::StoppedReading, text));
+        }
+        if let Some(flood) = &counts.flood {
+            let finding = Finding::new(FindingKind::Flood, flood.to_string());
+            warnings.push(finding.with_time(flood.period.start));
+        }
+        warnings.extend(self.find_crash());
+
+        let tolerated = [Rule::UnusableReply, Rule::Stricter];
+        let problems = [&counts.problems, &self.verdict.problems];
+        let replies = problems
+            .into_iter()
+            .flat_map(|it| list_problems(it, &tolerated));
+        warnings.extend(replies.filter(|it| it.kind == FindingKind::UnusableReply));
+
+        warnings.into_iter().map(Finding::into_warning).collect()
+    }
+
+    /// Names the first node that lost a thread or a task to a bug.
+    fn find_crash(&self) -> Option<Finding> {
+        let mut exceptions = self.counts.diagnoses.iter().map(|it| it.exception());
+        let node = exceptions.position(|it| it.is_some_and(|it| it.is_crash()))?;
+        let name = &self.options.node_ids()[node];
+        let text = format!("an uncaught error ended a thread or task of {name}");
+        Some(Finding::new(FindingKind::Crash, text))
+    }
+
+    /// Says that too few operations succeeded, and by which rule. `None` if enough did.
+    fn find_low_availability(&self) -> Option<Finding> {
+        let share = self.availability.filter(|_| !self.is_available())?;
+        let options = &self.options;
+        let rule = match options.job {
+            Job::Efficient => "efficient".into(),
+            _ => format!("--availability {}", options.availability_name()),
+        };
+
+        let text = format!(
+            "{rule} requires {} of operations to succeed, but {} did",
+            percent(options.rules.availability),
+            percent(share)
+        );
+        Some(Finding::new(FindingKind::FewSuccesses, text))
+    }
+
+    /// The finding for a measurement that is over its limit.
+    fn describe_excess(&self, check: Check) -> Finding {
+        let Check {
+            measured, limit, ..
+        } = check;
+        let text = match check.metric {
+            Metric::Messages => {
+                format!("{measured:.2} messages per operation, over the limit of {limit}")
+            }
+            Metric::Median => {
+                format!("median latency of {measured} ms, over the limit of {limit} ms")
+            }
+            Metric::Maximum => {
+                format!("maximum latency of {measured} ms, over the limit of {limit} ms")
+            }
+            Metric::Target => {
+                let target = match self.options.latency_target() {
+                    Some(target) if target.allowed > Some(target.within) => {
+                        format!("{} (up to {limit} ms passes)", millis(target.within))
+                    }
+                    _ => format!("{limit} ms"),
+                };
+                format!("a value took {measured} ms, over the latency target of {target}")
+            }
+            Metric::FirstRoundTrip => format!(
+                "a value of the first round trip took {measured} ms, over the {limit} ms allowed"
+            ),
+        };
+
+        let kind = match check.metric {
+            Metric::Messages => FindingKind::TooManyMessages,
+            _ => FindingKind::HighLatency,
+        };
+        Finding {
+            source: Source::Limit(check),
+            ..Finding::new(kind, text)
+        }
+    }
+}
+
+/// Why a run is invalid. Empty if it is valid.
+pub(super) fn find_violations(
+    options: &Options,
+    counts: &Counts,
+    verdict: &Verdict,
+) -> Vec<Finding> {
+    let is_strict = options.is_strict();
+    let broken_rules = [&verdict.problems, &counts.problems]
+        .map(|problems| list_problems(problems, Rule::deciding(is_strict)))
+        .concat();
+    let mut failed_kinds: Vec<&KindCounts> = counts.kinds.iter().collect();
+    failed_kinds.retain(|kind| kind.never_succeeded() && kind.role != Role::Optional);
+
+    let has_failed_kind = failed_kinds.iter().any(|kind| kind.role == Role::Required);
+    if broken_rules.is_empty() && !has_failed_kind && !is_strict {
+        return Vec::new();
+    }
+    let mut unusable = find_unusable_replies(counts, verdict);
+    if broken_rules.is_empty() && !has_failed_kind {
+        return unusable;
+    }
+
+    // An operation that never succeeded may explain the other problems, even if the workload does
+    // not require it.
+    let mut findings = Vec::new();
+    for kind in failed_kinds {
+        let (all, why) = (kind.outcomes.all(), kind.cause());
+        let text = format!("no {} succeeded, of {all}: {why}", kind.name);
+        findings.push(Finding::new(
+            kind.blame().unwrap_or(FindingKind::NoReply),
+            text,
+        ));
+    }
+
+    unusable.retain(|reply| !findings.iter().any(|it| counts.is_quoted(reply, it)));
+    findings.extend(unusable);
+    findings.extend(find_silence(options, counts).filter(|_| counts.ops > 0));
+    findings.extend(broken_rules);
+    findings
+}
+
+/// Reports nodes that never talk to each other, in a workload that requires replication.
+pub fn find_silence(options: &Options, counts: &Counts) -> Option<Finding> {
+    let is_silent = options.nodes.count > 1 && counts.server.total == 0;
+    if !is_silent || !entry(options.workload).needs_messages {
+        return None;
+    }
+
+    // Nodes that have handled no request have had nothing to replicate.
+    let kind = if counts
+        .kinds_with(Role::Required)
+        .any(KindCounts::never_succeeded)
+    {
+        FindingKind::NoReply
+    } else {
+        FindingKind::NoReplication
+    };
+    Some(Finding::new(
+        kind,
+        "the nodes sent no messages, so nothing was replicated",
+    ))
+}
+
+/// One finding for each kind of reply that Maelstrom's clients reject or cannot use.
+pub fn find_unusable_replies(counts: &Counts, verdict: &Verdict) -> Vec<Finding> {
+    [&counts.problems, &verdict.problems]
+        .map(|problems| list_problems(problems, &[Rule::UnusableReply]))
+        .concat()
+}
+
+/// One finding for each failed check of these rules.
+fn list_problems(problems: &Problems, rules: &[Rule]) -> Vec<Finding> {
+    let groups = problems.groups_of(rules);
+    groups
+        .map(|group| Finding {
+            kind: group.check.kind(),
+            at: group.at,
+            text: group.summary(),
+            source: Source::Rule {
+                check: group.check,
+                is_about_items: group.is_about_items,
+            },
+        })
+        .collect()
+}

@@ -1,0 +1,187 @@
+//! Turns a run's findings and its measured stalls into the verdict. Every command prints from this.
+//!
+//! 1. A finding is a `FAIL`, unless slowness [can cause](FindingKind::may_be_slowness) its kind and
+//!    the run's [stalls](Delays) explain it. Then it is `INCONCLUSIVE`. Stalls explain nothing that
+//!    a [bug in the same run](FindingKind::causes_absences) explains too.
+//! 2. The worst finding is the verdict, and leads. Ties go by [kind](FindingKind), then by time.
+//! 3. A *warning* fails no run. But if replies or data are missing, it counts like any other
+//!    finding, because it may be the reason.
+//! 4. Only a run that has lost nothing and got nothing wrong is ever repeated.
+
+use hubcast::time::Instant;
+
+use super::{Check, Delays, Outcome};
+use crate::support::failure::{Failure, FailureKind};
+use crate::workloads::{CheckId, FindingKind};
+
+/// Something that is wrong with a run.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Finding {
+    pub kind: FindingKind,
+    /// When it first showed; `None` if it is about the run as a whole.
+    pub at: Option<Instant>,
+    /// One sentence, without a full stop.
+    pub text: String,
+    pub source: Source,
+}
+
+/// What produced a [`Finding`].
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Source {
+    /// The check of a rule. If it is about items, their traces can stand in for it.
+    Rule {
+        check: CheckId,
+        is_about_items: bool,
+    },
+    /// A measurement that is over its limit.
+    Limit(Check),
+    /// Something that Maelstrom tolerates, such as an uncaught error or a reply that nobody awaits.
+    Warning,
+    /// Anything else that fails a run.
+    Run,
+}
+
+/// A finding, with the verdict that it would give on its own.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Ranked {
+    pub finding: Finding,
+    /// Never [`Outcome::Pass`].
+    pub outcome: Outcome,
+}
+
+/// The findings that decide a run, the leading one first. Empty if the run passes.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Ranking {
+    pub findings: Vec<Ranked>,
+    /// What the stalls are held to explain.
+    pub delays: Delays,
+    /// Whether the nodes have a bug that loses replies or data, even if it is only a warning.
+    has_bug: bool,
+}
+
+impl Finding {
+    /// A finding about the run as a whole, which fails it.
+    pub fn new(kind: FindingKind, text: impl Into<String>) -> Finding {
+        Finding {
+            kind,
+            at: None,
+            text: text.into(),
+            source: Source::Run,
+        }
+    }
+
+    pub fn with_time(self, at: Instant) -> Finding {
+        let at = Some(at);
+        Finding { at, ..self }
+    }
+
+    pub fn into_warning(self) -> Finding {
+        let source = Source::Warning;
+        Finding { source, ..self }
+    }
+
+    pub fn is_about_items(&self) -> bool {
+        matches!(
+            self.source,
+            Source::Rule {
+                is_about_items: true,
+                ..
+            }
+        )
+    }
+
+    fn is_warning(&self) -> bool {
+        self.source == Source::Warning
+    }
+
+    /// Whether it is a miss of hubcast's own latency target, which is not a challenge's limit.
+    fn is_missed_target(&self) -> bool {
+        matches!(self.source, Source::Limit(check) if check.metric.is_target())
+    }
+}
+
+impl Ranking {
+    /// Ranks the findings of a run with these delays.
+    pub fn new(mut findings: Vec<Finding>, delays: &Delays) -> Ranking {
+        // A busy machine must not fail the first command that a user runs.
+        findings.retain(|it| !(it.is_missed_target() && delays.explain(it)));
+
+        let has_bug = findings.iter().any(|it| it.kind.causes_absences());
+        let delays = if has_bug { Delays::default() } else { *delays };
+
+        let is_absence = |it: &Finding| it.kind.is_absence() && !it.is_warning();
+        if !findings.iter().any(is_absence) {
+            findings.retain(|it| !it.is_warning());
+        }
+
+        let rank = |finding| {
+            let outcome = if delays.explain(&finding) {
+                Outcome::Inconclusive
+            } else {
+                Outcome::Fail
+            };
+            Ranked { finding, outcome }
+        };
+        let mut findings: Vec<Ranked> = findings.into_iter().map(rank).collect();
+        findings.sort_by_key(|Ranked { finding, outcome }| {
+            let is_excused = *outcome == Outcome::Inconclusive;
+            (is_excused, finding.kind, finding.at.is_none(), finding.at)
+        });
+        Ranking {
+            findings,
+            delays,
+            has_bug,
+        }
+    }
+
+    /// Ranks the `failure` that ended a run early.
+    pub fn of_abort(failure: &Failure) -> Ranking {
+        let kind = match failure.kind {
+            FailureKind::NoReply => FindingKind::NoReply,
+            FailureKind::MalformedLine => FindingKind::MalformedLine,
+            FailureKind::ClosedClient => FindingKind::UnusableReply,
+            _ => FindingKind::Crash,
+        };
+        let delays = Delays {
+            replies: failure.was_stalled,
+            ..Delays::default()
+        };
+        Ranking::new(vec![Finding::new(kind, &failure.text)], &delays)
+    }
+
+    /// The verdict.
+    pub fn outcome(&self) -> Outcome {
+        self.findings.first().map_or(Outcome::Pass, |it| it.outcome)
+    }
+
+    pub fn kinds(&self) -> impl Iterator<Item = FindingKind> {
+        self.findings.iter().map(|it| it.finding.kind)
+    }
+
+    pub fn has(&self, kind: FindingKind) -> bool {
+        self.kinds().any(|other| other == kind)
+    }
+
+    /// Whether the run is over a limit, and nothing else is wrong.
+    pub fn has_only_limits(&self) -> bool {
+        !self.findings.is_empty() && self.kinds().all(FindingKind::is_limit)
+    }
+
+    /// Whether replies or data are missing, and stalls explain all that is wrong.
+    pub fn is_spoilt_by_stalls(&self) -> bool {
+        self.outcome() == Outcome::Inconclusive && !self.has_only_limits()
+    }
+
+    /// Whether a single run exits with 0. Inconclusive latency does, so that a busy machine cannot
+    /// break CI.
+    pub fn exits_successfully(&self) -> bool {
+        self.outcome() != Outcome::Fail && self.kinds().all(|it| it == FindingKind::HighLatency)
+    }
+
+    /// Whether another attempt may replace this one. It must never hide a bug that shows only now
+    /// and then.
+    pub fn may_be_repeated(&self) -> bool {
+        let is_only_slow = self.has_only_limits() || self.outcome() == Outcome::Inconclusive;
+        is_only_slow && !self.has_bug && !self.has(FindingKind::MissingData)
+    }
+}
