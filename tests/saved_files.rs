@@ -90,6 +90,10 @@ fn a_node_explains_why_it_cannot_parse_a_line() {
     check(bare_cr.into(), "its lines end in a bare CR");
     let curly = init.replacen('"', "\u{201c}", 1);
     check(curly.into(), "it uses curly quotes");
+    for number in ["NaN", "Infinity", "-Infinity", "nan", "+Inf"] {
+        let line = format!("{{\"body\":{{\"message\": {number}}}}}\n");
+        check(line.into(), "JSON has no NaN or Infinity");
+    }
 }
 
 #[test]

@@ -79,6 +79,9 @@ pub fn likely_cause(line: &[u8], error: &JsonError) -> Option<&'static str> {
     if rest.starts_with("\u{201c}".as_bytes()) || rest.starts_with("\u{201d}".as_bytes()) {
         return Some("it uses curly quotes; JSON requires straight quotes");
     }
+    if text.starts_with(b"{") && starts_with_non_finite_number(rest) {
+        return Some("JSON has no NaN or Infinity; send null or a string instead");
+    }
 
     // Pretty-printed JSON arrives in pieces: a first line that ends too early, and then lines that
     // start in the middle of an object.
@@ -87,4 +90,15 @@ pub fn likely_cause(line: &[u8], error: &JsonError) -> Option<&'static str> {
         first => matches!(first, Some(b'}' | b']' | b'"')),
     };
     is_fragment.then_some("a message must be one line")
+}
+
+/// Whether `text` starts with a float that JSON cannot express, as some language prints it.
+fn starts_with_non_finite_number(text: &[u8]) -> bool {
+    let unsigned = text.strip_prefix(b"+").unwrap_or(text);
+    let mut words = unsigned.split(|byte| !byte.is_ascii_alphanumeric());
+    let word = words.next().unwrap_or_default();
+
+    ["nan", "inf", "infinity"]
+        .iter()
+        .any(|name| word.eq_ignore_ascii_case(name.as_bytes()))
 }
