@@ -65,6 +65,29 @@ fn reports_a_crashed_or_missing_maelstrom() {
 }
 
 #[test]
+fn names_the_request_whose_timeout_ended_the_run() {
+    let timeout = "Client read timeout\n\tat maelstrom.client$rpc_BANG_.invoke(client.clj:140)";
+    for (exception, expected) in [
+        (
+            format!("{timeout}\n\tat maelstrom.workload.broadcast$fn__1$topology_BANG___2.invoke"),
+            "a node did not reply to topology within 5 s",
+        ),
+        (
+            format!("{timeout}\n\tat maelstrom.db$db$reify__3.setup_BANG_(db.clj:48)"),
+            "a node did not reply to init within 10 s",
+        ),
+        (
+            "Expected node n1 to respond to an init message, but node did not respond.".into(),
+            "n1 did not reply to init within 10 s",
+        ),
+    ] {
+        let script = format!("cat <<'END'\nHere's why:\n{exception}\nEND\nexit 255");
+        let stderr = run_on_stub(1, "maelstrom-unanswered", "efficient", &script).stderr;
+        stderr.unwrapped().assert_contains(expected);
+    }
+}
+
+#[test]
 fn explains_when_maelstrom_rejects_kill_and_pause() {
     let error = r#"Failed to validate "--nemesis partition,kill,pause": Must be one of partition"#;
     let script = format!("echo '{error}'; exit 254");

@@ -38,6 +38,9 @@ pub fn describe(
         if let Some(reply) = rejected::describe_in_text(fatal) {
             return Failure::new(format!("{reply}; it {what} ({status})"));
         }
+        if let Some(silence) = describe_unanswered(fatal) {
+            return Failure::new(format!("{silence}, so Maelstrom {what} ({status})"));
+        }
 
         let mut lines: Vec<&str> = log.lines().collect();
         lines.retain(|line| !line.starts_with("\tat ") && !line.trim().is_empty());
@@ -55,6 +58,28 @@ pub fn describe(
     }
     failure.text += &format!("\nMaelstrom's log: {}", path.display());
     failure
+}
+
+/// Names the request whose timeout ended the run, given the fatal exception and its stack trace.
+fn describe_unanswered(fatal: &str) -> Option<String> {
+    // Maelstrom names the node only for `init`.
+    if let Some((before, _)) = fatal.split_once(" to respond to an init message") {
+        let name = before.rsplit(' ').next()?;
+        return Some(format!("{name} did not reply to init within 10 s"));
+    }
+
+    let (_, trace) = fatal.split_once("Client read timeout")?;
+    let (request, seconds) = trace.lines().find_map(|line| {
+        let frame = line.trim_start().strip_prefix("at maelstrom.")?;
+        let is_topology = frame.starts_with("workload.broadcast$") && frame.contains("topology");
+        let is_init = frame.starts_with("db$");
+        is_topology
+            .then_some(("topology", 5))
+            .or(is_init.then_some(("init", 10)))
+    })?;
+    Some(format!(
+        "a node did not reply to {request} within {seconds} s"
+    ))
 }
 
 /// Reads Maelstrom's report of a node that has exited (`stop-node!` in process.clj).
