@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use hubcast::json::Json;
+use hubcast::workload::Name;
 
 use super::Exchanges;
 use super::body::clip;
@@ -32,7 +33,7 @@ pub struct Note {
 pub struct Ledger {
     /// Replies served from an old state.
     pub stale: BTreeMap<usize, Note>,
-    /// Writes that overwrote a value their sender had not seen.
+    /// Writes that overwrote a value their sender had not seen, or lowered one that only grows.
     pub overwrites: BTreeMap<usize, Note>,
     /// The requests for each key, in the order they were served.
     pub calls: BTreeMap<Key, Vec<usize>>,
@@ -44,7 +45,7 @@ struct Register {
     latest: Option<Stored>,
     /// The values that each node has read, and when they reached it.
     read: BTreeMap<Party, Vec<(String, Option<Mark>)>>,
-    /// The value that each node wrote last.
+    /// The last value that each node changed the key to.
     written: BTreeMap<Party, String>,
 }
 
@@ -75,6 +76,7 @@ impl Ledger {
     /// Replays the services' replies in the order they were sent.
     pub fn new(exchanges: &Exchanges<'_>) -> Ledger {
         let run = exchanges.run;
+        let is_grow_only = is_grow_only(run);
         let mut ledger = Ledger::default();
         let mut registers: BTreeMap<Key, Register> = BTreeMap::new();
         for (index, reply) in run.messages.iter().enumerate() {
@@ -114,16 +116,23 @@ impl Ledger {
                 _ if reply.is_stale => continue,
                 "cas_ok" => field(&body, "to"),
                 "write_ok" => {
-                    let note = register.describe_overwrite(run, call);
+                    let value = field(&body, "value");
+                    let note = register.describe_overwrite(exchanges, call, &value);
+                    let note = note.or_else(|| {
+                        let decrease = register.describe_decrease(exchanges, call, &value);
+                        decrease.filter(|_| is_grow_only)
+                    });
                     ledger.overwrites.extend(note.map(|note| (call, note)));
-                    field(&body, "value")
+                    value
                 }
                 _ => continue,
             };
 
-            // Writing the same value again does not change since when the key has held it.
-            register.written.insert(node, value.clone());
+            // Writing the same value again changes neither who stored it nor since when.
             let same = register.latest.take().filter(|old| old.value == value);
+            if same.is_none() {
+                register.written.insert(node, value.clone());
+            }
             register.latest = Some(Stored {
                 value,
                 last_write: call,
@@ -139,8 +148,14 @@ impl Ledger {
 }
 
 impl Register {
-    /// Describes the value that `call` overwrites, unless the sender knew about it.
-    fn describe_overwrite(&self, run: &Recorded<'_>, call: usize) -> Option<Note> {
+    /// Describes the value that `call` overwrites with `new`, unless that is harmless.
+    fn describe_overwrite(
+        &self,
+        exchanges: &Exchanges<'_>,
+        call: usize,
+        new: &str,
+    ) -> Option<Note> {
+        let run = exchanges.run;
         let latest = self.latest.as_ref()?;
         let (old, earlier) = (&latest.value, latest.last_write);
         let (first, second) = (&run.messages[earlier], &run.messages[call]);
@@ -148,22 +163,54 @@ impl Register {
         let has_read = reads
             .iter()
             .any(|(value, arrived)| value == old && arrived.is_some_and(|at| at < second.sent));
+
+        // Writing the same value loses an update only if both writers derived it from a read, as
+        // when two nodes read 5 and write 6.
+        let is_mere_copy = new == old && reads.is_empty();
+        if has_read || is_mere_copy {
+            return None;
+        }
+
         let (shown, name) = (clip(old), run.name(second.src));
-        let text = if has_read {
-            return None;
-        } else if self.written.get(&second.src) != Some(old) {
-            format!("replaces {shown}, which {name} had not read")
-        } else if first.src == second.src
+        if self.written.get(&second.src) != Some(old) {
+            return Some(Note {
+                text: format!("replaces {shown}, which {name} had not read"),
+                write: exchanges.request(latest.first_reply),
+            });
+        }
+
+        let has_raced_itself = first.src == second.src
             && !reads.is_empty()
-            && were_concurrent(run, second.src, [first.sent, second.sent])
-        {
-            format!("replaces {shown}, written for a concurrent request")
-        } else {
-            return None;
-        };
-        let write = Some(earlier);
-        Some(Note { text, write })
+            && were_concurrent(run, second.src, [first.sent, second.sent]);
+        has_raced_itself.then(|| Note {
+            text: format!("replaces {shown}, written for a concurrent request"),
+            write: Some(earlier),
+        })
     }
+
+    /// Describes the number that `call` lowers to `new`, if another node stored it. A node that
+    /// lowers its own number may be releasing a lock.
+    fn describe_decrease(&self, exchanges: &Exchanges<'_>, call: usize, new: &str) -> Option<Note> {
+        let latest = self.latest.as_ref()?;
+        let (old, new): (i64, i64) = (latest.value.parse().ok()?, new.parse().ok()?);
+        let write = exchanges.request(latest.first_reply)?;
+
+        let messages = &exchanges.run.messages;
+        (new < old && messages[write].src != messages[call].src).then(|| Note {
+            text: format!("replaces {old} with a lower number"),
+            write: Some(write),
+        })
+    }
+}
+
+/// Whether the workload's numbers only ever grow, as offsets and sums of increments do.
+fn is_grow_only(run: &Recorded<'_>) -> bool {
+    let is_decrement = |operation: &Operation<'_>| {
+        let delta = operation.request.get("delta").and_then(Json::as_int);
+        delta.is_some_and(|delta| delta < 0)
+    };
+    let has_numbers = matches!(run.workload(), Some(Name::GCounter | Name::Kafka));
+    has_numbers && !run.operations.iter().any(is_decrement)
 }
 
 /// Whether a node had two updates in progress at `first`, and one was still open at `second`.

@@ -48,11 +48,22 @@ fn number_in(message: &Message<'_>) -> Option<i64> {
 /// The increments that were open during each service call, by the call's index.
 type Owners<'a> = BTreeMap<usize, Vec<&'a Operation<'a>>>;
 
+/// The successful writes that may be blamed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Suspects {
+    /// Those that changed the key's number.
+    Changes,
+    /// Also those that stored the same number again. That is usually harmless, but loses an
+    /// increment if two nodes read 5 and write 6.
+    AllWrites,
+}
+
 /// Like [`Increments::find_bad_update`], for one key's `calls` in the order they were served.
 fn find_bad_call<'a>(
     exchanges: &Exchanges<'a>,
     owners: &Owners<'a>,
     calls: &[usize],
+    suspects: Suspects,
 ) -> Option<(Option<&'a Operation<'a>>, Vec<usize>)> {
     let messages = &exchanges.run.messages;
     let positions: BTreeMap<usize, usize> = calls.iter().copied().zip(0..).collect();
@@ -78,8 +89,12 @@ fn find_bad_call<'a>(
             sent.is_some_and(|sent| !sent.iter().any(is_retry))
         } else {
             let new = number_in(&messages[call]);
-            stored = new.map(|new| (new, call));
             let step = before.zip(new).map(|((old, _), new)| new.wrapping_sub(old));
+            if step == Some(0) && suspects == Suspects::Changes {
+                continue;
+            }
+
+            stored = new.map(|new| (new, call));
             match (add, step) {
                 (Some(add), Some(step)) => step != delta(add),
                 _ => exchanges.ledger().overwrites.contains_key(&call),
@@ -229,9 +244,13 @@ impl<'a> Increments<'a> {
             }
         }
 
-        keys.iter()
-            .filter_map(|key| find_bad_call(exchanges, &owners, ledger.calls.get(key)?))
-            .min_by_key(|(_, rows)| rows[0])
+        let find_first = |suspects| {
+            keys.iter()
+                .filter_map(|key| ledger.calls.get(key))
+                .filter_map(|calls| find_bad_call(exchanges, &owners, calls, suspects))
+                .min_by_key(|(_, rows)| rows[0])
+        };
+        find_first(Suspects::Changes).or_else(|| find_first(Suspects::AllWrites))
     }
 
     /// Finds an increment made just after the node's last correct read, preferring one that

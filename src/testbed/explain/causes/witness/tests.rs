@@ -51,6 +51,38 @@ fn a_wrong_sum_is_shown_with_the_first_bad_update() {
     assert_shows(&explanation, &expected);
 }
 
+/// Explains a run in which n1 copies two of n0's sums, and then restores an older one.
+fn explain_restored_sum(has_read_latest: bool) -> Explanation {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    let read = r#""type":"read","key":"sum""#;
+    let write = |sum| format!(r#""type":"write","key":"sum","value":{sum}"#);
+    sample.call_service(5, "n1", "seq-kv", read, r#""type":"error","code":20"#);
+    for (at, delta, sum) in [(10, 1, 1), (100, 2, 3), (200, 4, 7)] {
+        let add = format!(r#""op":"add","delta":{delta}"#);
+        sample.add_op([at, at + 9], (0, "n0"), &add, "");
+        sample.call_service(at + 1, "n0", "seq-kv", &write(sum), WRITE_OK);
+    }
+    sample.call_service(50, "n1", "seq-kv", &write(1), WRITE_OK);
+    sample.call_service(250, "n1", "seq-kv", &write(7), WRITE_OK);
+    if has_read_latest {
+        sample.call_service(260, "n1", "seq-kv", read, r#""type":"read_ok","value":7"#);
+    }
+    sample.call_service(300, "n1", "seq-kv", &write(3), WRITE_OK);
+    sample.add_op([900, 910], (0, "n0"), READ, r#""value":3"#);
+    sample.call_service(901, "n0", "seq-kv", read, r#""type":"read_ok","value":3"#);
+    sample.explain(None)
+}
+
+#[test]
+fn a_write_that_changed_nothing_does_not_hide_the_harmful_one() {
+    for (has_read_latest, write) in [
+        (false, "value=3  (replaces 7, which n1 had not read)"),
+        (true, "value=3  (replaces 7 with a lower number)"),
+    ] {
+        assert_shows(&explain_restored_sum(has_read_latest), &["value=7", write]);
+    }
+}
+
 #[test]
 fn a_shared_offset_is_shown_with_both_writes() {
     let mut sample = Sample::new(&["n0", "n1"]);
