@@ -3,6 +3,7 @@
 pub mod args;
 pub mod failure;
 pub mod html;
+pub mod ids;
 pub mod rng;
 pub mod screen;
 pub mod terminal;

@@ -36,6 +36,21 @@ pub fn plural(count: usize, noun: &str) -> String {
     format!("{count} {noun}{s}")
 }
 
+/// "a" or "an", to go before a word of the user's, such as a message type. It goes by the spelling.
+pub fn article(word: &str) -> &'static str {
+    let word = word.to_ascii_lowercase();
+    let starts_with_vowel = word.starts_with(['a', 'e', 'i', 'o', 'u']);
+    let sounds_like_consonant = ["eu", "one", "uni", "usa", "use", "uu"]
+        .iter()
+        .any(|start| word.starts_with(start));
+
+    if starts_with_vowel && !sounds_like_consonant {
+        "an"
+    } else {
+        "a"
+    }
+}
+
 pub fn was_or_were(count: usize) -> &'static str {
     if count == 1 { "was" } else { "were" }
 }
@@ -101,6 +116,16 @@ pub fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_article_follows_the_first_sound() {
+        for word in ["echo_ok", "add_ok", "Update", "init"] {
+            assert_eq!(article(word), "an", "before {word}");
+        }
+        for word in ["read_ok", "unique_id", "user_gossip", ""] {
+            assert_eq!(article(word), "a", "before {word}");
+        }
+    }
 
     #[test]
     fn long_lists_are_truncated_with_a_count_of_the_rest() {

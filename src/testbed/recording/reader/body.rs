@@ -9,6 +9,7 @@ use hubcast::json::Json;
 
 use crate::recording::encoded;
 use crate::recording::stream::{Span, Stream};
+use crate::support::ids;
 
 /// A message body. Only its type and IDs are held in memory. Any other access loads and caches the
 /// body, so code that scans every body in a run should use [`Body::load`].
@@ -35,8 +36,8 @@ impl<'a> Body<'a> {
     ) -> Body<'a> {
         Body {
             kind,
-            msg_id: body.get("msg_id").map(Json::to_static),
-            in_reply_to: body.get("in_reply_to").map(Json::to_static),
+            msg_id: ids::msg_id(body).map(Json::to_static),
+            in_reply_to: ids::in_reply_to(body).map(Json::to_static),
             is_for_service,
             stream,
             span,
@@ -54,6 +55,7 @@ impl<'a> Body<'a> {
         self.span.offset
     }
 
+    /// A field of the body. An ID that is `null` counts as absent.
     pub fn get(&self, name: &str) -> Option<&Json<'static>> {
         match name {
             "msg_id" => self.msg_id.as_ref(),

@@ -8,7 +8,8 @@ use crate::run::result::RunResult;
 use crate::sim::nodes::is_reply;
 use crate::sim::world::services::describe_key;
 use crate::support::failure::{Failure, FailureKind};
-use crate::support::words::{MAX_NAMED, plural};
+use crate::support::ids;
+use crate::support::words::{MAX_NAMED, article, plural};
 use crate::workloads::{Rule, Verdict};
 use hubcast::json::Json;
 use hubcast::message::clip;
@@ -143,13 +144,14 @@ impl Engine<'_> {
                 slots[dest].unrequested_reply.get_or_insert_with(|| {
                     let (reply, request) = (clip(kind), clip(request));
                     let explanation = format!(
-                        "{src} sent it a `{reply}`, although {name}'s `{request}` had no msg_id and \
-                         so expected no reply"
+                        "{src} sent it {} `{reply}`, although {name}'s `{request}` had no msg_id \
+                         and so expected no reply",
+                        article(&reply)
                     );
                     (reply, explanation)
                 });
             }
-            None if body.get("msg_id").is_none() => {
+            None if ids::msg_id(body).is_none() => {
                 kind.clone_into(&mut slots[src].last_type_without_id)
             }
             _ => {}

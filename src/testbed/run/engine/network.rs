@@ -13,6 +13,7 @@ use crate::sim::nodes::cluster;
 use crate::sim::world::network::DropReason;
 use crate::sim::world::services;
 use crate::support::failure::Failure;
+use crate::support::ids;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -80,7 +81,7 @@ impl Engine<'_> {
     ) -> Result<usize, &'static str> {
         let server = self.transport.find(sender);
         if server.is_none() && self.clients.addresses.find(sender).is_none() {
-            let is_early = body.get("in_reply_to").is_none()
+            let is_early = ids::in_reply_to(body).is_none()
                 && self
                     .clients
                     .pending_at(node)

@@ -7,6 +7,7 @@ use super::requests::write_operation;
 use super::{Engine, Phase};
 use crate::recording::event::Stage;
 use crate::support::failure::Failure;
+use crate::support::words::article;
 use crate::workloads::errors::find_error;
 use crate::workloads::{FindingKind, Operation, Rule, entry};
 use hubcast::json::Json;
@@ -361,16 +362,17 @@ pub(super) fn is_integer(value: &Json<'_>) -> bool {
 fn find_schema_error(body: &Json<'_>, fields: &[&str]) -> Option<String> {
     let members = body.as_object()?;
     let kind = type_of(body).unwrap_or("");
+    let article = article(kind);
 
     members.iter().find_map(|(name, value)| match &**name {
         "type" | "in_reply_to" => None,
         "msg_id" if is_integer(value) => None,
         "msg_id" => Some(format!(
-            "sent a {kind} whose msg_id, {value}, is not an integer"
+            "sent {article} {kind} whose msg_id, {value}, is not an integer"
         )),
         name if fields.contains(&name) => None,
         name => Some(format!(
-            "sent a {kind} with the unexpected field {name} (disallowed-key)"
+            "sent {article} {kind} with the unexpected field {name} (disallowed-key)"
         )),
     })
 }

@@ -35,6 +35,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use crate::sim::story::Action;
 use crate::sim::world::network::DropReason;
 use crate::support::failure::Failure;
+use crate::support::ids;
 use diagnosis::Diagnosis;
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -163,9 +164,7 @@ pub fn time_prefix(now: Instant) -> String {
 
 /// Whether a message is a reply.
 pub fn is_reply(message: &Json<'_>) -> bool {
-    message
-        .get("body")
-        .is_some_and(|body| body.get("in_reply_to").is_some())
+    message.get("body").and_then(ids::in_reply_to).is_some()
 }
 
 /// Locks a mutex, ignoring poisoning.

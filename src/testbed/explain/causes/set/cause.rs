@@ -13,7 +13,7 @@ use super::{Spread, conclude};
 use crate::explain::causes::Explanation;
 use crate::explain::causes::timeline::{Focus, shorten_json};
 use crate::recording::reader::{Message, Party, content};
-use crate::support::words::{list, name_some, seconds, times};
+use crate::support::words::{article, list, name_some, seconds, times};
 use crate::workloads::Mark;
 
 /// How far a value got towards a node that is missing it. The most informative case comes first.
@@ -204,7 +204,8 @@ impl<'a> Spread<'a> {
         message: Option<&Message<'_>>,
     ) -> (&'static str, String) {
         let source = message.map_or("a client".into(), |message| {
-            format!("{} in a `{}`", self.run.name(message.src), message.kind())
+            let (sender, kind) = (self.run.name(message.src), message.kind());
+            format!("{sender} in {} `{kind}`", article(kind))
         });
 
         // `returned` is the last read with the value, and `stale` the next that should have had it.

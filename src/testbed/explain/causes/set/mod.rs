@@ -23,7 +23,7 @@ use super::replay::replay;
 use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded};
 use crate::sim::world::network::DropReason;
-use crate::support::words::{duration, join, plural, seconds};
+use crate::support::words::{article, duration, join, plural, seconds};
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
 use traffic::Traffic;
@@ -452,7 +452,8 @@ impl<'a> Spread<'a> {
         let (at, (src, dest), index) = deliveries.max()?;
         let (from, to) = (self.name(src), self.name(dest));
         let kind = self.run.messages[index].kind();
-        let words = format!("{to} receives it from {from} in a `{kind}` (last delivery)");
+        let article = article(&kind);
+        let words = format!("{to} receives it from {from} in {article} `{kind}` (last delivery)");
         Some(Sentence::at_nodes(at.time, &[dest], '*', words).with_message(src, index))
     }
 

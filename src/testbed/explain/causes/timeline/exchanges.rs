@@ -33,16 +33,33 @@ impl<'a> Exchanges<'a> {
     pub fn new(run: &'a Recorded<'a>) -> Exchanges<'a> {
         let mut partners = vec![None; run.messages.len()];
         let mut open = BTreeMap::new();
+        // A service also replies to a call without an ID, as soon as that arrives.
+        let mut calls_by_arrival = BTreeMap::new();
+
         for (index, message) in run.messages.iter().enumerate() {
-            if let Some(id) = message.body.get("in_reply_to") {
-                if let Some(request) = open.remove(&(message.dest, message.src, id.to_string())) {
-                    partners[index] = Some(request as u32);
-                    partners[request] = Some(index as u32);
-                }
+            let (src, dest) = (message.src, message.dest);
+            let request = if let Some(id) = message.body.get("in_reply_to") {
+                open.remove(&(dest, src, id.to_string()))
             } else if let Some(id) = message.body.get("msg_id") {
-                open.insert((message.src, message.dest, id.to_string()), index);
+                open.insert((src, dest, id.to_string()), index);
+                None
+            } else if let Party::Service(_) = src {
+                let arrived = (dest, src, None)..(dest, src, Some(message.sent));
+                let last = calls_by_arrival.range(arrived).next_back();
+                last.map(|(_, call)| *call)
+            } else {
+                if matches!(dest, Party::Service(_)) && message.arrived.is_some() {
+                    calls_by_arrival.insert((src, dest, message.arrived), index);
+                }
+                None
+            };
+
+            if let Some(request) = request.filter(|request| partners[*request].is_none()) {
+                partners[index] = Some(request as u32);
+                partners[request] = Some(index as u32);
             }
         }
+
         Exchanges {
             run,
             partners,

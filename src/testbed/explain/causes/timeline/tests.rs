@@ -76,6 +76,29 @@ fn shows_a_dropped_reply_that_has_no_in_reply_to() {
     text.assert_contains("n0 -> n1  tell  (DROPPED");
 }
 
+#[test]
+fn an_id_that_is_null_counts_as_absent() {
+    let text_with = |request_ids: &str, reply_id: &str| {
+        let mut sample = Sample::new(&["n0"]);
+        sample.add_op([10, 90], (1, "n0"), READ, "");
+        let read = format!(r#""type":"read","key":7{request_ids}"#);
+        sample.send([20, 21], "n0", "lin-kv", &read);
+        let reply = format!(r#""type":"read_ok","value":42,"in_reply_to":{reply_id}"#);
+        sample.send([21, 22], "lin-kv", "n0", &reply);
+        timeline(sample).text(200)
+    };
+
+    let expected = text_with(r#","msg_id":1"#, "1");
+    expected.assert_contains("read_ok value=42");
+    for (request_ids, reply_id) in [
+        (r#","msg_id":1,"in_reply_to":null"#, "1"),
+        (r#","msg_id":null,"in_reply_to":null"#, "null"),
+        ("", "null"),
+    ] {
+        assert_eq!(text_with(request_ids, reply_id), expected, "{request_ids}");
+    }
+}
+
 /// The timeline of two overlapping adds at n0 that each read and then write key 7.
 fn timeline_of_writes(second_reads: &str) -> String {
     let mut sample = Sample::new(&["n0"]);

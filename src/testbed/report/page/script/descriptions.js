@@ -1,6 +1,6 @@
 // Sentences about the events of the run, with the words of `./run.sh trace`.
 
-const withArticle = text => (/^[aeiou]/.test(text) ? 'an ' : 'a ') + text;
+const withArticle = text => (/^(?!eu|one|uni|us[ae]|uu)[aeiou]/i.test(text) ? 'an ' : 'a ') + text;
 
 const describeMessage = i => {
   const hasItems = [DELTA, RETRANSMISSION].includes(messages.kind[i]);

@@ -120,6 +120,9 @@ const sortByTime = list => list.sort((a, b) => a.at - b.at);
 /** @type {(at: number, words: string, message?: Message) => unknown} Describes an event, unless the transcript does. */
 const tell = (at, words, message) => run.hasTranscript || run.sentences.push({at, words, message});
 
+/** @type {(id: unknown) => unknown} A `msg_id` or `in_reply_to`. Many encoders write an absent one as null. */
+const idOf = id => id ?? undefined;
+
 /** @type {(delta: Message) => number} The offset after a delta's last value. */
 const streamEndOf = ({body}) => body.offset + body.values.length;
 
@@ -143,7 +146,7 @@ const addMessage = (at, id, from, to, body) => {
   const [label, phrase] = describeBody(body, payload);
   /** @type {Message} */
   const message = {id, from, to, body, payload, label: clip(label, 24), phrase, sent: at, end: Infinity, fate: ''};
-  if (payload.length && Math.max(from, to) < SERVICE && body.in_reply_to === undefined) {
+  if (payload.length && Math.max(from, to) < SERVICE && idOf(body.in_reply_to) === undefined) {
     message.original = findOriginal(message);
     if (isPremature(message)) run.premature ??= message;
   }
@@ -160,9 +163,9 @@ const addSend = (at, {id, message: {src, dest, body}}) => {
   if (from === SERVICE || to === SERVICE) {
     run.service ||= from === SERVICE ? src : dest;
     // A node may also call a service because the page polls it, which is not part of the story.
-    const isReply = from === SERVICE && run.asked.delete(`${dest} ${asText(body.in_reply_to)}`);
+    const isReply = from === SERVICE && run.asked.delete(`${dest} ${asText(idOf(body.in_reply_to))}`);
     if (!isReply && ![...run.waiting.values()].some(each => each.node === from)) return false;
-    if (!isReply) run.asked.add(`${src} ${asText(body.msg_id)}`);
+    if (!isReply) run.asked.add(`${src} ${asText(idOf(body.msg_id))}`);
     run.service = from === SERVICE ? src : dest;
   }
   if (from >= 0 && to >= 0) addMessage(at, id, from, to, body);

@@ -14,6 +14,8 @@ const isListOfLists = value => Array.isArray(value) && value.every(Array.isArray
 const seconds = at => `${(at / 1000).toFixed(3)}\u00a0s`;
 /** @type {(count: number, noun: string) => string} */
 const plural = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
+/** @type {(word: string) => string} */
+const articleFor = word => (/^(?!eu|one|uni|us[ae]|uu)[aeiou]/i.test(word) ? 'an' : 'a');
 /** @type {(items: unknown[]) => string} */
 const listOf = items => new Intl.ListFormat('en-GB').format(items.map(String));
 /** @type {(items: unknown[]) => string} */
@@ -67,7 +69,8 @@ const describeItems = (items, noun) => (items.length > 6 ? plural(items.length, 
 const describeBody = (body, payload) => {
   const [short, type] = [asText(abbreviate(payload)), asText(body.type)];
   if (isStarDelta(body)) return body.values.length ? [short || 'delta', `a delta with ${describeItems(payload.length ? payload : body.values.map(asText), 'value')}`] : ['ack', 'an ack'];
-  if (!isHubcast) return payload.length ? [short, `${short} in a \u201c${type}\u201d message`] : [type, `a \u201c${type}\u201d message`];
+  const message = `${articleFor(type)} \u201c${type}\u201d message`;
+  if (!isHubcast) return payload.length ? [short, `${short} in ${message}`] : [type, message];
   if (body.type === 'sync') return ['digest', 'a digest'];
   if (run.workload === 'kafka' && body.values?.length) {
     const items = /** @type {any[]} */ (body.values).map(describeLogItem);
