@@ -31,7 +31,6 @@ pub struct Observer {
     /// How many values every node must return.
     required: usize,
     nodes: Vec<ReadState>,
-    last_msg_id: i64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,24 +66,21 @@ impl Observer {
         self.nodes.iter().any(|state| *state != ReadState::Complete)
     }
 
-    /// Returns the `wanted` nodes that are due for a read, each with a `msg_id`.
-    pub fn next_reads(&mut self, wanted: impl Fn(usize) -> bool) -> Vec<(usize, i64)> {
+    /// Returns the `wanted` nodes that are due for a read, each with a `msg_id` from `next_id`.
+    pub fn next_reads(
+        &mut self,
+        wanted: impl Fn(usize) -> bool,
+        mut next_id: impl FnMut(usize) -> i64,
+    ) -> Vec<(usize, i64)> {
         let mut reads = Vec::new();
         for (node, state) in self.nodes.iter_mut().enumerate() {
             if *state == ReadState::Due && wanted(node) {
-                self.last_msg_id += 1;
-                *state = ReadState::Waiting(self.last_msg_id);
-                reads.push((node, self.last_msg_id));
+                let msg_id = next_id(node);
+                *state = ReadState::Waiting(msg_id);
+                reads.push((node, msg_id));
             }
         }
         reads
-    }
-
-    /// Reserves a `msg_id` for another read by the observer's clients. It is never 0, which some
-    /// libraries treat as missing.
-    pub fn next_msg_id(&mut self) -> i64 {
-        self.last_msg_id += 1;
-        self.last_msg_id
     }
 
     /// When to poll next.
@@ -118,16 +114,16 @@ mod tests {
         let mut observer = Observer::new(2);
         assert!(!observer.is_active());
         observer.begin(2);
-        assert_eq!(observer.next_reads(|_| true), [(0, 1), (1, 2)]);
+        assert_eq!(observer.next_reads(|_| true, |_| 1), [(0, 1), (1, 1)]);
         assert_eq!(
-            observer.next_reads(|_| true),
+            observer.next_reads(|_| true, |_| 2),
             [],
             "no read should be due while both are in flight"
         );
         assert!(!observer.handle_reply(0, 1, Some(false)));
-        assert!(!observer.handle_reply(1, 2, Some(true)));
+        assert!(!observer.handle_reply(1, 1, Some(true)));
         assert_eq!(
-            observer.next_reads(|_| true),
+            observer.next_reads(|_| true, |_| 3),
             [(0, 3)],
             "only n0 should be read again"
         );
@@ -139,15 +135,15 @@ mod tests {
     fn replies_to_reads_sent_during_the_fault_are_ignored() {
         let mut observer = Observer::new(1);
         observer.begin(0);
-        assert_eq!(observer.next_reads(|_| true), [(0, 1)]);
+        assert_eq!(observer.next_reads(|_| true, |_| 1), [(0, 1)]);
         observer.begin(0);
         assert!(!observer.handle_reply(0, 1, Some(true)));
-        assert_eq!(observer.next_reads(|_| true), [(0, 2)]);
+        assert_eq!(observer.next_reads(|_| true, |_| 2), [(0, 2)]);
         assert!(
             !observer.handle_reply(0, 2, None),
             "an error should not complete the recovery"
         );
-        assert_eq!(observer.next_reads(|_| true), [(0, 3)]);
+        assert_eq!(observer.next_reads(|_| true, |_| 3), [(0, 3)]);
         assert!(observer.handle_reply(0, 3, Some(true)));
     }
 
@@ -155,8 +151,11 @@ mod tests {
     fn polls_only_the_wanted_nodes() {
         let mut observer = Observer::new(3);
         observer.begin(1);
-        assert_eq!(observer.next_reads(|node| node != 1), [(0, 1), (2, 2)]);
-        assert_eq!(observer.next_reads(|node| node == 1), [(1, 3)]);
+        assert_eq!(
+            observer.next_reads(|node| node != 1, |_| 1),
+            [(0, 1), (2, 1)]
+        );
+        assert_eq!(observer.next_reads(|node| node == 1, |_| 1), [(1, 1)]);
     }
 
     #[test]

@@ -24,6 +24,12 @@ enum Habit {
     Ignores(&'static str),
     RepliesTwice,
     SendsNoBody,
+    /// Replies to its third broadcast with an indefinite error, and acknowledges it right after.
+    FailsThenAcknowledges,
+    /// The same, but the acknowledgement waits for the next request.
+    FailsThenAcknowledgesLater,
+    /// Panics unless each client counts from 1 without gaps.
+    ChecksIds,
 }
 
 /// A node for challenges 1 to 3a.
@@ -35,6 +41,9 @@ struct Beginner {
     /// The first sender of each message type.
     senders: BTreeMap<String, String>,
     values: Vec<i64>,
+    last_ids: BTreeMap<String, i64>,
+    /// A reply that waits for the next request.
+    held_back: Vec<u8>,
 }
 
 impl Node for Beginner {
@@ -45,9 +54,23 @@ impl Node for Beginner {
         let mut id = int(field(&message, "msg_id"));
         self.received += 1;
         self.senders.entry(kind.clone()).or_insert(client.clone());
+        out.append(&mut self.held_back);
 
+        let is_third_broadcast = kind == "broadcast" && self.values.len() == 2;
+        let error = format!(r#""type":"error","code":13,"in_reply_to":{id}"#);
         match self.habit {
             _ if client == name => return,
+            Habit::FailsThenAcknowledges if is_third_broadcast => send(out, &name, &client, &error),
+            Habit::FailsThenAcknowledgesLater if is_third_broadcast => {
+                self.values.push(int(field(&message, "message")));
+                let ack = format!(r#""type":"broadcast_ok","in_reply_to":{id}"#);
+                send(&mut self.held_back, &name, &client, &ack);
+                return send(out, &name, &client, &error);
+            }
+            Habit::ChecksIds => {
+                let last = self.last_ids.insert(client.clone(), id).unwrap_or(0);
+                assert_eq!(id, last + 1, "the msg_id of {client}'s {kind}");
+            }
             Habit::CountsReplies => id = self.received,
             Habit::RepliesToSenderOf(kind) => {
                 client = self.senders.get(kind).cloned().unwrap_or(client)
@@ -164,6 +187,38 @@ fn a_replaced_client_has_a_new_name_and_counts_from_1() {
         }
     });
     assert!(verdict.is_err());
+}
+
+#[test]
+fn a_client_is_closed_only_when_the_next_operation_begins() {
+    let early = run_and_inspect(Habit::FailsThenAcknowledges, "broadcast", |run| {
+        assert!(run.unread.is_empty(), "n0 should not be silenced");
+    });
+    assert_eq!(early, Ok(()));
+
+    let _ = run_and_inspect(Habit::FailsThenAcknowledgesLater, "broadcast", |run| {
+        assert_eq!(run.unread.len(), 1, "n0 should be silenced");
+    });
+}
+
+#[test]
+fn each_of_the_observers_clients_counts_from_1() {
+    let options = run_options(
+        "test -w broadcast --bin node --node-count 3 --time-limit 4 --rate 10 \
+         --nemesis partition --nemesis-interval 1",
+    );
+    let mut host = SansIoHost::new(3, || {
+        Box::new(Beginner {
+            habit: Habit::ChecksIds,
+            ..Beginner::default()
+        })
+    });
+
+    in_scratch_dir(|dir| {
+        let recording = Recording::create(dir).unwrap();
+        let (result, _) = crate::run::run(&options, &mut host, recording, false).unwrap();
+        assert!(!result.counts.faults.is_empty(), "only faults are observed");
+    });
 }
 
 #[test]

@@ -78,8 +78,8 @@ pub struct Profile {
     /// Whether each node gets a `topology` message before the load.
     pub has_topology: bool,
     /// Whether a client continues after an unknown outcome. Otherwise Maelstrom closes it and opens
-    /// a new one. A node that replies to a closed client is *silenced*: Maelstrom stops reading
-    /// from it.
+    /// a new one for the next operation. A node that replies to a closed client is *silenced*:
+    /// Maelstrom stops reading from it.
     pub has_reusable_clients: bool,
     /// Whether a definite error counts as a failure. Otherwise it leaves the outcome unknown, like
     /// any other error.

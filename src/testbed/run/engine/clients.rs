@@ -48,6 +48,8 @@ pub struct Client {
     pub final_requests: usize,
     /// The last reply that did not match the pending request, with the reason.
     pub unmatched: Option<String>,
+    /// Its last request, if that was abandoned and no operation has begun since.
+    pub abandoned: Option<(RequestId, Abandoned)>,
 }
 
 /// A request that has neither completed nor timed out.
@@ -86,8 +88,8 @@ pub enum Doubt {
 pub struct Clients {
     all: Vec<Client>,
     pub addresses: Addresses,
-    /// The requests whose client Maelstrom would have closed.
-    pub abandoned: BTreeMap<RequestId, Abandoned>,
+    /// The abandoned requests whose client Maelstrom would have closed by now.
+    pub closed: BTreeMap<RequestId, Abandoned>,
     pub first_requests: FirstRequests,
     nodes: usize,
     /// How many clients run operations (`--concurrency`).
@@ -118,6 +120,7 @@ impl Clients {
                 address: addresses.open(Purpose::Operations { client }),
                 final_requests: 0,
                 unmatched: None,
+                abandoned: None,
             })
             .collect();
         for node in 0..options.nodes.count {
@@ -127,7 +130,7 @@ impl Clients {
         Clients {
             all,
             addresses,
-            abandoned: BTreeMap::new(),
+            closed: BTreeMap::new(),
             first_requests: FirstRequests::default(),
             nodes: options.nodes.count,
             workers: options.clients(),
@@ -156,9 +159,23 @@ impl Clients {
         Address(self.len() + node)
     }
 
+    /// Numbers the observer's next read from this node.
+    pub fn next_observer_id(&mut self, node: usize) -> i64 {
+        self.addresses.next_request(self.observer_of(node)).msg_id
+    }
+
     /// Gives a client a new address, so that its node takes it for a new client.
     pub fn readdress(&mut self, client: usize) {
         self[client].address = self.addresses.open(Purpose::Operations { client });
+    }
+
+    /// Closes the address of the client's abandoned request, if it has one.
+    ///
+    /// Jepsen does this only as the next operation begins (`ClientWorker.invoke!`). Until then, a
+    /// reply to that address is harmless.
+    pub fn close_abandoned(&mut self, client: usize) {
+        let abandoned = self[client].abandoned.take();
+        self.closed.extend(abandoned);
     }
 
     /// Allocates the next position in the history.

@@ -7,6 +7,7 @@ use super::{Engine, Phase};
 use crate::recording::event::Trigger;
 use crate::run::result::Timeout;
 use crate::support::failure::{Failure, FailureKind};
+use crate::support::ids;
 use crate::workloads::{FindingKind, Rule};
 use hubcast::json::Json;
 use hubcast::message::clip;
@@ -72,9 +73,9 @@ impl Engine<'_> {
         let name = &self.node_ids[src];
         let client = self.clients.addresses.purpose(address).client();
 
-        match body.get("in_reply_to") {
+        match ids::in_reply_to(body) {
             Some(Json::Int(msg_id)) => return Some(*msg_id),
-            None | Some(Json::Null) => {
+            None => {
                 let why = "which has no in_reply_to, so the client cannot match it to a request";
                 let text = format!("{name} sent {address} {}, {why}", clip(&body.to_string()));
                 self.note_unmatched_reply(client, text);
@@ -114,7 +115,7 @@ impl Engine<'_> {
             return self.complete_request(now, client, request, body);
         }
 
-        if let Some(&request) = self.clients.abandoned.get(&id) {
+        if let Some(&request) = self.clients.closed.get(&id) {
             return self.handle_late_reply(now, src, id.address, request, body);
         }
         self.handle_stray_reply(src, client, id, body)

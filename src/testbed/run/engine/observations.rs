@@ -119,7 +119,8 @@ impl Engine<'_> {
         let Some((kind, fields)) = self.load.recovery().map(|load| load.request()) else {
             return Ok(());
         };
-        for (node, msg_id) in self.observations.observer.next_reads(wanted) {
+        let next_id = |node| self.clients.next_observer_id(node);
+        for (node, msg_id) in self.observations.observer.next_reads(wanted, next_id) {
             let line = self.observer_line(node, kind.name(), msg_id, |body| {
                 write_fields(&fields, body)
             });

@@ -54,6 +54,8 @@ impl Engine<'_> {
 
     /// Counts and records an operation that sends no request.
     fn complete_locally(&mut self, client: usize, operation: &Operation) -> Result<(), Failure> {
+        self.clients.close_abandoned(client);
+
         let now = self.host.now();
         self.counts.ops += 1;
         let counts = self.counts.of(operation.kind);
@@ -175,6 +177,8 @@ impl Engine<'_> {
         src: Address,
     ) -> Result<Duration, Failure> {
         let client = operation.client;
+        self.clients.close_abandoned(client);
+
         self.recording
             .record_operation(operation.begun.time, client, Stage::Invoke, |line| {
                 write_operation(operation, line);
@@ -319,14 +323,14 @@ impl Engine<'_> {
             .add_finding(Rule::Stricter, FindingKind::NoFinalReply, text);
     }
 
-    /// Abandons a request whose outcome is unknown. In most workloads, Maelstrom then closes the
-    /// client and continues with a new one.
+    /// Abandons a request whose outcome is unknown. In most workloads, a new client takes over, and
+    /// Maelstrom closes the old one when the next operation begins.
     pub(super) fn abandon(&mut self, operation: &Operation, doubt: Doubt) {
         if !self.load.profile().has_reusable_clients {
             let address = self.clients[operation.client].address;
             let id = self.clients.addresses.last_request(address);
             let sent = operation.begun.time;
-            self.clients.abandoned.insert(id, Abandoned { sent, doubt });
+            self.clients[operation.client].abandoned = Some((id, Abandoned { sent, doubt }));
         }
         self.replace_client(operation.client);
     }

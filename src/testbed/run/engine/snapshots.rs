@@ -89,7 +89,7 @@ impl Engine<'_> {
         let Some((kind, fields)) = Action::Read(node).request(self.options.workload) else {
             return Ok(());
         };
-        let msg_id = self.observations.observer.next_msg_id();
+        let msg_id = self.clients.next_observer_id(node);
         let line = self.observer_line(node, kind, msg_id, |body| write_members(&fields, body));
         self.host.send(node, &line)
     }
