@@ -23,6 +23,7 @@ use crate::explain::causes::ending::{Findings, describe_failure, describe_read};
 use crate::explain::causes::timeline::Exchanges;
 use crate::explain::transcript::{self, Transcript, picture, star};
 use crate::recording::cleanup;
+use crate::recording::event::array_of;
 use crate::recording::reader::{Files, Message, Operation, Party, Recorded};
 use crate::report::store::RunDir;
 use crate::report::store::entry::{Entry, Status};
@@ -34,6 +35,7 @@ use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::Failure;
 use crate::support::terminal::fill;
 use crate::support::words::plural;
+use crate::workloads::transactions::Consistency;
 
 /// The workloads that support stories.
 const WORKLOADS: [Name; 5] = [
@@ -388,8 +390,18 @@ fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, Stri
 /// failing that, the most instructive item.
 fn trace_in_run(dir: &Path, item: Option<&str>) -> Result<String, String> {
     let files = Files::read(dir)?;
-    let run = files.parse();
+    let mut run = files.parse();
+    run.consistency = read_consistency(dir);
     Ok(run.describe_interference() + &causes::explain(&run, item)?.text(&run))
+}
+
+/// The consistency models that the run in `dir` was checked for, if its results name them.
+fn read_consistency(dir: &Path) -> Option<Consistency> {
+    let results = fs::read(dir.join("results.json")).ok()?;
+    let json = Json::parse(results.trim_ascii()).ok()?;
+    let models = array_of(&json, "consistency_models");
+    let names: Vec<&str> = models.iter().filter_map(Json::as_str).collect();
+    Consistency::parse(&names.join(",")).ok()
 }
 
 /// Whether this run has a failure to trace. An interrupted run has none.

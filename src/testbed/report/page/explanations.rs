@@ -36,7 +36,8 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
     if files.size() > MAX_RECORDING {
         return vec![incomplete];
     }
-    let run = files.parse();
+    let mut run = files.parse();
+    run.consistency = result.options.consistency();
     let Ok(all) = causes::explanations(&run) else {
         return Vec::new();
     };

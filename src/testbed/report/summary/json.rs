@@ -39,6 +39,8 @@ impl ExplainedRun {
         let limits = compared(options)
             .iter()
             .map(|each| (each.name, is_met(self.outcome_under(each))));
+        let models = options.consistency();
+        let models = models.map(|models| array(models.names().into_iter().map(string)));
         let broadcasts = counts.kinds.iter().find(|kind| kind.name == "broadcast");
         let latencies = counts.kinds.iter().map(latency);
         let breakdown = self.breakdown.as_ref().map(MessageBreakdown::to_json);
@@ -50,6 +52,7 @@ impl ExplainedRun {
             ("command", string(options.job.name())),
             ("seed", Json::Number(options.seed.to_string().into())),
             ("workload", string(options.workload.name())),
+            ("consistency_models", or_null(models)),
             ("virtual", Json::Bool(options.virtual_time)),
             ("nodes", int(options.nodes.count as u64)),
             ("node_args", strings(&options.nodes.args)),

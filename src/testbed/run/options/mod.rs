@@ -194,7 +194,15 @@ impl Options {
     /// The consistency models to check; `None` if the workload has no transactions.
     pub fn consistency(&self) -> Option<Consistency> {
         let workload_default = workloads::entry(self.workload).consistency?;
-        Some(self.rules.consistency.unwrap_or(workload_default))
+
+        // A script that was written for Maelstrom relies on Maelstrom's default.
+        let is_drop_in = self.job == Job::Test && caller::is_maelstrom();
+        let default = if is_drop_in {
+            Consistency::STRICT_SERIALIZABLE
+        } else {
+            workload_default
+        };
+        Some(self.rules.consistency.unwrap_or(default))
     }
 
     /// Creates the generator of the clients' operations.
