@@ -452,7 +452,7 @@ impl<'a> Spread<'a> {
         let (at, (src, dest), index) = deliveries.max()?;
         let (from, to) = (self.name(src), self.name(dest));
         let kind = self.run.messages[index].kind();
-        let article = article(&kind);
+        let article = article(kind);
         let words = format!("{to} receives it from {from} in {article} `{kind}` (last delivery)");
         Some(Sentence::at_nodes(at.time, &[dest], '*', words).with_message(src, index))
     }
