@@ -35,6 +35,8 @@ pub(super) struct Throw {
     pub place: Option<String>,
     /// The innermost function of the user's, for a trace without lines.
     pub function: Option<String>,
+    /// Whether it is a Rust panic that was printed without a backtrace.
+    pub lacks_backtrace: bool,
 }
 
 impl Throw {
@@ -57,6 +59,9 @@ impl fmt::Display for Throw {
         match (&self.place, &self.function) {
             (Some(place), _) => write!(f, " (at {place})"),
             (None, Some(function)) => write!(f, " (in {function})"),
+            (None, None) if self.lacks_backtrace => {
+                f.write_str(" (in a library; set RUST_BACKTRACE=1 to see your line)")
+            }
             (None, None) => Ok(()),
         }
     }

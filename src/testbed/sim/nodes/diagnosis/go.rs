@@ -10,33 +10,12 @@ use std::collections::BTreeMap;
 
 use crate::support::terminal::strip_controls;
 
-/// The top-level packages of the standard library that a node may be waiting in.
-const STANDARD: [&str; 24] = [
-    "runtime",
-    "internal",
-    "sync",
-    "time",
-    "os",
-    "syscall",
-    "io",
-    "bufio",
-    "context",
-    "log",
-    "fmt",
-    "encoding",
-    "net",
-    "reflect",
-    "sort",
-    "slices",
-    "maps",
-    "iter",
-    "bytes",
-    "strings",
-    "strconv",
-    "container",
-    "math",
-    "panic",
-];
+/// The top-level directories of the standard library's source.
+const STANDARD: &str = "archive bufio bytes cmp compress container context crypto database debug \
+                        embed encoding errors expvar flag fmt go hash html image index internal io \
+                        iter log maps math mime net os path plugin reflect regexp runtime slices \
+                        sort strconv strings sync syscall testing text time unicode unique vendor \
+                        weak";
 
 /// The first words of the lines that start a dump.
 const DUMP_STARTS: [&str; 3] = ["SIGQUIT: ", "fatal error: ", "panic: "];
@@ -62,6 +41,35 @@ impl Location {
             line: rest.split(' ').next()?.parse().ok()?,
             path: format!("{stem}.go"),
         })
+    }
+
+    /// Whether it is in the standard library: in `GOROOT/src/`, or at the start of a path that
+    /// `-trimpath` has made relative.
+    ///
+    /// The name of its `function` cannot decide that, since an inlined closure is named after its
+    /// caller. It only vouches for a `GOROOT` that is not named after Go.
+    fn is_standard(&self, function: &str) -> bool {
+        let starts_with_package = |text: &str| {
+            let first = text.split(['/', '.']).next();
+            STANDARD.split(' ').any(|package| Some(package) == first)
+        };
+        let is_go = |dir: &str| {
+            let name = dir.trim_end_matches(|c: char| !c.is_alphabetic());
+            ["go", "golang"].contains(&name)
+        };
+
+        let Some((root, file)) = self.path.rsplit_once("/src/") else {
+            let dir = self.path.split('/').next().unwrap_or_default();
+            return !dir.contains('.') && starts_with_package(dir) && !self.is_in_main_file();
+        };
+        let is_runtime = function == "panic" || starts_with_package(function);
+        let is_goroot = is_runtime || root.split('/').any(is_go);
+        is_goroot && file.contains('/') && starts_with_package(file) && !self.is_in_main_file()
+    }
+
+    /// Whether it is in a `main.go`. A user's module may well be called `log` or `unique`.
+    fn is_in_main_file(&self) -> bool {
+        self.path.ends_with("/main.go")
     }
 }
 
@@ -109,14 +117,13 @@ impl Stack {
         let is_creator = self.function.starts_with("created by ");
         let function = self.function.trim_start_matches("created by ");
         let name = function.rsplit_once('(').map_or(function, |(name, _)| name);
-        let package = name.split(['.', '/']).next().unwrap_or_default();
         let is_maelstrom = name.contains("jepsen-io/maelstrom/");
         let is_library = is_maelstrom || location.path.contains("@v") || name.contains("vendor/");
 
         self.has_request |= is_maelstrom && !self.is_main;
         self.is_range |= name == "runtime.chanrecv2";
 
-        if !is_library && !STANDARD.contains(&package) {
+        if !is_library && !location.is_standard(name) {
             let is_wrapper = [".func", "wrap", "main.main"]
                 .iter()
                 .any(|it| name.contains(it));

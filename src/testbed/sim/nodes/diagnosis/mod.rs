@@ -5,6 +5,7 @@
 
 mod echoes;
 mod exception;
+mod excerpt;
 mod frames;
 mod go;
 mod go_source;
@@ -24,6 +25,7 @@ use hubcast::message::clip;
 use crate::support::terminal::strip_controls;
 use echoes::{is_continuation, is_echo, may_continue, remove_echoes};
 pub use exception::{Exception, Severity};
+pub use excerpt::Excerpt;
 use go::{Goroutines, Races};
 use traces::{Role, Traces};
 pub use vocabulary::is_fatal;
@@ -48,12 +50,18 @@ const MAX_ERRORS: usize = 100;
 /// How often an error must be logged to be worth quoting.
 const MIN_REPEATS: usize = 5;
 
-/// How the lines start that Node.js prints after any fatal error.
-const FOOTERS: [&str; 2] = ["Node.js v", "(Use `node --trace-uncaught"];
+/// How the lines start that Node.js prints after any fatal error, and Rust after a panic.
+const FOOTERS: [&str; 3] = [
+    "Node.js v",
+    "(Use `node --trace-uncaught",
+    "note: run with `RUST_BACKTRACE",
+];
 
 /// The findings in one node's stderr.
 #[derive(Clone, Debug, Default)]
 pub struct Diagnosis {
+    /// How many bytes the node has written to its log.
+    length: u64,
     /// The last complete lines. Of a Go program's stacks, only the first is kept, and of other
     /// stack traces only the user's frames.
     tail: Vec<u8>,
@@ -85,6 +93,8 @@ impl Diagnosis {
 
     /// Reads the next chunk of stderr.
     pub fn read(&mut self, chunk: &[u8]) {
+        self.length += chunk.len() as u64;
+
         let mut line = std::mem::take(&mut self.partial);
         for part in chunk.split_inclusive(|&byte| byte == b'\n') {
             line.extend_from_slice(&part[..part.len().min(MAX_TAIL - line.len())]);
@@ -162,8 +172,7 @@ impl Diagnosis {
 
     fn end_entry(&mut self) {
         let lines = std::mem::take(&mut self.entry);
-        let lines: Vec<&str> = lines.iter().map(|line| line.trim()).collect();
-        self.count_error(&lines.join(" "));
+        self.count_error(&join_lines(&lines));
     }
 
     /// Counts a log entry if it reads like an error. Entries with the same words count as one.
@@ -198,8 +207,9 @@ impl Diagnosis {
         *count += 1;
     }
 
-    /// Takes over the data races and exceptions of the node's previous process.
+    /// Takes over the log, the data races and the exceptions of the node's previous process.
     pub fn inherit(&mut self, previous: &Diagnosis) {
+        self.length += previous.length;
         self.races.clone_from(&previous.races);
         self.traces.inherit(&previous.traces);
     }
@@ -254,6 +264,12 @@ impl Diagnosis {
         self.goroutines.crash_site().is_some()
     }
 
+    /// The last copy of a message near the end of stderr, clipped.
+    pub fn last_echo(&self) -> Option<String> {
+        let text = strip_controls(&String::from_utf8_lossy(&self.tail));
+        text.lines().rfind(|line| is_echo(line)).map(clip)
+    }
+
     /// A clause about the end of stderr, followed by quoted lines. If the process has ended, the
     /// clause names the error, and the lines are chosen to include it.
     pub fn describe_last_lines(&self, has_ended: bool) -> String {
@@ -265,7 +281,8 @@ impl Diagnosis {
 
         let lines = quotable_lines(&text);
         let earlier = self.describe_earlier_exception(has_ended);
-        let Some(last_line) = lines.last() else {
+        let mut entries = lines.chunk_by(|line, next| is_continuation(line, next));
+        let Some(last_entry) = entries.next_back() else {
             return format!("; its stderr ends with copies of messages only{earlier}");
         };
 
@@ -274,7 +291,7 @@ impl Diagnosis {
             _ if !has_ended => String::new(),
             (Some(exception), _) => format!("; {exception}"),
             (None, Some(crash)) => format!("; {}", self.describe_crash(&lines[crash..])),
-            (None, None) => format!("; it last logged: {}", last_line.trim()),
+            (None, None) => format!("; it last logged: {}", clip(&join_lines(last_entry))),
         };
         if has_ended && lines.len() == 1 {
             return clause + &earlier;
@@ -309,6 +326,12 @@ impl Diagnosis {
             .filter(|it| fatal.is_none_or(|fatal| !fatal.is_like(it)))
             .map_or(String::new(), |it| format!("\nit had logged {it}"))
     }
+}
+
+/// A log entry on one line.
+fn join_lines(lines: &[String]) -> String {
+    let lines: Vec<&str> = lines.iter().map(|line| line.trim()).collect();
+    lines.join(" ")
 }
 
 /// The lines of `text`, clipped, without blank lines, footers and copies of messages.

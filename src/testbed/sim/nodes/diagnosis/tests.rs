@@ -14,7 +14,13 @@ fn diagnose(stderr: &str) -> Diagnosis {
 fn stack(id: usize, reason: &str, frames: &[&str]) -> String {
     let frame = |frame: &&str| {
         let (function, line) = frame.split_once('@').unwrap();
-        format!("{function}(0xc000010000)\n\t/my src/node.go:{line} +0x25\n")
+        let file = match function.split_once('.').unwrap().0 {
+            package @ ("runtime" | "sync" | "syscall" | "time") => {
+                format!("/usr/local/go/src/{package}/{package}.go")
+            }
+            _ => "/my src/node.go".into(),
+        };
+        format!("{function}(0xc000010000)\n\t{file}:{line} +0x25\n")
     };
     let frames: String = frames.iter().map(frame).collect();
     format!("\ngoroutine {id} [{reason}]:\n{frames}")
@@ -318,4 +324,60 @@ fn a_bug_is_recognised_by_its_line_and_not_its_message() {
     };
     assert_eq!(signature(3, "no key 1"), signature(3, "no key 2"));
     assert_ne!(signature(3, "no key 1"), signature(4, "no key 1"));
+}
+
+#[test]
+fn the_standard_library_of_go_is_recognised_by_its_path() {
+    let is_skipped = |function: &str, path: &str| {
+        let stack = format!("{function}()\n\t{path}:7\nmain.list()\n\t/me/list.go:15\n");
+        let stderr = format!("panic: oops\n\ngoroutine 1 [running]:\n{stack}");
+        let text = diagnose(&stderr).describe_last_lines(true);
+        text.starts_with("; panic: oops (at list.go:15)")
+    };
+
+    let inlined = "main.list.Keys[...].func1";
+    for (function, path) in [
+        (inlined, "/usr/lib/go-1.23/src/maps/iter.go"),
+        (
+            inlined,
+            "/opt/homebrew/Cellar/go/1.23.4/libexec/src/maps/iter.go",
+        ),
+        (inlined, "maps/iter.go"),
+        ("regexp.MustCompile", "/sdk/src/regexp/regexp.go"),
+        ("panic", "/sdk/src/runtime/panic.go"),
+    ] {
+        assert!(is_skipped(function, path), "{path} is Go's");
+    }
+    for (function, path) in [
+        ("log/store.Append", "/me/log/store/store.go"),
+        (
+            "node/src/internal/set.Add",
+            "/me/node/src/internal/set/set.go",
+        ),
+        ("main.add", "/home/me/go/src/node/set.go"),
+        ("main.add", "/home/me/go/node/src/log.go"),
+        ("main.add", "unique/main.go"),
+        ("main.add", "go.example.com/node/set.go"),
+    ] {
+        assert!(!is_skipped(function, path), "{path} is the user's");
+    }
+}
+
+#[test]
+fn a_thrown_object_is_quoted_as_a_whole() {
+    let text =
+        diagnose("{\n  code: 13,\n  text: 'no'\n}\n\nNode.js v20.1.0\n").describe_last_lines(true);
+    text.assert_starts_with("; it last logged: { code: 13, text: 'no' }\n");
+}
+
+#[test]
+fn an_excerpt_has_all_of_a_short_log_except_for_the_copies() {
+    let copies = "got {\n  src: 'c1',\n  body: {}\n}\nSent {\"src\":\"n0\"}\n".repeat(500);
+    let log = format!("Thread 1 killed\n\tin gossip\n{copies}tick\n{copies}tick");
+    let expected = "\n  Thread 1 killed\n    in gossip\n  tick (2 times)";
+    assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
+
+    let long: String = (0..50).map(|round| format!("round {round}\n")).collect();
+    assert_eq!(Excerpt::of(long.as_bytes()), Excerpt::TooLong);
+    assert_eq!(Excerpt::of(copies.as_bytes()).variety(), 0);
 }

@@ -16,6 +16,9 @@ const MAX_EXCEPTIONS: usize = 20;
 /// How many lines before a trace are searched for its heading.
 const MAX_HEADING: usize = 6;
 
+/// How many lines an exception's message may have, as when it is a diff of two objects.
+const MAX_MESSAGE_LINES: usize = 200;
+
 /// How many lines other threads may log between a fatal exception and the end of the process.
 const MAX_AFTERMATH: usize = 50;
 
@@ -61,6 +64,8 @@ enum State {
     PanicReason,
     /// After the reason, where a backtrace may follow.
     Backtrace,
+    /// In the exceptions that Java suppressed in favour of the current one.
+    Suppressed,
 }
 
 /// The exceptions in one node's stderr.
@@ -73,6 +78,8 @@ pub struct Traces {
     state: State,
     /// The last few lines since the latest line of a trace.
     recent: VecDeque<String>,
+    /// The last line since then that starts with an exception's type, and how many have followed.
+    named_error: Option<(String, usize)>,
     /// For how many more lines the current exception can explain an exit.
     aftermath: usize,
 }
@@ -83,16 +90,21 @@ impl Traces {
         let role = self
             .read_python(line)
             .or_else(|| self.read_rust(line))
+            .or_else(|| self.skip_suppressed(line))
             .or_else(|| self.read_frame(line));
         if let Some(role) = role {
             self.recent.clear();
+            self.named_error = None;
             self.aftermath = MAX_AFTERMATH;
             return role;
         }
 
         self.aftermath = self.aftermath.saturating_sub(1);
-        if self.aftermath > 0 && is_fatal(line) {
+        if is_fatal(line) {
             self.aftermath = 0;
+            self.named_error = Some((line.into(), 0));
+        } else if let Some((_, age)) = &mut self.named_error {
+            *age += 1;
         }
 
         self.remember(line);
@@ -173,7 +185,10 @@ impl Traces {
                 self.state = State::Backtrace;
                 Some(Role::Text)
             }
-            State::Backtrace if line == "stack backtrace:" => Some(Role::OtherFrame),
+            State::Backtrace if line == "stack backtrace:" => {
+                throw.lacks_backtrace = false;
+                Some(Role::OtherFrame)
+            }
             State::Backtrace if line.starts_with("note: Some details") => Some(Role::OtherFrame),
             State::Backtrace if self.aftermath > 0 => {
                 let frame = Frame::parse_rust_function(line)?;
@@ -198,7 +213,19 @@ impl Traces {
         };
 
         self.current.is_uncaught = true;
+        self.current.last.lacks_backtrace = true;
         self.current.last.place = Frame::parse_place(place).and_then(Frame::into_own);
+    }
+
+    /// Skips Java's suppressed exceptions. Their frames and causes are all indented.
+    fn skip_suppressed(&mut self, line: &str) -> Option<Role> {
+        let is_indented = line.starts_with([' ', '\t']);
+        if is_indented && line.trim_start().starts_with("Suppressed: ") {
+            self.state = State::Suppressed;
+        } else if !is_indented && matches!(self.state, State::Suppressed) {
+            self.state = State::Other;
+        }
+        matches!(self.state, State::Suppressed).then_some(Role::OtherFrame)
     }
 
     /// Reads a frame that starts with "at". Only then is it clear that a heading came before.
@@ -206,7 +233,10 @@ impl Traces {
         let frame = Frame::parse_at(line)?;
         let role = Role::of(&frame);
 
-        let heading = self.recent.iter().rev().find_map(|line| {
+        let named_error = self.named_error.iter();
+        let distant =
+            named_error.filter_map(|(line, age)| (*age < MAX_MESSAGE_LINES).then_some(line));
+        let heading = self.recent.iter().rev().chain(distant).find_map(|line| {
             let is_cause = line.contains("Caused by: ") || line.contains("[cause]: ");
             Some((find_exception(line)?.to_owned(), is_cause))
         });
@@ -282,8 +312,7 @@ fn find_exception(line: &str) -> Option<&str> {
     if let Some(cause) = line.strip_prefix("Caused by: ") {
         return Some(cause);
     }
-    let is_heading = split_words(line).any(is_exception_name) && !line.contains("Suppressed: ");
-    if !is_heading || is_echo(line) {
+    if !split_words(line).any(is_exception_name) || is_echo(line) {
         return None;
     }
 

@@ -60,6 +60,8 @@ pub fn is_fatal(line: &str) -> bool {
     // A name such as `java.io.IOException` or `KeyError`, alone or before a colon.
     let name = line.split(": ").next().unwrap_or(line);
     let name = name.strip_prefix("Uncaught ").unwrap_or(name);
+    // Node.js adds a code: `AssertionError [ERR_ASSERTION]`.
+    let name = name.split_once(" [ERR_").map_or(name, |(name, _)| name);
     let is_name = name
         .chars()
         .all(|c| c.is_alphanumeric() || "._:".contains(c));

@@ -3,24 +3,12 @@
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
-use std::process::Command;
 
 use crate::sim::nodes::file_limit::FILES_PER_NODE;
 use crate::sim::nodes::memory_limit;
 
 /// How many bytes to read when diagnosing a script; enough for most first lines.
 const HEADER_SIZE: u64 = 200;
-
-/// Makes a Rust program's panics print a backtrace, unless the user has decided otherwise. Without
-/// one, a panic in a library does not name the user's line.
-pub fn request_backtraces(command: &mut Command) {
-    let is_set = |name| std::env::var_os(name).is_some();
-    if !is_set("RUST_BACKTRACE") && !is_set("RUST_LIB_BACKTRACE") {
-        command.env("RUST_BACKTRACE", "1");
-        // Capturing one for every error value would slow the node down.
-        command.env("RUST_LIB_BACKTRACE", "0");
-    }
-}
 
 /// The program's first bytes; empty if it is unreadable, though it may still be executable.
 fn read_header(program: &Path) -> Vec<u8> {

@@ -165,7 +165,6 @@ impl Processes {
             command.arg(&self.program);
         }
         command.args(&self.args).current_dir(&self.dir);
-        hints::request_backtraces(&mut command);
 
         let process = Process::start(index, incarnation, command, log, self.sender.clone())
             .map_err(|error| {
