@@ -20,9 +20,10 @@ const ECHO: &str = "workload echo --node-count 1 --time-limit 1 --bin my.sh";
 #[test]
 fn suggests_flushing_when_a_node_buffers_its_output() {
     let text = fail_with_script(&empty_dir("flush"), "cat >rest; echo '{}'", ECHO);
-    let cause = "it wrote nothing to stdout until its stdin was closed: read line by line, and \
-                 flush each line";
-    text.assert_contains(cause);
+    text.assert_contains_all(&[
+        "it wrote nothing to stdout until its stdin was closed: ",
+        "read line by line, and flush each line",
+    ]);
 }
 
 #[test]
@@ -63,4 +64,59 @@ fn a_script_saved_on_windows_is_diagnosed() {
     error("#!/bin/sh\r\nexit\r\n").assert_contains("it has Windows line endings (CRLF)");
     error("#!/usr/bin/env sh\r\nexit\r\n").assert_contains("it has Windows line endings (CRLF)");
     error("\u{feff}#!/bin/sh\nexit\n").assert_contains("a byte-order mark hides its #! line");
+}
+
+#[test]
+fn a_failure_quotes_a_short_log_in_any_language_and_names_a_long_one() {
+    let run = |name, start: &str| {
+        let node = shell_node(r#"*) body='"type":"echo_ok","echo":"wrong"' ;;"#);
+        let node = write_node(name, &format!("{start}\n{node}"));
+        let args = ECHO.replace("my.sh", &node);
+        let stdout = run_command(1, testbed(&empty_dir(name), &args)).stdout;
+
+        stdout.assert_contains("n0's log: target/runs/workload-echo/node-logs/n0.log\n");
+        assert!(stdout.lines().count() < 24, "over one screen:\n{stdout}");
+        stdout
+    };
+
+    let short = run(
+        "short-log",
+        r#"printf 'Thread 1 killed\ngot {"src":"c9"}\n' >&2"#,
+    );
+    short.assert_contains("n0.log\n    Thread 1 killed\n");
+    short.assert_lacks("c9\"}");
+    run("long-log", "seq -f 'round %g' 50 >&2").assert_lacks("round 1");
+}
+
+#[test]
+fn a_crash_fits_one_screen_with_the_last_message() {
+    let script = "read line; seq -f '%0180g' 30 >&2; exit 1";
+    let text = fail_with_script(&empty_dir("long-crash"), script, ECHO);
+    text.assert_contains("the last message sent to it was {");
+
+    let height: usize = text.lines().map(|line| line.len().div_ceil(80)).sum();
+    assert!(height <= 21, "over one screen:\n{text}");
+}
+
+#[test]
+fn backtraces_are_left_to_the_user() {
+    let dir = empty_dir("backtraces");
+    write_program(
+        &dir.join("my.sh"),
+        "#!/bin/sh\necho \"[$RUST_BACKTRACE]\" >&2\n",
+    );
+    let mut command = testbed(&dir, ECHO);
+    command.env_remove("RUST_BACKTRACE");
+    output(command).stderr.assert_contains("it last logged: []");
+}
+
+/// Only Linux shows what a process is doing.
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_node_that_computes_through_init_is_called_slow() {
+    let script = "read line; while :; do :; done & cat >/dev/null; echo '{}'";
+    let text = fail_with_script(&empty_dir("computes"), script, ECHO);
+    text.assert_contains_all(&["the process is slow", "of CPU time"]);
+    text.assert_lacks("flush");
 }

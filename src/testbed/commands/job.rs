@@ -4,7 +4,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use super::{check_for_signal, print, print_error, programs_on_path};
+use super::{check_for_signal, print, print_abort, print_error, programs_on_path};
 use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use crate::explain::ExplainedRun;
 use crate::recording::cleanup::{self, NodeFiles};
@@ -22,6 +22,7 @@ use crate::sim::nodes::program::Kind;
 use crate::sim::nodes::{file_limit, log_warnings, signals};
 use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path, with_path};
+use crate::support::screen;
 
 /// The permission bits that let a file's owner, its group or others execute it.
 const EXECUTE_BITS: u32 = 0o111;
@@ -198,12 +199,21 @@ fn report_abort(
 
     let summary = format!("{} aborted the run", options.node_ids()[node]);
     let outcome = Ranking::of_abort(&failure).outcome();
-    print(&layout.labeled(outcome.style(), outcome.label(), &summary));
-    print_error(&shorten_paths(&failure.text, dir));
-    print(warning);
+    let verdict = layout.labeled(outcome.style(), outcome.label(), &summary);
+    let mut ending = warning.to_owned();
     if options.job == Job::Test {
-        print(&format!("\n{INVALID}\n"));
+        ending += &format!("\n{INVALID}\n");
     }
+
+    print(&verdict);
+    let report = shorten_paths(&failure.text, dir);
+    if layout.is_verbose {
+        print_error(&report);
+    } else {
+        let headline = settings::headline(options, layout);
+        print_abort(&report, screen::height(&(headline + &verdict + &ending)));
+    }
+    print(&ending);
     Ok(false)
 }
 
@@ -395,7 +405,8 @@ fn run_on_maelstrom(
         }
     }
 
-    let result = ExplainedRun::from(maelstrom::run(&options, program, dir)?);
+    let mut result = ExplainedRun::from(maelstrom::run(&options, program, dir)?);
+    result.log_dir = Some(dir.join("store/latest"));
     write_results(&result, dir)?;
     Ok(result)
 }

@@ -2,8 +2,9 @@
 
 use std::io::{self, IsTerminal, Write};
 
-use crate::report::summary::Layout;
+use crate::report::summary::{Brief, Layout};
 use crate::support::args::caller;
+use crate::support::screen::{self, MAX_SENTENCE, Rank};
 use crate::support::terminal;
 
 /// Words that start a command the user may want to copy, in addition to the testbed's own name.
@@ -14,17 +15,42 @@ const GLUE: &str = "\u{fdd0}";
 
 /// Prints an error to stderr, prefixed with the program name. Only terminal output is wrapped.
 pub fn print_error(text: &str) {
-    let program = caller::program_name();
-    let mut text = terminal::strip_controls(&format!("{program}: {text}\n"));
+    let mut text = add_prefix(text);
     if io::stderr().is_terminal() {
-        // Paths in the message come from these strings and may contain spaces.
-        let verbatim: Vec<String> = std::env::args_os()
-            .chain(std::env::current_dir().map(Into::into))
-            .map(|text| text.to_string_lossy().into_owned())
-            .collect();
-        text = wrap(&text, terminal::stderr_width(), &program, &verbatim);
+        text = wrap_for_terminal(&text);
     }
     let _ = io::stderr().write_all(text.as_bytes());
+}
+
+/// Like [`print_error`] for the report of a run that a node aborted, but shortened so that it fits
+/// on one screen with `used` other lines.
+pub fn print_abort(text: &str, used: usize) {
+    let text = add_prefix(text);
+    let (reason, mut parts) = Brief::split_report(&text, |lines| format!("{lines}\n"));
+    parts.insert(0, Rank::Verdict.of(format!("{reason}\n")));
+
+    for part in &mut parts {
+        // A single line can only be shortened once it is wrapped.
+        let is_too_long = part.rank != Rank::Rows && screen::height(&part.text) > MAX_SENTENCE;
+        if io::stderr().is_terminal() || is_too_long {
+            part.text = wrap_for_terminal(&part.text);
+        }
+    }
+    let _ = io::stderr().write_all(screen::fit(&parts, used, false).as_bytes());
+}
+
+fn add_prefix(text: &str) -> String {
+    terminal::strip_controls(&format!("{}: {text}\n", caller::program_name()))
+}
+
+fn wrap_for_terminal(text: &str) -> String {
+    // Paths in the message come from these strings and may contain spaces.
+    let verbatim: Vec<String> = std::env::args_os()
+        .chain(std::env::current_dir().map(Into::into))
+        .map(|text| text.to_string_lossy().into_owned())
+        .collect();
+    let program = caller::program_name();
+    wrap(text, terminal::stderr_width(), &program, &verbatim)
 }
 
 /// Wraps a message without breaking inside a command, a quotation or a `verbatim` string. Indented

@@ -33,6 +33,7 @@ use crate::sim::nodes::program::Program;
 use crate::sim::story::{Action, Story};
 use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::Failure;
+use crate::support::screen;
 use crate::support::terminal::fill;
 use crate::support::words::plural;
 use crate::workloads::transactions::Consistency;
@@ -248,12 +249,33 @@ fn run_with_program(
         text += &Layout::for_stdout(&options).paragraph(0, 0, &finding);
     }
 
+    let layout = Layout::for_stdout(&options);
+    let short_log = result
+        .quote_log(layout)
+        .map(|part| part.text)
+        .filter(|text| {
+            let has_lines = text.lines().count() > 1;
+            !passed && has_lines && screen::height(text) <= screen::LINES
+        });
+    if !passed {
+        let remarks = [
+            result.describe_message_before_crash(),
+            result.describe_cpu_usage(),
+        ];
+        text.extend(
+            remarks
+                .iter()
+                .flatten()
+                .map(|it| layout.paragraph(0, 0, it)),
+        );
+    }
+
     // A transcript has the captions, the reads and the number of messages already.
     if transcript.is_none() {
         text += &describe_captions_and_reads(story, &run);
     }
     if let Some(hidden) = run.describe_hidden_lines(&explanations) {
-        text += &fill(&hidden);
+        text += &short_log.unwrap_or(fill(&hidden));
     }
     if transcript.is_none() {
         text += &describe_traffic(&run);

@@ -3,13 +3,17 @@
 //! | module | content |
 //! |---|---|
 //! | [`causes`] | what happened to an item and why, from any node's recording |
+//! | [`logs`] | what the nodes' logs add to that |
 //! | [`transcript`] | a story run on hubcast's nodes, described event by event |
 
 pub mod causes;
+mod logs;
 pub mod transcript;
 
+use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use crate::recording::reader::{Files, Recorded};
 use crate::run::options::Job;
@@ -18,6 +22,7 @@ use crate::support::{args::caller, screen};
 use crate::workloads::{FindingKind, Role, Rule, entry};
 use causes::retransmissions::count_caused_by_stalls;
 use causes::{Cause, MessageBreakdown};
+use logs::Log;
 
 /// The largest recording to analyse for causes, in bytes. At this size, the analysis takes a few
 /// seconds.
@@ -35,6 +40,12 @@ pub struct ExplainedRun {
     /// What the messages between nodes were for. Only set for a user's node, and only if values can
     /// be recognised in its messages.
     pub breakdown: Option<MessageBreakdown>,
+    /// The last message that a node got before an uncaught error, by the node's name.
+    pub messages_before_crashes: BTreeMap<String, String>,
+    /// The directory that holds `node-logs`.
+    pub log_dir: Option<PathBuf>,
+    /// Caches [`ExplainedRun::most_telling_log`].
+    log: OnceLock<Option<Log>>,
 }
 
 /// The command that traces the run in `dir`, as the user would type it. An item may follow.
@@ -52,6 +63,9 @@ impl From<RunResult> for ExplainedRun {
             causes: Vec::new(),
             trace_command: None,
             breakdown: None,
+            messages_before_crashes: BTreeMap::new(),
+            log_dir: None,
+            log: OnceLock::new(),
         }
     }
 }
@@ -69,6 +83,7 @@ impl ExplainedRun {
     /// message breakdown. Adds a note instead if the recording is too large.
     pub fn new(result: RunResult, dir: &Path) -> ExplainedRun {
         let mut this = ExplainedRun::from(result);
+        this.log_dir = Some(dir.into());
 
         let command = trace_command(dir);
         let is_slow =
@@ -114,6 +129,7 @@ impl ExplainedRun {
         }
         if needs_causes {
             this.find_causes(&run, &command);
+            this.find_messages_before_crashes(&run);
         }
         if needs_breakdown {
             this.breakdown = MessageBreakdown::new(&run);

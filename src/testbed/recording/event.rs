@@ -73,6 +73,8 @@ pub enum RunEvent<'a, Payload> {
     Stall(Stall),
     /// A node had stopped reading its stdin. Recorded at the end of a run with timeouts.
     UnreadInput(StoppedReader),
+    /// A node was computing or waiting for a CPU at the end of a run with timeouts.
+    Busy { node: usize },
     /// The run's first flood, recorded at its end.
     Flood(Flood),
     /// The testbed closed every node's stdin.
@@ -175,6 +177,7 @@ impl<Payload> RunEvent<'_, Payload> {
             RunEvent::StopReading { .. } => "stop-reading",
             RunEvent::Stall(_) => "stall",
             RunEvent::UnreadInput(_) => "unread-input",
+            RunEvent::Busy { .. } => "busy",
             RunEvent::Flood(_) => "flood",
             RunEvent::InputEnd => "input-end",
             RunEvent::Begin => "begin",
@@ -255,6 +258,7 @@ impl RunEvent<'_, &[u8]> {
                 object.int("read_until", stop.read_until.as_micros() as i64);
                 object.int("unread", stop.unread as i64);
             }
+            RunEvent::Busy { node } => object.int("node", *node as i64),
             RunEvent::Flood(flood) => flood.encode(object),
             RunEvent::Values { node, values } => {
                 object.int("node", *node as i64);
@@ -324,6 +328,7 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
                 read_until: Instant::from_micros(count("read_until")?),
                 unread: read_index(line.get("unread")?)?,
             }),
+            "busy" => RunEvent::Busy { node: node()? },
             "flood" => RunEvent::Flood(Flood::decode(line)?),
             "input-end" => RunEvent::InputEnd,
 

@@ -74,6 +74,7 @@ fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<RunEvent<'st
             read_until: Instant::from_micros(4),
             unread: 6,
         }),
+        RunEvent::Busy { node: 1 },
         RunEvent::Flood(Flood {
             pattern: Pattern::Loop,
             src: "n0".into(),
@@ -110,6 +111,7 @@ const LINES: &str = r#"{"t":5,"event":"send","id":7,"message":{"src": "n0"}}
 {"t":5,"event":"stop-reading","node":1,"why":"malformed","line":"\"hi","problem":"not JSON"}
 {"t":5,"event":"stall","node":1,"end":4,"length":3}
 {"t":5,"event":"unread-input","node":1,"read_until":4,"unread":6}
+{"t":5,"event":"busy","node":1}
 {"t":5,"event":"flood","pattern":"loop","src":"n0","dest":"n1","excerpt":"copy","first":7,"copies":900,"start":3,"end":4}
 {"t":5,"event":"input-end"}
 {"t":5,"event":"begin"}

@@ -9,7 +9,13 @@ pub const LINES: usize = 23;
 pub const TIMELINE_LINES: usize = 12;
 
 /// The most lines that one [`Rank::Verdict`] or [`Rank::Cause`] part may use.
-const MAX_SENTENCE: usize = 7;
+pub const MAX_SENTENCE: usize = 7;
+
+/// How many lines a [`Rank::Quote`] leaves for the [`Rank::Rows`], if they need them.
+const MIN_ROWS: usize = 4;
+
+/// A line with this indent is part of a quotation.
+const QUOTE_INDENT: &str = "    ";
 
 /// A line with this indent continues a timeline's row.
 const CONTINUATION: &str = "             ";
@@ -21,6 +27,10 @@ pub enum Rank {
     Verdict,
     /// Says what went wrong, and is shortened if need be.
     Cause,
+    /// A sentence, then [indented](QUOTE_INDENT) lines that are shown only if they all fit.
+    ErrorQuote,
+    /// The same for lines that may be harmless, which must leave room for some rows.
+    Quote,
     /// Messages or quoted output, shortened if need be.
     Rows,
     /// Shown if it fits.
@@ -32,9 +42,11 @@ pub enum Rank {
 }
 
 impl Rank {
-    pub const ALL: [Rank; 6] = [
+    pub const ALL: [Rank; 8] = [
         Rank::Verdict,
         Rank::Cause,
+        Rank::ErrorQuote,
+        Rank::Quote,
         Rank::Rows,
         Rank::Detail,
         Rank::Aside,
@@ -69,6 +81,9 @@ pub fn height(text: &str) -> usize {
 pub fn fit(parts: &[Part], used: usize, is_verbose: bool) -> String {
     let mut shown: Vec<String> = parts.iter().map(|part| part.text.clone()).collect();
     let mut room = LINES.saturating_sub(used);
+    let rows = parts.iter().filter(|part| part.rank == Rank::Rows);
+    let reserved = MIN_ROWS.min(rows.map(|part| height(&part.text)).sum());
+
     for rank in Rank::ALL.into_iter().filter(|_| !is_verbose) {
         for (text, _) in shown
             .iter_mut()
@@ -78,6 +93,9 @@ pub fn fit(parts: &[Part], used: usize, is_verbose: bool) -> String {
             *text = match rank {
                 Rank::Verdict => shorten(text, MAX_SENTENCE),
                 Rank::Cause => shorten(text, room.min(MAX_SENTENCE)),
+                Rank::ErrorQuote if height(text) <= room => std::mem::take(text),
+                Rank::Quote if height(text) + reserved <= room => std::mem::take(text),
+                Rank::ErrorQuote | Rank::Quote => shorten(&remove_quotation(text), room),
                 Rank::Rows => shorten(text, room),
                 Rank::Detail | Rank::Aside if height(text) <= room => std::mem::take(text),
                 Rank::Detail | Rank::Aside | Rank::Verbose => String::new(),
@@ -86,6 +104,13 @@ pub fn fit(parts: &[Part], used: usize, is_verbose: bool) -> String {
         }
     }
     shown.concat()
+}
+
+fn remove_quotation(text: &str) -> String {
+    let lines = text.split_inclusive('\n');
+    lines
+        .take_while(|line| !line.starts_with(QUOTE_INDENT))
+        .collect()
 }
 
 /// Replaces the middle rows of `text` with dots, so that it takes up at most `max` lines.
@@ -116,6 +141,19 @@ fn shorten(text: &str, max: usize) -> String {
 mod tests {
     use super::*;
     use crate::test_text::Text;
+
+    #[test]
+    fn a_quotation_is_shown_whole_or_not_at_all() {
+        let parts = [
+            Rank::Rows.of("row\n".repeat(12)),
+            Rank::Quote.of("  log:\n    one\n    two\n"),
+        ];
+        fit(&parts, LINES - 7, false).assert_ends_with("row\n  log:\n    one\n    two\n");
+        fit(&parts, LINES - 6, false).assert_ends_with("row\n  log:\n");
+
+        let parts = [parts[0].clone(), Rank::ErrorQuote.of(&parts[1].text)];
+        assert_eq!(fit(&parts, LINES - 3, false), parts[1].text);
+    }
 
     #[test]
     fn the_least_important_lines_make_room() {

@@ -98,6 +98,11 @@ fn find_crashed_node(options: &Options, log: &str, dir: &Path) -> Option<Failure
     }
     let last_lines = diagnosis.describe_last_lines(true);
     let file = file.display();
-    let text = format!("{name} crashed with exit status {status}{last_lines}\nfull log: {file}");
+    let mut text =
+        format!("{name} crashed with exit status {status}{last_lines}\nfull log: {file}");
+    // Maelstrom leaves no recording that the testbed can read.
+    if let Some(message) = diagnosis.last_echo() {
+        text += &format!("\nthe last message that it logged: {message}");
+    }
     Some(Failure::of(node, text))
 }

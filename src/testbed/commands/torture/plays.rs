@@ -370,6 +370,8 @@ pub fn check(story: &BuiltIn, result: &ExplainedRun, files: &Files) -> Option<Fi
         result.show_cause(&cause, Some(sentence), layout)
     });
     evidence.extend(stderr);
+    let cpu = result.describe_cpu_usage();
+    evidence.extend(cpu.map(|it| Rank::Cause.of(layout.paragraph(2, 2, &it))));
     evidence.extend(
         result
             .describe_flood()

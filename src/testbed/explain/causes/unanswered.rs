@@ -17,6 +17,7 @@ use super::timeline::{Exchanges, Focus, count_kinds};
 use super::{Explanation, input};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, Unread};
+use crate::sim::nodes::cpu;
 use crate::sim::nodes::stalls::{LONG_DELAY, time_held_up};
 use crate::support::words::{duration, plural, seconds};
 use crate::workloads::{FindingKind, Mark};
@@ -447,13 +448,23 @@ impl<'a> Requests<'a> {
         let was_writing = self.sent_after(first.message.sent).any(|each| {
             each.sent.time > first.message.sent.time + LONG_DELAY && each.sent < closed
         });
-        let hint = if was_writing {
-            ", although it kept sending other messages"
-        } else {
-            ": flush each line"
-        };
         let name = self.name;
-        let text = format!("{name} replied to {count} only after its stdin was closed{hint}.");
+        let text = if self.run.busy_nodes.contains(&self.node) {
+            format!(
+                "{name} is slow: it was still computing or waiting for a CPU when the run ended, \
+                 and only then replied to {count}."
+            )
+        } else {
+            let hint = if was_writing {
+                ", although it kept sending other messages".into()
+            } else {
+                format!(
+                    ": {}",
+                    cpu::advise_flushing("flush each line", cpu::is_measurable())
+                )
+            };
+            format!("{name} replied to {count} only after its stdin was closed{hint}.")
+        };
         let failure = (FindingKind::NoReply, "were answered when the input ended");
         Some(self.report(failure, text, &[first], None))
     }

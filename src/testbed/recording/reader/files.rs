@@ -205,6 +205,7 @@ impl<'a> Recorded<'a> {
                 stop.read_until = self.since_begin(stop.read_until);
                 self.stopped_readers.push(stop);
             }
+            RunEvent::Busy { node } => self.busy_nodes.push(node),
             RunEvent::Flood(mut flood) => {
                 flood.period.start = self.since_begin(flood.period.start);
                 flood.period.end = self.since_begin(flood.period.end);

@@ -56,13 +56,15 @@ pub struct Recorded<'a> {
     pub stalls: Vec<Stall>,
     /// The nodes that had stopped reading their stdin, where the testbed could measure that.
     pub stopped_readers: Vec<StoppedReader>,
+    /// The nodes that were computing or waiting for a CPU at the end, with the same proviso.
+    pub busy_nodes: Vec<usize>,
     /// The first flood that the nodes caused.
     pub flood: Option<Flood>,
     /// Indices into [`Recorded::operations`] where the testbed replaced a client.
     pub replaced_clients: Vec<usize>,
     /// Where the story begins. Anything earlier is its setup and warm-up.
     pub began: Mark,
-    /// When the nodes' stdin was closed. Any later output had been stuck in a buffer.
+    /// When the nodes' stdin was closed. Any later output was slow, or stuck in a buffer.
     pub input_ended: Option<Mark>,
     /// The consistency models for transactions, if the caller knows them.
     pub consistency: Option<Consistency>,

@@ -14,6 +14,7 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
     if result.fails() {
         remarks.extend(result.describe_stuck_goroutines());
         remarks.extend(result.describe_logged_error());
+        remarks.extend(result.describe_cpu_usage());
     }
     let problems = result.problem_texts();
     let said = warnings.iter().chain(&problems);

@@ -21,7 +21,12 @@ pub struct Brief {
 impl Brief {
     /// Splits the report of an aborted run into its first line, which is the reason, and the rest.
     pub fn split_abort(failure: &Failure, layout: Layout) -> (&str, Vec<Part>) {
-        let mut lines = failure.text.lines();
+        Brief::split_report(&failure.text, |lines| layout.paragraph(2, 2, lines))
+    }
+
+    /// The same for a report's `text`. `lay_out` formats each part, and ends it with a newline.
+    pub fn split_report(text: &str, lay_out: impl Fn(&str) -> String) -> (&str, Vec<Part>) {
+        let mut lines = text.lines();
         let reason = lines.next().unwrap_or_default();
         let lines: Vec<&str> = lines.collect();
         // Indented lines quote the node's stderr.
@@ -33,7 +38,7 @@ impl Brief {
                 } else {
                     Rank::Cause
                 };
-                rank.of(layout.paragraph(2, 2, &lines.join("\n")))
+                rank.of(lay_out(&lines.join("\n")))
             });
         (reason, parts.collect())
     }

@@ -70,6 +70,13 @@ impl ExplainedRun {
         ))
     }
 
+    /// Gives the nodes' CPU time, if slowness can cause a finding and they were busy.
+    pub fn describe_cpu_usage(&self) -> Option<String> {
+        let cpu = self.counts.cpu.as_ref().filter(|cpu| cpu.is_high())?;
+        let may_be_slow = self.ranking().kinds().any(|kind| kind.may_be_slowness());
+        may_be_slow.then(|| cpu.describe(&self.options.node_ids()))
+    }
+
     /// Describes the number of stalls and the worst one; `None` if there were none.
     fn describe_stalls(&self) -> Option<String> {
         let stalls = &self.counts.stalls;

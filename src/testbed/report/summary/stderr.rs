@@ -1,23 +1,13 @@
 //! Reports what the nodes have [said on stderr](crate::sim::nodes::diagnosis).
 
-use std::iter::zip;
-
 use super::Layout;
 use crate::explain::{ExplainedRun, causes};
-use crate::sim::nodes::diagnosis::{Diagnosis, Exception, Severity};
+use crate::sim::nodes::diagnosis::{Exception, Severity};
 use crate::support::screen::{Part, Rank};
+use crate::support::terminal::strip_controls;
 use crate::workloads::FindingKind;
 
 impl ExplainedRun {
-    /// Each node's name and diagnosis, starting with the node that the first cause is about.
-    fn diagnoses(&self) -> impl Iterator<Item = (String, &Diagnosis)> {
-        let mut all = Vec::from_iter(zip(self.options.node_ids(), &self.counts.diagnoses));
-        let first = self.causes.first().and_then(|cause| cause.node);
-        let first = first.filter(|node| *node < all.len());
-        all.rotate_left(first.unwrap_or_default());
-        all.into_iter()
-    }
-
     /// Reports the first data race that Go's race detector found.
     pub fn describe_race(&self) -> Option<String> {
         self.diagnoses().find_map(|(name, diagnosis)| {
@@ -47,7 +37,47 @@ impl ExplainedRun {
             is_main || has_no_wrong_reply,
         );
         let error = show(self.describe_logged_error(), is_main || has_exception);
-        stuck.into_iter().chain(error).collect()
+        let message = show(self.describe_message_before_crash(), true);
+        let log = self.quote_log(layout);
+        [stuck, error, message, log].into_iter().flatten().collect()
+    }
+
+    /// Names a node's log, and quotes it unless it is long. `None` if a parser has found something
+    /// better.
+    pub fn quote_log(&self, layout: Layout) -> Option<Part> {
+        let findings = [
+            self.describe_race(),
+            self.describe_stuck_goroutines(),
+            self.describe_logged_error(),
+        ];
+        if findings.iter().any(Option::is_some) {
+            return None;
+        }
+
+        let log = self.most_telling_log()?;
+        let (name, path, lines) = (&log.node, log.path.display(), log.excerpt.quote());
+        // A path must not be wrapped, even at a space.
+        let heading = strip_controls(&format!("  {name}'s log: {path}"));
+        let quote = |line: &String| {
+            let indent = 4 + line.len() - line.trim_start().len();
+            layout.paragraph(indent, indent + 2, line.trim_start())
+        };
+
+        let rank = if log.excerpt.has_error() {
+            Rank::ErrorQuote
+        } else {
+            Rank::Quote
+        };
+        Some(rank.of(heading + "\n" + &String::from_iter(lines.iter().map(quote))))
+    }
+
+    /// Quotes the last message that a node got before the uncaught error that is reported.
+    pub fn describe_message_before_crash(&self) -> Option<String> {
+        let (name, _) = self.find_exception(Severity::Uncaught)?;
+        let message = self.messages_before_crashes.get(&name)?;
+        Some(format!(
+            "the last message sent to {name} before that was {message}"
+        ))
     }
 
     /// Quotes the error that is most likely to explain a failure.

@@ -66,6 +66,8 @@ impl ExplainedRun {
             let mut commands = self.trace_commands();
             parts.extend(commands.next().map(|command| Rank::Cause.of(command)));
             parts.extend(commands.map(|command| Rank::Aside.of(command)));
+        } else if let Some(text) = self.describe_cpu_usage() {
+            parts.push(Rank::Cause.of(layout.paragraph(2, 2, &text)));
         }
         parts
     }
@@ -130,7 +132,8 @@ impl ExplainedRun {
     pub(super) fn closing_paragraphs(&self, layout: Layout) -> Vec<Part> {
         let indented = |text: &str| layout.paragraph(2, 2, text);
         let ranking = self.ranking();
-        let mut paragraphs = Vec::new();
+        let cpu = self.describe_cpu_usage();
+        let mut paragraphs = Vec::from_iter(cpu.map(|text| Rank::Cause.of(indented(&text))));
         for violation in &self.verdict.linearizability_violations {
             let text: String = violation
                 .text()

@@ -5,7 +5,7 @@ use super::faults::State;
 use super::replies::type_of;
 use crate::recording::event::RunEvent;
 use crate::run::result::RunResult;
-use crate::sim::nodes::is_reply;
+use crate::sim::nodes::{Overdue, is_reply};
 use crate::sim::world::services::describe_key;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::ids;
@@ -18,8 +18,8 @@ use hubcast::message::clip;
 const COMMON_LINE_LIMIT: usize = 64 << 10;
 
 impl Engine<'_> {
-    /// Records a flood and, if replies are missing, the nodes that have stopped reading. `failure`
-    /// is what ended the run early, if anything did.
+    /// Records a flood and, if replies are missing, the nodes that are busy or have stopped
+    /// reading. `failure` is what ended the run early, if anything did.
     pub(super) fn record_input(&mut self, failure: Option<&Failure>) -> Result<(), Failure> {
         let now = self.host.now();
         self.counts.flood = self.transport.floods.find(&self.counts.timeouts).cloned();
@@ -32,7 +32,11 @@ impl Engine<'_> {
             None => !self.counts.timeouts.is_empty(),
         };
         if lacks_replies {
+            self.counts.busy_nodes = self.host.busy_nodes();
             self.counts.stopped_readers = self.host.stopped_readers();
+        }
+        for &node in &self.counts.busy_nodes {
+            self.recording.record(now, RunEvent::Busy { node })?;
         }
         for &stop in &self.counts.stopped_readers {
             self.recording.record(now, RunEvent::UnreadInput(stop))?;
@@ -62,12 +66,19 @@ impl Engine<'_> {
 
     /// Adds context to a node's failure: how it exited, what Maelstrom would do, and the first
     /// problem that preceded it.
-    pub(super) fn explain_failure(&mut self, failure: Failure) -> Failure {
+    pub(super) fn explain_failure(
+        &mut self,
+        failure: Failure,
+        overdue: Option<Overdue>,
+    ) -> Failure {
         let Some(node) = failure.node else {
             return failure;
         };
-        let owes_reply = failure.kind == FailureKind::NoReply;
-        let end = self.host.exit_report(node, owes_reply);
+        let mut end = self.host.exit_report(node, overdue);
+        if let Some(cpu) = self.counts.cpu.as_ref().filter(|_| overdue.is_some()) {
+            let first_line = end.find('\n').unwrap_or(end.len());
+            end.insert_str(first_line, &format!("; {}", cpu.describe(&self.node_ids)));
+        }
 
         // Nothing may follow a quoted line, or it would look like part of the node's output.
         let has_quote = failure.text.contains('\n');
@@ -107,7 +118,12 @@ impl Engine<'_> {
         let unrequested = slot.unrequested_reply.as_ref();
         if let Some((_, explanation)) = unrequested.filter(|(kind, _)| exit_report.contains(kind)) {
             text += &format!("\n{explanation}");
-        } else if failure.kind == FailureKind::Died && !last_line.is_empty() {
+        }
+
+        // Otherwise the failure has named the request, or goes on to quote the unread input.
+        let may_have_crashed = failure.kind != FailureKind::NoReply || self.has_exception(node);
+        let has_stopped = self.counts.stopped_readers.iter().any(|it| it.node == node);
+        if may_have_crashed && !has_stopped && !last_line.is_empty() {
             let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
             text += &format!("\nthe last message sent to it was {quoted}");
         }

@@ -28,6 +28,7 @@ mod matching;
 mod net_log;
 mod network;
 mod observations;
+mod overdue;
 mod phases;
 mod probe;
 mod progress;
@@ -172,15 +173,17 @@ impl<'a> Engine<'a> {
     /// cannot be written, or if the testbed receives a signal.
     pub fn run(mut self) -> Result<(RunResult, Recording), Failure> {
         let result = self.run_phases();
+        let end = self.host.now();
         self.progress.clear();
 
         // An aborted run needs this evidence too.
         self.record_stalls()?;
         self.record_input(result.as_ref().err())?;
-        if let Err(failure) = result {
+        if let Err(mut failure) = result {
             self.recording.flush()?;
+            let overdue = self.examine_timeout(&mut failure, end);
             let failure = self.explain_ignored_topology(failure)?;
-            return Err(self.explain_failure(failure));
+            return Err(self.explain_failure(failure, overdue));
         }
 
         // Whatever the probe makes the nodes log is not part of the run.
@@ -235,6 +238,7 @@ impl<'a> Engine<'a> {
     /// Counts and records the machine's stalls since the load began.
     fn record_stalls(&mut self) -> Result<(), Failure> {
         self.counts.backlogs = self.host.backlogs();
+        self.counts.cpu = self.host.cpu_usage();
         self.counts.final_start = self.clients.final_start;
         self.counts.stalls = self.host.stalls();
         self.counts

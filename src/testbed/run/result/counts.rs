@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::Finding;
 use crate::recording::flood::Flood;
+use crate::sim::nodes::cpu::CpuUsage;
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::intake::StoppedReader;
 use crate::sim::nodes::stalls::Stall;
@@ -179,6 +180,11 @@ pub struct Counts {
     pub messages_from_stalls: u64,
     /// The periods when the testbed could not keep up with the nodes' output.
     pub backlogs: Vec<Range<Instant>>,
+    /// `None` for nodes in memory, and where it cannot be measured.
+    pub cpu: Option<CpuUsage>,
+    /// The nodes that were computing or waiting for a CPU at the end. Only measured if replies are
+    /// missing.
+    pub busy_nodes: Vec<usize>,
     /// The first flood that the nodes caused.
     pub flood: Option<Flood>,
     /// The nodes that had stopped reading their stdin. Only measured if replies are missing.

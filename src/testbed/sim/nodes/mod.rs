@@ -6,12 +6,14 @@
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
 //! | [`lesson`], [`sans_io`] | the lesson's nodes in memory |
 //! | [`simulation`] | adapts in-memory nodes to [`Host`] |
+//! | [`cpu`] | the CPU time that processes use |
 //! | [`diagnosis`] | crashes, races and stuck goroutines in a node's stderr |
 //! | [`intake`] | how far a process has read its stdin |
 //! | [`file_limit`], [`memory_limit`] | what `ulimit -n` and `ulimit -v` mean for a run |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
 pub mod cluster;
+pub mod cpu;
 pub mod diagnosis;
 pub mod disk;
 pub mod file_limit;
@@ -31,17 +33,30 @@ pub mod stalls;
 use std::io;
 use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use crate::sim::story::Action;
 use crate::sim::world::network::DropReason;
 use crate::support::failure::Failure;
 use crate::support::ids;
+use cpu::CpuUsage;
 use diagnosis::Diagnosis;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 use intake::StoppedReader;
 pub use node_log::{NodeLog, log_path, log_warnings, read_log, read_log_since};
 use stalls::Stall;
+
+/// What a node was doing when its reply to `init` or `topology` was due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Overdue {
+    /// It was computing, or waiting for a CPU.
+    Busy,
+    /// It was about to reply, and did so this much later.
+    Late(Duration),
+    /// It was not seen to do anything.
+    Silent,
+}
 
 /// A run's nodes and clock.
 pub trait Host {
@@ -111,6 +126,16 @@ pub trait Host {
         Vec::new()
     }
 
+    /// The nodes' CPU usage so far; `None` where that cannot be measured.
+    fn cpu_usage(&self) -> Option<CpuUsage> {
+        None
+    }
+
+    /// The nodes that are computing or waiting for a CPU. Empty where that cannot be measured.
+    fn busy_nodes(&self) -> Vec<usize> {
+        Vec::new()
+    }
+
     /// The periods when the testbed could not keep up with the nodes' output.
     fn backlogs(&self) -> Vec<Range<Instant>> {
         Vec::new()
@@ -142,8 +167,8 @@ pub trait Host {
     }
 
     /// Reports whether a node is running or how it exited, with its last log lines. If a reply is
-    /// outstanding, also says whether the reply was stuck in a buffer.
-    fn exit_report(&mut self, _node: usize, _owes_reply: bool) -> String {
+    /// overdue, also says whether the node was slow, or the reply was stuck in a buffer.
+    fn exit_report(&mut self, _node: usize, _overdue: Option<Overdue>) -> String {
         "the node runs in memory".into()
     }
 }

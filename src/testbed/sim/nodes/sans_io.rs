@@ -133,7 +133,7 @@ impl Host for SansIoHost {
         self.run_turn(node, &lines)
     }
 
-    fn exit_report(&mut self, _node: usize, _owes_reply: bool) -> String {
+    fn exit_report(&mut self, _node: usize, _overdue: Option<super::Overdue>) -> String {
         "the node runs in memory and has no log".into()
     }
 }

@@ -165,7 +165,7 @@ impl Host for Simulation {
         Ok(())
     }
 
-    fn exit_report(&mut self, _node: usize, _owes_reply: bool) -> String {
+    fn exit_report(&mut self, _node: usize, _overdue: Option<super::Overdue>) -> String {
         "the node runs in memory; its log is in the run's directory".into()
     }
 }

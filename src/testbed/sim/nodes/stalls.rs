@@ -12,6 +12,9 @@
 //! a stall counts only if the nodes' process groups used less than a quarter of the total CPU time.
 //! A sleeping node is not waiting for a CPU, so it does not stall.
 //!
+//! **Starting nodes.** Many runtimes that start at once keep each other waiting, which says nothing
+//! about the program. So until its `init_ok`, a node stalls whenever it wants a CPU and has none.
+//!
 //! **Suspension.** A stopped testbed (after Ctrl-Z, say) neither runs nor waits for a CPU. Busy
 //! nodes cannot cause this, so it always counts as a stall.
 
@@ -22,6 +25,7 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant as Clock};
 
+use super::cpu::{self, NodeUsage};
 use super::locked;
 use hubcast::time::Instant;
 
@@ -111,12 +115,55 @@ pub struct Watch {
 
 #[derive(Debug)]
 struct Shared {
-    /// The nodes' process groups.
-    groups: Mutex<Vec<u32>>,
+    nodes: Mutex<Vec<Watched>>,
     stalls: Mutex<Vec<Stall>>,
     /// The time up to which `stalls` is complete.
     sampled_at: Mutex<Clock>,
     is_over: AtomicBool,
+}
+
+/// What is known about one node.
+#[derive(Clone, Debug, Default)]
+struct Watched {
+    /// Its current process group.
+    group: u32,
+    /// Whether that process has yet to send `init_ok`.
+    is_starting: bool,
+    /// The CPU time of each process group that it has had.
+    used: BTreeMap<u32, Duration>,
+    /// See [`NodeUsage::waited`].
+    waited: Duration,
+    /// Its own last [`SAMPLES`] samples, newest first.
+    samples: VecDeque<Sample>,
+}
+
+impl Watched {
+    /// Adds a sample, and returns for how long the node stalled in it. `all` has the samples of
+    /// all nodes together.
+    fn add_sample(&mut self, own: Sample, all: &VecDeque<Sample>, processors: u32) -> Duration {
+        self.samples.push_front(own);
+        self.samples.truncate(SAMPLES);
+
+        let wait = own.wait;
+        if is_stall(wait, all, processors) {
+            return wait;
+        }
+        if self.is_starting {
+            // Threads that wait for their own node's other threads are not held up.
+            let Sample { used, time, .. } = Sample::spanning(wait, &self.samples);
+            return wait.min(time.max(wait).saturating_sub(used));
+        }
+        if wait > MARGIN {
+            self.waited += wait;
+        }
+        Duration::ZERO
+    }
+
+    /// Whether it computed or waited for a CPU during at least half of its last samples.
+    fn was_busy(&self) -> bool {
+        let active: Duration = self.samples.iter().map(|it| it.used + it.wait).sum();
+        2 * active > self.samples.iter().map(|it| it.time).sum()
+    }
 }
 
 impl Watch {
@@ -124,7 +171,7 @@ impl Watch {
     /// spawned.
     pub fn start(began: Clock) -> Watch {
         let shared = Arc::new(Shared {
-            groups: Mutex::default(),
+            nodes: Mutex::default(),
             stalls: Mutex::default(),
             sampled_at: Mutex::new(began),
             is_over: AtomicBool::default(),
@@ -137,13 +184,38 @@ impl Watch {
         }
     }
 
-    /// Sets the process group to watch for a node.
+    /// Sets the process group of a node that has just been started.
     pub fn watch_group(&self, node: usize, group: u32) {
-        let mut groups = locked(&self.shared.groups);
-        if groups.len() <= node {
-            groups.resize(node + 1, 0);
+        let mut nodes = locked(&self.shared.nodes);
+        if nodes.len() <= node {
+            nodes.resize(node + 1, Watched::default());
         }
-        groups[node] = group;
+        nodes[node].group = group;
+        nodes[node].is_starting = true;
+    }
+
+    /// Notes that a node has sent `init_ok`.
+    pub fn end_start(&self, node: usize) {
+        locked(&self.shared.nodes)[node].is_starting = false;
+    }
+
+    /// Each node's CPU usage so far.
+    pub fn cpu_usage(&self) -> Vec<NodeUsage> {
+        self.shared.update_cpu_times();
+        let usage = |node: &Watched| NodeUsage {
+            used: node.used.values().sum(),
+            waited: node.waited,
+        };
+        locked(&self.shared.nodes).iter().map(usage).collect()
+    }
+
+    /// The nodes that are computing or waiting for a CPU, or were for most of the last second.
+    pub fn find_busy_nodes(&self) -> Vec<usize> {
+        let nodes = locked(&self.shared.nodes).clone();
+        // The samples lack a wait that has not ended, and threads that have only just begun.
+        let runnable = cpu::find_runnable(&self.shared.groups());
+        let is_busy = |node: &Watched| node.was_busy() || runnable.contains(&node.group);
+        (0..nodes.len()).filter(|at| is_busy(&nodes[*at])).collect()
     }
 
     /// All stalls so far, including a suspension that has only just ended.
@@ -171,6 +243,19 @@ impl Drop for Watch {
 }
 
 impl Shared {
+    fn groups(&self) -> Vec<u32> {
+        locked(&self.nodes).iter().map(|it| it.group).collect()
+    }
+
+    fn update_cpu_times(&self) {
+        let times = cpu::measure_groups(&self.groups());
+        for node in locked(&self.nodes).iter_mut() {
+            // A member that exits without being reaped by another takes its time with it.
+            let known = node.used.entry(node.group).or_default();
+            *known = times.get(&node.group).map_or(*known, |it| *it.max(known));
+        }
+    }
+
     /// Samples how long each thread waited for a CPU, and collects stalls until the run ends.
     fn watch(&self, began: Clock) {
         let processors = thread::available_parallelism().map_or(1, usize::from) as u32;
@@ -186,17 +271,21 @@ impl Shared {
             let late = sleep_start.elapsed().saturating_sub(SAMPLE_INTERVAL);
 
             // Nodes restart and spawn threads, so the list of threads goes out of date.
-            let is_new = *locked(&self.groups) != groups;
+            let is_new = self.groups() != groups;
             if is_new || last_search.is_none_or(|at: Clock| at.elapsed() > SEARCH_INTERVAL) {
-                groups.clone_from(&locked(&self.groups));
+                groups = self.groups();
                 threads.search(&groups);
+                self.update_cpu_times();
                 last_search = Some(Clock::now());
             }
 
-            let (waits, used) = threads.measure();
+            let mut measured = threads.measure();
+            let testbed = measured.remove(&None).unwrap_or_default();
+            let time = sleep_start.elapsed();
             samples.push_front(Sample {
-                used,
-                time: sleep_start.elapsed(),
+                used: measured.values().map(|it| it.used).sum(),
+                wait: Duration::ZERO,
+                time,
             });
             samples.truncate(SAMPLES);
 
@@ -209,50 +298,63 @@ impl Shared {
             was_active = active;
             let is_suspended = stopped >= SUSPENSION;
 
-            // The key `None` stands for the testbed. Oversleeping counts as a wait too.
-            let mut testbed_wait = waits.get(&None).copied().unwrap_or_default().max(late);
+            let mut stalled = Vec::new();
+            for (index, node) in locked(&self.nodes).iter_mut().enumerate() {
+                let own = measured.remove(&Some(index)).unwrap_or_default();
+                let time = node.add_sample(Sample { time, ..own }, &samples, processors);
+                stalled.push((Some(index), time));
+            }
+
+            // Oversleeping counts as a wait too.
+            let testbed_wait = testbed.wait.max(late);
             if is_suspended {
-                testbed_wait = testbed_wait.max(stopped);
+                stalled.push((None, testbed_wait.max(stopped)));
+            } else if is_stall(testbed_wait, &samples, processors) {
+                stalled.push((None, testbed_wait));
             }
 
             let end = Instant::ZERO + (now - began);
-            let found = waits
-                .into_iter()
-                .filter(|(node, _)| node.is_some())
-                .chain([(None, testbed_wait)])
-                .map(|(node, time)| Stall { node, end, time })
-                .filter(|stall| {
-                    (is_suspended && stall.node.is_none())
-                        || is_stall(stall.time, &samples, processors)
-                });
-            locked(&self.stalls).extend(found);
+            let found = stalled.into_iter().filter(|(_, time)| *time > MARGIN);
+            locked(&self.stalls).extend(found.map(|(node, time)| Stall { node, end, time }));
             *locked(&self.sampled_at) = now;
         }
     }
 }
 
 /// CPU usage between two samples.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Sample {
-    /// The nodes' CPU time, summed over all threads.
+    /// The CPU time, summed over all threads.
     used: Duration,
+    /// The longest wait of any one thread.
+    wait: Duration,
     /// The time since the previous sample.
     time: Duration,
+}
+
+impl Sample {
+    /// Merges as many of the newest `samples` as a wait has lasted. The OS reports a wait only once
+    /// it ends, so it may span several.
+    fn spanning(wait: Duration, samples: &VecDeque<Sample>) -> Sample {
+        let mut merged = Sample {
+            wait,
+            ..Sample::default()
+        };
+        for sample in samples {
+            merged.used += sample.used;
+            merged.time += sample.time;
+            if merged.time >= wait {
+                break;
+            }
+        }
+        merged
+    }
 }
 
 /// Whether a wait is a stall: longer than the margin, while the nodes used less than a quarter of
 /// the total CPU time. `samples` is ordered newest first.
 fn is_stall(wait: Duration, samples: &VecDeque<Sample>, processors: u32) -> bool {
-    // The OS reports a wait only once it ends, so it may span several samples.
-    let mut used = Duration::ZERO;
-    let mut time = Duration::ZERO;
-    for sample in samples {
-        used += sample.used;
-        time += sample.time;
-        if time >= wait {
-            break;
-        }
-    }
+    let Sample { used, time, .. } = Sample::spanning(wait, samples);
     wait > MARGIN && used < time.min(wait) * processors / 4
 }
 
@@ -280,6 +382,16 @@ pub fn list_processes() -> impl Iterator<Item = (u32, u32)> {
         let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
         Some((id, parse_group(&stat)?))
     })
+}
+
+/// The state of each of a process's threads, as the letter that `ps` shows.
+pub(super) fn list_thread_states(process: u32) -> String {
+    let threads = list_numeric_entries(&format!("/proc/{process}/task"));
+    let read_state = |thread| {
+        let stat = std::fs::read_to_string(format!("/proc/{process}/task/{thread}/stat"));
+        parse_state(&stat.ok()?)
+    };
+    threads.into_iter().filter_map(read_state).collect()
 }
 
 /// Those of these process groups that the machine is not holding up: they sleep, or they get CPU
@@ -316,12 +428,11 @@ impl Activity {
     fn of(group: u32) -> Activity {
         let mut activity = Activity::default();
         for (process, _) in list_processes().filter(|(_, other)| *other == group) {
-            for thread in list_numeric_entries(&format!("/proc/{process}/task")) {
-                let dir = format!("/proc/{process}/task/{thread}");
-                let stat = std::fs::read_to_string(format!("{dir}/stat")).unwrap_or_default();
-                activity.states.extend(parse_state(&stat));
+            activity.states += &list_thread_states(process);
 
-                let [ran, _] = read_times(&format!("{dir}/schedstat")).unwrap_or_default();
+            for thread in list_numeric_entries(&format!("/proc/{process}/task")) {
+                let path = format!("/proc/{process}/task/{thread}/schedstat");
+                let [ran, _] = read_times(&path).unwrap_or_default();
                 activity.used += Duration::from_nanos(ran);
             }
         }
@@ -389,23 +500,21 @@ impl Threads {
         self.threads = found;
     }
 
-    /// Returns the longest thread wait in each node and in the testbed since the last call, along
-    /// with the nodes' total CPU time.
-    fn measure(&mut self) -> (BTreeMap<Option<usize>, Duration>, Duration) {
-        let (mut waits, mut used) = (BTreeMap::new(), Duration::ZERO);
+    /// Samples each node and the testbed (`None`) since the last call, without a [`Sample::time`].
+    fn measure(&mut self) -> BTreeMap<Option<usize>, Sample> {
+        let mut samples: BTreeMap<Option<usize>, Sample> = BTreeMap::new();
         for (path, (node, before)) in self.threads.iter_mut() {
             let Some(now) = read_times(path) else {
                 continue;
             };
             let [ran, waited] = [0, 1].map(|at| now[at].saturating_sub(before[at]));
-            let longest: &mut Duration = waits.entry(*node).or_default();
-            *longest = Duration::from_nanos(waited).max(*longest);
-            if node.is_some() {
-                used += Duration::from_nanos(ran);
-            }
             *before = now;
+
+            let sample = samples.entry(*node).or_default();
+            sample.used += Duration::from_nanos(ran);
+            sample.wait = sample.wait.max(Duration::from_nanos(waited));
         }
-        (waits, used)
+        samples
     }
 }
 
@@ -432,13 +541,45 @@ mod tests {
         assert_eq!(describe_waits(&stalls, 1), "");
     }
 
+    fn sample(used: u64, wait: u64) -> Sample {
+        let [used, wait, time] = [used, wait, 40].map(ms);
+        Sample { used, wait, time }
+    }
+
+    #[test]
+    fn waiting_for_busy_nodes_is_a_stall_only_before_init_ok() {
+        let stalled_and_waited = |is_starting, own| {
+            let mut node = Watched {
+                is_starting,
+                ..Watched::default()
+            };
+            let stalled = node.add_sample(own, &[sample(80, 0)].into(), 2);
+            [stalled, node.waited].map(|time| time.as_millis())
+        };
+
+        assert_eq!(stalled_and_waited(false, sample(4, 36)), [0, 36]);
+        assert_eq!(stalled_and_waited(true, sample(4, 36)), [36, 0]);
+        // Its own threads have taken both CPUs.
+        assert_eq!(stalled_and_waited(true, sample(80, 36)), [0, 0]);
+    }
+
+    #[test]
+    fn a_node_that_computes_or_waits_is_busy() {
+        let was_busy = |last: Sample| {
+            let samples = [last; SAMPLES].into();
+            let node = Watched {
+                samples,
+                ..Watched::default()
+            };
+            node.was_busy()
+        };
+        let samples = [sample(40, 0), sample(1, 39), sample(2, 3)];
+        assert_eq!(samples.map(was_busy), [true, true, false]);
+    }
+
     #[test]
     fn a_wait_is_a_stall_unless_the_nodes_were_busy() {
-        let sample = |used| Sample {
-            used: ms(used),
-            time: ms(40),
-        };
-        let samples = |used: &[u64]| used.iter().copied().map(sample).collect();
+        let samples = |used: &[u64]| used.iter().map(|&used| sample(used, 0)).collect();
         assert!(is_stall(ms(12), &samples(&[5, 80, 80]), 2));
         assert!(is_stall(ms(12), &samples(&[20]), 8));
         assert!(is_stall(ms(90), &samples(&[14, 14, 14, 80]), 2));
@@ -478,7 +619,7 @@ mod tests {
         let is_busy = (0..60_000).any(|_| {
             threads.search(&[node.id()]);
             thread::sleep(ms(1));
-            used += threads.measure().1;
+            used += threads.measure()[&Some(0)].used;
             used > ms(20)
         });
         assert!(is_busy, "expected over 20 ms of CPU time, got {used:?}");

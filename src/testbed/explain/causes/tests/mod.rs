@@ -254,6 +254,20 @@ fn a_slow_node_is_not_told_to_flush() {
 }
 
 #[test]
+fn a_node_that_was_computing_is_called_slow() {
+    let reply = r#"{"type":"read_ok","in_reply_to":1}"#;
+    let files = files(&format!(
+        "100 c0 n0 read ?\n9000 input-end\n9000 n0 c0 {reply}"
+    ));
+    let mut run = files.parse();
+    run.busy_nodes.push(0);
+
+    let conclusion = &unanswered::find_silences(&run)[0].explanation.conclusion;
+    conclusion.assert_starts_with("n0 is slow");
+    conclusion.assert_lacks("flush");
+}
+
+#[test]
 fn an_ignored_node_is_not_blamed_for_its_silence() {
     let text = "100 c0 n0 broadcast 6\n300 c0 n0 read ?\n400 c0 n0 read ?\n900 c1 n1 read []";
     let files = files(text);

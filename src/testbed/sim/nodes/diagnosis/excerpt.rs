@@ -11,7 +11,7 @@ use std::path::Path;
 use hubcast::message::clip;
 
 use super::echoes::{is_continuation, is_echo};
-use super::vocabulary::split_words;
+use super::vocabulary::{is_error_word, is_exception_name, split_words};
 use super::{Diagnosis, join_lines};
 use crate::support::screen;
 use crate::support::terminal::strip_controls;
@@ -74,16 +74,23 @@ impl Excerpt {
         BTreeSet::from_iter(words).len()
     }
 
-    /// The indented lines, each after a newline; empty if the log is too long.
-    pub fn quote(&self) -> String {
+    /// Whether any of the lines to show reads like an error.
+    pub fn has_error(&self) -> bool {
+        let is_error = |word: &str| is_error_word(word) || is_exception_name(word);
+        let lines = self.quote();
+        lines.iter().flat_map(|it| split_words(it)).any(is_error)
+    }
+
+    /// The lines to show, with their counts; none if the log is too long.
+    pub fn quote(&self) -> Vec<String> {
         let Excerpt::Whole(lines) = self else {
-            return String::new();
+            return Vec::new();
         };
         let quote = |(line, count): &(String, usize)| {
             let line = line.replace('\t', "  ");
             match count {
-                1 => format!("\n  {line}"),
-                _ => format!("\n  {line} ({count} times)"),
+                1 => line,
+                _ => format!("{line} ({count} times)"),
             }
         };
         lines.iter().map(quote).collect()

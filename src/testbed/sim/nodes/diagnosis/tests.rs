@@ -215,7 +215,7 @@ fn a_stack_trace_is_reduced_to_its_error_and_the_users_line() {
         assert_eq!(format!("{:?}: {found}", found.severity()), expected);
 
         let crash = diagnose(trace).describe_last_lines(true);
-        crash.assert_starts_with(&format!("; {found}\n"));
+        assert_eq!(crash.lines().next(), Some(&*format!("; {found}")));
         crash.assert_lacks("stack backtrace:");
         for library in ["/lib/python", "java.base", "node:internal", "core::"] {
             crash.assert_lacks(library);
@@ -374,7 +374,7 @@ fn a_thrown_object_is_quoted_as_a_whole() {
 fn an_excerpt_has_all_of_a_short_log_except_for_the_copies() {
     let copies = "got {\n  src: 'c1',\n  body: {}\n}\nSent {\"src\":\"n0\"}\n".repeat(500);
     let log = format!("Thread 1 killed\n\tin gossip\n{copies}tick\n{copies}tick");
-    let expected = "\n  Thread 1 killed\n    in gossip\n  tick (2 times)";
+    let expected = ["Thread 1 killed", "  in gossip", "tick (2 times)"];
     assert_eq!(Excerpt::of(log.as_bytes()).quote(), expected);
 
     let long: String = (0..50).map(|round| format!("round {round}\n")).collect();

@@ -5,27 +5,41 @@
 use super::Processes;
 use super::hints::script_hint;
 use super::process::End;
+use crate::sim::nodes::cpu::{self, advise_flushing};
 use crate::sim::nodes::stalls::describe_waits;
-use crate::sim::nodes::{Host, is_reply, locked, log_warnings, memory_limit};
+use crate::sim::nodes::{Host, Overdue, is_reply, locked, log_warnings, memory_limit};
+use crate::support::words::duration;
 use hubcast::json::Json;
 
 impl Processes {
     /// Implements [`Host::exit_report`].
-    pub(super) fn examine_failed_node(&mut self, index: usize, owes_reply: bool) -> String {
+    pub(super) fn examine_failed_node(&mut self, index: usize, overdue: Option<Overdue>) -> String {
         let partial_line = self.partial_line(index);
         let node = &mut self.nodes[index];
         let has_output = locked(&node.pipes.partial_line).is_some();
-        if !has_output && node.pipes.is_stdout_open() {
+        let is_running = node.pipes.is_stdout_open();
+
+        let slowness = match overdue {
+            Some(Overdue::Late(time)) => Some(format!(": it replied {} later", duration(time))),
+            Some(Overdue::Busy) if !node.ignores_input() => Some(format!(
+                ", or stuck in a loop: it was computing or waiting for a CPU{partial_line}"
+            )),
+            _ => None,
+        };
+        if is_running && let Some(slowness) = slowness {
+            return self.examine_slow_node(index, &slowness);
+        }
+        if is_running && !has_output {
             return self.examine_silent_node(index, &partial_line);
         }
 
         let last_lines = node.last_log_lines(false);
-        if owes_reply && node.pipes.is_stdout_open() {
-            let has_replied = self.provoke_reply(index);
-            let reply = if has_replied {
-                " and replied only after its stdin was closed: flush each line"
+        if is_running && overdue.is_some() {
+            let reply = if overdue == Some(Overdue::Silent) && self.provoke_reply(index) {
+                let advice = advise_flushing("flush each line", cpu::is_measurable());
+                format!(" and replied only after its stdin was closed: {advice}")
             } else {
-                ""
+                String::new()
             };
             self.dump_goroutines_of(index..index + 1);
             let rest = last_lines + &self.log_hint(index) + &self.describe_goroutines(index);
@@ -33,6 +47,17 @@ impl Processes {
         }
 
         self.end_and_describe(index, &partial_line, has_output)
+    }
+
+    /// Describes a node that needed more time. Its stdin stays open, because a reply after closing
+    /// it would look as if it had been buffered.
+    fn examine_slow_node(&mut self, index: usize, slowness: &str) -> String {
+        let last_lines = self.nodes[index].last_log_lines(false) + &self.log_hint(index);
+        let waits = describe_waits(&self.watch.stalls(), index);
+
+        self.dump_goroutines_of(index..index + 1);
+        let stuck = self.describe_goroutines(index);
+        format!("the process is slow{slowness}{waits}{last_lines}{stuck}")
     }
 
     /// Finds out why a running node has never written to stdout.
@@ -50,9 +75,11 @@ impl Processes {
         // Output that appears only at EOF means that the node buffers its input or output.
         self.close_stdin_of(index..index + 1);
         let cause = if locked(&self.nodes[index].pipes.partial_line).is_some() {
-            " until its stdin was closed: read line by line, and flush each line"
+            let advice = "read line by line, and flush each line";
+            let advice = advise_flushing(advice, cpu::is_measurable());
+            format!(" until its stdin was closed: {advice}")
         } else {
-            ", even after its stdin was closed"
+            ", even after its stdin was closed".into()
         };
 
         self.dump_goroutines_of(index..index + 1);

@@ -30,14 +30,16 @@ use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::thread;
 use std::time::Duration;
 
+use super::cpu::{self, CpuUsage};
 use super::diagnosis::Diagnosis;
 use super::intake::StoppedReader;
 use super::stalls::{Stall, Watch};
-use super::{Host, NodeLog, file_limit, locked, log_path, signals};
+use super::{Host, NodeLog, Overdue, file_limit, locked, log_path, signals};
 use crate::support::failure::{Failure, FailureKind, describe_path};
 use crate::support::words::plural;
 pub use hints::{build_hint, error_hint};
 use hints::{is_plain_script, script_hint};
+use hubcast::json::Json;
 use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
 use log::StderrSink;
@@ -236,7 +238,10 @@ impl Host for Processes {
             }
 
             return match event.kind {
-                EventKind::Line(line) => Ok(Some((node, line))),
+                EventKind::Line(line) => {
+                    self.watch_for_init_ok(node, &line);
+                    Ok(Some((node, line)))
+                }
                 EventKind::TooLong => {
                     let text = format!("wrote a malformed line: more than {MAX_LINE} bytes");
                     Err(Failure::of(node, text).with_kind(FailureKind::MalformedLine))
@@ -280,6 +285,18 @@ impl Host for Processes {
         self.watch.stalls()
     }
 
+    fn cpu_usage(&self) -> Option<CpuUsage> {
+        cpu::is_measurable().then(|| CpuUsage {
+            nodes: self.watch.cpu_usage(),
+            elapsed: self.started.elapsed(),
+            processors: thread::available_parallelism().map_or(1, usize::from),
+        })
+    }
+
+    fn busy_nodes(&self) -> Vec<usize> {
+        self.watch.find_busy_nodes()
+    }
+
     fn backlogs(&self) -> Vec<Range<Instant>> {
         self.backlogs.clone()
     }
@@ -320,12 +337,27 @@ impl Host for Processes {
         self.close_stdin_of(0..self.nodes.len())
     }
 
-    fn exit_report(&mut self, index: usize, owes_reply: bool) -> String {
-        self.examine_failed_node(index, owes_reply)
+    fn exit_report(&mut self, index: usize, overdue: Option<Overdue>) -> String {
+        self.examine_failed_node(index, overdue)
     }
 }
 
 impl Processes {
+    /// Tells the watch when a node has started, because its waits count differently until then.
+    fn watch_for_init_ok(&mut self, index: usize, line: &[u8]) {
+        let node = &mut self.nodes[index];
+        if node.has_started {
+            return;
+        }
+
+        let message = Json::parse(line).unwrap_or(Json::Null);
+        let kind = message.get("body").and_then(|body| body.get("type"));
+        if kind.and_then(Json::as_str) == Some("init_ok") {
+            node.has_started = true;
+            self.watch.end_start(index);
+        }
+    }
+
     /// Waits up to `time` for the next event, and keeps track of backlogs: the periods in which
     /// the nodes wrote faster than the engine read.
     fn next_event(&mut self, time: Duration) -> Option<StdoutEvent> {

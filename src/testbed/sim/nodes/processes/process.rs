@@ -36,6 +36,8 @@ pub struct Process {
     stdin: Weak<File>,
     pub pipes: Arc<Pipes>,
     pub intake: Intake,
+    /// Whether it has sent `init_ok`.
+    pub has_started: bool,
     /// Whether the testbed has paused it.
     pub is_paused: bool,
     /// Whether the node's stderr was open when it was killed; `None` until then.
@@ -135,6 +137,7 @@ impl Process {
             stdin: Arc::downgrade(&stdin),
             pipes: Arc::default(),
             intake: Intake::default(),
+            has_started: false,
             is_paused: false,
             was_running: None,
         };

@@ -1,0 +1,92 @@
+//! Evidence from the nodes' logs that needs more than a [`Diagnosis`].
+
+use std::cmp::Reverse;
+use std::path::PathBuf;
+
+use hubcast::message::clip;
+
+use super::ExplainedRun;
+use crate::recording::reader::{Party, Recorded};
+use crate::sim::nodes::diagnosis::{Diagnosis, Excerpt, is_fatal};
+use crate::sim::nodes::log_path;
+
+/// How many bytes of all logs together are searched for lines other than copies of messages.
+const MAX_SEARCHED: u64 = 32 << 20;
+
+/// A node's log.
+#[derive(Clone, Debug)]
+pub struct Log {
+    pub node: String,
+    pub path: PathBuf,
+    pub excerpt: Excerpt,
+}
+
+impl ExplainedRun {
+    /// Each node's name and diagnosis, starting with the node that the first cause is about.
+    pub fn diagnoses(&self) -> impl Iterator<Item = (String, &Diagnosis)> {
+        let names = self.options.node_ids().into_iter();
+        let mut all = Vec::from_iter(names.zip(&self.counts.diagnoses));
+        let first = self.causes.first().and_then(|cause| cause.node);
+        let first = first.filter(|node| *node < all.len());
+        all.rotate_left(first.unwrap_or_default());
+        all.into_iter()
+    }
+
+    /// The log that has the most to tell; `None` if the nodes logged only copies of messages.
+    pub fn most_telling_log(&self) -> Option<&Log> {
+        let dir = self.log_dir.as_ref()?;
+        let budget = MAX_SEARCHED / self.options.nodes.count as u64;
+        let read = |(node, diagnosis): (String, &Diagnosis)| {
+            let path = log_path(dir, &node);
+            let excerpt = Excerpt::read(&path, diagnosis, budget);
+            Log {
+                node,
+                path,
+                excerpt,
+            }
+        };
+
+        let find = || {
+            let logs = self.diagnoses().map(read);
+            logs.filter(|log| log.excerpt.variety() > 0)
+                .min_by_key(|log| Reverse(log.excerpt.variety()))
+        };
+        self.log.get_or_init(find).as_ref()
+    }
+
+    pub(super) fn find_messages_before_crashes(&mut self, run: &Recorded<'_>) {
+        let nodes = run.nodes.iter().zip(&self.counts.diagnoses).enumerate();
+        let quotes = nodes.filter_map(|(node, (name, diagnosis))| {
+            Some((
+                name.clone(),
+                quote_message_before_crash(run, node, diagnosis)?,
+            ))
+        });
+        self.messages_before_crashes = quotes.collect();
+    }
+}
+
+/// Quotes the last message that a node got before it lost a thread or a task to an uncaught error.
+fn quote_message_before_crash(
+    run: &Recorded<'_>,
+    node: usize,
+    diagnosis: &Diagnosis,
+) -> Option<String> {
+    let crash = diagnosis.exception().filter(|it| it.is_crash())?;
+    // Runtimes put a thread's name before the error, and Rust puts the reason on its own line.
+    let is_error = |line: &str| {
+        let is_panic = is_fatal(line) && line.contains(" panicked at ");
+        is_panic || line.ends_with(crash.text())
+    };
+    let logged = run.read_log(node).iter().find(|it| is_error(&it.text))?.at;
+
+    let received = run
+        .messages
+        .iter()
+        .filter(|it| it.dest == Party::Node(node));
+    let last = received
+        .filter(|it| it.arrived.is_some_and(|at| at.time <= logged))
+        .max_by_key(|it| it.arrived)?;
+    let body = clip(&last.body.load().to_string());
+    Some(format!("{body} from {}", run.name(last.src)))
+}
