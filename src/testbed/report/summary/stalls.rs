@@ -72,9 +72,10 @@ impl ExplainedRun {
 
     /// Gives the nodes' CPU time, if slowness can cause a finding and they were busy.
     pub fn describe_cpu_usage(&self) -> Option<String> {
-        let cpu = self.counts.cpu.as_ref().filter(|cpu| cpu.is_high())?;
+        let cpu = self.counts.cpu.as_ref()?;
+        let were_busy = cpu.is_high() || !self.counts.busy_nodes.is_empty();
         let may_be_slow = self.ranking().kinds().any(|kind| kind.may_be_slowness());
-        may_be_slow.then(|| cpu.describe(&self.options.node_ids()))
+        (were_busy && may_be_slow).then(|| cpu.describe(&self.options.node_ids()))
     }
 
     /// Describes the number of stalls and the worst one; `None` if there were none.
