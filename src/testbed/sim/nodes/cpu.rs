@@ -7,7 +7,7 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
-use super::stalls::{list_processes, list_thread_states};
+use super::procfs::{list_processes, list_thread_states};
 use crate::support::words::plural;
 
 /// The unit of CPU time in `/proc/PID/stat`: Linux's `USER_HZ` is 100.

@@ -22,6 +22,7 @@ pub mod lesson;
 pub mod memory_limit;
 mod node_log;
 pub mod processes;
+mod procfs;
 pub mod program;
 pub mod queue;
 mod rlimit;

@@ -27,6 +27,7 @@ use std::time::{Duration, Instant as Clock};
 
 use super::cpu::{self, NodeUsage};
 use super::locked;
+use super::procfs::{list_numeric_entries, list_processes, list_thread_states, read_times};
 use hubcast::time::Instant;
 
 /// Waiting longer than this for a CPU counts as a stall. In real time, values may also miss the
@@ -366,34 +367,6 @@ struct Threads {
     threads: BTreeMap<String, (Option<usize>, [u64; 2])>,
 }
 
-/// Lists a directory's numeric entries.
-fn list_numeric_entries(dir: &str) -> Vec<u32> {
-    std::fs::read_dir(dir)
-        .into_iter()
-        .flatten()
-        .flatten()
-        .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
-        .collect()
-}
-
-/// Lists each process and its group. Empty without `/proc`.
-pub fn list_processes() -> impl Iterator<Item = (u32, u32)> {
-    list_numeric_entries("/proc").into_iter().filter_map(|id| {
-        let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
-        Some((id, parse_group(&stat)?))
-    })
-}
-
-/// The state of each of a process's threads, as the letter that `ps` shows.
-pub(super) fn list_thread_states(process: u32) -> String {
-    let threads = list_numeric_entries(&format!("/proc/{process}/task"));
-    let read_state = |thread| {
-        let stat = std::fs::read_to_string(format!("/proc/{process}/task/{thread}/stat"));
-        parse_state(&stat.ok()?)
-    };
-    threads.into_iter().filter_map(read_state).collect()
-}
-
 /// Those of these process groups that the machine is not holding up: they sleep, or they get CPU
 /// time. Watches them for up to a second. Empty without `/proc`.
 pub fn find_unhindered(groups: &[u32]) -> Vec<u32> {
@@ -445,29 +418,6 @@ impl Activity {
             self.states.contains('S') && self.states.chars().all(|it| "SZ".contains(it));
         is_asleep || self.used >= before.used + BUSY_TIME
     }
-}
-
-/// Extracts the state from a `stat` file.
-fn parse_state(stat: &str) -> Option<char> {
-    let (_, rest) = stat.rsplit_once(')')?;
-    rest.trim_start().chars().next()
-}
-
-/// Extracts the process group from a `stat` file.
-fn parse_group(stat: &str) -> Option<u32> {
-    // The name in parentheses may contain anything. State, parent and group follow it.
-    let (_, rest) = stat.rsplit_once(')')?;
-    rest.split_whitespace().nth(2)?.parse().ok()
-}
-
-/// Parses a `schedstat` file into nanoseconds spent running and waiting to run.
-fn parse_times(schedstat: &str) -> Option<[u64; 2]> {
-    let mut numbers = schedstat.split_whitespace().map(str::parse);
-    Some([numbers.next()?.ok()?, numbers.next()?.ok()?])
-}
-
-fn read_times(path: &str) -> Option<[u64; 2]> {
-    parse_times(&std::fs::read_to_string(path).ok()?)
 }
 
 /// How long this thread has been running or waiting for a CPU; zero if the OS does not say.
@@ -623,16 +573,6 @@ mod tests {
             used > ms(20)
         });
         assert!(is_busy, "expected over 20 ms of CPU time, got {used:?}");
-    }
-
-    #[test]
-    fn parses_proc_files_with_any_process_name() {
-        let stat = "4711 (a node) of (mine)) S 1 4700 4700 0 -1";
-        assert_eq!(parse_group(stat), Some(4700));
-        assert_eq!(parse_state(stat), Some('S'));
-        assert_eq!(parse_group("nonsense"), None);
-        assert_eq!(parse_times("1200345 88000 17\n"), Some([1_200_345, 88_000]));
-        assert_eq!(parse_times(""), None);
     }
 
     #[test]
