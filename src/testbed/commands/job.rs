@@ -359,7 +359,7 @@ fn write_early_end(options: &Options, failure: &Failure, warning: Option<&str>, 
 
     // Scripts print the tail of this log.
     let _ = std::fs::write(dir.join("jepsen.log"), format!("{failure}\n"));
-    let _ = page::write_failure(options, &failure.text, warning, dir);
+    let _ = page::write_failure(options, failure, warning, dir);
 }
 
 fn write_results(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {

@@ -198,7 +198,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
                 failure.node.is_some_and(|node| node < options.nodes.count),
                 "the failure should blame a node: {failure}"
             );
-            page::write_failure(&options, &failure.text, None, dir).unwrap();
+            page::write_failure(&options, &failure, None, dir).unwrap();
             return false;
         }
     };

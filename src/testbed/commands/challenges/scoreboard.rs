@@ -22,6 +22,9 @@ const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
 /// 3e, with a repeat of each.
 const MAX_TABLE: usize = 11;
 
+/// Up to this many failed challenges, the screen gives the reason for each.
+const MAX_REASONS: usize = 2;
+
 /// Executes the chosen runs with `runner` and prints the scoreboard with `print`. Rows appear in
 /// order, as soon as they are final. `finish` takes each final summary and returns the run's
 /// report, if any. `all_reports` is the path to print if there are several. Returns whether every
@@ -190,12 +193,15 @@ fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> 
     let total = describe_total(challenges, results, worst.unwrap_or(Outcome::Fail));
     parts.push(Rank::Verdict.of(total));
     for it in &others {
-        let min_rank = match shown {
-            _ if is_shown(it) => Rank::Verdict,
-            Some(run) if run.number() == it.run.number() => Rank::Cause,
-            _ => Rank::Detail,
+        let is_same_challenge = shown.is_some_and(|run| run.number() == it.run.number());
+        let lower = |rank: Rank| match rank {
+            _ if is_shown(it) => rank,
+            // A few failures all keep their reason, even if the evidence has to make room.
+            Rank::Verdict if not_passed.len() <= MAX_REASONS => Rank::Cause,
+            _ if is_same_challenge => rank.max(Rank::Cause),
+            _ => rank.max(Rank::Detail),
         };
-        parts.extend(it.notes().map(|part| part.rank.max(min_rank).of(part.text)));
+        parts.extend(it.notes().map(|part| lower(part.rank).of(part.text)));
     }
     parts
 }

@@ -34,10 +34,14 @@ use std::io;
 use std::iter::zip;
 use std::path::Path;
 
+use hubcast::json::Json;
+
 use crate::explain::{ExplainedRun, trace_command};
 use crate::report::INTERRUPTED;
 use crate::report::style;
 use crate::run::options::Options;
+use crate::run::result::Ranking;
+use crate::support::failure::Failure;
 use crate::support::html::escape_html;
 use crate::support::words::plural;
 use data::{Member, data};
@@ -90,15 +94,15 @@ pub fn write(result: &ExplainedRun, warning: Option<&str>, dir: &Path) -> io::Re
 /// If a file cannot be read or written.
 pub fn write_failure(
     options: &Options,
-    failure: &str,
+    failure: &Failure,
     warning: Option<&str>,
     dir: &Path,
 ) -> io::Result<()> {
-    let result = recount(options, failure, dir)?;
+    let mut members = findings::members_after_early_end(warning);
     // The report opens where the run ended.
-    let mut ended = findings::members_after_early_end(warning);
-    ended.push(("has_failed", "true".into()));
-    fs::write(dir.join("report.html"), render(&result, dir, ended)?)
+    members.push(("has_failed", "true".into()));
+    let label = Ranking::of_abort(failure).outcome().label();
+    write_early_end(options, label, &failure.text, members, dir)
 }
 
 /// Writes `report.html` for a run that a signal stopped. It shows `reason` in place of a verdict.
@@ -113,14 +117,23 @@ pub fn write_interruption(
     dir: &Path,
 ) -> io::Result<()> {
     let summary = format!("the run was {reason}, so nothing was checked");
-    let result = recount(options, &summary, dir)?;
+    let members = findings::members_after_early_end(warning);
+    write_early_end(options, INTERRUPTED, &summary, members, dir)
+}
 
-    let verdict = format!("{INTERRUPTED}: {summary}");
-    let results = result.to_json_with_verdict(INTERRUPTED);
-    let mut members = findings::members_after_early_end(warning);
+/// Writes the report of a run that no checker has seen, with this verdict.
+fn write_early_end(
+    options: &Options,
+    label: &str,
+    summary: &str,
+    mut members: Vec<Member>,
+    dir: &Path,
+) -> io::Result<()> {
+    let result = recount(options, summary, dir)?;
+    let verdict = format!("{label}: {summary}");
     members.extend([
-        ("results", results.to_string()),
-        ("outcome", string(INTERRUPTED)),
+        ("results", result.to_json_with_verdict(label).to_string()),
+        ("outcome", string(label)),
         ("verdict", string(&verdict)),
     ]);
     let data = data(&result, dir, members)?;
@@ -129,39 +142,37 @@ pub fn write_interruption(
     fs::write(dir.join("report.html"), page)
 }
 
-/// Updates the `trace` commands in the report of a run that has moved from `old` to `new`.
+/// Updates the `trace` commands in the report and the results of a run that has moved from `old` to `new`.
 ///
 /// # Errors
 ///
-/// If the report cannot be read or written.
+/// If a file cannot be read or written.
 pub fn redirect_commands(old: &Path, new: &Path) -> io::Result<()> {
-    let path = new.join("report.html");
-    // The real Maelstrom's runs have no report.
-    if !path.exists() {
-        return Ok(());
-    }
-
     // A command ends with its line or its JSON string, or goes on with an item.
-    let in_data = |command: &str, end: &str| {
-        let json = escape_for_script(&string(command));
-        format!("{}{end}", &json[..json.len() - 1])
-    };
-    let in_text = |command: &str, end: &str| escape_html(command) + end;
+    let unclosed = |json: String, end: &str| format!("{}{end}", &json[..json.len() - 1]);
     let forms = |dir| {
         let command = trace_command(dir);
+        let in_results = || Json::String(command.as_str().into()).to_string();
+        let in_data = || escape_for_script(&string(&command));
         [
-            in_data(&command, " "),
-            in_data(&command, "\""),
-            in_text(&command, " "),
-            in_text(&command, "\n"),
+            unclosed(in_results(), " "),
+            unclosed(in_data(), " "),
+            unclosed(in_data(), "\""),
+            escape_html(&command) + " ",
+            escape_html(&command) + "\n",
         ]
     };
 
-    let mut page = fs::read_to_string(&path)?;
-    for (old, new) in zip(forms(old), forms(new)) {
-        page = page.replace(&old, &new);
+    // The real Maelstrom's runs have no report, and an aborted run has no results.
+    let paths = ["report.html", "results.json"].map(|name| new.join(name));
+    for path in paths.iter().filter(|path| path.exists()) {
+        let mut text = fs::read_to_string(path)?;
+        for (old, new) in zip(forms(old), forms(new)) {
+            text = text.replace(&old, &new);
+        }
+        fs::write(path, text)?;
     }
-    fs::write(path, page)
+    Ok(())
 }
 
 /// Renders a run's report. `others` are the optional members of its data.
@@ -221,10 +232,10 @@ mod tests {
     use crate::recording::MESSAGES;
     use crate::recording::event::text_of;
     use crate::run::result::{Counts, RunResult};
+    use crate::support::failure::FailureKind;
     use crate::test_text::Text;
     use crate::tests::in_scratch_dir;
     use crate::workloads::Verdict;
-    use hubcast::json::Json;
 
     fn empty_run(line: &str) -> RunResult {
         RunResult::new(&run_options(line), Counts::default(), Verdict::default())
@@ -278,6 +289,24 @@ mod tests {
     }
 
     #[test]
+    fn a_start_that_stalls_explain_is_inconclusive_in_the_report_too() {
+        for (was_stalled, label) in [(false, "FAIL"), (true, "INCONCLUSIVE")] {
+            let timeout = Failure::of(0, "n0 is late").with_kind(FailureKind::NoReply);
+            let failure = Failure {
+                was_stalled,
+                ..timeout
+            };
+            let page = in_scratch_dir(|dir| {
+                fs::create_dir_all(dir).unwrap();
+                fs::write(dir.join(MESSAGES), "").unwrap();
+                write_failure(&run_options("efficient"), &failure, None, dir).unwrap();
+                fs::read_to_string(dir.join("report.html")).unwrap()
+            });
+            page.assert_contains(&format!(r#""verdict":"{label}: n0 is late""#));
+        }
+    }
+
+    #[test]
     fn a_moved_report_traces_the_run_in_its_new_directory() {
         for name in ["3d", "it's <3d>"] {
             in_scratch_dir(|dir| {
@@ -294,10 +323,16 @@ mod tests {
                 };
                 fs::create_dir_all(&new).unwrap();
                 fs::write(new.join("report.html"), page(&old)).unwrap();
+                let results = |dir| Json::String((trace_command(dir) + " 7").into()).to_string();
+                fs::write(new.join("results.json"), results(&old)).unwrap();
 
                 redirect_commands(&old, &new).unwrap();
                 let moved = fs::read_to_string(new.join("report.html")).unwrap();
                 assert!(moved == page(&new), "a command still names {name}");
+                assert_eq!(
+                    fs::read_to_string(new.join("results.json")).unwrap(),
+                    results(&new)
+                );
             });
         }
     }
