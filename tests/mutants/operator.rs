@@ -78,8 +78,8 @@ pub const OPERATOR: &[Patch] = &[
     Patch {
         name: "the leader admits a voter that has not asked",
         file: "src/hubcast/consensus/mod.rs",
-        right: "admissible: [0; MAX_VOTERS],",
-        wrong: "admissible: [u64::MAX; MAX_VOTERS],",
+        right: "admissions: Admissions::OnRequest([0; MAX_VOTERS]),",
+        wrong: "admissions: Admissions::AtOnce,",
     },
     Patch {
         name: "lost messages leave a gap forever",

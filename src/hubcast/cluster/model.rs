@@ -1,5 +1,5 @@
 //! Explores every delivery order and drop pattern of a census, for every assignment of two IDs and
-//! their node lists.
+//! their node lists, with journals and without.
 
 use std::fmt;
 
@@ -14,9 +14,19 @@ const IDS: [ClusterId; 2] = [ClusterId(1), ClusterId(2)];
 /// Steps that would put more messages in flight are skipped.
 const MAX_IN_FLIGHT: usize = 3;
 
-/// The voters' initial claims.
+/// Whether the nodes keep journals. Without them, the first voter breaks ties.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Storage {
+    Journals,
+    Memory,
+}
+
 #[derive(Debug)]
-struct Situation(Vec<Claim>);
+struct Situation {
+    /// The voters' initial claims.
+    claims: Vec<Claim>,
+    storage: Storage,
+}
 
 #[derive(Clone, Debug, Hash)]
 struct State {
@@ -27,6 +37,8 @@ struct State {
     timeouts: u8,
     /// How many more times a node may hear from another cluster.
     contacts: u8,
+    /// How many more requests a node that has stopped serving may reject.
+    requests: u8,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -39,6 +51,8 @@ enum CensusStep {
     Drop(usize),
     /// This node's round expires.
     Timeout(usize),
+    /// This node has stopped serving, and a request makes it ask again.
+    Request(usize),
 }
 
 impl fmt::Display for State {
@@ -50,14 +64,30 @@ impl fmt::Display for State {
 }
 
 impl Situation {
+    /// A new census, configured as a node does it.
+    fn census(&self, node: usize) -> Census {
+        let mut census = Census::new(node, self.claims.len());
+        census.breaks_ties = self.storage == Storage::Memory;
+        census
+    }
+
+    /// The cluster in which all nodes must end up; `None` if they must all stop.
+    fn winner(&self) -> Option<ClusterId> {
+        let majority = IDS.into_iter().find(|id| self.has_majority(*id));
+        match self.storage {
+            Storage::Journals => majority,
+            Storage::Memory => majority.or(Some(self.claims[0].id)),
+        }
+    }
+
     /// Whether the voters that start with `id` hold a majority under every node list.
-    fn is_winner(&self, id: ClusterId) -> bool {
-        let mut lists = self.0.iter().flat_map(|claim| &claim.lists);
+    fn has_majority(&self, id: ClusterId) -> bool {
+        let mut lists = self.claims.iter().flat_map(|claim| &claim.lists);
         lists.all(|&voters| {
             // With an even number of voters, the first has an extra vote.
             let extra = 1 - voters % 2;
             let votes = self
-                .0
+                .claims
                 .iter()
                 .take(voters)
                 .enumerate()
@@ -68,7 +98,7 @@ impl Situation {
     }
 
     /// Applies a step to one node, ends that node's turn, and puts its messages in flight. Fails if
-    /// the node joins a cluster that did not start with a majority.
+    /// the node joins a cluster other than the [winner](Situation::winner).
     fn apply_step(&self, state: &mut State, step: CensusStep) -> Result<(), Violation> {
         let mut timeout = None;
         let node = match step {
@@ -95,6 +125,12 @@ impl Situation {
                 timeout = state.round_end(node);
                 node
             }
+            CensusStep::Request(node) => {
+                state.requests -= 1;
+                let (_, census) = &mut state.nodes[node];
+                census.ask_again();
+                node
+            }
         };
 
         // The model has no clock. A timeout happens exactly when the round ends, and every other
@@ -102,16 +138,16 @@ impl Situation {
         let (claim, census) = &mut state.nodes[node];
         census.end_turn(timeout.unwrap_or(Instant::ZERO), claim);
         if let Verdict::Join(id) = census.verdict() {
-            if !self.is_winner(id) {
-                return Err(format!("node {node} joins {id}, which has no majority"));
+            if self.winner() != Some(id) {
+                return Err(format!("node {node} joins {id}, which should lose"));
             }
 
             // Like a real node, it rejoins without its journal. It has thus lost its memory, and
             // with it its vote and its earlier node lists.
-            *census = Census::new(node, self.0.len());
+            *census = self.census(node);
             *claim = Claim {
                 id,
-                lists: BTreeSet::from([self.0.len()]),
+                lists: BTreeSet::from([self.claims.len()]),
                 has_vote: false,
             };
         }
@@ -149,6 +185,14 @@ impl State {
             .filter(|&node| self.round_end(node).is_some())
             .map(CensusStep::Timeout)
     }
+
+    fn requests(&self) -> impl Iterator<Item = CensusStep> {
+        let verdicts = self.nodes.iter().map(|(_, census)| census.verdict());
+        verdicts
+            .enumerate()
+            .filter(|(_, verdict)| matches!(verdict, Verdict::Stop { .. }))
+            .map(|(node, _)| CensusStep::Request(node))
+    }
 }
 
 impl Model for Situation {
@@ -164,7 +208,8 @@ impl Model for Situation {
             .iter()
             .map(fingerprint)
             .fold(0, u128::wrapping_add);
-        fingerprint(&(&state.nodes, state.timeouts, state.contacts, messages))
+        let left = (state.timeouts, state.contacts, state.requests);
+        fingerprint(&(&state.nodes, left, messages))
     }
 
     fn steps(&self, state: &State) -> Vec<CensusStep> {
@@ -172,6 +217,7 @@ impl Model for Situation {
             .flat_map(|index| [CensusStep::Deliver(index), CensusStep::Drop(index)])
             .chain(state.contacts().filter(|_| state.contacts > 0))
             .chain(state.timeouts().filter(|_| state.timeouts > 0))
+            .chain(state.requests().filter(|_| state.requests > 0))
             .collect()
     }
 
@@ -185,10 +231,10 @@ impl Model for Situation {
         fingerprint(&state.nodes)
     }
 
-    /// In the end, either all nodes serve in the majority's cluster, or all have stopped.
+    /// In the end, either all nodes serve in the winning cluster, or all have stopped.
     fn after_round(&self, state: &State) -> Result<Option<State>, Violation> {
         let mut nodes = state.nodes.iter();
-        let is_final = match IDS.into_iter().find(|id| self.is_winner(*id)) {
+        let is_final = match self.winner() {
             Some(id) => nodes.all(|(claim, census)| claim.id == id && !census.has_conflict()),
             None => nodes.all(|(_, census)| matches!(census.verdict(), Verdict::Stop { .. })),
         };
@@ -211,30 +257,39 @@ impl Model for Situation {
 }
 
 /// Checks three voters. `owners` gives each one's cluster, `lists` each cluster's earlier node
-/// list, and `wiped` the voter that has lost its memory.
-fn check(owners: [usize; 3], lists: [usize; 2], wiped: Option<usize>, timeouts: u8) {
+/// list, and `wiped` the voter that has lost its memory. The last argument bounds the
+/// [`State`]'s events.
+fn check(
+    storage: Storage,
+    owners: [usize; 3],
+    lists: [usize; 2],
+    wiped: Option<usize>,
+    (timeouts, requests): (u8, u8),
+) {
     let claim = |(node, owner): (usize, usize)| Claim {
         id: IDS[owner],
         lists: BTreeSet::from([3, lists[owner]]),
         has_vote: wiped != Some(node),
     };
-    let situation = Situation(owners.into_iter().enumerate().map(claim).collect());
+    let claims = owners.into_iter().enumerate().map(claim).collect();
+    let situation = Situation { claims, storage };
 
-    let censuses = (0..3).map(|node| Census::new(node, 3));
+    let censuses = (0..3).map(|node| situation.census(node));
     let initial = State {
-        nodes: situation.0.iter().cloned().zip(censuses).collect(),
+        nodes: situation.claims.iter().cloned().zip(censuses).collect(),
         in_flight: Vec::new(),
         timeouts,
         contacts: 1,
+        requests,
     };
     check_all_states(&situation, initial);
 }
 
 #[test]
 fn leaving_a_cluster_requires_a_majority_under_every_node_list() {
-    check([0, 0, 1], [3, 3], None, 0);
-    check([0, 0, 1], [3, 3], Some(1), 0);
-    check([0, 1, 1], [1, 3], None, 0);
+    check(Storage::Journals, [0, 0, 1], [3, 3], None, (0, 0));
+    check(Storage::Journals, [0, 0, 1], [3, 3], Some(1), (0, 0));
+    check(Storage::Journals, [0, 1, 1], [1, 3], None, (0, 0));
 }
 
 #[test]
@@ -243,10 +298,40 @@ fn every_three_voter_census_is_safe_and_terminates() {
     for owners in [[0, 0, 1], [0, 1, 0], [1, 0, 0]] {
         for lists in [[3, 3], [1, 3], [3, 1], [2, 3], [3, 2], [3, 5], [5, 3]] {
             for wiped in [None, Some(0), Some(1), Some(2)] {
-                check(owners, lists, wiped, full_or_reduced(1, 0));
+                check(
+                    Storage::Journals,
+                    owners,
+                    lists,
+                    wiped,
+                    (full_or_reduced(1, 0), 0),
+                );
             }
         }
     }
+}
+
+/// Without journals, no earlier node list is remembered.
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_census_without_journals_ends_in_one_cluster() {
+    for owners in [[0, 0, 1], [0, 1, 0], [1, 0, 0]] {
+        for wiped in [None, Some(0), Some(1), Some(2)] {
+            check(
+                Storage::Memory,
+                owners,
+                [3, 3],
+                wiped,
+                (full_or_reduced(1, 0), 0),
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn stopped_node_may_ask_again_at_any_time() {
+    let timeouts = full_or_reduced(1, 0);
+    check(Storage::Journals, [0, 0, 1], [3, 3], Some(1), (timeouts, 1));
 }
 
 /// The claim of one of three voters.

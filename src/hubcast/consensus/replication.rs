@@ -268,10 +268,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     fn append_configuration_change(&mut self) {
         let configuration = &self.durable.configuration;
         if !configuration.former.is_empty() && configuration.start == self.durable.log.end() {
-            // Admitting the leader itself serves as a no-op.
+            // Repeating the leader's last admission serves as a no-op. Its current incarnation may
+            // not have caught up yet.
             self.record(Record::Entries(vec![Entry::Admission {
                 voter: self.own,
-                incarnation: self.incarnation(),
+                incarnation: self.durable.admitted[self.own],
             }]));
         }
     }

@@ -7,7 +7,9 @@ use super::durable::{Durable, Record};
 use super::log::{Entry, LogPart, Snapshot};
 use super::peer::Peer;
 use super::send::Weigher;
-use super::{Committed, Configuration, Election, Founding, MAX_VOTERS, OnTimeout, Replica};
+use super::{
+    Admissions, Committed, Configuration, Election, Founding, MAX_VOTERS, OnTimeout, Replica,
+};
 use crate::limits::Limits;
 
 /// The maximum step from one incarnation to the next when the clock cannot be used: about a second,
@@ -173,7 +175,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             limits: Limits::default(),
             weigher: Weigher(|_| 0),
             may_repeat_commands: false,
-            admissible: [u64::MAX; MAX_VOTERS],
+            admissions: Admissions::AtOnce,
             durable: Durable::new(voters),
             founding: Founding::Never,
             peers: (0..voters).map(|_| peer()).collect(),

@@ -3,38 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::quorum::Tally;
-use super::super::{Committed, Entry, Founding, LogPart, Message, Record, Replica};
-
-/// A client's command. Each is proposed at only one voter.
-pub type Command = u32;
-
-/// A caller's state machine: the committed commands by index.
-pub type State = BTreeMap<u64, Command>;
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Envelope<M = Message<Command, State>> {
-    pub from: usize,
-    pub to: usize,
-    /// The cluster's ID, if the sender knows it.
-    pub cluster: Option<u64>,
-    pub message: M,
-}
-
-/// A replica, with its disk and state machine.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Node {
-    pub replica: Replica<Command, State>,
-    /// The records that survive a restart.
-    pub disk: Vec<Record<Command, State>>,
-    pub state: State,
-}
+use super::super::{Entry, Founding, LogPart, Record, Replica};
+use super::node::{AdmissionRequest, Command, Envelope, Mode, Node, State};
 
 /// An input to a voter.
 #[derive(Clone, Debug)]
 pub enum Input {
     Client(Command),
-    Message(Envelope),
+    Message(Box<Envelope>),
+    /// A request for admission arrives without its message.
+    Request(AdmissionRequest),
     Timeout,
+    /// A timeout while the caller takes the pending commands for delivered, rightly or not.
+    TimeoutAfterDelivery,
+    /// The caller has the pending commands retransmitted, because they have waited for too long.
+    RetryCommands,
+    /// The caller gets the last of the data that the committed entries stand for.
+    CatchUp,
     /// The process restarts with its disk.
     Restart,
     /// The process restarts without its disk.
@@ -62,90 +47,25 @@ pub type Violation = String;
 /// All voters, and the results that their clients have seen.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ReplicaGroup {
+    mode: Mode,
     pub nodes: Vec<Node>,
     /// The nodes that have been removed from the list. They keep their disks.
     removed: Vec<Node>,
     /// The committed commands, each with the term in which a client first saw it.
     observed: BTreeMap<u64, (Command, u64)>,
-    /// For each command, the voters that have forgotten it and not yet recovered it.
-    lost_by: BTreeMap<Command, BTreeSet<usize>>,
-    /// Commands that a majority has lost, and that are therefore allowed to disappear.
-    excused: BTreeSet<Command>,
+    /// For each index and command, the voters that have forgotten it and not yet recovered it.
+    lost_by: BTreeMap<(u64, Command), BTreeSet<usize>>,
+    /// Entries that a majority has lost, and that are therefore allowed to disappear.
+    excused: BTreeSet<(u64, Command)>,
     /// The number of memory losses. Each yields a new incarnation, which is small if the clock was
     /// set back.
     losses: u64,
     /// Every (voter, incarnation) pair used after a memory loss.
     incarnations: BTreeSet<(usize, u64)>,
-}
-
-impl Node {
-    fn new(replica: Replica<Command, State>) -> Node {
-        Node {
-            replica,
-            disk: Vec::new(),
-            state: State::new(),
-        }
-    }
-
-    /// Ends a turn as a real caller would.
-    fn end_turn(&mut self, own: usize, sent: &mut Vec<Envelope>) {
-        loop {
-            self.replica.end_turn();
-            self.disk
-                .extend(std::iter::from_fn(|| self.replica.poll_record()));
-            let cluster = self.cluster();
-            let messages = std::iter::from_fn(|| self.replica.poll_transmit());
-            sent.extend(messages.map(|(to, message)| Envelope {
-                from: own,
-                to,
-                cluster,
-                message,
-            }));
-            let mut missing = Vec::new();
-            while let Some(committed) = self.replica.poll_committed() {
-                match committed {
-                    Committed::Command { index, command } => {
-                        self.state.insert(index, command);
-                    }
-                    Committed::Snapshot {
-                        state, unresolved, ..
-                    } => {
-                        self.state = state;
-                        missing = unresolved;
-                    }
-                }
-            }
-            missing.retain(|command| !self.state.values().any(|other| other == command));
-            if missing.is_empty() {
-                return;
-            }
-            for command in missing {
-                assert!(self.replica.propose(command));
-            }
-        }
-    }
-
-    fn cluster(&self) -> Option<u64> {
-        match self.replica.founding() {
-            Founding::Founded(id) => Some(id),
-            _ => None,
-        }
-    }
-
-    /// All commands in the log, including those covered by the snapshot.
-    fn log(&self) -> Vec<(u64, Command)> {
-        let durable = self.replica.durable();
-        let commands = durable
-            .log
-            .range(durable.commit, durable.log.end())
-            .zip(durable.commit..)
-            .filter_map(|(entry, index)| match entry {
-                Entry::Command(command) => Some((index, *command)),
-                Entry::Admission { .. } => None,
-            });
-        let state = self.state.iter().map(|(index, command)| (*index, *command));
-        state.chain(commands).collect()
-    }
+    /// Those of the pairs in which the voter has caught up.
+    caught_up: BTreeSet<(usize, u64)>,
+    /// The index below which some voter has dropped entries.
+    compacted: u64,
 }
 
 pub fn is_majority(voters: usize, members: impl Iterator<Item = usize>) -> bool {
@@ -154,16 +74,19 @@ pub fn is_majority(voters: usize, members: impl Iterator<Item = usize>) -> bool 
 }
 
 impl ReplicaGroup {
-    pub fn new(voters: usize) -> ReplicaGroup {
+    pub fn new(mode: Mode, voters: usize) -> ReplicaGroup {
         let replicas = (0..voters).map(|own| Replica::new(voters, own, 0));
         ReplicaGroup {
-            nodes: replicas.map(Node::new).collect(),
+            mode,
+            nodes: replicas.map(|replica| Node::new(mode, replica)).collect(),
             removed: Vec::new(),
             observed: BTreeMap::new(),
             lost_by: BTreeMap::new(),
             excused: BTreeSet::new(),
             losses: 0,
             incarnations: BTreeSet::new(),
+            caught_up: BTreeSet::new(),
+            compacted: 0,
         }
     }
 
@@ -181,7 +104,6 @@ impl ReplicaGroup {
         input: Input,
         ends_turn: bool,
     ) -> Result<Vec<Envelope>, Violation> {
-        let voters = self.nodes.len();
         let loses_memory = match &input {
             Input::Forget | Input::Wipe | Input::Rewind | Input::Restore(_) => true,
             Input::Message(envelope) => {
@@ -194,34 +116,80 @@ impl ReplicaGroup {
             self.lose_commands(voter);
             self.losses += 1;
         }
+
+        let before = self.nodes[voter].replica.incarnation();
+        self.handle_input(voter, input);
         let node = &mut self.nodes[voter];
-        let before = node.replica.incarnation();
-        match input {
-            Input::Client(command) => assert!(node.replica.propose(command)),
-            Input::Message(envelope) => {
-                if let (None, Some(id)) = (node.cluster(), envelope.cluster) {
-                    node.replica.set_founding(Founding::Founded(id));
-                    if node.replica.is_blank() {
-                        node.replica.lose_memory((self.losses + 1) * 1_000_000);
-                    }
-                }
-                node.replica.handle_message(envelope.from, envelope.message);
-                if loses_memory {
-                    node.state.clear();
-                }
+        let incarnation = node.replica.incarnation();
+        if incarnation != before && self.incarnations.contains(&(voter, incarnation)) && !is_restart
+        {
+            return Err(format!("voter {voter} reuses incarnation {incarnation}"));
+        }
+        if !ends_turn {
+            return Ok(Vec::new());
+        }
+
+        // An incarnation becomes visible to others only at the end of a turn.
+        let sent = node.end_turn(voter);
+        if incarnation > 0 {
+            self.incarnations.insert((voter, incarnation));
+        }
+
+        // Note what a node's replica may do from now on.
+        if self.mode == Mode::Node {
+            let incarnation = node.replica.incarnation();
+            if incarnation > 0 && node.is_ready_for_admission() {
+                self.caught_up.insert((voter, incarnation));
             }
-            Input::Timeout => node.replica.handle_timeout(),
+            self.compacted = self.compacted.max(node.replica.durable().log.first());
+        }
+
+        self.check(voter)?;
+        Ok(sent)
+    }
+
+    fn handle_input(&mut self, voter: usize, input: Input) {
+        let voters = self.nodes.len();
+        let epoch = self.losses * 1_000_000;
+        let node = &mut self.nodes[voter];
+        match input {
+            Input::Client(command) => node.propose(command),
+            Input::Message(envelope) => {
+                let is_id_new = node.cluster().is_none();
+                node.with_replica(|replica| {
+                    if is_id_new && let Some(id) = envelope.cluster {
+                        replica.set_founding(Founding::Founded(id));
+                        if replica.is_blank() {
+                            replica.lose_memory(epoch + 1_000_000);
+                        }
+                    }
+                    if let Some(request) = envelope.request {
+                        replica.allow_admission(request.voter, request.incarnation);
+                    }
+                    replica.handle_message(envelope.from, envelope.message);
+                });
+            }
+            Input::Request(request) => {
+                node.replica
+                    .allow_admission(request.voter, request.incarnation);
+            }
+            Input::Timeout | Input::TimeoutAfterDelivery => {
+                node.replica.are_commands_delivered = matches!(input, Input::TimeoutAfterDelivery);
+                node.replica.handle_timeout();
+            }
+            Input::RetryCommands => node.replica.retry_commands(),
+            Input::CatchUp => node.is_caught_up = true,
             Input::Delivering(to, is_running) => node.replica.set_receiving(to, is_running),
             Input::Restart => {
-                let (records, founding) = (node.disk.iter().cloned(), node.replica.founding());
-                node.replica = if node.disk.is_empty() {
+                let (disk, founding) = (std::mem::take(&mut node.disk), node.replica.founding());
+                let replica = if disk.is_empty() {
                     // The process died in its first turn.
-                    Replica::new(voters, voter, node.replica.durable().incarnations[voter])
+                    Replica::new(voters, voter, node.replica.incarnation())
                 } else {
-                    Replica::restore(voters, voter, records)
+                    Replica::restore(voters, voter, disk.clone())
                 };
+                node.restart(replica, disk);
                 node.replica.set_founding(founding);
-                node.state.clear();
             }
             Input::Stale => {
                 let part = LogPart {
@@ -230,53 +198,33 @@ impl ReplicaGroup {
                 };
                 let term = (10 * voters + voter) as u64;
                 let disk = vec![Record::Log { term, part }];
-                *node = Node::new(Replica::restore(voters, voter, disk.iter().cloned()));
+                node.restart(Replica::restore(voters, voter, disk.clone()), disk);
                 node.replica.set_founding(Founding::Proposing(98));
                 node.replica.resume(None);
-                node.disk = disk;
             }
-            Input::Forget => {
-                *node = Node::new(Replica::new(voters, voter, self.losses * 1_000_000));
-            }
+            Input::Forget => node.restart(Replica::new(voters, voter, epoch), Vec::new()),
             Input::Wipe => {
-                *node = Node::new(Replica::new(voters, voter, 0));
+                node.restart(Replica::new(voters, voter, 0), Vec::new());
                 node.replica.set_founding(Founding::Proposing(97));
-                node.replica.assume_new_cluster(self.losses * 1_000_000);
+                node.replica.assume_new_cluster(epoch);
             }
-            Input::Rewind => *node = Node::new(Replica::new(voters, voter, self.losses * 1000)),
+            Input::Rewind => node.restart(Replica::new(voters, voter, epoch / 1000), Vec::new()),
             Input::Restore(disk) => {
-                *node = Node::new(Replica::restore(voters, voter, disk.iter().cloned()));
-                let epoch = self.losses * 1_000_000;
-                if disk.is_empty() {
+                node.restart(Replica::restore(voters, voter, disk.clone()), disk);
+                if node.disk.is_empty() {
                     node.replica.assume_new_cluster(epoch);
                 } else {
                     node.replica.resume(Some(epoch));
                 }
-                node.disk = disk;
             }
             Input::Compact => {
-                let last = node.state.last_key_value();
+                let last = node.state.committed.last_key_value();
                 let applied = last.map_or(0, |(index, _)| index + 1);
                 node.replica.compact(applied, node.state.clone());
             }
             Input::EndOfTurn => {}
             Input::RewriteDisk => node.disk = node.replica.snapshot_records(),
         }
-        // An incarnation becomes visible to others only at the end of a turn.
-        let incarnation = node.replica.incarnation();
-        if incarnation != before && self.incarnations.contains(&(voter, incarnation)) && !is_restart
-        {
-            return Err(format!("voter {voter} reuses incarnation {incarnation}"));
-        }
-        let mut sent = Vec::new();
-        if ends_turn {
-            if incarnation > 0 {
-                self.incarnations.insert((voter, incarnation));
-            }
-            node.end_turn(voter, &mut sent);
-            self.check(voter)?;
-        }
-        Ok(sent)
     }
 
     /// Restarts all nodes from their disks with a new node list. Brand-new nodes start empty.
@@ -284,16 +232,18 @@ impl ReplicaGroup {
         let mut nodes = std::mem::take(&mut self.nodes);
         nodes.append(&mut self.removed);
         for own in nodes.len()..voters {
-            nodes.push(Node::new(Replica::new(voters, own, 0)));
+            nodes.push(Node::new(self.mode, Replica::new(voters, own, 0)));
         }
         self.removed = nodes.split_off(voters);
+
         for (own, node) in nodes.iter_mut().enumerate() {
-            if node.disk.is_empty() {
-                *node = Node::new(Replica::new(voters, own, 0));
+            let disk = std::mem::take(&mut node.disk);
+            let replica = if disk.is_empty() {
+                Replica::new(voters, own, 0)
             } else {
-                node.replica = Replica::restore(voters, own, node.disk.iter().cloned());
-                node.state.clear();
-            }
+                Replica::restore(voters, own, disk.clone())
+            };
+            node.restart(replica, disk);
         }
         self.nodes = nodes;
     }
@@ -301,30 +251,19 @@ impl ReplicaGroup {
     /// Records that a voter has lost its memory.
     fn lose_commands(&mut self, voter: usize) {
         let voters = self.nodes.len();
-        let held = self
-            .nodes
-            .iter()
-            .flat_map(Node::log)
-            .map(|(_, command)| command);
-        let observed = self.observed.values().map(|(command, _)| *command);
-        for command in held.chain(observed).collect::<BTreeSet<_>>() {
-            let lost_by = self.lost_by.entry(command).or_default();
+        let held = self.nodes.iter().flat_map(Node::log);
+        let observed = self.observed.iter();
+        let observed = observed.map(|(index, (command, _))| (*index, *command));
+        for entry in held.chain(observed).collect::<BTreeSet<_>>() {
+            let lost_by = self.lost_by.entry(entry).or_default();
             lost_by.insert(voter);
             let mut others = (0..voters).filter(|voter| !lost_by.contains(voter));
-            // With two voters, anything both have stored must survive on either. A copy counts only
-            // if it is at the index that clients saw.
-            let observed_at = self
-                .observed
-                .iter()
-                .find_map(|(at, (other, _))| (*other == command).then_some(*at));
-            let holds = |voter| {
-                let log = Node::log(&self.nodes[voter]);
-                log.iter()
-                    .any(|(at, other)| *other == command && observed_at.is_none_or(|s| s == *at))
-            };
+
+            // With two voters, anything both have stored must survive on either.
+            let holds = |voter| Node::log(&self.nodes[voter]).contains(&entry);
             let is_kept = is_majority(voters, others.clone()) || voters == 2 && others.any(holds);
             if !is_kept {
-                self.excused.insert(command);
+                self.excused.insert(entry);
             }
         }
     }
@@ -348,20 +287,85 @@ impl ReplicaGroup {
         if ids.len() > 1 {
             return Err(format!("the cluster has the IDs {ids:?}"));
         }
-        let commands: BTreeSet<Command> = log.iter().map(|(_, command)| *command).collect();
-        if commands.len() < log.len() {
-            return Err(format!("a command has two indices: {log:?}"));
+
+        self.check_duplicates(voter, &log)?;
+        self.check_admissions(voter)?;
+        self.check_retries(voter)?;
+        self.check_agreement(voter, &log)
+    }
+
+    /// Checks that each command takes effect once, at its first index. It may get a second index
+    /// only in a node, and only once the first has been compacted.
+    fn check_duplicates(&self, voter: usize, log: &[(u64, Command)]) -> Result<(), Violation> {
+        let state = &self.nodes[voter].state;
+        let mut last_indices = BTreeMap::new();
+        let mut expected = Vec::new();
+        for &(index, command) in log {
+            match last_indices.insert(command, index) {
+                Some(earlier) if earlier >= self.compacted => {
+                    return Err(format!("a command has two indices: {log:?}"));
+                }
+                None if state.committed.contains_key(&index) => expected.push(command),
+                _ => {}
+            }
         }
+
+        if state.executed != expected {
+            let executed = &state.executed;
+            return Err(format!(
+                "voter {voter} executed {executed:?}, not {expected:?}"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Checks that a node's log admits only incarnations that have caught up.
+    fn check_admissions(&self, holder: usize) -> Result<(), Violation> {
+        if self.mode == Mode::Public {
+            return Ok(());
+        }
+
+        let log = &self.nodes[holder].replica.durable().log;
+        for entry in log.range(log.first(), log.end()) {
+            if let Entry::Admission { voter, incarnation } = *entry
+                && entry.cluster().is_none()
+                && incarnation > 0
+                && !self.caught_up.contains(&(voter, incarnation))
+            {
+                return Err(format!("voter {voter} is admitted before it has caught up"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that a voter gives up on no command. Convergence then implies that all take effect.
+    fn check_retries(&self, voter: usize) -> Result<(), Violation> {
+        let node = &self.nodes[voter];
+        let is_pending = |command: &Command| {
+            node.replica
+                .pending_commands()
+                .any(|other| other == command)
+        };
+        match node.unanswered.iter().find(|command| !is_pending(command)) {
+            Some(command) => Err(format!("voter {voter} has dropped command {command}")),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks a voter's `log` against what clients have seen, and adds what they now see of it.
+    fn check_agreement(&mut self, voter: usize, log: &[(u64, Command)]) -> Result<(), Violation> {
+        let node = &self.nodes[voter];
+        let durable = node.replica.durable();
         let log_term = durable.log_term.unwrap_or(0);
         let is_admitted = self.is_admitted(voter);
-        for (&index, &command) in &node.state {
-            if is_admitted && let Some(lost_by) = self.lost_by.get_mut(&command) {
+        for (&index, &command) in &node.state.committed {
+            if is_admitted && let Some(lost_by) = self.lost_by.get_mut(&(index, command)) {
                 lost_by.remove(&voter);
             }
             let (observed, _) = *self.observed.entry(index).or_insert((command, log_term));
             if observed != command {
-                let is_held = |node: &Node| node.state.get(&index) == Some(&observed);
-                if !self.excused.contains(&observed) || self.nodes.iter().any(is_held) {
+                let is_held = |node: &Node| node.state.committed.get(&index) == Some(&observed);
+                if !self.excused.contains(&(index, observed)) || self.nodes.iter().any(is_held) {
                     return Err(format!(
                         "index {index} had command {observed}, and voter {voter} has {command}"
                     ));
@@ -369,10 +373,12 @@ impl ReplicaGroup {
                 self.observed.insert(index, (command, log_term));
             }
         }
+
         let is_leading = node.replica.is_leading();
         for (index, (command, term)) in &self.observed {
             let must_hold = *index < durable.commit || is_leading && *term < log_term;
-            if must_hold && !self.excused.contains(command) && !log.contains(&(*index, *command)) {
+            let entry = (*index, *command);
+            if must_hold && !self.excused.contains(&entry) && !log.contains(&entry) {
                 return Err(format!(
                     "voter {voter} lacks command {command} at {index} in term {log_term}"
                 ));
@@ -392,7 +398,8 @@ impl ReplicaGroup {
         present.all(|(_, node)| first.is_none_or(|(_, first)| node.state == first.state))
     }
 
-    /// Checks that everything is committed everywhere, and that the first voter leads.
+    /// Checks that everything is committed everywhere, that every voter counts, and that the first
+    /// one leads.
     pub fn check_end(&self) -> Result<(), Violation> {
         let first = &self.nodes[0];
         let is_complete = |node: &Node| {
@@ -403,6 +410,9 @@ impl ReplicaGroup {
         };
         if !self.nodes.iter().all(is_complete) {
             return Err("all voters are silent, but the voters did not converge".to_owned());
+        }
+        if !(0..self.nodes.len()).all(|voter| self.is_admitted(voter)) {
+            return Err("all voters are silent, but one is not admitted".to_owned());
         }
         if !first.replica.is_leading() {
             return Err("all voters are silent, but the first one does not lead".to_owned());

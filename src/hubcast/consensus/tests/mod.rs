@@ -6,11 +6,16 @@
 //! | `founding` | logs that propose a different cluster ID |
 //! | `random` | long runs with faults of all kinds |
 //! | `model` | every order of events, within bounds |
+//! | `node` | a replica's caller |
 //! | `cluster`, `world` | the invariants, and a text notation for steps |
+//!
+//! The scenarios, the random runs and the model configure their replicas as a node does. The
+//! scenarios and a part of the other two also run in the public [mode](node::Mode).
 
 mod cluster;
 mod founding;
 mod model;
+mod node;
 mod random;
 mod scenarios;
 mod world;

@@ -7,11 +7,16 @@
 //! The [`ReplicaGroup`] invariants must hold after each step. From each state, a fault-free network
 //! must also converge, with everything committed everywhere and no voter waiting. That check drops
 //! the messages in flight, since delivering one is a separate step.
+//!
+//! The replicas are configured as in a node, so the caller's decisions are steps too: when it has
+//! caught up, when its request for admission arrives, and whether a timeout retransmits commands.
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use super::cluster::{Envelope, Input, ReplicaGroup, Violation};
+use super::cluster::{Input, ReplicaGroup, Violation};
+use super::node::{AdmissionRequest, Envelope, Mode, Node};
 use super::world::World;
 use crate::hubcast::model_checker::{Model, check_all_states, fingerprint};
 use crate::test_size::full_or_reduced;
@@ -35,6 +40,12 @@ struct Bounds {
     duplicates: u8,
     /// The number of slow deliveries, which hold back the sender's other messages.
     transfers: u8,
+    /// The number of requests for admission that are separated from their message.
+    stray_requests: u8,
+    /// The number of timeouts at which the caller takes its commands for delivered.
+    deliveries: u8,
+    /// The number of times that a caller retransmits its commands between timeouts.
+    retries: u8,
     /// Steps that would put more messages in flight are skipped.
     in_flight: usize,
 }
@@ -49,6 +60,9 @@ const NOTHING: Bounds = Bounds {
     snapshots: 0,
     duplicates: 0,
     transfers: 0,
+    stray_requests: 0,
+    deliveries: 0,
+    retries: 0,
     in_flight: 3,
 };
 
@@ -60,6 +74,8 @@ struct State {
     cluster: ReplicaGroup,
     /// The messages in flight, each with its fingerprint.
     in_flight: Vec<(u128, Arc<Envelope>)>,
+    /// The requests for admission that travel alone, each with its receiver. They may never arrive.
+    requests: Vec<(usize, AdmissionRequest)>,
     left: Bounds,
 }
 
@@ -70,8 +86,13 @@ enum Move {
     Drop(usize),
     BeginTransfer(usize),
     EndTransfer(usize, usize),
+    SeparateRequest(usize),
+    DeliverRequest(usize),
+    CatchUp(usize),
     Client(usize),
     Timeout(usize),
+    TimeoutAfterDelivery(usize),
+    RetryCommands(usize),
     Restart(usize),
     Forget(usize),
     Rewind(usize),
@@ -90,12 +111,28 @@ impl State {
             steps.extend(messages.clone().map(Move::Duplicate));
         }
         if self.left.transfers > 0 {
-            steps.extend(messages.map(Move::BeginTransfer));
+            steps.extend(messages.clone().map(Move::BeginTransfer));
         }
+        if self.left.stray_requests > 0 {
+            let asking = messages.filter(|&index| self.in_flight[index].1.request.is_some());
+            steps.extend(asking.map(Move::SeparateRequest));
+        }
+        steps.extend((0..self.requests.len()).map(Move::DeliverRequest));
         steps.extend(self.transfer_ends());
+        steps.extend(self.catch_ups());
+
         for voter in 0..self.cluster.nodes.len() {
             let replica = &self.cluster.nodes[voter].replica;
+            let awaits_leader = replica.has_pending() && !replica.is_leading();
             let possible = [
+                (
+                    self.left.deliveries > 0 && awaits_leader,
+                    Move::TimeoutAfterDelivery(voter),
+                ),
+                (
+                    self.left.retries > 0 && awaits_leader,
+                    Move::RetryCommands(voter),
+                ),
                 (self.left.commands[voter] > 0, Move::Client(voter)),
                 (
                     self.left.timeouts[voter] > 0 && replica.awaited().is_some(),
@@ -125,6 +162,14 @@ impl State {
             .collect()
     }
 
+    /// The steps that give a caller the data that it lacks.
+    fn catch_ups(&self) -> impl Iterator<Item = Move> {
+        let nodes = &self.cluster.nodes;
+        (0..nodes.len())
+            .filter(|&voter| !nodes[voter].is_caught_up)
+            .map(Move::CatchUp)
+    }
+
     fn take(&mut self, step: Move) -> Result<(), Violation> {
         let (voter, input) = match step {
             Move::Drop(index) => {
@@ -133,12 +178,18 @@ impl State {
             }
             Move::Deliver(index) => {
                 let (_, envelope) = self.in_flight.swap_remove(index);
-                (envelope.to, Input::Message(Envelope::clone(&envelope)))
+                (
+                    envelope.to,
+                    Input::Message(Box::new(Envelope::clone(&envelope))),
+                )
             }
             Move::Duplicate(index) => {
                 self.left.duplicates -= 1;
                 let (_, envelope) = &self.in_flight[index];
-                (envelope.to, Input::Message(Envelope::clone(envelope)))
+                (
+                    envelope.to,
+                    Input::Message(Box::new(Envelope::clone(envelope))),
+                )
             }
             Move::BeginTransfer(index) => {
                 self.left.transfers -= 1;
@@ -146,6 +197,28 @@ impl State {
                 (envelope.from, Input::Delivering(envelope.to, true))
             }
             Move::EndTransfer(from, to) => (from, Input::Delivering(to, false)),
+            Move::SeparateRequest(index) => {
+                self.left.stray_requests -= 1;
+                let mut envelope = Arc::unwrap_or_clone(self.in_flight.swap_remove(index).1);
+                let request = envelope.request.take();
+                self.requests
+                    .extend(request.map(|request| (envelope.to, request)));
+                self.send(envelope);
+                return Ok(());
+            }
+            Move::DeliverRequest(index) => {
+                let (to, request) = self.requests.remove(index);
+                (to, Input::Request(request))
+            }
+            Move::CatchUp(voter) => (voter, Input::CatchUp),
+            Move::TimeoutAfterDelivery(voter) => {
+                self.left.deliveries -= 1;
+                (voter, Input::TimeoutAfterDelivery)
+            }
+            Move::RetryCommands(voter) => {
+                self.left.retries -= 1;
+                (voter, Input::RetryCommands)
+            }
             Move::Client(voter) => {
                 self.left.commands[voter] -= 1;
                 let number = 10 * voter + usize::from(self.left.commands[voter]);
@@ -178,13 +251,17 @@ impl State {
         // The disk can be derived from the state.
         self.cluster.nodes[voter].disk.clear();
         for envelope in sent {
-            let hash = fingerprint(&envelope);
-            // Skip identical messages; duplication is a separate step.
-            if self.in_flight.iter().all(|(other, _)| *other != hash) {
-                self.in_flight.push((hash, Arc::new(envelope)));
-            }
+            self.send(envelope);
         }
         Ok(())
+    }
+
+    /// Puts a message in flight, unless an identical one is. Duplication is a separate step.
+    fn send(&mut self, envelope: Envelope) {
+        let hash = fingerprint(&envelope);
+        if self.in_flight.iter().all(|(other, _)| *other != hash) {
+            self.in_flight.push((hash, Arc::new(envelope)));
+        }
     }
 
     /// Delivers all messages, including the replies.
@@ -217,8 +294,8 @@ struct Situation {
 }
 
 impl Situation {
-    fn initial(&self) -> State {
-        let mut world = World::new(3);
+    fn initial(&self, mode: Mode) -> State {
+        let mut world = World::new(mode, 3);
         let steps = self.steps.split(',').map(str::trim);
         for step in steps.filter(|step| !step.is_empty()) {
             world.step(step).unwrap();
@@ -228,13 +305,32 @@ impl Situation {
             in_flight: messages
                 .map(|envelope| (fingerprint(&envelope), envelope))
                 .collect(),
+            requests: Vec::new(),
             cluster: world.cluster,
             left: self.bounds,
         }
     }
 }
 
-impl Model for Situation {
+/// A property of the voters that a search is meant to reach.
+type Goal = fn(&[Node]) -> bool;
+
+/// A search from one situation.
+struct Search {
+    mode: Mode,
+    situation: Situation,
+    goal: Goal,
+    /// The number of states so far that meet the goal.
+    hits: AtomicUsize,
+}
+
+impl fmt::Debug for Search {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} mode, {:?}", self.mode, self.situation)
+    }
+}
+
+impl Model for Search {
     type State = State;
     type Step = Move;
 
@@ -247,7 +343,7 @@ impl Model for Situation {
             .iter()
             .map(|(hash, _)| *hash)
             .fold(0, u128::wrapping_add);
-        fingerprint(&(&state.cluster, state.left, messages))
+        fingerprint(&(&state.cluster, &state.requests, state.left, messages))
     }
 
     fn steps(&self, state: &State) -> Vec<Move> {
@@ -261,25 +357,34 @@ impl Model for Situation {
         Ok(is_within_bounds.then_some(next))
     }
 
+    fn check(&self, state: &State) -> Result<(), Violation> {
+        if (self.goal)(&state.cluster.nodes) {
+            self.hits.fetch_add(1, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+
     fn fingerprint_for_rounds(&self, state: &State) -> u128 {
         fingerprint(&state.cluster)
     }
 
-    /// Ends all transfers, times out every waiting voter, and delivers the resulting messages.
+    /// Ends all transfers, lets every caller catch up, times out every waiting voter, and delivers
+    /// the resulting messages.
     fn after_round(&self, state: &State) -> Result<Option<State>, Violation> {
         let nodes = &state.cluster.nodes;
         let waiting: Vec<usize> = (0..nodes.len())
             .filter(|&voter| nodes[voter].replica.awaited().is_some())
             .collect();
-        if waiting.is_empty() {
+        if waiting.is_empty() && state.catch_ups().next().is_none() {
             return state.cluster.check_end().map(|()| None);
         }
         let mut next = State {
             cluster: state.cluster.clone(),
             in_flight: Vec::new(),
+            requests: Vec::new(),
             left: NOTHING,
         };
-        for step in state.transfer_ends() {
+        for step in state.transfer_ends().into_iter().chain(state.catch_ups()) {
             next.take(step)?;
         }
         for voter in waiting {
@@ -290,8 +395,59 @@ impl Model for Situation {
     }
 }
 
+/// Checks every state, and returns how many of them meet `goal`.
+fn search(mode: Mode, situation: Situation, goal: Goal) -> usize {
+    let initial = situation.initial(mode);
+    let search = Search {
+        mode,
+        situation,
+        goal,
+        hits: AtomicUsize::new(0),
+    };
+    check_all_states(&search, initial);
+    search.hits.into_inner()
+}
+
 fn check_all(situation: Situation) {
-    check_all_states(&situation, situation.initial());
+    search(Mode::Node, situation, |_| false);
+}
+
+/// Like [`check_all`], but fails if the search misses the states that it is meant for.
+fn check_all_reaching(situation: Situation, goal: Goal) {
+    let hits = search(Mode::Node, situation, goal);
+    println!("{hits} of them meet the goal");
+    assert!(hits > 0, "the search should reach its goal");
+}
+
+/// Whether a voter has committed a command twice.
+fn has_double_commit(nodes: &[Node]) -> bool {
+    let mut states = nodes.iter().map(|node| &node.state);
+    states.any(|state| state.executed.len() < state.committed.len())
+}
+
+/// Whether the leader holds back the admission of a voter that has acknowledged its whole log.
+fn has_withheld_admission(nodes: &[Node]) -> bool {
+    let replicas = nodes.iter().map(|node| &node.replica);
+    replicas
+        .filter(|replica| replica.is_leading())
+        .any(|leader| {
+            let durable = leader.durable();
+            (0..nodes.len()).any(|voter| {
+                let has_log = leader.peers[voter].acked == Some(durable.log.end());
+                let is_excluded =
+                    !durable.is_admitted(voter) && durable.commit == durable.log.end();
+                has_log && is_excluded && !leader.awaits_admission(voter)
+            })
+        })
+}
+
+/// Whether a voter has timed out without retransmitting a command that no log has.
+fn has_withheld_command(nodes: &[Node]) -> bool {
+    let is_lost = nodes.iter().all(|node| node.log().is_empty());
+    is_lost
+        && nodes.iter().map(|node| &node.replica).any(|replica| {
+            replica.are_commands_delivered && replica.pending.iter().any(|pending| pending.is_sent)
+        })
 }
 
 /// The leader gets a command while another voter starts new terms.
@@ -412,6 +568,95 @@ const SNAPSHOT: Situation = Situation {
     },
 };
 
+/// Voters 0 and 2 committed voter 1's command and another, and voter 1 has heard of neither. One
+/// more snapshot makes the leader forget the first, which voter 1 is about to retransmit.
+const COMPACTED_COMMAND: Situation = Situation {
+    steps: "client 1 a, 1>0 Ack, timeout 0, 0>2 Append, 2>0 Ack, compact 0, client 0 b, 0>2 Append,
+        2>0 Ack, answered 0 b, lose 0",
+    bounds: Bounds {
+        timeouts: [1, 1, 0],
+        snapshots: 1,
+        in_flight: 2,
+        ..NOTHING
+    },
+};
+
+/// Voter 1 has lost its memory, and asks for the log. Its caller also lacks data, which may arrive
+/// at any time.
+const CATCHING_UP: Situation = Situation {
+    steps: "client 0 a, 0>1 Append, 1>0 Ack, timeout 0, 0>2 Append, 2>0 Ack, behind 1, forget 1,
+        timeout 1, keep 1>0 NewTerm",
+    bounds: Bounds {
+        timeouts: [0, 1, 0],
+        stray_requests: 1,
+        in_flight: 2,
+        ..NOTHING
+    },
+};
+
+/// Voter 1 lost its memory, got the log from voter 2, and asked voter 0 for its admission after a
+/// change of leader. Only the request has arrived. Voter 1 has since lost its memory again, with
+/// its clock set back, so its new incarnation is lower than the one that asked.
+const OUTDATED_REQUEST: Situation = Situation {
+    steps: "client 2 a, timeout 2 4, 2>0 NewTerm, 0>2 Vote, 2>0 Append, forget 1, 2>1 Append,
+        1>2 NewTerm, 2>1 Append, timeout 1 2, 1>0 NewTerm request, behind 1, rewind 1, lose 0,
+        lose 1",
+    bounds: Bounds {
+        timeouts: [2, 0, 0],
+        ..NOTHING
+    },
+};
+
+/// Voter 1 has forwarded a large command, which only a timeout or its caller retransmits.
+const LARGE_COMMAND: Situation = Situation {
+    steps: "client 1 A",
+    bounds: Bounds {
+        timeouts: [0, 1, 0],
+        deliveries: 1,
+        retries: 1,
+        in_flight: 2,
+        ..NOTHING
+    },
+};
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn command_that_commits_twice_takes_effect_once() {
+    // A second timeout adds an election.
+    let mut situation = COMPACTED_COMMAND;
+    situation.bounds.timeouts[1] = full_or_reduced(2, 1);
+    check_all_reaching(situation, has_double_commit);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn admission_waits_until_the_voter_has_caught_up() {
+    check_all_reaching(CATCHING_UP, has_withheld_admission);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn request_from_another_incarnation_admits_nobody() {
+    check_all(OUTDATED_REQUEST);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn command_that_is_wrongly_taken_for_delivered_still_commits() {
+    check_all_reaching(LARGE_COMMAND, has_withheld_command);
+}
+
+/// The situations in which the modes differ.
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn public_mode_commits_no_command_twice_and_withholds_no_admission() {
+    assert_eq!(
+        search(Mode::Public, COMPACTED_COMMAND, has_double_commit),
+        0
+    );
+    assert_eq!(search(Mode::Public, CATCHING_UP, has_withheld_admission), 0);
+}
+
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_the_first_start_is_safe_and_converges() {
@@ -439,7 +684,9 @@ fn every_state_after_a_forgotten_vote_is_safe_and_converges() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn founding_always_picks_one_id_and_converges() {
-    check_all(FOUNDING);
+    let mut situation = FOUNDING;
+    situation.bounds.in_flight = full_or_reduced(3, 2);
+    check_all(situation);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use super::super::{MAX_REPEATED, min_voters};
 use super::cluster::{Violation, is_majority};
+use super::node::{LARGE, Mode};
 use super::world::{Random, World};
 use crate::test_size::full_or_reduced;
 
@@ -11,10 +12,13 @@ const STEPS: usize = 250;
 /// Runs random steps. A majority keeps its memory unless `may_wipe_majority` is set.
 fn run(
     world: &mut World,
+    mode: Mode,
     random: &mut Random,
     may_wipe_majority: bool,
 ) -> Result<usize, Violation> {
     let voters = world.cluster.nodes.len();
+    // Only a node weighs commands, waits for data or deliveries, and asks for admissions.
+    let is_node = mode == Mode::Node;
     let fault_rate = [2, 10, 20][random.below(3)];
     let timeout_rate = [5, 20][random.below(2)];
     let loss_rate = [0, 0, 30][random.below(3)];
@@ -36,7 +40,10 @@ fn run(
         let voter = random.below(voters);
         let roll = random.below(100);
         let end = if random.chance(10) { " &" } else { "" };
-        if roll < fault_rate {
+        if is_node && random.chance(6) {
+            let verb = ["behind", "catch-up", "delivered", "retry"][random.below(4)];
+            world.step(&format!("{verb} {voter}{end}"))?;
+        } else if roll < fault_rate {
             match random.below(6) {
                 0 | 1 => {
                     let share = [0, 30, 60][random.below(3)];
@@ -59,7 +66,9 @@ fn run(
                 world.step(&format!("client {voter} {commands} &"))?;
             }
             commands += 1;
-            world.step(&format!("client {voter} {commands}{end}"))?;
+            let is_large = is_node && random.chance(20);
+            let command = if is_large { LARGE + commands } else { commands };
+            world.step(&format!("client {voter} {command}{end}"))?;
         } else if roll < fault_rate + 5 + timeout_rate {
             world.step(&format!("timeout {voter}{end}"))?;
         } else if !world.in_flight.is_empty() {
@@ -72,7 +81,13 @@ fn run(
                 world.in_flight.swap_remove(index);
             }
             if !is_lost {
-                world.step(&(name + end))?;
+                let is_split = is_node && random.chance(10);
+                let part = if is_split {
+                    [" bare", " request"][random.below(2)]
+                } else {
+                    ""
+                };
+                world.step(&(name + part + end))?;
             }
         }
     }
@@ -87,16 +102,16 @@ fn run(
 }
 
 /// Runs clusters of one to five voters for each seed.
-fn run_all(seeds: std::ops::Range<u64>) {
+fn run_all(mode: Mode, seeds: std::ops::Range<u64>) {
     let (mut steps, mut max_rounds) = (0, 0);
     for seed in seeds.clone() {
         for voters in 1..=5 {
-            let mut world = World::new(voters);
+            let mut world = World::new(mode, voters);
             let mut random = Random::new(seed * 10 + voters as u64);
-            match run(&mut world, &mut random, seed % 2 == 1) {
+            match run(&mut world, mode, &mut random, seed % 2 == 1) {
                 Ok(rounds) => max_rounds = max_rounds.max(rounds),
                 Err(violation) => panic!(
-                    "seed {seed}, {voters} voters: {violation}\nafter the steps: {}",
+                    "{mode:?} mode, seed {seed}, {voters} voters: {violation}\nafter the steps: {}",
                     world.steps.join(", ")
                 ),
             }
@@ -109,7 +124,13 @@ fn run_all(seeds: std::ops::Range<u64>) {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn invariants_hold_under_random_faults() {
-    run_all(0..150);
+    run_all(Mode::Node, 0..150);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn invariants_hold_under_random_faults_in_the_public_mode() {
+    run_all(Mode::Public, 0..full_or_reduced(2000, 40));
 }
 
 /// Repeatedly changes the node list while voters are cut off and restarted. No voter loses its
@@ -168,7 +189,12 @@ fn reconfigure_repeatedly(world: &mut World, random: &mut Random) -> Result<usiz
 #[ignore = "slow: ./run.sh test-long"]
 fn invariants_hold_across_node_list_changes() {
     for seed in 0..2000 {
-        let mut world = World::new(1 + seed as usize % 5);
+        let mode = if seed < 1800 {
+            Mode::Node
+        } else {
+            Mode::Public
+        };
+        let mut world = World::new(mode, 1 + seed as usize % 5);
         if let Err(violation) = reconfigure_repeatedly(&mut world, &mut Random::new(seed)) {
             panic!(
                 "seed {seed}: {violation}\nafter the steps: {}",
@@ -185,5 +211,5 @@ fn invariants_hold_under_many_random_faults() {
     let default = full_or_reduced("1000-20000", "1000-1200");
     let seeds = std::env::var("SEEDS").unwrap_or(default.to_owned());
     let (first, last) = seeds.split_once('-').unwrap();
-    run_all(first.parse().unwrap()..last.parse().unwrap());
+    run_all(Mode::Node, first.parse().unwrap()..last.parse().unwrap());
 }

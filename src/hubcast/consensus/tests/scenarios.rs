@@ -5,17 +5,27 @@
 
 use super::super::log::{Entry, LogPart};
 use super::super::{Body, Message, Replica};
+use super::node::Mode;
 use super::world::{Random, World};
 
-/// Runs the steps, then lets the cluster settle.
+/// Runs the steps in both modes.
 fn play(voters: usize, steps: &str) {
-    let mut world = World::new(voters);
+    play_in(Mode::Node, voters, steps);
+    play_in(Mode::Public, voters, steps);
+}
+
+/// Runs the steps, then lets the cluster settle.
+fn play_in(mode: Mode, voters: usize, steps: &str) {
+    let mut world = World::new(mode, voters);
     let result = steps
         .split(',')
         .try_for_each(|step| world.step(step.trim()))
         .and_then(|()| world.settle(&mut Random::new(1), None));
     if let Err(violation) = result {
-        panic!("{violation}\nafter the steps: {}", world.steps.join(", "));
+        panic!(
+            "{mode:?} mode: {violation}\nafter the steps: {}",
+            world.steps.join(", ")
+        );
     }
 }
 
@@ -207,9 +217,10 @@ fn voters_in_different_terms_agree_on_a_leader() {
     );
 }
 
-/// The leader receives the command again after compacting its entry.
+/// The leader receives the command again after compacting its entry. In a node it commits again,
+/// and the caller skips it. In the public mode the leader drops it.
 #[test]
-fn compacted_command_is_not_appended_again() {
+fn compacted_command_takes_effect_once() {
     play(
         3,
         "client 1 a, 1>0 Ack, 0>1 Append, 1>0 Ack, compact 0, client 0 b, 0>1 Append, 1>0 Ack,
@@ -456,6 +467,17 @@ fn later_commit_index_does_not_end_joint_consensus() {
         4>1 Vote, 1>2 Append, 1>4 Append, 2>1 Ack, 4>1 Ack, answered 1 a, timeout 1, 1>2 Append,
         list 4, client 0 c, end 2, 2>0 NewTerm, 0>3 NewTerm, 3>0 Vote, 0>3 Append, 3>0 Ack,
         waiting 0 c",
+    );
+}
+
+/// Voter 1 has lost its memory. Everyone elects it after a resize, so it needs a first entry.
+#[test]
+fn leader_of_a_new_configuration_does_not_admit_itself_before_catching_up() {
+    play(
+        2,
+        "end 0, behind 1, forget 1, list 3, end 0, 0>1 NewTerm, 1>0 NewTerm, 0>1 NewTerm,
+        timeout 1 2, 1>0 NewTerm, 1>2 NewTerm, 0>1 Vote, 2>1 Vote, client 1 a, 1>0 Append,
+        1>2 Append, 0>1 Ack, 2>1 Ack, 1>0 Append, 1>2 Append, 0>1 Ack, 2>1 Ack, answered 1 a",
     );
 }
 

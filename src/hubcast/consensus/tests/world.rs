@@ -3,9 +3,14 @@
 //! | step | meaning |
 //! |---|---|
 //! | `client 1 a` | a client sends the command `a` to voter 1 |
+//! | `client 1 A` | a client sends a command that is too large to repeat in every message |
 //! | `0>1 Append#2` | the second `Append` from voter 0 to voter 1 arrives, possibly again |
 //! | `0>1 Append` | the last `Append` from voter 0 to voter 1 arrives |
+//! | `1>0 Ack bare`, `1>0 Ack request` | only the message arrives, or only its admission request |
 //! | `timeout 1`, `timeout 1 4` | voter 1's timer expires once, or four times |
+//! | `delivered 1` | voter 1's timer expires while its caller takes its commands for delivered |
+//! | `retry 1` | voter 1's caller has its commands retransmitted |
+//! | `behind 1`, `catch-up 1` | voter 1's caller lacks data, even after a restart, or gets it |
 //! | `restart 1`, `forget 1` | voter 1 restarts with its disk, or without it |
 //! | `wipe 1` | voter 1 restarts without its disk, and does not know that it had one |
 //! | `rewind 1` | voter 1 restarts without its disk, and with its clock set back |
@@ -22,7 +27,8 @@
 use std::collections::BTreeMap;
 
 use super::super::{Body, Record};
-use super::cluster::{Command, Envelope, Input, ReplicaGroup, State, Violation};
+use super::cluster::{Input, ReplicaGroup, Violation};
+use super::node::{Command, Envelope, LARGE, Mode, State};
 pub use crate::test_random::Random;
 
 pub struct World {
@@ -38,10 +44,21 @@ pub struct World {
     pub steps: Vec<String>,
 }
 
+/// Parses a number or a letter. A capital letter stands for a large command.
+fn parse_command(word: &str) -> Command {
+    let letter = word.as_bytes()[0];
+    let base = if letter.is_ascii_uppercase() {
+        LARGE
+    } else {
+        0
+    };
+    word.parse().unwrap_or(base + Command::from(letter))
+}
+
 impl World {
-    pub fn new(voters: usize) -> World {
+    pub fn new(mode: Mode, voters: usize) -> World {
         World {
-            cluster: ReplicaGroup::new(voters),
+            cluster: ReplicaGroup::new(mode, voters),
             sent: BTreeMap::new(),
             counts: BTreeMap::new(),
             copies: BTreeMap::new(),
@@ -78,19 +95,12 @@ impl World {
         }
         let mut words = text.split(' ');
         let (verb, object) = (words.next().unwrap_or(""), words.next().unwrap_or(""));
-        let command = words.next().map(|word| match word.parse() {
-            Ok(number) => number,
-            Err(_) => Command::from(word.as_bytes()[0]),
-        });
+        let detail = words.next();
         if verb.contains('>') {
-            let last = self.counts.get(text).map(|count| format!("{text}#{count}"));
-            let name = last.as_deref().unwrap_or(text);
-            // Some scenarios name messages that only a buggy replica would send.
-            let Some(envelope) = self.sent.get(name).cloned() else {
-                return Ok(());
-            };
-            return self.input(envelope.to, Input::Message(envelope), ends_turn);
+            return self.deliver(&format!("{verb} {object}"), detail, ends_turn);
         }
+
+        let command = detail.map(parse_command);
         let voter: usize = object.parse().unwrap();
         let input = match verb {
             "client" => Input::Client(command.unwrap()),
@@ -100,6 +110,13 @@ impl World {
                 }
                 Input::Timeout
             }
+            "delivered" => Input::TimeoutAfterDelivery,
+            "retry" => Input::RetryCommands,
+            "behind" => {
+                self.cluster.nodes[voter].is_caught_up = false;
+                return Ok(());
+            }
+            "catch-up" => Input::CatchUp,
             "restart" => Input::Restart,
             "forget" => Input::Forget,
             "wipe" => Input::Wipe,
@@ -127,11 +144,9 @@ impl World {
                 return Ok(());
             }
             "answered" | "waiting" => {
-                let command = command.unwrap();
                 let is_committed = self.cluster.nodes[voter]
                     .state
-                    .values()
-                    .any(|other| *other == command);
+                    .has_applied(command.unwrap());
                 if is_committed != (verb == "answered") {
                     return Err(format!("voter {voter}: {text} is not true"));
                 }
@@ -140,6 +155,32 @@ impl World {
             _ => panic!("unknown step: {text}"),
         };
         self.input(voter, input, ends_turn)
+    }
+
+    /// Delivers the message with this name, or the given `part` of its envelope.
+    fn deliver(
+        &mut self,
+        name: &str,
+        part: Option<&str>,
+        ends_turn: bool,
+    ) -> Result<(), Violation> {
+        let last = self.counts.get(name).map(|count| format!("{name}#{count}"));
+        // Some scenarios name messages that only a buggy replica would send.
+        let Some(envelope) = self.sent.get(last.as_deref().unwrap_or(name)).cloned() else {
+            return Ok(());
+        };
+
+        let to = envelope.to;
+        let input = match part {
+            None => Input::Message(Box::new(envelope)),
+            Some("bare") => Input::Message(Box::new(Envelope {
+                request: None,
+                ..envelope
+            })),
+            Some("request") => envelope.request.map_or(Input::EndOfTurn, Input::Request),
+            Some(part) => panic!("unknown part of a message: {part}"),
+        };
+        self.input(to, input, ends_turn)
     }
 
     fn input(&mut self, voter: usize, input: Input, ends_turn: bool) -> Result<(), Violation> {
@@ -169,6 +210,12 @@ impl World {
     /// timeout rounds needed.
     pub fn settle(&mut self, random: &mut Random, away: Option<usize>) -> Result<usize, Violation> {
         let voters = self.cluster.nodes.len();
+        for voter in 0..voters {
+            if !self.cluster.nodes[voter].is_caught_up {
+                self.step(&format!("catch-up {voter}"))?;
+            }
+        }
+
         for rounds in 0..8 * voters {
             let mut limit = 3000 + 50 * self.in_flight.len();
             while !self.in_flight.is_empty() {
