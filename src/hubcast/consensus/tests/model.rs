@@ -684,9 +684,7 @@ fn every_state_after_a_forgotten_vote_is_safe_and_converges() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn founding_always_picks_one_id_and_converges() {
-    let mut situation = FOUNDING;
-    situation.bounds.in_flight = full_or_reduced(3, 2);
-    check_all(situation);
+    check_all(FOUNDING);
 }
 
 #[test]
