@@ -414,7 +414,8 @@ fn trace_in_run(dir: &Path, item: Option<&str>) -> Result<String, String> {
     let files = Files::read(dir)?;
     let mut run = files.parse();
     run.consistency = read_consistency(dir);
-    Ok(run.describe_interference() + &causes::explain(&run, item)?.text(&run))
+    let explanation = causes::explain(&run, item)?;
+    Ok(run.describe_interference(&explanation) + &explanation.text(&run))
 }
 
 /// The consistency models that the run in `dir` was checked for, if its results name them.

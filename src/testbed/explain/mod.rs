@@ -125,7 +125,9 @@ impl ExplainedRun {
         if needs_retransmissions {
             let ignored = run.unread.first().filter(|_| this.delays().replies);
             let since = ignored.map(|unread| unread.start.time);
-            this.result.counts.messages_from_stalls = count_caused_by_stalls(&run, since);
+            let round_trip = this.options.network.latency * 2;
+            this.result.counts.messages_from_stalls =
+                count_caused_by_stalls(&run, round_trip, since);
         }
         if needs_causes {
             this.find_causes(&run, &command);

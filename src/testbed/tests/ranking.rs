@@ -15,6 +15,7 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::tests::sample::Sample;
 use crate::explain::causes::{self, ending::Findings};
 use crate::recording::flood::{Flood, Pattern};
+use crate::recording::reader::Recorded;
 use crate::recording::writer::Recording;
 use crate::report::page;
 use crate::report::store::entry::Entry;
@@ -22,14 +23,14 @@ use crate::report::store::index;
 use crate::report::summary::Layout;
 use crate::run::options::{Job, Options};
 use crate::run::result::Outcome::{self, Fail, Inconclusive, Pass};
-use crate::run::result::{Counts, Finding, RunResult, Timeout};
+use crate::run::result::{Counts, Finding, KindCounts, RunResult, Timeout};
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::stalls::Stall;
 use crate::support::screen;
 use crate::test_text::Text;
 use crate::torture::stories::for_workload;
 use crate::workloads::FindingKind::{self, *};
-use crate::workloads::{Rule, StableItem, Verdict};
+use crate::workloads::{Role, Rule, StableItem, Verdict};
 
 /// Each kind of finding, the words that show it, and its verdict on a machine that stalled. On a
 /// quiet one, they all fail.
@@ -188,7 +189,9 @@ fn check_single_runs(case: Case) {
     assert_eq!(preset.exits_successfully(), is_only_slow, "{case:?}");
 
     let on_maelstrom = case.run(&parse_run(&format!("efficient {SETTINGS} --maelstrom")));
-    case.check("--maelstrom", &show(&on_maelstrom));
+    let output = show(&on_maelstrom);
+    case.check("--maelstrom", &output);
+    assert!(output.matches("clients managed").count() <= 1, "{output}");
 
     // `test` keeps Maelstrom's verdict, which knows no limits.
     let test = case.run(&parse_run(&format!("test -w broadcast {SETTINGS}")));
@@ -287,6 +290,59 @@ fn every_command_gives_each_finding_the_same_verdict() {
 }
 
 #[test]
+fn stalls_explain_a_short_timeout_despite_an_ordinary_error() {
+    // Three of four operations time out after a second, as in `lin-kv`.
+    let run = |stall_ms| {
+        let period = Instant::from_millis(1000)..Instant::from_millis(2000);
+        let mut cas = KindCounts {
+            name: "cas",
+            role: Role::Required,
+            begun: 4,
+            timeouts: 3,
+            error: Some("n0 replied with error 22".into()),
+            ..KindCounts::default()
+        };
+        (cas.outcomes.failed, cas.outcomes.indeterminate) = (1, 3);
+
+        let mut counts = Counts::default();
+        counts.kinds.push(cas);
+        let (node, end, time) = (Some(0), period.end, Duration::from_millis(stall_ms));
+        counts.stalls.push(Stall { node, end, time });
+        counts.timeouts.push(Timeout {
+            node: 0,
+            period,
+            is_final: false,
+        });
+        let options = parse_run("test -w lin-kv --node-count 1 --bin ./node");
+        RunResult::new(&options, counts, Verdict::default())
+    };
+
+    assert_eq!(run(900).outcome(), Inconclusive);
+    let output = show(&run(100).into());
+    output.assert_contains("FAIL: no cas succeeded, of 4: 3 timed out");
+}
+
+#[test]
+fn stalls_do_not_hide_goroutines_that_wait_for_a_lock() {
+    let case = Case {
+        kind: NoReply,
+        words: "never replied",
+        has_stalled: true,
+        outcome: Inconclusive,
+    };
+    let mut result = case.run(&parse_run(&format!("efficient {SETTINGS}")));
+    let stack = "goroutine 9 [semacquire]:\nsync.(*Mutex).Lock(0x1)\n\t/go/src/sync/mutex.go:90 +0x1\n\
+                 main.read(0x1)\n\t/app/node.go:20 +0x1\n\n";
+    let mut diagnosis = Diagnosis::default();
+    diagnosis.read(format!("SIGQUIT: quit\n{}", stack.repeat(30)).as_bytes());
+    result.result.counts.diagnoses.push(diagnosis);
+
+    let output = show(&result);
+    case.check("efficient", &output);
+    output.assert_contains("30 goroutines wait in Mutex.Lock at node.go:20");
+}
+
+#[test]
 fn trace_errors_blames_the_machine_only_for_what_it_can_cause() {
     // Two requests to n0 time out. n1's reply has the wrong id, and its client times out too.
     let timeouts = |sample: &mut Sample, has_wrong_id: bool| {
@@ -332,11 +388,20 @@ fn trace_errors_blames_the_machine_only_for_what_it_can_cause() {
 
         let errors = causes::explain(&run, Some("errors")).unwrap();
         errors.conclusion.assert_starts_with(lead);
+        assert_eq!(errors.is_hang, !has_wrong_id);
+        let names_machine =
+            |run: &Recorded<'_>| run.describe_interference(&errors).contains("machine");
+        assert_eq!(names_machine(&run), has_stalled);
         let first_cause = causes::causes(&run, &[], "").into_iter().next();
         assert_eq!(
             first_cause.is_some_and(|it| it.kind == UnusableReply),
             has_wrong_id
         );
+
+        // A stall that is too short to cause a timeout is beside the point.
+        let time = Duration::from_millis(15);
+        run.stalls = vec![Stall { node, end, time }];
+        assert!(!names_machine(&run));
     }
 }
 

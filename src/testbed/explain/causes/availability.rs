@@ -45,7 +45,7 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
         nodes: first.node.into_iter().collect(),
         failure: Some("did not succeed"),
         kind: reason.finding_kind(),
-        is_hang: *reason == Reason::Timeout,
+        is_hang: matches!(reason, Reason::Timeout | Reason::Stall),
         conclusion: facts.join(" "),
         ..evidence
     })

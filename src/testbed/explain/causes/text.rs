@@ -7,9 +7,11 @@ use hubcast::message::clip;
 use hubcast::time::Instant;
 
 use super::Explanation;
+use super::availability::ITEM as ERRORS;
 use super::diagram::{self, Sentence};
 use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
-use crate::recording::reader::{LogLine, Recorded};
+use super::unanswered::Reason;
+use crate::recording::reader::{Completion, LogLine, Operation, Recorded};
 use crate::sim::nodes::diagnosis::{is_fatal, select_evidence};
 use crate::support::terminal::{self, Style};
 use crate::support::words::{duration, list, plural, seconds};
@@ -215,11 +217,26 @@ impl Recorded<'_> {
         )
     }
 
-    /// Describes any interference by the testbed or the host, one paragraph each.
-    pub fn describe_interference(&self) -> String {
+    /// Whether stalls can have any bearing on what is explained.
+    fn may_stalls_matter(&self, explanation: &Explanation) -> bool {
+        let was_held_up = |operation: &Operation<'_>| {
+            operation.outcome != Completion::Ok
+                && matches!(self.find_interference(operation), Some(Reason::Stall))
+        };
+        match explanation.item.as_str() {
+            ERRORS => self.operations.iter().any(was_held_up),
+            _ => explanation.kind.may_be_slowness(),
+        }
+    }
+
+    /// Describes any interference by the testbed or the host, one paragraph each, to precede this
+    /// `explanation`.
+    pub fn describe_interference(&self, explanation: &Explanation) -> String {
         let describe = |unread| self.describe_unread(unread);
         let mut notes: Vec<String> = self.unread.iter().map(describe).collect();
-        if let Some(longest) = self.stalls.iter().max_by_key(|stall| stall.time) {
+        if let Some(longest) = self.stalls.iter().max_by_key(|stall| stall.time)
+            && self.may_stalls_matter(explanation)
+        {
             let node = longest.node.and_then(|node| self.nodes.get(node));
             notes.push(format!(
                 "The machine was overloaded: {}, the longest for {} ({}, until {}).",

@@ -18,7 +18,7 @@ use super::{Explanation, input};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, Unread};
 use crate::sim::nodes::cpu;
-use crate::sim::nodes::stalls::{LONG_DELAY, time_held_up};
+use crate::sim::nodes::stalls::{LONG_DELAY, explains_timeout, time_held_up};
 use crate::support::words::{duration, plural, seconds};
 use crate::workloads::{FindingKind, Mark};
 
@@ -198,8 +198,9 @@ impl<'a> Recorded<'a> {
             Some(_) => return Some(Reason::Pause),
             None => {}
         }
-        let delay = time_held_up(&self.stalls, &[node], &(begun.time..ended.time));
-        (delay >= LONG_DELAY).then_some(Reason::Stall)
+        let period = begun.time..ended.time;
+        let delay = time_held_up(&self.stalls, &[node], &period);
+        explains_timeout(delay, &period).then_some(Reason::Stall)
     }
 
     /// Says why and when the testbed stopped reading a node.

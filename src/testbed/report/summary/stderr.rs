@@ -24,7 +24,16 @@ impl ExplainedRun {
         };
         let ranking = self.ranking();
         if ranking.is_spoilt_by_stalls() {
-            return Vec::from_iter(show(self.describe_uncaught_exception(), true));
+            // A deadlock causes timeouts on a busy machine too.
+            let may_be_deadlocked = self.diagnoses().any(|(_, it)| it.has_local_wait());
+            let stuck = self
+                .describe_stuck_goroutines()
+                .filter(|_| may_be_deadlocked);
+            let findings = [stuck, self.describe_uncaught_exception()];
+            return findings
+                .into_iter()
+                .filter_map(|it| show(it, true))
+                .collect();
         }
 
         // Next to other evidence, a finding may be beside the point.

@@ -27,7 +27,11 @@ impl ExplainedRun {
                 self.describe_stuck_goroutines()
             });
         }
-        if self.input_cause().is_none() {
+        // With Maelstrom, the low rate is what describes the delay.
+        let has_described_delay =
+            self.ranking().is_spoilt_by_stalls() || (is_delayed && !self.fails());
+        let is_rate_said = self.options.maelstrom && has_described_delay;
+        if self.input_cause().is_none() && !is_rate_said {
             warnings.extend(self.describe_slow_clients());
         }
         // The sentences above already cover the nodes that were ignored.

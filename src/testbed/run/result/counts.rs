@@ -107,8 +107,14 @@ impl KindCounts {
         }
     }
 
-    /// Why none of these operations succeeded. Prefers the reason that is easiest to fix.
+    /// Why none of these operations succeeded. Prefers the reason that is easiest to fix, unless it
+    /// is a few errors among many timeouts.
     pub fn cause(&self) -> String {
+        let has_errors = self.outcomes.ok + self.timeouts < self.outcomes.all();
+        if has_errors && self.blame().is_none() {
+            return format!("{} timed out", self.timeouts);
+        }
+
         let causes = [&self.refused, &self.unmatched, &self.error];
         let timeout = || format!("no reply came within {} s", self.timeout.as_secs_f64());
         let cause = causes.into_iter().flatten().next();

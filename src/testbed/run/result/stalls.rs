@@ -7,10 +7,11 @@
 //! - **Latency.** Stalls explain a missed limit if the unaffected values are within it. If most
 //!   values are affected, too few are left to tell. Stalls then explain any maximum, and a median
 //!   that is over by less than [`MAX_MEDIAN_STALLS`] times the longest stall.
-//! - **Messages.** They explain the retransmissions that followed them, and no other message.
-//! - **Replies.** They explain a timeout if the request was held up for [`LONG_DELAY`]: the testbed
-//!   or that node stalled, or the testbed was behind in reading the nodes' output. That must hold
-//!   for every timeout, or else for the late reply after which a node was ignored.
+//! - **Messages.** They explain the retransmissions that they can have caused, and nothing else.
+//! - **Replies.** They explain a timeout if the request was held up for
+//!   [long enough](explains_timeout): the testbed or that node stalled, or the testbed was behind
+//!   in reading the nodes' output. That must hold for every timeout, or else for the late reply
+//!   after which a node was ignored.
 //! - **Data.** They explain missing data if they got a node ignored, or lasted into the final
 //!   reads. After an earlier stall, a correct node has time to catch up.
 //!
@@ -23,7 +24,9 @@ use hubcast::time::Instant;
 
 use super::{Finding, Metric, Outcome, RunResult, Source, Timeout, quantiles};
 use crate::run::options::Options;
-use crate::sim::nodes::stalls::{LONG_DELAY, Stall, suspended_time, time_held_up};
+use crate::sim::nodes::stalls::{
+    LONG_DELAY, Stall, explains_timeout, suspended_time, time_held_up,
+};
 use crate::workloads::{FindingKind, StableItem, Verdict};
 
 /// A stall is assumed to keep delaying values for at least this long after it ends.
@@ -169,7 +172,7 @@ impl RunResult {
     /// Whether the machine held up a request for long enough to explain its timeout.
     fn is_held_up(&self, Timeout { node, period, .. }: &Timeout) -> bool {
         let stalled = time_held_up(&self.counts.stalls, &[*node], period);
-        stalled >= LONG_DELAY || self.time_behind(period) >= LONG_DELAY
+        explains_timeout(stalled.max(self.time_behind(period)), period)
     }
 
     /// Whether the machine kept the nodes from converging before the final reads: the testbed was

@@ -37,7 +37,8 @@ pub const MARGIN: Duration = Duration::from_millis(10);
 /// A testbed stall at least this long is a *suspension*, which pauses the run's schedule.
 pub const SUSPENSION: Duration = Duration::from_millis(500);
 
-/// A request must be held up for this long before the machine can be blamed for its timeout.
+/// A request must be held up for this long before the machine can be blamed for its timeout, unless
+/// that is [very short](explains_timeout).
 pub const LONG_DELAY: Duration = Duration::from_secs(1);
 
 /// The time between samples, a few times the margin. It is short enough that many brief waits in
@@ -80,6 +81,14 @@ pub fn time_held_up(stalls: &[Stall], nodes: &[usize], period: &Range<Instant>) 
         .filter(|stall| period.start < stall.end && stall.start() < period.end)
         .map(|stall| stall.time)
         .sum()
+}
+
+/// Whether being held up for `delay` explains why a client waited in vain throughout `period`.
+///
+/// `lin-kv` clients give up after a second, and even a starved node runs for some of that.
+pub fn explains_timeout(delay: Duration, period: &Range<Instant>) -> bool {
+    let wait = period.end - period.start;
+    delay >= (wait / 2).clamp(LONG_DELAY / 2, LONG_DELAY)
 }
 
 /// The total length of the [suspensions](SUSPENSION) among these stalls.

@@ -3,6 +3,9 @@
 //! A stall delays a message or its ack, and the sender's timer fires. So only a *retransmission*
 //! can be put down to it: a message that says nothing new on its link, soon after a stall that
 //! began before it. The reply to it counts too.
+//!
+//! Without the stall, the sender would only have stopped sooner. So it is not to blame for copies
+//! that were sent before any ack could have arrived, or long before the last copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -18,11 +21,21 @@ use crate::sim::nodes::stalls::time_held_up;
 /// The longest that a node is assumed to wait for an ack. A later copy is not the stall's doing.
 const MAX_RETRY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How many of a `broadcast` run's messages its stalls can have caused. `ignored_since` is when a
-/// stall made the testbed ignore a node, after which the others retransmit for as long as they like.
-pub fn count_caused_by_stalls(run: &Recorded<'_>, ignored_since: Option<Instant>) -> u64 {
-    let mut origins = find_origins_of_values(run);
-    let mut first_copies = BTreeMap::new();
+/// How many of a `broadcast` run's messages its stalls can have caused, on a network with this
+/// `round_trip`. `ignored_since` is when a stall made the testbed ignore a node, after which the
+/// others retransmit for as long as they like.
+pub fn count_caused_by_stalls(
+    run: &Recorded<'_>,
+    round_trip: Duration,
+    ignored_since: Option<Instant>,
+) -> u64 {
+    let origins = find_origins(run);
+    let sent = |index: usize| run.messages[index].sent.time;
+    let mut last_copies = BTreeMap::new();
+    for (&copy, &origin) in &origins {
+        last_copies.insert(origin, sent(copy));
+    }
+
     // The retransmissions that may yet get a reply, as (link, `msg_id`).
     let mut awaited = BTreeSet::new();
     let mut count = 0;
@@ -37,24 +50,42 @@ pub fn count_caused_by_stalls(run: &Recorded<'_>, ignored_since: Option<Instant>
             continue;
         }
 
-        // Without recognisable values, only an exact copy shows that a message is nothing new.
-        let origin = origins.remove(&index).unwrap_or_else(|| {
-            let key = (src, dest, fingerprint(message));
-            *first_copies.entry(key).or_insert(index)
-        });
-        if origin == index {
+        let Some(&origin) = origins.get(&index) else {
             continue;
-        }
+        };
+        let (first, this, last) = (sent(origin), sent(index), last_copies[&origin]);
+        let delay_until = |end| time_held_up(&run.stalls, &[src, dest], &(first..end));
 
-        let period = run.messages[origin].sent.time..message.sent.time;
-        let delay = time_held_up(&run.stalls, &[src, dest], &period);
-        let is_timely = !delay.is_zero() && period.end - period.start <= delay + MAX_RETRY_TIMEOUT;
-        if is_timely || ignored_since.is_some_and(|since| since <= period.end) {
+        let (delay, wait) = (delay_until(this), this - first);
+        let is_timely =
+            !delay.is_zero() && (round_trip..=delay + MAX_RETRY_TIMEOUT).contains(&wait);
+        let is_extra = is_timely && last - this <= delay_until(last) + round_trip;
+        if is_extra || ignored_since.is_some_and(|since| since <= this) {
             count += 1;
             awaited.extend(id("msg_id").map(|id| ((src, dest), id)));
         }
     }
     count
+}
+
+/// For each message that says nothing new on its link, the message that it repeats. Both are
+/// indices into the run's.
+fn find_origins(run: &Recorded<'_>) -> BTreeMap<usize, usize> {
+    let mut origins = find_origins_of_values(run);
+
+    // Without recognisable values, only an exact copy shows that a message is nothing new.
+    let mut first_copies = BTreeMap::new();
+    for (index, message) in run.messages.iter().enumerate() {
+        if let Some(link) = message.link() {
+            origins.entry(index).or_insert_with(|| {
+                let key = (link, fingerprint(message));
+                *first_copies.entry(key).or_insert(index)
+            });
+        }
+    }
+
+    origins.retain(|index, origin| index != origin);
+    origins
 }
 
 /// For each message with values, the message that first carried the newest of them on its link.
@@ -90,6 +121,8 @@ mod tests {
     use crate::explain::causes::tests::files;
     use crate::sim::nodes::stalls::Stall;
 
+    const ROUND_TRIP: Duration = Duration::from_millis(200);
+
     /// n0 sends n1 the value 5, then twice more, and forwards it to n2. Then it sends a new value.
     const RUN: &str = r#"100 c0 n0 broadcast 5
         100 n0 n1 {"type":"gossip","msg_id":1,"values":[5]}
@@ -108,7 +141,7 @@ mod tests {
             let mut run = files.parse();
             let (end, time) = (Instant::from_millis(end), Duration::from_millis(400));
             run.stalls.push(Stall { node, end, time });
-            count_caused_by_stalls(&run, ignored_since)
+            count_caused_by_stalls(&run, ROUND_TRIP, ignored_since)
         };
 
         assert_eq!(count(Some(1), 550, None), 2);
@@ -116,5 +149,28 @@ mod tests {
         assert_eq!(count(Some(2), 550, None), 0);
         assert_eq!(count(Some(1), 5000, None), 0);
         assert_eq!(count(Some(1), 5000, Some(Instant::from_millis(6000))), 1);
+    }
+
+    #[test]
+    fn copies_that_a_node_sends_anyway_do_not_count() {
+        // n0 sends the value 5 at these times, and the testbed stalls from 100 ms.
+        let count = |times: &[u64], stall_ms| {
+            let copy = |time| format!("\n{time} n0 n1 {{\"type\":\"gossip\",\"values\":[5]}}");
+            let copies: String = times.iter().map(copy).collect();
+            let files = files(&format!("100 c0 n0 broadcast 5{copies}"));
+
+            let mut run = files.parse();
+            let time = Duration::from_millis(stall_ms);
+            let (node, end) = (None, Instant::from_millis(100) + time);
+            run.stalls.push(Stall { node, end, time });
+            count_caused_by_stalls(&run, ROUND_TRIP, None)
+        };
+
+        let burst = [100, 101, 102, 120, 121];
+        assert_eq!(count(&burst, 15), 0);
+
+        let on_a_timer = [100, 400, 700, 1000, 1300, 1600];
+        assert_eq!(count(&on_a_timer, 15), 1);
+        assert_eq!(count(&on_a_timer, 1400), 5);
     }
 }

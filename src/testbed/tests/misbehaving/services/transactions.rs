@@ -13,6 +13,10 @@ const LIGHT: &str = "workload txn-list-append --rate 80 --time-limit 2";
 const CONTENDED: &str = "workload txn-list-append --rate 80 --time-limit 3 --key-count 2 \
                          --max-txn-length 6";
 
+/// The same with whole timelines, since one screen has no room for every call to `lin-kv`.
+const CONTENDED_IN_FULL: &str = "workload txn-list-append --rate 80 --time-limit 3 --key-count 2 \
+                         --max-txn-length 6 --verbose";
+
 const CASES: &[Case] = &[
     Case {
         behaviour: "executes transactions by cas of one value in lin-kv",
@@ -69,7 +73,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "does not notice that a list has changed since it was read",
         bug: Program(|| start(Transactions::new(Variant::SeparateLists))),
-        runs: &[maelstrom(ALL, CONTENDED).fails_with(&[
+        runs: &[maelstrom(ALL, CONTENDED_IN_FULL).fails_with(&[
             "problem: * skew (G*-item): T*, so T* came before T*, but T",
             "n* -> lin-kv  cas key=",
         ]).slow()],
