@@ -143,8 +143,8 @@ fn counts_values_that_spread_within_a_long_partition() {
     let stdout = run(0, "spread", args).stdout;
     let row = stdout.lines().find(|line| line.starts_with("one  "));
     let cells: Vec<&str> = row.unwrap().split_whitespace().collect();
-    let [.., reached, took, "ms"] = cells[..] else {
-        panic!("the row should end in counts and times: {stdout}");
+    let [.., reached, took, "ms", _, "from", "the", "rest"] = cells[..] else {
+        panic!("the row should end in counts, times and the node that was cut off: {stdout}");
     };
     let numbers =
         |text: &str| -> Vec<u64> { text.split('/').map(|part| part.parse().unwrap()).collect() };
