@@ -84,8 +84,26 @@ pub const GROUPS: &[Patch] = &[
     Patch {
         name: "rounds do not ping silent links",
         file: "src/hubcast/gossip/search/mod.rs",
-        right: "if kind.is_open() && link.is_quiet() && is_silent {",
-        wrong: "if false && kind.is_open() && link.is_quiet() && is_silent {",
+        right: "() && is_silent {",
+        wrong: "() && is_silent && false {",
+    },
+    Patch {
+        name: "rounds leave a watched link to its own pings",
+        file: "src/hubcast/gossip/search/mod.rs",
+        right: "!link.is_awaiting_reply() && is_silent",
+        wrong: "link.is_quiet() && is_silent",
+    },
+    Patch {
+        name: "a probe from a group that is joined to the root's is no way out",
+        file: "src/hubcast/gossip/backup_hub/receive.rs",
+        right: "needs_bridge(&self.reach, sender)",
+        wrong: "needs_bridge(&self.reach, sender) && sender.group == ROOT_GROUP",
+    },
+    Patch {
+        name: "a node that stops replying stays in contact for several long pauses",
+        file: "src/hubcast/gossip/search/mod.rs",
+        right: "if sent.unanswered > 0 {",
+        wrong: "if sent.unanswered > 0 && false {",
     },
     Patch {
         name: "a search outlasts its fault",

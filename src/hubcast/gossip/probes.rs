@@ -20,7 +20,7 @@ pub(super) struct Sent {
     pub(super) first: Instant,
     pub(super) last: Instant,
     /// The probes since its last reply.
-    unanswered: u32,
+    pub(super) unanswered: u32,
 }
 
 /// Probes and replies, by the other node's position.
@@ -57,9 +57,6 @@ impl Probes {
             unanswered: 0,
         });
 
-        if sent.unanswered >= MAX_UNANSWERED {
-            self.replies.remove(&position);
-        }
         sent.last = now;
         sent.unanswered = sent.unanswered.saturating_add(1);
     }
@@ -76,8 +73,16 @@ impl Probes {
         self.replies.remove(&position);
     }
 
-    /// Forgets all but the latest news of the nodes that are no longer searched for.
+    /// Forgets the replies of nodes that have fallen silent, and all but the latest news of the
+    /// nodes that are no longer searched for.
     pub(super) fn forget_outdated(&mut self, now: Instant, is_in_scope: impl Fn(usize) -> bool) {
+        for (position, sent) in &self.sent {
+            let had_time_to_reply = now - sent.last >= REPLY_LIFETIME;
+            if sent.unanswered >= MAX_UNANSWERED && had_time_to_reply {
+                self.replies.remove(position);
+            }
+        }
+
         self.sent
             .retain(|&position, sent| is_in_scope(position) || now - sent.last < REPLY_LIFETIME);
         self.replies

@@ -128,7 +128,7 @@ impl<I: Item> Link<I> {
     }
 
     /// Whether this node is awaiting an ack, a digest, or the items that a digest announced.
-    pub(super) fn is_awaiting_reply(&self) -> bool {
+    pub(crate) fn is_awaiting_reply(&self) -> bool {
         self.has_open_request() || !self.outgoing.flights.is_empty() || self.is_syncing()
     }
 

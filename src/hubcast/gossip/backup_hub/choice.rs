@@ -158,7 +158,7 @@ impl BackupHubs {
 /// Whether a node with this `reach` should have a bridge to a node with the `other`. If groups 1
 /// and 4 are both cut off from the root, only group 4 opens a bridge, as one is enough. Once group
 /// 4 is joined to the root's, group 1 needs a bridge to it too.
-fn needs_bridge(reach: &Reach, other: &Reach) -> bool {
+pub(super) fn needs_bridge(reach: &Reach, other: &Reach) -> bool {
     let is_useful = other.group < reach.group || other.includes_root();
     let is_new = !reach.includes_root() && !reach.includes(other.group);
     is_useful && is_new

@@ -2,11 +2,12 @@
 //! is searching.
 
 use super::BackupHubs;
+use super::choice::needs_bridge;
 use crate::gossip::detector::Doubt;
 use crate::gossip::link_kind::LinkKind;
 use crate::gossip::neighbours::Neighbours;
 use crate::gossip::reach::{ROOT_GROUP, Reach};
-use crate::gossip::search::{self, Role};
+use crate::gossip::search;
 use crate::item::Item;
 use crate::link::Segment;
 use crate::time::Instant;
@@ -67,21 +68,19 @@ impl BackupHubs {
         from: usize,
     ) {
         let position = neighbours[from].position;
-        let is_sender_cut_off = neighbours[from].contact.reach.group != ROOT_GROUP;
+        let sender = &neighbours[from].contact.reach;
 
         // An earlier node that is cut off *offers* itself as a backup hub. If the parent turns out
         // to be down, this node will need it.
-        let is_offer = is_sender_cut_off && position < neighbours.own_position();
+        let is_offer = sender.group != ROOT_GROUP && position < neighbours.own_position();
         if is_offer {
             self.search.handle_offer(position);
             self.update_soon(now);
         }
 
-        // The sender is in the root's group and this node is cut off, so the sender could be a
-        // bridge. But no round will probe it: it is not in the scope, because this node's group
-        // still takes it for a member.
-        let is_way_out =
-            !is_sender_cut_off && self.role() == Role::CutOff && !self.search.is_in_scope(position);
+        // A possible bridge cannot be left to the rounds. The next may be far off, and it skips the
+        // sender if this node's group still takes that for a member.
+        let is_way_out = needs_bridge(&self.reach, sender);
 
         if (is_offer || is_way_out) && !neighbours.probes.was_just_probed(now, position) {
             search::probe(now, position, neighbours);

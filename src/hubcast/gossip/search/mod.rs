@@ -40,8 +40,11 @@ use stages::Stages;
 /// The shortest pause between two rounds.
 const MIN_PAUSE: Duration = Duration::from_secs(2);
 
-/// The longest pause between two probes to the same node.
-const MAX_PAUSE: Duration = Duration::from_secs(60);
+/// The longest pause between two rounds, and between two probes to the same node.
+///
+/// A new route must be in use within a minute. A broken idle link can go unnoticed for one and a
+/// half pauses, and the rest of the minute is for the timeouts and the failovers that follow.
+const MAX_PAUSE: Duration = Duration::from_secs(30);
 
 /// The pause between probes that have gone on since `since`: a quarter of that time.
 fn pause_after(since: Instant, now: Instant) -> Duration {
@@ -208,7 +211,8 @@ impl Search {
     /// Sends one round of pings and probes, and schedules the next.
     fn run_round(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>, role: Role) {
         let pause = pause_after(self.started_at.unwrap_or(now), now);
-        ping_silent_links(now, pause.max(MIN_SILENCE), neighbours);
+        // The replies to the last round's pings are a little less than one pause old.
+        ping_silent_links(now, (pause / 2).max(MIN_SILENCE), neighbours);
         self.probe_due_nodes(now, neighbours, role);
         self.probed_at = Some(now);
 
@@ -299,13 +303,21 @@ impl Search {
             };
         }
 
+        // This node's groups have changed since the last probe, so either end may need a bridge.
+        if sent.last < self.regrouped_at {
+            return Duration::ZERO;
+        }
+
+        // The nodes below do not look for a node that is in contact, so a doubt is settled quickly.
+        if sent.unanswered > 0 {
+            return MIN_PAUSE;
+        }
+
         // A node that replies is probed only to keep both ends up to date on their groups.
         let is_its_parent_missing = neighbours
             .parent_of(position)
             .is_some_and(|parent| self.scope[parent]);
         match role {
-            // This node's groups have changed since the last probe, so it may need a bridge now.
-            Role::First | Role::CutOff if sent.last < self.regrouped_at => Duration::ZERO,
             // That node and its parent are both alive, so only the link between them is broken. The
             // earlier probe made it check that link, and it now searches for itself.
             Role::Connected if !is_its_parent_missing => MAX_PAUSE,
@@ -314,7 +326,8 @@ impl Search {
     }
 }
 
-/// Pings the open links that have been idle for at least `silence`.
+/// Pings the open links that have been idle for at least `silence`. That includes watched links,
+/// whose own pings can be over a minute apart.
 fn ping_silent_links(now: Instant, silence: Duration, neighbours: &mut Neighbours<impl Item>) {
     for index in neighbours.indices() {
         let Neighbour {
@@ -324,7 +337,7 @@ fn ping_silent_links(now: Instant, silence: Duration, neighbours: &mut Neighbour
             ..
         } = &neighbours[index];
         let is_silent = now - contact.heard_at >= silence;
-        if kind.is_open() && link.is_quiet() && is_silent {
+        if kind.is_open() && !link.is_awaiting_reply() && is_silent {
             neighbours.touch(index).link.ping_routinely(now);
         }
     }

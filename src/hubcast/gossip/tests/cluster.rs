@@ -52,7 +52,7 @@ pub struct Packet {
     pub sent_at: Instant,
     arrives_at: Instant,
     pub segment: Segment<u32>,
-    reach: Reach,
+    pub reach: Reach,
     /// The sender's items, if the segment is a digest.
     digest: Option<BTreeSet<u32>>,
 }

@@ -13,8 +13,8 @@ use crate::test_size::full_or_reduced;
 /// How long an item may take if the graph does not change and no message is dropped.
 const LIMIT: Duration = Duration::from_secs(15);
 
-/// How long it may take otherwise. A search repeats all its probes at least once a minute.
-const LONG_LIMIT: Duration = Duration::from_secs(150);
+/// How long it may take otherwise. This is the minute that `protocol.md` allows.
+const LONG_LIMIT: Duration = Duration::from_secs(60);
 
 const ITEM: u32 = 1;
 

@@ -6,6 +6,7 @@
 //! | `faults` | what a fault costs |
 //! | `graphs` | every choice of working links |
 //! | `jitter` | false alarms on a network that delays messages but drops none |
+//! | `long_faults` | how soon a new route is used once the probes have become rare |
 //! | `model` | every choice of dropped messages, and every moment at which a hub dies |
 //! | `splits` | what a clean split or a flapping hub costs under load |
 //! | `watch` | who watches a node, and for how long |
@@ -14,6 +15,7 @@ mod cluster;
 mod faults;
 mod graphs;
 mod jitter;
+mod long_faults;
 mod model;
 mod splits;
 mod watch;
