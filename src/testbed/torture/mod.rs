@@ -45,6 +45,9 @@
 //! **Splits:** during a long, clean split, the messages sent across it must be in proportion to
 //! the nodes.
 //!
+//! **Changing links:** in some runs, a fault lasts for most of an hour, and the working links
+//! change every few minutes. Connected nodes must converge within a minute of each change.
+//!
 //! **Limits:** about half of the runs shrink a random subset of the node's
 //! [limits](hubcast::limits), so that short runs reach them. The time limits grow accordingly.
 //!
@@ -243,6 +246,7 @@ mod tests {
             (Counter::RunsWithStalls, 9),
             (Counter::RunsWithJvmDelays, 9),
             (Counter::RunsWithBandwidth, 23),
+            (Counter::RunsWithChangingLinks, 50),
             (Counter::SplitsChecked, 50),
             (Counter::LatenciesCompared, 23),
         ] {

@@ -39,6 +39,7 @@ counters! {
     RunsWithJvmDelays "runs with JVM-like delays"
     RunsWithBandwidth "runs with a bandwidth"
     RunsWithSmallLimits "runs with small limits"
+    RunsWithChangingLinks "runs in which the links changed during a long fault"
     SteadyRuns "runs with steady load"
     HealthyRequests "requests that a healthy cluster had to serve"
     RequestsInFaults "requests that had to be served during a fault"

@@ -80,7 +80,7 @@ impl Plan {
         let rng = &mut Rng::new(seed, "torture");
         let mut plan = Plan::draw_cluster(seed, rng);
 
-        // Two kinds of plan stay simple, so that they can be held to tighter time limits.
+        // Three kinds of plan stay simple, so that they can be held to tighter time limits.
         let is_steady = plan.draw_steady(workload, &mut Rng::new(seed, "steady"));
         if is_steady {
             return plan;
@@ -91,6 +91,11 @@ impl Plan {
         }
 
         plan.draw_workload(workload, &mut Rng::new(seed, "workload"));
+        let has_changing_links = plan.draw_changing_links(&mut Rng::new(seed, "changing links"));
+        if has_changing_links {
+            return plan;
+        }
+
         plan.draw_small_cluster(&mut Rng::new(seed, "voters"));
         plan.draw_requests(rng);
 

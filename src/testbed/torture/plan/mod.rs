@@ -15,6 +15,7 @@ use hubcast::workload::Name;
 use crate::sim::world::network::{Distribution, NetworkConfig};
 use crate::support::rng::Rng;
 
+mod changing_links;
 mod display;
 mod draw;
 mod graphs;
@@ -31,7 +32,7 @@ pub use limits::REQUEST_BYTES;
 pub use load::{BULK_KEY_BYTES, Call, Stream};
 pub use operator::Resize;
 pub use shrink::shrink;
-pub use time_limits::CLIENT_TIMEOUT;
+pub use time_limits::{CHANGED_LINKS_LIMIT, CLIENT_TIMEOUT};
 pub use values::Substitutes;
 
 /// The cap on each latency, and on the extra delay for reordering. Uncapped, an exponential latency
@@ -86,6 +87,9 @@ pub struct Plan {
     /// Whether the only fault is a hub partition, with default settings and a steady load. All
     /// nodes must then have all values within 1.3 s of healing.
     pub is_simple_partition: bool,
+    /// Whether the only fault is a long series of partial partitions, in a small cluster with
+    /// default settings. Connected nodes must then converge within a minute of each change.
+    pub has_changing_links: bool,
 }
 
 /// The bandwidth of the links between nodes.

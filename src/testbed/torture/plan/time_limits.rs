@@ -20,6 +20,10 @@ use crate::sim::world::network::{Distribution, JVM_MAX};
 /// - another probe, if a neighbour was probed unsuccessfully just before.
 const SIMPLE_PARTITION_LIMIT: Duration = Duration::from_millis(1300);
 
+/// How long connected nodes have to converge after the [links change](Plan::has_changing_links):
+/// the minute that `protocol.md` allows.
+pub const CHANGED_LINKS_LIMIT: Duration = Duration::from_secs(60);
+
 /// A voter's longest retransmission timeout.
 const VOTER_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -166,6 +170,9 @@ impl Plan {
     ///
     /// See [`sync_time_without_hub`](Plan::sync_time_without_hub).
     pub fn component_sync_limit(&self, since: Instant) -> Option<Duration> {
+        if self.has_changing_links {
+            return Some(CHANGED_LINKS_LIMIT);
+        }
         let has_limit = self.network.loss == 0.0 && !self.has_replicated_log();
         has_limit.then(|| self.sync_time_without_hub() + search_time(since, self.nodes))
     }

@@ -145,6 +145,13 @@ impl Run<'_> {
     }
 
     /// Checks the connected components just before connectivity changes.
+    pub(super) fn check_components(&mut self) -> Result<(), String> {
+        let since = std::mem::replace(&mut self.last_change, self.cluster.now());
+        self.check_split_cost(since)?;
+        self.check_convergence(since)
+    }
+
+    /// Checks that the components, unchanged `since` that time, have converged if they had to.
     ///
     /// A component is the nodes that two-way links connect, directly or through each other.
     /// They must converge once `Plan::component_sync_limit` has passed without a
@@ -155,11 +162,8 @@ impl Run<'_> {
     ///
     /// Once the network has healed, it always holds: only dead nodes are missing, and a dead hub's
     /// guards notice its silence.
-    pub(super) fn check_components(&mut self) -> Result<(), String> {
+    pub(super) fn check_convergence(&mut self, since: Instant) -> Result<(), String> {
         let now = self.cluster.now();
-        let since = std::mem::replace(&mut self.last_change, now);
-        self.check_split_cost(since)?;
-
         let (limit, counter) = if self.is_healed {
             (Some(self.plan.survivors_limit()), Counter::Survivors)
         } else {
@@ -254,6 +258,7 @@ impl Run<'_> {
         statistics[Counter::RunsWithJvmDelays] = u64::from(is_jvm);
         statistics[Counter::RunsWithBandwidth] = u64::from(self.plan.bandwidth.is_some());
         statistics[Counter::RunsWithSmallLimits] = u64::from(!self.plan.small_limits.is_empty());
+        statistics[Counter::RunsWithChangingLinks] = u64::from(self.plan.has_changing_links);
         statistics[Counter::SteadyRuns] = u64::from(self.plan.is_steady());
         let count = |&limit: &Limit| (limit, self.limits.times_reached(limit));
         statistics.limits = Limit::ALL.iter().map(count).collect();

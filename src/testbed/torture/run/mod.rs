@@ -12,7 +12,7 @@ use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
 
 use super::invariants::{Invariants, create_checker};
-use super::plan::{Call, MAX_DELAY, Plan};
+use super::plan::{CHANGED_LINKS_LIMIT, Call, MAX_DELAY, Plan};
 use super::statistics::{Counter, Statistics};
 use crate::sim::nodes::cluster::{self, Cluster, Next};
 use crate::sim::world::network::Network;
@@ -68,6 +68,8 @@ enum Planned {
     Deliver(Packet),
     BeginFault(usize),
     EndFault(usize),
+    /// The time limit for some requests to reach their components is up.
+    CheckComponents,
     /// This node's journal is copied, so that a later fault can restore it as of this time.
     CopyJournal(usize, Instant),
     /// A node comes back up during a rolling restart.
@@ -201,6 +203,15 @@ fn schedule_plan(plan: &Plan, cluster: &mut Cluster<Planned>) {
     for burst in bursts {
         let values = burst.iter().map(|request| request.value).collect();
         cluster.schedule(burst[0].time, Planned::Requests(burst[0].node, values));
+    }
+
+    // Components are otherwise checked only at the next change, which may be minutes away.
+    if plan.has_changing_links {
+        let times: BTreeSet<Instant> = plan.requests.iter().map(|request| request.time).collect();
+        for time in times {
+            let deadline = plan.heal.min(time + CHANGED_LINKS_LIMIT);
+            cluster.schedule(deadline, Planned::CheckComponents);
+        }
     }
 
     for stream in &plan.streams {
@@ -434,6 +445,7 @@ impl<'a> Run<'a> {
                 self.end_fault(index)?;
             }
             Planned::Heal => self.heal()?,
+            Planned::CheckComponents => self.check_convergence(self.last_change)?,
 
             Planned::CopyJournal(node, time) => {
                 let copy = self

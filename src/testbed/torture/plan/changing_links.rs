@@ -1,0 +1,127 @@
+//! Draws a long fault during which the [links change](Plan::has_changing_links).
+//!
+//! ```text
+//! | any graph | some links added | sparse graph | any graph | some links added | ...
+//!     short           long            checked
+//! ```
+//!
+//! The first two phases leave the nodes with groups that are not the obvious ones for their links,
+//! and with probes that have become rare. In the third, every working link is needed.
+
+use std::time::Duration;
+
+use hubcast::config::Config;
+use hubcast::workload::Name;
+
+use super::draw::draw_ms;
+use super::time_limits::CHANGED_LINKS_LIMIT;
+use super::{Fault, Plan, Request};
+use crate::sim::world::network::NetworkConfig;
+use crate::support::rng::Rng;
+
+/// How many times a run goes through the three phases.
+const CYCLES: usize = 8;
+
+/// Long enough for the nodes to form groups.
+const SHORT_PHASE: Duration = Duration::from_secs(20);
+
+/// How long after a change its requests arrive.
+const REQUEST_DELAY: Duration = Duration::from_millis(1);
+
+/// The links that work, each in both directions.
+type Links = Vec<(usize, usize)>;
+
+impl Plan {
+    /// Turns some `broadcast` plans into ones with changing links. Returns whether it did.
+    pub(super) fn draw_changing_links(&mut self, rng: &mut Rng) -> bool {
+        if self.config.workload != Name::Broadcast || self.has_journals() || !rng.chance(0.25) {
+            return false;
+        }
+
+        // The cluster is small and the network fast, so that only the search takes time.
+        *self = Plan {
+            seed: self.seed,
+            nodes: 5 + rng.below(4) as usize,
+            config: Config {
+                hubs: Some(1 + rng.below(2) as usize),
+                log: self.config.log,
+                ..Config::default()
+            },
+            network: NetworkConfig {
+                latency: draw_ms(rng, 1, 100),
+                ..NetworkConfig::default()
+            },
+            has_changing_links: true,
+            ..Plan::default()
+        };
+
+        for _ in 0..CYCLES {
+            self.draw_cycle(rng);
+        }
+        true
+    }
+
+    /// Adds the three phases of the module's diagram.
+    fn draw_cycle(&mut self, rng: &mut Rng) {
+        let everybody: Vec<usize> = (0..self.nodes).collect();
+        let mut links = self.draw_links(rng);
+        self.add_phase(&links, SHORT_PHASE, &everybody);
+
+        // The probes slow down for four minutes. After that, a change may come at any point between
+        // two of them.
+        links.extend(self.draw_links(rng));
+        self.add_phase(&links, draw_ms(rng, 240_000, 360_000), &everybody);
+
+        // With a single request, the other nodes have no reason to notice the change.
+        let one = [rng.below(self.nodes as u64) as usize];
+        let asked = if rng.chance(0.5) {
+            &one[..]
+        } else {
+            &everybody
+        };
+        let length = CHANGED_LINKS_LIMIT + Duration::from_secs(1);
+        self.add_phase(&self.draw_spanning_tree(rng), length, asked);
+    }
+
+    /// Draws a random graph. More often than not, the root has no links.
+    fn draw_links(&self, rng: &mut Rng) -> Links {
+        let first = usize::from(rng.chance(0.7));
+        let density = 0.1 + 0.7 * rng.fraction();
+        (first..self.nodes)
+            .flat_map(|b| (first..b).map(move |a| (a, b)))
+            .filter(|_| rng.chance(density))
+            .collect()
+    }
+
+    /// Draws just enough links to connect all nodes.
+    fn draw_spanning_tree(&self, rng: &mut Rng) -> Links {
+        let mut order: Vec<usize> = (0..self.nodes).collect();
+        rng.shuffle(&mut order);
+        (1..self.nodes)
+            .map(|index| (order[index], order[rng.below(index as u64) as usize]))
+            .collect()
+    }
+
+    /// Extends the fault by `length`, with only these `links`. Each node in `asked` gets a new
+    /// value.
+    fn add_phase(&mut self, links: &Links, length: Duration, asked: &[usize]) {
+        let start = self.heal;
+        let end = start + length;
+        self.heal = end;
+
+        let effect = self.cut_where("changing-links", |a, b| {
+            !links.contains(&(a, b)) && !links.contains(&(b, a))
+        });
+        if effect.has_effect() {
+            self.faults.push(Fault { start, end, effect });
+        }
+
+        for &node in asked {
+            self.requests.push(Request {
+                time: start + REQUEST_DELAY,
+                node,
+                value: self.requests.len() as i64,
+            });
+        }
+    }
+}
