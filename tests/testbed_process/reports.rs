@@ -131,8 +131,8 @@ fn partition_shows_recovery_per_fault_kind_and_the_median() {
         "expected at least 3 fault kinds, with one row each:\n{stdout}"
     );
     assert!(
-        rows.iter().all(|row| row.ends_with(" ms")),
-        "each fault's row should end in a time:\n{stdout}"
+        rows.iter().all(|row| row.contains(" ms  ")),
+        "each fault's row should give a time before who was cut off:\n{stdout}"
     );
 }
 
