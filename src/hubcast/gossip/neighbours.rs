@@ -57,8 +57,10 @@ pub(super) struct Contact {
     /// What its latest segment said, and when that arrived.
     pub(super) reach: Reach,
     pub(super) heard_at: Instant,
-    /// When its link timed out; `None` while it replies.
+    /// When its link timed out or [stalled](Link::is_stalled); `None` while it replies.
     pub(super) unreachable_since: Option<Instant>,
+    /// Whether its link has only stalled so far, and so may yet turn out to be slow but working.
+    pub(super) may_be_slow: bool,
 }
 
 impl<I> Neighbour<I> {
@@ -427,7 +429,12 @@ impl<I: Item> Neighbours<I> {
         let mut has_changed = false;
         for &index in &self.touched {
             let Neighbour { link, contact, .. } = &mut self.list[index];
-            let is_unreachable = link.has_timed_out(is_measured);
+            let has_timed_out = link.has_timed_out(is_measured);
+            let may_be_slow = link.is_stalled() && !has_timed_out;
+            has_changed |= may_be_slow != contact.may_be_slow;
+            contact.may_be_slow = may_be_slow;
+
+            let is_unreachable = has_timed_out || may_be_slow;
             if is_unreachable != contact.unreachable_since.is_some() {
                 contact.unreachable_since = is_unreachable.then_some(now);
                 has_changed = true;

@@ -82,7 +82,8 @@ impl<I: Item> Gossip<I> {
             effects.restarted,
         );
         if let Some(doubt) = doubt {
-            self.detector.handle_doubt(now, doubt, &mut self.neighbours);
+            self.detector
+                .handle_doubt(now, from, doubt, &mut self.neighbours);
         }
 
         // The sender may ask this node to check on it if it falls silent (`watch.rs`). This comes

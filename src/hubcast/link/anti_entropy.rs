@@ -59,6 +59,7 @@ impl<I: Item> Link<I> {
     /// Closes a link that neither end needs. From now on it sends only replies.
     pub fn close(&mut self) {
         self.stop_sending();
+        self.is_stalled = false;
         self.incoming.stop_reports();
     }
 

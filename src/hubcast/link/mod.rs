@@ -71,6 +71,8 @@
 //! - Probes are empty.
 //! - A timeout makes the link suspect only after a *grace period* that grows with the load.
 //! - A very large segment is announced by an ack, so the receiver extends its grace period too.
+//! - If a probe goes unanswered in that period, the link is *stalled*: it carries on, but the node
+//!   looks for another route. So a failover does not wait for a large message.
 //!
 //! Detection takes time, and retransmissions can be lost too. So after a loss, the next deltas also
 //! repeat the items in flight, provided that costs no extra message. This fills a gap before it is
@@ -248,6 +250,10 @@ pub struct Link<I> {
     /// The end of the grace period, during which large messages may be delaying the reply. `None`
     /// until the timer expires, and again after a reply.
     grace_until: Option<Instant>,
+    /// Whether a probe has gone unanswered in a grace period, and no reply has arrived since.
+    is_stalled: bool,
+    /// Whether another node has reported a fault since the last reply.
+    is_fault_reported: bool,
     /// Large messages on other links may delay the reply until this time.
     congested_until: Instant,
     prober: Prober,
@@ -292,6 +298,8 @@ impl<I: Item> Link<I> {
             retry_at: None,
             timeouts: 0,
             grace_until: None,
+            is_stalled: false,
+            is_fault_reported: false,
             congested_until: Instant::ZERO,
             prober: Prober::default(),
             resend_cause: ResendCause::default(),
@@ -325,6 +333,12 @@ impl<I: Item> Link<I> {
     /// Whether the retransmission timer has expired, and no reply has arrived since.
     pub fn is_suspect(&self) -> bool {
         self.timeouts > 0
+    }
+
+    /// Whether the neighbour is either down or behind a large message. Only time can tell which, so
+    /// the node should keep this link and look for another route as well.
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.is_stalled
     }
 
     /// Whether there is solid evidence that the neighbour is unreachable.

@@ -9,7 +9,8 @@
 //! If nothing comes back, the retransmission timer expires and the link becomes suspect. It then
 //! sends probes ([`probe_segment`](Link::probe_segment)) until the neighbour replies
 //! ([`handle_reply`](Link::handle_reply)). If a large message could explain the silence, the link
-//! probes without becoming suspect ([`handle_silence`](Link::handle_silence)).
+//! probes without becoming suspect ([`handle_silence`](Link::handle_silence)), and is
+//! [stalled](Link::is_stalled) once such a probe goes unanswered.
 
 use std::fmt;
 
@@ -61,6 +62,8 @@ impl<I: Item> Link<I> {
         self.timeouts = 0;
         self.prober.handle_reply();
         self.grace_until = None;
+        self.is_stalled = false;
+        self.is_fault_reported = false;
         if !self.needs_sync() {
             self.sync_bytes = 0;
         }
@@ -81,6 +84,10 @@ impl<I: Item> Link<I> {
         if !self.is_suspect() {
             self.prober.cause = ResendCause::Timeout;
 
+            // If a grace period is running already, the probe at its start has gone unanswered.
+            let is_in_grace = self.grace_until.is_some_and(|until| until > now);
+            self.is_stalled |= is_in_grace && !self.is_silence_expected(now);
+
             // Large messages may be holding up the reply: this link's, another link's, or one that
             // the neighbour has announced. Only an announcement extends a running grace period.
             let until = self.congested_until.max(now + self.grace_period());
@@ -95,6 +102,22 @@ impl<I: Item> Link<I> {
             self.timed_out_at = Some(now);
         }
         self.prober.is_due = true;
+    }
+
+    /// Whether it is too early to look for another route, although a probe is unanswered.
+    ///
+    /// An announcement shows that the neighbour was alive when it sent its large segment, and
+    /// another route would only bring a second copy. But that is a price worth paying if this
+    /// node's own items are held up, or if another node has noticed a fault too.
+    fn is_silence_expected(&self, now: Instant) -> bool {
+        let is_announced = self.announced_until.is_some_and(|until| until > now);
+        let can_wait = self.unacked() == 0 && !self.is_fault_reported;
+        self.congested_until > now || (is_announced && can_wait)
+    }
+
+    /// Records that another node is cut off, which may be because this neighbour is down.
+    pub(crate) fn report_fault(&mut self) {
+        self.is_fault_reported = true;
     }
 
     /// Allows extra time for a digest of `bytes` bytes on another link, which may share bandwidth

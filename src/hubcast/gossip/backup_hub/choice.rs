@@ -80,7 +80,8 @@ impl BackupHubs {
         let is_earlier = neighbour.position < neighbours.own_position();
         let is_candidate = neighbours.probes.has_just_replied(now, neighbour.position)
             && !self.search.is_witness(neighbour.position);
-        is_earlier && (neighbour.kind.is_open() || is_candidate)
+        let is_replying = neighbour.contact.unreachable_since.is_none();
+        is_earlier && is_replying && (neighbour.kind.is_open() || is_candidate)
     }
 
     /// Chooses the links that this node needs: the one to the node above, and at most one bridge to
@@ -126,6 +127,10 @@ impl BackupHubs {
         index: usize,
     ) -> Option<Bridge> {
         let neighbour = &neighbours[index];
+        if neighbour.contact.unreachable_since.is_some() {
+            return None;
+        }
+
         let group = neighbour.contact.reach.group;
         if neighbour.kind.is_needed() {
             return match group {

@@ -8,13 +8,14 @@ use crate::gossip::neighbours::{Neighbour, Neighbours};
 use crate::item::Item;
 use crate::link::Segment;
 
-/// Closes the backup links to unreachable neighbours.
+/// Closes the backup links to unreachable neighbours, except those that may only be slow.
 pub(super) fn close_unreachable(neighbours: &mut Neighbours<impl Item>) {
     let own_position = neighbours.own_position();
     for index in neighbours.backup_indices() {
         let neighbour = &mut neighbours[index];
         if let LinkKind::Backup(backup) = &mut neighbour.kind
             && neighbour.contact.unreachable_since.is_some()
+            && !neighbour.contact.may_be_slow
         {
             // The neighbour may be alive and still need the link. Its next segment then reopens it.
             backup.own_need.end();
@@ -31,7 +32,8 @@ pub(super) fn close_unreachable(neighbours: &mut Neighbours<impl Item>) {
     }
 }
 
-/// Makes this node need the backup links with the `needed` indices, and no others.
+/// Makes this node need the backup links with the `needed` indices, and no others. A link that
+/// may only be slow stays as it is: closing it would discard the transfer that holds it up.
 pub(super) fn set_needed(
     neighbours: &mut Neighbours<impl Item>,
     needed: &[usize],
@@ -39,7 +41,8 @@ pub(super) fn set_needed(
 ) {
     let own_position = neighbours.own_position();
     for index in neighbours.backup_indices() {
-        if needed.contains(&index) != neighbours[index].kind.is_needed() {
+        let Neighbour { kind, contact, .. } = &neighbours[index];
+        if needed.contains(&index) != kind.is_needed() && !contact.may_be_slow {
             neighbours
                 .touch(index)
                 .toggle_own_need(own_position, events);

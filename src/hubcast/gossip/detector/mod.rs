@@ -22,6 +22,9 @@
 //! same jitter, so the larger estimate counts, not their sum. A pause of this node looks like
 //! jitter to the pulse, and lengthens the timeouts until about ten more deltas have arrived.
 //!
+//! **Large messages** get a grace period, as the link may be slow. The search does not wait for its
+//! end: it starts once the link is [stalled](crate::link::Link::is_stalled), and the link stays open.
+//!
 //! **Flapping.** A failover costs each node a new link and three digests. That is wasted if the
 //! parent is back a moment later, so a node then ignores its overdue deltas for a while.
 //!
@@ -35,6 +38,7 @@ use std::time::Duration;
 
 use super::is_due;
 use super::neighbours::{Neighbours, PARENT};
+use super::reach::ROOT_GROUP;
 use crate::item::Item;
 use crate::link::{self, Segment};
 use crate::time::Instant;
@@ -181,10 +185,11 @@ impl Detector {
         }
     }
 
-    /// Pings the node above for another node's sake.
+    /// Pings the node above for the sake of neighbour `from`.
     pub(super) fn handle_doubt(
         &mut self,
         now: Instant,
+        from: usize,
         doubt: Doubt,
         neighbours: &mut Neighbours<impl Item>,
     ) {
@@ -192,9 +197,14 @@ impl Detector {
             return;
         };
 
+        let is_alert = doubt == Doubt::Alert;
+        let is_sender_cut_off = neighbours[from].contact.reach.group != ROOT_GROUP;
+        if is_alert && is_sender_cut_off {
+            neighbours[above].link.report_fault();
+        }
+
         // An urgent ping gives up after one round trip, while a routine one is patient. A routine
         // doubt needs neither if the link is busy, as its own timer will then notice a fault.
-        let is_alert = doubt == Doubt::Alert;
         if is_alert && self.alerted_at.is_none_or(|at| now - at >= ALERT_PAUSE) {
             self.alerted_at = Some(now);
             neighbours.touch(above).link.ping();

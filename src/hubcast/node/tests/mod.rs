@@ -5,6 +5,7 @@ mod backlog;
 mod clusters;
 mod durability;
 mod formats;
+mod large_failover;
 mod network;
 mod operator;
 mod progress;

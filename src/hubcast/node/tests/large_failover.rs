@@ -1,0 +1,128 @@
+//! A failover takes no longer with a large value, and does not abandon a slow link that works.
+
+use super::network::{Network, ms};
+use crate::item::Name;
+
+/// The size of a value that earns a grace period of 12 s.
+const LARGE: usize = 800_000;
+
+/// An idle cluster that has measured its links, and holds one value.
+fn cluster(nodes: usize) -> Network {
+    let mut network = Network::new(Name::Broadcast, nodes, ms(10));
+    broadcast(&mut network, 1, 1);
+    network.run(ms(10_000));
+    network
+}
+
+/// Broadcasts a string of this length.
+fn broadcast(network: &mut Network, node: usize, bytes: usize) {
+    let value = "x".repeat(bytes);
+    network.request(node, &format!(r#""type":"broadcast","message":"{value}""#));
+}
+
+#[track_caller]
+fn assert_holds_after(network: &mut Network, millis: u64, node: usize, values: u64) {
+    network.run(ms(millis));
+    assert_eq!(network.nodes[node].items(), values, "values on n{node}");
+}
+
+#[test]
+fn a_large_value_gets_round_a_dead_hub() {
+    let mut network = cluster(4);
+    network.isolate(0);
+    broadcast(&mut network, 2, LARGE);
+    assert_holds_after(&mut network, 5000, 3, 2);
+}
+
+#[test]
+fn a_large_value_reaches_an_idle_leaf_that_is_cut_off_from_its_hub() {
+    let mut network = cluster(4);
+    network.cut(&[0], &[3]);
+    broadcast(&mut network, 0, LARGE);
+    assert_holds_after(&mut network, 5000, 3, 2);
+}
+
+#[test]
+fn a_large_value_gets_round_a_dead_backup_hub() {
+    let mut network = cluster(4);
+    network.isolate(0);
+    broadcast(&mut network, 3, 2);
+    assert_holds_after(&mut network, 6000, 2, 2);
+
+    network.cut(&[1], &[3]);
+    broadcast(&mut network, 3, LARGE);
+    assert_holds_after(&mut network, 5000, 2, 3);
+}
+
+#[test]
+fn a_large_value_gets_round_a_dead_bridge() {
+    // n1 reaches no earlier node, so it needs a bridge to n2 or n3.
+    for cut in [2, 3] {
+        let mut network = cluster(4);
+        network.cut(&[0], &[1]);
+        broadcast(&mut network, 1, 2);
+        assert_holds_after(&mut network, 6000, 0, 2);
+
+        network.cut(&[1], &[cut]);
+        broadcast(&mut network, 1, LARGE);
+        assert_holds_after(&mut network, 8000, 0, 3);
+    }
+}
+
+/// A cluster whose hub announces a large value to n2 and dies. The value takes a minute to arrive.
+fn after_last_announcement() -> Network {
+    let mut network = cluster(3);
+    network.cut(&[0], &[1]);
+    network.bandwidth = Some(LARGE as u64 / 60);
+    broadcast(&mut network, 0, LARGE);
+    network.run(ms(500));
+    network.isolate(0);
+    network
+}
+
+#[test]
+fn an_announcement_does_not_hold_up_the_receivers_values() {
+    let mut network = after_last_announcement();
+    broadcast(&mut network, 2, 2);
+    assert_holds_after(&mut network, 5000, 1, 2);
+}
+
+#[test]
+fn an_announcement_does_not_hold_up_another_nodes_values() {
+    let mut network = after_last_announcement();
+    broadcast(&mut network, 1, 2);
+    assert_holds_after(&mut network, 5000, 2, 2);
+}
+
+#[test]
+fn an_announced_value_is_not_fetched_twice() {
+    let mut network = cluster(3);
+    network.bandwidth = Some(100_000);
+    broadcast(&mut network, 1, LARGE);
+    network.run(ms(60_000));
+
+    network.restart(2);
+    network.bytes.fill(0);
+    assert_holds_after(&mut network, 60_000, 2, 2);
+    network.assert_received_less(&[2], LARGE * 3 / 2);
+}
+
+#[test]
+fn a_slow_backup_link_stays_open_while_it_is_stalled() {
+    let mut network = cluster(3);
+    network.isolate(0);
+    broadcast(&mut network, 2, 2);
+    assert_holds_after(&mut network, 6000, 1, 2);
+
+    network.bandwidth = Some(100_000);
+    broadcast(&mut network, 2, LARGE);
+    for _ in 0..100 {
+        network.run(ms(100));
+        let mut links = network.node::<super::JsonBroadcast>(2).links();
+        let (_, link) = links.find(|(peer, _)| *peer == "n1").unwrap();
+        let is_in_flight = link.unacked() == 1;
+        assert!(is_in_flight || network.nodes[1].items() == 3);
+    }
+    assert_holds_after(&mut network, 30_000, 1, 3);
+    network.assert_received_less(&[1], LARGE * 3 / 2);
+}
