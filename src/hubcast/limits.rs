@@ -125,6 +125,14 @@ limits! {
     // Backup links.
     /// Max ranges of unreached nodes per segment. The last range covers any others.
     UnreachedRanges = 256;
+
+    // Large sets.
+    /// Max bytes of a digest that is sent unasked. For a longer one, its hash goes first.
+    DigestUnaskedBytes = 16 << 10;
+    /// Max recent items that a node remembers, to send them ahead of such a hash.
+    RecentItems = 1024;
+    /// The same limit in bytes, which is never crossed.
+    RecentBytes = 32 << 10;
 }
 
 /// A value for each [`Limit`]. All nodes in a cluster must use the same values.

@@ -51,4 +51,40 @@ pub const LARGE: &[Patch] = &[
         right: "if neighbour.contact.unreachable_since.is_some() {",
         wrong: "if false {",
     },
+    Patch {
+        name: "a large digest is sent unasked",
+        file: "src/hubcast/link/comparison.rs",
+        right: "is_hash: !is_owed &&",
+        wrong: "is_hash: false && !is_owed &&",
+    },
+    Patch {
+        name: "any hash passes for a match",
+        file: "src/hubcast/node/digests.rs",
+        right: "(DigestHash::of(&own.text()) == hash)",
+        wrong: "(DigestHash::of(&own.text()) == hash || true)",
+    },
+    Patch {
+        name: "a request for the whole digest is ignored",
+        file: "src/hubcast/link/comparison.rs",
+        right: "self.comparison.owes_whole_digest = true;",
+        wrong: "",
+    },
+    Patch {
+        name: "the first hash that differs brings the whole digest",
+        file: "src/hubcast/link/comparison.rs",
+        right: "const MAX_MISMATCHES: u8 = 3;",
+        wrong: "const MAX_MISMATCHES: u8 = 1;",
+    },
+    Patch {
+        name: "recent items wait for the comparison",
+        file: "src/hubcast/link/comparison.rs",
+        right: "recent.for_each(|item| self.outgoing.push(item));",
+        wrong: "drop(recent);",
+    },
+    Patch {
+        name: "a hash overtakes the recent items",
+        file: "src/hubcast/link/transmit.rs",
+        right: "if self.is_comparing()",
+        wrong: "if self.is_comparing() && false",
+    },
 ];

@@ -64,6 +64,7 @@ mod neighbours;
 mod probes;
 mod reach;
 mod receive;
+mod recent;
 mod recovery;
 mod routes;
 mod search;
@@ -96,6 +97,7 @@ pub use recovery::PROBE_INTERVAL;
 // Shared with the testbed, but not part of the API.
 #[doc(hidden)]
 pub use batches::WAITED_IF_LATE;
+use recent::Recent;
 use recovery::Suspects;
 use watch::Watch;
 
@@ -122,6 +124,7 @@ pub struct Gossip<I> {
     neighbours: Neighbours<I>,
     batches: Batches,
     catch_up: CatchUp,
+    recent: Recent<I>,
     suspects: Suspects,
     watch: Watch,
     detector: Detector,
@@ -183,6 +186,7 @@ impl<I: Item> Gossip<I> {
         Ok(Gossip {
             batches: Batches::new(config, &neighbours),
             catch_up,
+            recent: Recent::new(config.within),
             suspects: Suspects::new(now),
             watch: Watch::new(&neighbours),
             detector: Detector::new(config.within, &neighbours),

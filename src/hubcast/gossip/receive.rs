@@ -146,6 +146,23 @@ impl<I: Item> Gossip<I> {
         is_ready && kind.is_open() && link.needs_digest()
     }
 
+    /// Handles the hash of an [awaited](Gossip::needs_digest) digest that differs from this node's.
+    pub(crate) fn handle_mismatch(&mut self, now: Instant, from: usize) {
+        self.begin_comparison(now, from);
+        self.neighbours[from].link.handle_mismatch(now);
+    }
+
+    /// Records that neighbour `from` has asked for this node's whole digest.
+    pub(crate) fn owe_whole_digest(&mut self, from: usize) {
+        self.neighbours[from].link.owe_whole_digest();
+    }
+
+    /// Lets a link send recent and new items while it compares hashes.
+    pub(super) fn begin_comparison(&mut self, now: Instant, index: usize) {
+        let Neighbour { link, position, .. } = &mut self.neighbours[index];
+        link.begin_comparison(self.recent.items_for(now, *position));
+    }
+
     /// Queues the items that neighbour `to` is missing. From now on its link accepts new items too.
     ///
     /// Items that normally only spread downwards may go up here, so a hub that lost its state

@@ -33,6 +33,9 @@ impl<I: Item> Gossip<I> {
 
     /// Queues an item, such as a broadcast value, for all neighbours, and schedules its flush.
     pub(super) fn spread_to_all(&mut self, now: Instant, item: &I, delivery: Option<Delivery>) {
+        let sender = delivery.map(|delivery| self.neighbours[delivery.from].position);
+        self.recent.push(now, item, sender, &self.limits);
+
         let mut first_child = None;
         for index in self.neighbours.indices() {
             let is_queued = self.enqueue(index, item, delivery);

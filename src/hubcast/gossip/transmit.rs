@@ -9,7 +9,7 @@ use super::timetable::Announcement;
 use super::{Gossip, Reach};
 use crate::event::{Event, Events};
 use crate::item::Item;
-use crate::link::Segment;
+use crate::link::{DigestForm, Segment};
 
 impl<I: Item> Gossip<I> {
     /// The next segment to send, and its destination.
@@ -89,12 +89,26 @@ impl<I: Item> Gossip<I> {
         Some(segment)
     }
 
-    /// Records the length in bytes of the digest attached to the segment that
+    /// Decides how to send a digest of `bytes` bytes with the segment that
     /// [`poll_transmit`](Gossip::poll_transmit) has just returned.
-    pub(crate) fn record_digest(&mut self, bytes: usize) {
+    pub(crate) fn choose_digest_form(&mut self, bytes: usize) -> DigestForm {
         let Some(index) = self.neighbours.next_to_poll() else {
-            return;
+            return DigestForm::default();
         };
+        let form = self.neighbours[index].link.choose_digest_form(bytes);
+        if form.is_hash {
+            self.begin_comparison(self.now, index);
+        }
+
+        // A whole digest takes time, in either direction. The neighbour's is about as long.
+        if !form.is_hash || form.wants_whole {
+            self.allow_for_digest(index, bytes);
+        }
+        form
+    }
+
+    /// Makes the timeouts allow for a digest of `bytes` bytes on a link.
+    fn allow_for_digest(&mut self, index: usize, bytes: usize) {
         self.neighbours[index].link.record_digest(bytes);
 
         // Large digests on backup links hold up the traffic with the parent too. That could make

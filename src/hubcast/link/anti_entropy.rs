@@ -25,7 +25,7 @@ pub enum SyncRequest {
     /// Where the neighbour's stream ends, once it includes everything this node is missing.
     StreamEnd,
     /// The neighbour's digest as well, because this node does not know what it holds. No items are
-    /// queued until it arrives.
+    /// queued until it arrives, unless the link is [comparing](super::comparison) hashes.
     Digest,
 }
 
@@ -73,6 +73,7 @@ impl<I: Item> Link<I> {
         self.grace_until = None;
 
         self.sync_bytes = 0;
+        self.comparison = Comparison::default();
         self.owes_digest = false;
         self.sync_request = None;
         self.is_digest_due = false;
@@ -207,6 +208,7 @@ impl<I: Item> Link<I> {
 
     /// Queues the items missing from the neighbour's digest. They may be sent immediately.
     pub fn queue_missing_items(&mut self, now: Instant, items: impl IntoIterator<Item = I>) {
+        self.comparison.end();
         self.outgoing.extend_backlog(items);
         self.outgoing.refill(self.window_bytes(), &self.limits);
 

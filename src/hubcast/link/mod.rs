@@ -114,6 +114,9 @@
 //! 4. The node is *synced* once all items below `end` have arrived. If nothing arrives, it probes,
 //!    and retries the request when the probe is answered.
 //!
+//! A large digest is sent only if its hash differs from the neighbour's. New items do not wait for
+//! that comparison (`comparison.rs`).
+//!
 //! New items overtake missing ones that are still waiting for room in the window. This moves `end`,
 //! so subsequent segments carry the new value.
 //!
@@ -130,6 +133,7 @@
 
 mod ack;
 mod anti_entropy;
+mod comparison;
 mod epoch;
 mod incoming;
 mod loss;
@@ -154,6 +158,8 @@ use crate::time::Instant;
 pub use ack::ack_delay;
 use ack::{ACK_DELAY, PendingAck, latency_target};
 use anti_entropy::{Addressee, SyncRequest};
+use comparison::Comparison;
+pub(crate) use comparison::DigestForm;
 pub use epoch::{MAX_EPOCH, epoch_above};
 use incoming::Incoming;
 pub use incoming::Range;
@@ -206,7 +212,7 @@ const UNREACHABLE_TIMEOUTS: u32 = 2;
 /// | state | fields | segments that the link sends |
 /// |---|---|---|
 /// | no contact | `peer_epoch` is 0 | deltas, for any incarnation of the neighbour |
-/// | digest requested | `sync_request` is `Digest` | its digest, and no items |
+/// | digest requested | `sync_request` is `Digest` | its digest, and no items unless it compares hashes |
 /// | stream end requested | `sync_request` is `StreamEnd` | its digest, and items as usual |
 /// | syncing | some items below `sync_end` are missing | items as usual |
 /// | established | none of these | items when their batch is flushed, and acks |
@@ -237,6 +243,7 @@ pub struct Link<I> {
     owes_digest: bool,
     /// Bytes that the digest exchange may add to those in flight. They extend the grace period.
     sync_bytes: usize,
+    comparison: Comparison,
 
     // The outgoing stream.
     outgoing: Outgoing<I>,
@@ -292,6 +299,7 @@ impl<I: Item> Link<I> {
             sync_end: None,
             owes_digest: false,
             sync_bytes: 0,
+            comparison: Comparison::default(),
             outgoing: Outgoing::default(),
             window: Window::default(),
             has_announced: false,

@@ -8,14 +8,14 @@ use super::*;
 impl<I: Item> Link<I> {
     /// Appends an item to the queue, where it waits for [`release`](Link::release).
     ///
-    /// While awaiting the neighbour's digest, drops the item and returns false. The digest will
-    /// show whether the neighbour needs it.
+    /// While awaiting the neighbour's digest, drops the item and returns false, unless the two
+    /// are comparing hashes. The digest will show whether the neighbour needs it.
     pub fn push(&mut self, item: I) -> bool {
         if self.is_queue_full() {
             self.replace_queue_with_digest();
         }
 
-        let is_accepted = !self.needs_digest();
+        let is_accepted = !self.refuses_items();
         if is_accepted {
             self.outgoing.push(item);
         }

@@ -26,7 +26,7 @@ impl<I: Item> Link<I> {
     /// Checks the end-of-turn invariants in debug builds.
     fn assert_invariants(&self) {
         self.outgoing.assert_invariants();
-        debug_assert!(!self.needs_digest() || self.unacked() == 0);
+        debug_assert!(!self.refuses_items() || self.unacked() == 0);
         debug_assert!(!self.owes_digest || self.is_digest_due);
         // A deferred digest starts the timer only once it is sent.
         debug_assert!(self.retry_at.is_some() || !self.is_awaiting_reply() || self.is_digest_due);
@@ -35,6 +35,13 @@ impl<I: Item> Link<I> {
     /// Creates the next segment. In order of priority: a digest, a probe, a delta or an ack.
     fn next_segment(&mut self, now: Instant, may_send_digest: bool) -> Option<Segment<I>> {
         if self.is_digest_due && may_send_digest {
+            // A hash can match only once the neighbour has this node's new items.
+            if self.is_comparing()
+                && let Some(delta) = self.next_delta(now)
+            {
+                return Some(delta);
+            }
+
             // A sync request asks for an immediate reply as well, so it replaces a probe.
             if self.sync_request.is_some() {
                 self.prober.is_due = false;

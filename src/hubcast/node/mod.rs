@@ -18,6 +18,7 @@
 
 mod any;
 mod cluster;
+mod digests;
 mod direct;
 mod dispatch;
 mod incarnation;

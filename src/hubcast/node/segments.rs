@@ -5,31 +5,15 @@
 //! works out what the sender is missing.
 
 use super::cluster::write_cluster;
+use super::digests::{DigestHash, Holdings, Summary};
 use super::{Running, is_stored};
 use crate::gossip::{Delivery, Reach};
-use crate::item::{Buckets, Digest, Effects, Item, Route};
+use crate::item::{Effects, Item, Route};
+use crate::json::{Json, Object};
 use crate::link::Segment;
-use crate::message::{self, Fields, Message, Refusal};
+use crate::message::{self, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::Workload;
-
-/// What a neighbour says that it holds.
-struct Holdings<D> {
-    digest: D,
-    /// Hashes that stand in for whatever did not fit in the digest.
-    buckets: Option<Buckets>,
-}
-
-impl<D: Digest> Holdings<D> {
-    fn read(body: Fields<'_>) -> Result<Self, String> {
-        Ok(Holdings {
-            digest: body.read("have", D::WHAT, D::read)?,
-            buckets: body.optional("buckets", |body, name| {
-                body.read(name, Buckets::WHAT, Buckets::read)
-            })?,
-        })
-    }
-}
 
 impl<W: Workload> Running<W> {
     /// Handles a segment from a neighbour: merges its items, and forwards the new ones.
@@ -45,11 +29,12 @@ impl<W: Workload> Running<W> {
     ) -> Result<(), Refusal> {
         // Read every field first, so that an invalid segment is not applied in part.
         let segment = Segment::read(kind, message.body)?;
-        let holdings = if segment.digest {
-            Some(Holdings::read(message.body)?)
+        let summary = if segment.digest {
+            Some(Summary::read(message.body)?)
         } else {
             None
         };
+        let wants_whole_digest = segment.digest && message.body.flag("differs")?;
         let reach = Reach::read(message.body)?;
 
         // `segment.peer` is this node's epoch, as far as the sender knows.
@@ -76,7 +61,10 @@ impl<W: Workload> Running<W> {
         if let Some(neighbour) = delivery.restarted {
             self.core.workload.handle_restart(now, neighbour);
         }
-        self.deliver(now, &segment, holdings, delivery);
+        if wants_whole_digest {
+            self.gossip.owe_whole_digest(delivery.from);
+        }
+        self.deliver(now, &segment, summary, delivery);
         Ok(())
     }
 
@@ -85,7 +73,7 @@ impl<W: Workload> Running<W> {
         &mut self,
         now: Instant,
         segment: &Segment<W::Item>,
-        holdings: Option<Holdings<W::Digest>>,
+        summary: Option<Summary<W::Digest>>,
         delivery: Delivery,
     ) {
         let drops_packets = self.must_drop_packets(segment);
@@ -111,10 +99,10 @@ impl<W: Workload> Running<W> {
         }
         let created_items = effects.into_created();
 
-        if let Some(holdings) = holdings
+        if let Some(summary) = summary
             && self.gossip.needs_digest(delivery.from)
         {
-            self.queue_missing_items(now, delivery.from, &holdings);
+            self.handle_summary(now, delivery.from, summary);
         }
         self.spread(now, created_items);
     }
@@ -131,19 +119,16 @@ impl<W: Workload> Running<W> {
         is_for_predecessor && self.cluster().is_none()
     }
 
-    /// Queues for `neighbour` everything that this node has beyond the neighbour's `holdings`.
-    fn queue_missing_items(
-        &mut self,
-        now: Instant,
-        neighbour: usize,
-        holdings: &Holdings<W::Digest>,
-    ) {
-        let Holdings { digest, buckets } = holdings;
-        let missing = match buckets {
-            Some(buckets) => self.core.workload.missing_from_buckets(digest, buckets),
-            None => self.core.workload.missing(digest),
-        };
-        self.gossip.queue_missing_items(now, neighbour, missing);
+    /// Queues for `neighbour` everything that it lacks, or asks again if its `summary` cannot tell.
+    fn handle_summary(&mut self, now: Instant, neighbour: usize, summary: Summary<W::Digest>) {
+        let workload = &self.core.workload;
+        match summary.resolve(workload) {
+            Some(holdings) => {
+                let missing = holdings.missing(workload);
+                self.gossip.queue_missing_items(now, neighbour, missing);
+            }
+            None => self.gossip.handle_mismatch(now, neighbour),
+        }
     }
 
     /// Appends the next segment for any neighbour. Returns whether there was one.
@@ -157,25 +142,33 @@ impl<W: Workload> Running<W> {
             return false;
         };
 
-        let start = out.len();
-        message::write(out, &self.id, peer, |body| {
+        let workload = &self.core.workload;
+        let write_fields = |body: &mut Object<'_>| {
             segment.write(body);
             reach.write(body);
-            write_cluster(&self.core.workload, body);
+            write_cluster(workload, body);
+        };
+        if !segment.digest {
+            message::write(out, &self.id, peer, write_fields);
+            return true;
+        }
 
-            // The link decides when a digest is due, but only the workload can compute one.
-            if segment.digest {
-                self.core.workload.digest().write(body.field("have"));
-                if let Some(buckets) = self.core.workload.buckets() {
-                    buckets.write(body.field("buckets"));
-                }
+        let peer = peer.to_owned();
+        let holdings = Holdings::of(workload);
+        let text = holdings.text();
+        let form = self.gossip.choose_digest_form(text.len());
+
+        message::write(out, &self.id, &peer, |body| {
+            write_fields(body);
+            if form.is_hash {
+                DigestHash::of(&text).write(body);
+            } else {
+                holdings.write(body);
+            }
+            if form.wants_whole {
+                body.value("differs", &Json::Bool(true));
             }
         });
-
-        // A large digest takes longer to arrive, and the link's timeout must allow for that.
-        if segment.digest {
-            self.gossip.record_digest(out.len() - start);
-        }
         true
     }
 }

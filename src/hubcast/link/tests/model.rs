@@ -81,8 +81,9 @@ const LATER: Instant = Instant::from_millis(3_601_000);
 /// looks the same as its mirror image.
 const OTHER_END: u32 = 4;
 
-/// A segment, plus the sender's item set if it is a digest.
-type Message = (Segment<u32>, ItemSet);
+/// A segment, plus the sender's item set and its form if it is a digest. Of a hash, the receiver
+/// learns only whether the set is the same as its own.
+type Message = (Segment<u32>, ItemSet, DigestForm);
 
 /// A set of items, one bit each.
 type ItemSet = u8;
@@ -258,7 +259,7 @@ impl End {
     }
 
     /// Handles a message. Returns a violation if the link rejects a valid segment.
-    fn handle_message(&mut self, (mut segment, digest): Message) -> Option<&'static str> {
+    fn handle_message(&mut self, (mut segment, digest, form): Message) -> Option<&'static str> {
         self.refute(segment.peer);
         segment.echo = segment.echo.map(|_| NOW.as_micros());
         match self.link.handle_segment(NOW, &segment) {
@@ -275,12 +276,29 @@ impl End {
                 self.link.request_stream_end();
                 self.is_catching_up = true;
             }
+            if form.wants_whole {
+                self.link.owe_whole_digest();
+            }
             if self.link.needs_digest() {
-                let missing = self.held & !mirrored(digest);
-                self.link.queue_missing_items(NOW, items(missing));
+                self.handle_digest(mirrored(digest), form);
             }
         }
         None
+    }
+
+    fn handle_digest(&mut self, digest: ItemSet, form: DigestForm) {
+        if form.is_hash && digest != self.held {
+            self.begin_comparison();
+            self.link.handle_mismatch(NOW);
+        } else {
+            let missing = self.held & !digest;
+            self.link.queue_missing_items(NOW, items(missing));
+        }
+    }
+
+    /// Only an end's second item counts as recent, so the first depends on the whole digest.
+    fn begin_comparison(&mut self) {
+        self.link.begin_comparison(items(self.held & 0b10));
     }
 
     /// Ends a turn: sends all segments that are due.
@@ -299,7 +317,15 @@ impl End {
             // The time never changes, so the epoch serves as the timestamp.
             segment.ts = segment.ts.map(|_| self.link.epoch);
             let digest = if segment.digest { self.held } else { 0 };
-            self.outbox.push((segment, digest));
+            let mut form = DigestForm::default();
+            if segment.digest {
+                // With a tiny limit, only the digest of an empty set is small.
+                form = self.link.choose_digest_form(2 * items(digest).count());
+            }
+            if form.is_hash {
+                self.begin_comparison();
+            }
+            self.outbox.push((segment, digest, form));
         }
         self.is_catching_up &= !self.has_caught_up;
         self.normalize();
@@ -570,7 +596,7 @@ fn find_stream_violation(a: &End, b: &End) -> Option<&'static str> {
 }
 
 /// Whether an in-flight message from `a` is consistent with `a`'s state.
-fn is_consistent(a: &End, (segment, digest): &Message) -> bool {
+fn is_consistent(a: &End, (segment, digest, _): &Message) -> bool {
     let (link, stream) = (&a.link, &a.link.outgoing);
     if segment.echo.is_some_and(|ts| ts != segment.peer) {
         // A timestamp is valid only for the incarnation that sent it.
@@ -742,6 +768,21 @@ fn every_state_with_a_tiny_window_and_queue_is_safe_and_converges() {
         ],
         ..RESTARTS
     });
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_state_with_hashed_digests_is_safe_and_converges() {
+    // With two items at one end, one is recent. With one at each, the hashes differ at both.
+    for (items, restarts) in [([2, 0], [0, 1]), ([1, 1], [0, 1]), ([1, 0], [1, 1])] {
+        check_all(Bounds {
+            items,
+            restarts,
+            in_transit: 3,
+            tiny_limits: &[Limit::DigestUnaskedBytes],
+            ..RESTARTS
+        });
+    }
 }
 
 /// `cargo test model -- --ignored --nocapture --test-threads 1`

@@ -1,7 +1,8 @@
-//! A failover takes no longer with a large value, and does not abandon a slow link that works.
+//! A failover takes no longer with a large value or set, and does not abandon a slow link.
 
-use super::network::{Network, ms};
+use super::network::{Network, config, ms};
 use crate::item::Name;
+use crate::limits::{Limit, Limits};
 
 /// The size of a value that earns a grace period of 12 s.
 const LARGE: usize = 800_000;
@@ -125,4 +126,85 @@ fn a_slow_backup_link_stays_open_while_it_is_stalled() {
     }
     assert_holds_after(&mut network, 30_000, 1, 3);
     network.assert_received_less(&[1], LARGE * 3 / 2);
+}
+
+/// How many values a large set has. Its digest takes over 10 kB.
+const SET: u64 = 600;
+
+/// An idle cluster of four, whose nodes hold the same large set of `value`s, and whose hub is dead.
+fn large_set(latency_ms: u64, value: fn(u64) -> String) -> Network {
+    let limits = Limits::with_one(Limit::DigestUnaskedBytes, 1000);
+    let mut network = Network::with_config(config(Name::Broadcast), limits, 4, ms(latency_ms));
+    for number in 0..SET {
+        let fields = format!(r#""type":"broadcast","message":{}"#, value(number));
+        network.request(0, &fields);
+    }
+    assert_holds_after(&mut network, 20_000, 3, SET);
+
+    network.isolate(0);
+    network.bytes.fill(0);
+    network.longest_line = 0;
+    network
+}
+
+fn string(number: u64) -> String {
+    format!(r#""{number:0200}""#)
+}
+
+fn sparse_integer(number: u64) -> String {
+    (number << 50).to_string()
+}
+
+#[test]
+fn sets_that_differ_only_in_new_values_exchange_no_digests() {
+    for value in [string, sparse_integer] {
+        let mut network = large_set(10, value);
+        broadcast(&mut network, 3, 1);
+        broadcast(&mut network, 2, 2);
+        network.run(ms(5000));
+
+        (1..4).for_each(|node| assert_holds_after(&mut network, 0, node, SET + 2));
+        let longest = network.longest_line;
+        assert!(longest < 1000, "a message has {longest} bytes");
+    }
+}
+
+#[test]
+fn a_hash_that_differs_is_followed_by_the_digest() {
+    for value in [string, sparse_integer] {
+        let mut network = large_set(10, value);
+        network.isolate(3);
+        broadcast(&mut network, 2, 1);
+        broadcast(&mut network, 3, 2);
+        // By then, neither value is recent.
+        network.run(ms(10_000));
+
+        network.cuts.clear();
+        network.isolate(0);
+        network.run(ms(10_000));
+        (1..4).for_each(|node| assert_holds_after(&mut network, 0, node, SET + 2));
+        network.assert_received_less(&[1, 2, 3], 100_000);
+    }
+}
+
+#[test]
+fn new_values_do_not_wait_for_a_comparison() {
+    let mut network = large_set(100, string);
+    broadcast(&mut network, 3, 1);
+    while network.nodes[1].items() == SET {
+        assert!(network.now.as_micros() < 30_000_000, "n1 should get it");
+        network.run(ms(10));
+    }
+
+    let mut links = network.node::<super::JsonBroadcast>(3).links();
+    let (_, link) = links.find(|(peer, _)| *peer == "n1").unwrap();
+    assert!(link.needs_digest(), "n3 should still be comparing");
+}
+
+#[test]
+fn a_whole_digest_gets_through_a_slow_backup_link() {
+    let mut network = large_set(10, string);
+    broadcast(&mut network, 3, 40_000);
+    network.bandwidth = Some(100_000);
+    assert_holds_after(&mut network, 10_000, 2, SET + 1);
 }

@@ -96,6 +96,11 @@ fn read_digest(packet: &mut Packet, message: &Message<'_>) -> Result<(), String>
     let need = message.body.optional("need", Fields::count)?;
     packet.needs_link = need.is_some_and(is_needed);
 
+    if message.body.get("hash").is_some() {
+        packet.description = "sync hash".to_owned();
+        return Ok(());
+    }
+
     let have = message.body.list("have", "a range", |range| {
         let (first, last) = read_pair(range)?;
         Some(format!("{first}-{last}"))

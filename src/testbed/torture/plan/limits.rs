@@ -41,7 +41,7 @@ fn is_harmless(limit: Limit) -> bool {
 /// throughput.
 fn is_best_effort(limit: Limit) -> bool {
     let name = format!("{limit:?}");
-    let prefixes = ["Delayed", "Digest", "Early", "Suspect", "Vote"];
+    let prefixes = ["Delayed", "Digest", "Early", "Recent", "Suspect", "Vote"];
     prefixes.iter().any(|prefix| name.starts_with(prefix))
 }
 
@@ -149,6 +149,8 @@ impl Plan {
         self.draw_limits(shrink_chance, |limit| match limit {
             // A digest packs several keys into the space of one request.
             Limit::DigestBytes => REQUEST_BYTES / 4,
+            // A few ranges of integers must be enough.
+            Limit::DigestUnaskedBytes => 2,
             // Few runs exercise these limits, so one item must be enough to hit them.
             Limit::DelayedBytes | Limit::EarlyBytes | Limit::VoteBytes => 1,
             _ if is_harmless(limit) || is_best_effort(limit) => Demand::ONE.in_unit_of(limit),
