@@ -52,6 +52,18 @@ pub const LARGE: &[Patch] = &[
         wrong: "if false {",
     },
     Patch {
+        name: "a slow backup link gives way to its stand-in",
+        file: "src/hubcast/gossip/neighbours.rs",
+        right: "contact.has_stalled |= may_be_slow;",
+        wrong: "",
+    },
+    Patch {
+        name: "a whole digest gets no grace period",
+        file: "src/hubcast/gossip/transmit.rs",
+        right: "!form.is_hash || form.wants_whole",
+        wrong: "!form.is_hash",
+    },
+    Patch {
         name: "a large digest is sent unasked",
         file: "src/hubcast/link/comparison.rs",
         right: "is_hash: !is_owed &&",

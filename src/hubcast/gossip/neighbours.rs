@@ -61,6 +61,8 @@ pub(super) struct Contact {
     pub(super) unreachable_since: Option<Instant>,
     /// Whether its link has only stalled so far, and so may yet turn out to be slow but working.
     pub(super) may_be_slow: bool,
+    /// Whether its link has ever stalled.
+    pub(super) has_stalled: bool,
 }
 
 impl<I> Neighbour<I> {
@@ -433,6 +435,7 @@ impl<I: Item> Neighbours<I> {
             let may_be_slow = link.is_stalled() && !has_timed_out;
             has_changed |= may_be_slow != contact.may_be_slow;
             contact.may_be_slow = may_be_slow;
+            contact.has_stalled |= may_be_slow;
 
             let is_unreachable = has_timed_out || may_be_slow;
             if is_unreachable != contact.unreachable_since.is_some() {

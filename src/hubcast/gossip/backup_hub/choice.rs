@@ -45,9 +45,15 @@ impl BackupHubs {
         };
 
         let above = if parent.contact.unreachable_since.is_some() {
-            // Try the current backup hub first, because a change costs digests.
-            self.backup_hub()
-                .into_iter()
+            // A link that replies after a stall comes first. Its stand-in may be just as slow, and
+            // if each gave way to the next, none would ever finish its sync.
+            let slow_links = neighbours.backup_indices().filter(|&index| {
+                neighbours[index].kind.is_needed() && neighbours[index].contact.has_stalled
+            });
+
+            // The current backup hub is next, because a change costs digests.
+            slow_links
+                .chain(self.backup_hub())
                 .chain(neighbours.backup_indices())
                 .find(|&index| self.can_be_backup_hub(now, neighbours, index))
         } else {

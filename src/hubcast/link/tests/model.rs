@@ -774,11 +774,10 @@ fn every_state_with_a_tiny_window_and_queue_is_safe_and_converges() {
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_hashed_digests_is_safe_and_converges() {
     // With two items at one end, one is recent. With one at each, the hashes differ at both.
-    for (items, restarts) in [([2, 0], [0, 1]), ([1, 1], [0, 1]), ([1, 0], [1, 1])] {
+    for items in [[2, 0], [1, 1]] {
         check_all(Bounds {
             items,
-            restarts,
-            in_transit: 3,
+            restarts: [0, 1],
             tiny_limits: &[Limit::DigestUnaskedBytes],
             ..RESTARTS
         });

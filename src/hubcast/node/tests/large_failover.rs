@@ -202,9 +202,22 @@ fn new_values_do_not_wait_for_a_comparison() {
 }
 
 #[test]
-fn a_whole_digest_gets_through_a_slow_backup_link() {
-    let mut network = large_set(10, string);
-    broadcast(&mut network, 3, 40_000);
-    network.bandwidth = Some(100_000);
-    assert_holds_after(&mut network, 10_000, 2, SET + 1);
+#[ignore = "slow: ./run.sh test-long"]
+fn a_sync_finishes_although_every_backup_link_stalls() {
+    let mut network = cluster(12);
+    for bytes in 2000..2600 {
+        broadcast(&mut network, 0, bytes);
+    }
+    assert_holds_after(&mut network, 20_000, 11, 601);
+
+    // The value is too large to count as recent, and each digest takes 3 s to arrive.
+    network.isolate(0);
+    network.bandwidth = Some(80_000);
+    network.bytes.fill(0);
+    broadcast(&mut network, 11, 40_000);
+    assert_holds_after(&mut network, 20_000, 1, 602);
+
+    network.run(ms(60_000));
+    (1..12).for_each(|node| assert_holds_after(&mut network, 0, node, 602));
+    network.assert_received_less(&[11], 1_500_000);
 }
