@@ -6,14 +6,14 @@ pub const GROUPS: &[Patch] = &[
     Patch {
         name: "two backup hubs use each other forever",
         file: "src/hubcast/gossip/backup_hub/choice.rs",
-        right: "is_earlier && (neighbour.kind.is_open()",
-        wrong: "(is_earlier || true) && (neighbour.kind.is_open()",
+        right: "is_earlier && is_replying",
+        wrong: "(is_earlier || true) && is_replying",
     },
     Patch {
         name: "a backup hub stays in use forever",
         file: "src/hubcast/gossip/backup_hub/links.rs",
-        right: "if needed.contains(&index) != neighbours[index].kind.is_needed() {",
-        wrong: "if needed.contains(&index) && !neighbours[index].kind.is_needed() {",
+        right: "if needed.contains(&index) != kind.is_needed()",
+        wrong: "if needed.contains(&index) && !kind.is_needed()",
     },
     Patch {
         name: "a searched backup hub is sent a digest at once",
