@@ -70,9 +70,9 @@ fn a_large_value_gets_round_a_dead_bridge() {
     }
 }
 
-/// A cluster whose hub announces a large value to n2 and dies. The value takes a minute to arrive.
+/// A cluster whose hub announces a large value to n2 and n3, and dies. It takes a minute to arrive.
 fn after_last_announcement() -> Network {
-    let mut network = cluster(3);
+    let mut network = cluster(4);
     network.cut(&[0], &[1]);
     network.bandwidth = Some(LARGE as u64 / 60);
     broadcast(&mut network, 0, LARGE);
@@ -92,7 +92,9 @@ fn an_announcement_does_not_hold_up_the_receivers_values() {
 fn an_announcement_does_not_hold_up_another_nodes_values() {
     let mut network = after_last_announcement();
     broadcast(&mut network, 1, 2);
-    assert_holds_after(&mut network, 5000, 2, 2);
+    // A bridge from n1 reaches only one of the two.
+    assert_holds_after(&mut network, 8000, 2, 2);
+    assert_holds_after(&mut network, 0, 3, 2);
 }
 
 #[test]
