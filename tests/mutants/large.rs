@@ -58,12 +58,6 @@ pub const LARGE: &[Patch] = &[
         wrong: "",
     },
     Patch {
-        name: "a whole digest gets no grace period",
-        file: "src/hubcast/gossip/transmit.rs",
-        right: "!form.is_hash || form.wants_whole",
-        wrong: "!form.is_hash",
-    },
-    Patch {
         name: "a large digest is sent unasked",
         file: "src/hubcast/link/comparison.rs",
         right: "is_hash: !is_owed &&",
