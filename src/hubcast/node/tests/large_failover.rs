@@ -70,9 +70,10 @@ fn a_large_value_gets_round_a_dead_bridge() {
     }
 }
 
-/// A cluster whose hub announces a large value to n2 and n3, and dies. It takes a minute to arrive.
+/// A cluster whose hub announces a large value to all but n1, and dies. It takes a minute to
+/// arrive.
 fn after_last_announcement() -> Network {
-    let mut network = cluster(4);
+    let mut network = cluster(9);
     network.cut(&[0], &[1]);
     network.bandwidth = Some(LARGE as u64 / 60);
     broadcast(&mut network, 0, LARGE);
@@ -92,9 +93,9 @@ fn an_announcement_does_not_hold_up_the_receivers_values() {
 fn an_announcement_does_not_hold_up_another_nodes_values() {
     let mut network = after_last_announcement();
     broadcast(&mut network, 1, 2);
-    // A bridge from n1 reaches only one of the two.
-    assert_holds_after(&mut network, 8000, 2, 2);
-    assert_holds_after(&mut network, 0, 3, 2);
+    // Bridges from n1 would reach the others too, but only one by one.
+    network.run(ms(6000));
+    (2..9).for_each(|node| assert_holds_after(&mut network, 0, node, 2));
 }
 
 #[test]
