@@ -1,5 +1,5 @@
 //! Valid and invalid JSON, ordered by section of RFC 8259. Each case is classified according to the
-//! RFC or the table in the `hubcast::json` docs.
+//! RFC or the limits in the `hubcast::json` docs.
 
 use hubcast::json::Json;
 

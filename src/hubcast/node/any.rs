@@ -113,8 +113,7 @@ pub trait AnyNode: std::fmt::Debug {
     #[must_use]
     fn poll_persist(&mut self, out: &mut Vec<u8>) -> bool;
 
-    /// The snapshot records that replace the journal during compaction. ("Short form" is an older
-    /// term for a snapshot.)
+    /// A snapshot: the records that replace the journal during compaction.
     fn short_form(&self) -> Box<dyn Iterator<Item = Vec<u8>> + '_>;
 
     /// Appends output to `out`: all ready replies, part of a long reply, or one message to a

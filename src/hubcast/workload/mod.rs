@@ -85,7 +85,7 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// Every node also handles `init`, `echo` and `stats`, which do not reach the workload.
     const REQUESTS: &'static [&'static str];
 
-    /// Requests formerly reserved for the root. The node now ignores this list.
+    /// Has no effect. It exists so that workloads which set it still compile.
     #[deprecated(note = "a replicated log gives commands their order: `consensus::Replica`")]
     const ROOT_DECIDES: &'static [&'static str] = &[];
 
@@ -140,7 +140,7 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// measurement, the node calls this before each [`handle_timeout`](Workload::handle_timeout).
     fn set_round_trip(&mut self, _round_trip: std::time::Duration) {}
 
-    /// Formerly told the root to start deciding. The node no longer calls it.
+    /// Never called. It exists so that workloads which implement it still compile.
     #[deprecated(note = "a replicated log gives commands their order: `consensus::Replica`")]
     fn settled(&mut self, _effects: &mut Effects<'_, Self::Item>) {}
 

@@ -95,9 +95,9 @@ mod tests {
         }
     }
 
-    /// Regression seeds. In the first, commands sent to a leader with no log blocked an election.
-    /// In the second, digests on backup links repeatedly made the hub look dead. In the third, a
-    /// transfer stuck to a route that dropped all its parts.
+    /// The first seed sends commands to a leader with no log, which must not block an election. The
+    /// second sends digests on backup links, which must not make the hub look dead. The third has
+    /// a route that drops every part of a transfer, which must move to another.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn large_messages_cause_no_livelock() {

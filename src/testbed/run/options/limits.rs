@@ -9,6 +9,10 @@ use super::{Job, Options, node_config};
 use crate::sim::nodes::stalls;
 use crate::sim::world::network::Distribution;
 
+/// Until it has measured the network, the hub batches for the target divided by this. It is a copy
+/// of the node's figure, so that a node which gets it wrong fails the check instead of moving it.
+const FIRST_BATCH_DIVISOR: u64 = 6;
+
 /// hubcast's latency target, and the limits that follow from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LatencyTarget {
@@ -89,7 +93,8 @@ impl Options {
         let is_checked = self.job == Job::Efficient && is_steady && !self.maelstrom && is_fast;
         // Messages from all other nodes may hit one inbox at the same time.
         let inbox = self.network.service * (self.nodes.count as u32 - 1);
-        let initial_batch_delay = Duration::from_millis(within.as_millis() as u64 / 6);
+        let initial_batch_delay =
+            Duration::from_millis(within.as_millis() as u64 / FIRST_BATCH_DIVISOR);
         Some(LatencyTarget {
             within,
             network,

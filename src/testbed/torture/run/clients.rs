@@ -29,6 +29,9 @@ const MAX_REJECTIONS: u32 = 2;
 
 /// The longest a node keeps a request waiting. A `lin-kv` node times out sooner, even on a slow but
 /// healthy network, so its timeouts count as only a fraction of a rejection.
+///
+/// This and [`MIN_WAIT`] are copies of the node's figures, so that a node which gets them wrong
+/// fails the check instead of moving it.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
 
 /// The minimum time before `lin-kv` expires a request.

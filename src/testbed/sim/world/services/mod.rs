@@ -23,7 +23,6 @@
 //! One rule differs. Maelstrom's services ignore unknown requests, while ours reply with error 10
 //! so that the node can report the problem.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::support::rng::Rng;
@@ -313,30 +312,13 @@ fn error(code: ErrorCode, text: String) -> Reply {
 
 /// A request's field, or null if it is missing.
 fn field(body: &Json<'_>, name: &str) -> Json<'static> {
-    body.get(name).map_or(Json::Null, normalize)
+    // Equal values must compare equal, however the node has spelled them.
+    let canonical = |value: &Json<'_>| value.to_canonical().to_static();
+    body.get(name).map_or(Json::Null, canonical)
 }
 
 fn text_of(body: &Json<'_>, name: &str) -> String {
     field(body, name).to_string()
-}
-
-/// Makes equal values serialise identically: sorts and deduplicates object members, and spells each
-/// float in one way. As in Clojure, a float never equals an integer.
-fn normalize(json: &Json<'_>) -> Json<'static> {
-    match json {
-        Json::Array(elements) => Json::Array(elements.iter().map(normalize).collect()),
-        Json::Object(members) => {
-            let normal =
-                |(name, value): &(Cow<'_, str>, _)| (name.to_string().into(), normalize(value));
-            let by_name: BTreeMap<Cow<'static, str>, _> = members.iter().map(normal).collect();
-            Json::Object(by_name.into_iter().collect())
-        }
-        Json::Number(text) if text.contains(['.', 'e', 'E']) => match text.parse::<f64>() {
-            Ok(float) if float.is_finite() => Json::Number(format!("{float:?}").into()),
-            _ => json.to_static(),
-        },
-        other => other.to_static(),
-    }
 }
 
 #[cfg(test)]
