@@ -84,14 +84,20 @@ pub const GROUPS: &[Patch] = &[
     Patch {
         name: "rounds do not ping silent links",
         file: "src/hubcast/gossip/search/mod.rs",
-        right: "() && is_silent {",
-        wrong: "() && is_silent && false {",
+        right: "neighbour.is_idle_for(silence, now) {",
+        wrong: "neighbour.is_idle_for(silence, now) && false {",
     },
     Patch {
         name: "rounds leave a watched link to its own pings",
         file: "src/hubcast/gossip/search/mod.rs",
-        right: "!link.is_awaiting_reply() && is_silent",
-        wrong: "link.is_quiet() && is_silent",
+        right: "&& neighbour.is_idle_for(silence, now)",
+        wrong: "&& neighbour.link.is_quiet() && neighbour.is_idle_for(silence, now)",
+    },
+    Patch {
+        name: "a routine doubt leaves a watched link to its own pings",
+        file: "src/hubcast/gossip/detector/mod.rs",
+        right: "|| neighbour.is_idle_for(MIN_SILENCE, now)",
+        wrong: "|| (false && neighbour.is_idle_for(MIN_SILENCE, now))",
     },
     Patch {
         name: "a probe from a group that is joined to the root's is no way out",

@@ -102,6 +102,13 @@ impl<I: Item> Neighbour<I> {
         self.kind.is_open() && !self.link.is_suspect()
     }
 
+    /// Whether it has been silent for at least `silence`, and owes this node no reply. That includes
+    /// a watched neighbour, as the watch's own pings can be over a minute apart.
+    pub(super) fn is_idle_for(&self, silence: Duration, now: Instant) -> bool {
+        let is_silent = now - self.contact.heard_at >= silence;
+        !self.link.is_awaiting_reply() && is_silent
+    }
+
     /// Whether its link holds nothing that a new one would lack. One that has ever been open must
     /// remember its offsets, and the versions of its needs.
     fn is_unused(&self, now: Instant) -> bool {

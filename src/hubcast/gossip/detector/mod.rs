@@ -39,6 +39,7 @@ use std::time::Duration;
 use super::is_due;
 use super::neighbours::{Neighbours, PARENT};
 use super::reach::ROOT_GROUP;
+use super::search::MIN_SILENCE;
 use crate::item::Item;
 use crate::link::{self, Segment};
 use crate::time::Instant;
@@ -205,10 +206,12 @@ impl Detector {
 
         // An urgent ping gives up after one round trip, while a routine one is patient. A routine
         // doubt needs neither if the link is busy, as its own timer will then notice a fault.
+        let neighbour = &neighbours[above];
+        let is_idle = neighbour.link.is_quiet() || neighbour.is_idle_for(MIN_SILENCE, now);
         if is_alert && self.alerted_at.is_none_or(|at| now - at >= ALERT_PAUSE) {
             self.alerted_at = Some(now);
             neighbours.touch(above).link.ping();
-        } else if is_alert || neighbours[above].link.is_quiet() {
+        } else if is_alert || is_idle {
             neighbours.touch(above).link.ping_routinely(now);
         }
     }

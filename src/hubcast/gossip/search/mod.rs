@@ -29,7 +29,7 @@ mod stages;
 
 use std::time::Duration;
 
-use super::neighbours::{Neighbour, Neighbours};
+use super::neighbours::Neighbours;
 use super::probes::Sent;
 use super::{expire_by, is_due};
 use crate::item::Item;
@@ -51,8 +51,8 @@ fn pause_after(since: Instant, now: Instant) -> Duration {
     ((now - since) / 4).clamp(MIN_PAUSE, MAX_PAUSE)
 }
 
-/// A round pings an open link only if it has been silent for at least this long.
-const MIN_SILENCE: Duration = Duration::from_secs(5);
+/// A link that has been silent for less than this needs no routine ping.
+pub(super) const MIN_SILENCE: Duration = Duration::from_secs(5);
 
 /// The fewest and the most probes that a member may send in a round.
 const MIN_PROBES: usize = 2;
@@ -326,18 +326,11 @@ impl Search {
     }
 }
 
-/// Pings the open links that have been idle for at least `silence`. That includes watched links,
-/// whose own pings can be over a minute apart.
+/// Pings the open links that have been idle for at least `silence`.
 fn ping_silent_links(now: Instant, silence: Duration, neighbours: &mut Neighbours<impl Item>) {
     for index in neighbours.indices() {
-        let Neighbour {
-            kind,
-            link,
-            contact,
-            ..
-        } = &neighbours[index];
-        let is_silent = now - contact.heard_at >= silence;
-        if kind.is_open() && !link.is_awaiting_reply() && is_silent {
+        let neighbour = &neighbours[index];
+        if neighbour.kind.is_open() && neighbour.is_idle_for(silence, now) {
             neighbours.touch(index).link.ping_routinely(now);
         }
     }

@@ -117,6 +117,20 @@ fn a_broken_bridge_is_noticed_although_it_is_watched() {
     assert_eq!(find_slow_changes(old, &after, &[3], MINUTE), []);
 }
 
+#[test]
+fn a_ping_from_below_makes_a_node_check_a_parent_that_it_watches() {
+    // n3 has a bridge to n4, which watches n0 for as long as n0 cannot reach n1.
+    let mut old = GossipCluster::warm(5, 2, 0);
+    let before = [(0, 2), (0, 4), (1, 2), (3, 4)];
+    change_links(&mut old, &before, &[0, 1, 2, 3, 4]);
+    old.run(LONG_FAULT);
+
+    // One pause until n3's next ping, and a few seconds for the failovers.
+    let after = [(0, 1), (0, 2), (0, 3), (3, 4)];
+    let limit = Duration::from_secs(40);
+    assert_eq!(find_slow_changes(old, &after, &[1], limit), []);
+}
+
 /// Draws a random graph. In half of them, the root has no links.
 fn draw_links(nodes: usize, random: &mut Random) -> Vec<Pair> {
     let first = random.below(2);
