@@ -113,6 +113,14 @@ pub fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
     format!("{} and {last}", named.join(", "))
 }
 
+/// Cuts off text that is longer than `length` characters.
+pub fn shorten_to(text: &str, length: usize) -> String {
+    match text.char_indices().nth(length) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

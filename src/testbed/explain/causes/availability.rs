@@ -5,11 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use hubcast::json::Json;
 
 use super::Explanation;
-use super::text::shorten_to;
 use super::timeline::{Exchanges, Focus};
 use super::unanswered::{Reason, find_mismatched_operations};
 use crate::recording::reader::{Completion, Operation, Recorded};
-use crate::support::words::{list, plural, seconds};
+use crate::support::words::{list, plural, seconds, shorten_to};
 
 /// The item name that selects these operations in `trace`.
 pub const ITEM: &str = "errors";

@@ -14,7 +14,7 @@ use super::unanswered::Reason;
 use crate::recording::reader::{Completion, LogLine, Operation, Recorded};
 use crate::sim::nodes::diagnosis::{is_fatal, select_evidence};
 use crate::support::terminal::{self, Style};
-use crate::support::words::{duration, list, plural, seconds};
+use crate::support::words::{duration, list, plural, seconds, shorten_to};
 
 /// The maximum number of lanes in a diagram.
 const MAX_LANES: usize = 9;
@@ -307,14 +307,6 @@ fn quote_error(line: &str) -> String {
 /// If `conclusion` quotes `error`, leaves only who logged it and when.
 pub fn omit_error(conclusion: &str, error: &str) -> String {
     conclusion.replace(&quote_error(error), "logged an error.")
-}
-
-/// Cuts off text that is longer than `length` characters.
-pub(super) fn shorten_to(text: &str, length: usize) -> String {
-    match text.char_indices().nth(length) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text.to_owned(),
-    }
 }
 
 /// Whether `word` appears on its own: not inside a longer word, a number, a date or a time of day.
