@@ -34,8 +34,12 @@ fn a_failed_final_read_makes_the_run_vacuous() {
 
 #[test]
 fn reading_a_counter_only_at_zero_is_vacuous() {
+    let workload = "g-counter --node-count 1";
+    assert_unproven("cannot-count", workload, "too few to check the node");
+
+    // The refused reads lead, and fill the screen.
     let reason = "no final read succeeded on n0";
-    assert_unproven("cannot-count", "g-counter --node-count 1", reason);
+    assert_unproven("cannot-count", &format!("{workload} --verbose"), reason);
 }
 
 #[test]
