@@ -371,8 +371,8 @@ fn is_stall(wait: Duration, samples: &VecDeque<Sample>, processors: u32) -> bool
 /// The threads being monitored, in the testbed and the nodes.
 #[derive(Debug, Default)]
 struct Threads {
-    /// Each thread's node (`None` for the testbed) and last [`parse_times`] result, by `schedstat`
-    /// path.
+    /// Each thread's node (`None` for the testbed) and its times when they were last read, by
+    /// `schedstat` path.
     threads: BTreeMap<String, (Option<usize>, [u64; 2])>,
 }
 
