@@ -90,8 +90,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             return;
         };
 
-        // Only a voter that is joining too sends a plain hello that asks for a reply.
+        // Any letter counts as a reply, so add the sender to `replied`.
         let is_joining_too = joining.replied.entry(voter).or_default();
+
+        // Only a voter that is joining too sends a plain hello that asks for a reply.
         if *letter == Letter::hello(true) {
             *is_joining_too = true;
         }

@@ -13,6 +13,7 @@ const MAX_CHAIN: usize = 1000;
 impl HistoryAnalysis<'_> {
     /// Determines the value that each node held at the start of each of its transactions.
     pub(super) fn track_node_states(&mut self) {
+        // Put the start and the end of every committed transaction in order of time.
         let mut events: Vec<(Boundary, &str)> = Vec::new();
         for (number, txn) in self.txns.iter().enumerate() {
             if let Some(Reply { node, when, .. }) = txn.done() {
@@ -20,10 +21,13 @@ impl HistoryAnalysis<'_> {
             }
         }
         events.sort();
+
         let mut node_values: BTreeMap<(&str, i64), Option<i64>> = BTreeMap::new();
         for (event, node) in events {
             let number = event.index;
             let (reads, writes) = (&self.reads[number], &self.writes[number]);
+
+            // Once a transaction has ended, its node holds what it wrote, or else what it read.
             if event.is_end {
                 node_values.extend(reads.iter().map(|(&key, &value)| ((node, key), value)));
                 for (&key, &value) in writes {
@@ -31,11 +35,16 @@ impl HistoryAnalysis<'_> {
                 }
                 continue;
             }
+
+            // A write replaces the version that its node held when the transaction started.
             for &key in writes.keys() {
                 if let Some(&value) = node_values.get(&(node, key)) {
                     self.previous.insert((number, key), value);
                 }
             }
+
+            // A read of any other version may be a step back in time. That is decided later, when
+            // the version order is known.
             for (&key, &returned) in reads {
                 if let Some(&held) = node_values
                     .get(&(node, key))
@@ -52,6 +61,7 @@ impl HistoryAnalysis<'_> {
         }
     }
 
+    /// Reports each read that returned an older version than its node already held.
     pub(super) fn check_node_states(&mut self) {
         for change in std::mem::take(&mut self.changes) {
             let (number, key, returned) = (change.number, change.key, change.returned);
