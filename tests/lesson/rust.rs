@@ -1,13 +1,13 @@
 //! Builds the lesson's Rust programs as `hubcast examples` writes them, and runs the shell commands
 //! of "Underneath".
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::pages::{code_blocks, read};
 use crate::processes::files::list_visible;
 use crate::processes::{
-    broadcast, empty_dir, init, installed, output, read_request, run_command, run_with_input, shell,
+    broadcast, init, installed, output, read_request, run_command, run_with_input, shell,
 };
 
 /// Returns the lesson's `rustc` command, with warnings as errors and these options.
@@ -20,7 +20,11 @@ pub fn compiler(options: &[&str]) -> Command {
 
 /// Returns a new directory with the files that a reader gets.
 fn write_examples(name: &str) -> PathBuf {
-    let dir = empty_dir(name);
+    let examples = Path::new(env!("CARGO_TARGET_TMPDIR")).join("examples");
+    let dir = examples.join(name);
+    let _ = std::fs::remove_dir_all(&dir);
+    std::fs::create_dir_all(&dir).unwrap();
+
     run_command(0, installed(&dir, "examples ."));
     dir
 }
