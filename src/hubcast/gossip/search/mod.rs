@@ -211,8 +211,11 @@ impl Search {
     /// Sends one round of pings and probes, and schedules the next.
     fn run_round(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>, role: Role) {
         let pause = pause_after(self.started_at.unwrap_or(now), now);
-        // The replies to the last round's pings are a little less than one pause old.
-        ping_silent_links(now, (pause / 2).max(MIN_SILENCE), neighbours);
+
+        // The replies to the last round's pings are a little less than one pause old, so a link is
+        // pinged in every other round. Once the pauses are long, it is pinged in each.
+        let silence = pause.clamp(MIN_SILENCE, MAX_PAUSE / 2);
+        ping_silent_links(now, silence, neighbours);
         self.probe_due_nodes(now, neighbours, role);
         self.probed_at = Some(now);
 
