@@ -151,12 +151,12 @@ fn a_node_that_cannot_start_fails_without_evicting_a_run() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_node_that_never_replies_to_init_is_inconclusive() {
+fn a_node_that_never_replies_to_init_fails() {
     let output = torture_script(1, "mute", "exec sleep 100");
     output.assert_contains("did not reply to init");
     output.unwrapped().assert_contains("plays were repeated");
     output.assert_contains("-attempt-1");
-    verdict(&output).assert_starts_with("INCONCLUSIVE: ");
+    verdict(&output).assert_starts_with("FAIL: a story could not be played");
 }
 
 #[test]
