@@ -18,7 +18,7 @@ pub const OPERATOR: &[Patch] = &[
     Patch {
         name: "a blank voter leads a term that active voters may know",
         file: "src/hubcast/ordered/voter/join.rs",
-        right: "if *letter == Letter::hello(true) {",
+        right: "if *letter == Letter::GREETING {",
         wrong: "if true {",
     },
     Patch {

@@ -3,7 +3,7 @@
 use super::voter::Voter;
 use super::{OrderedCommands, StateMachine};
 use crate::cluster::{Claim, ClusterId, Member, Status};
-use crate::consensus::{Founding, Record};
+use crate::consensus::Founding;
 use crate::json::Json;
 
 impl<M: StateMachine> OrderedCommands<M> {
@@ -56,8 +56,7 @@ impl<M: StateMachine> Member for OrderedCommands<M> {
     }
 
     fn lose_memory(&mut self) {
-        // `Voter::new` takes this record, on its own, as the mark of memory loss.
-        self.restored.add(&Record::Term(0));
+        self.restored.lose_memory();
     }
 
     fn take_clients(&mut self) -> Vec<(String, Json<'static>)> {

@@ -1,6 +1,7 @@
 //! Holds a voter's journal records until the node starts.
 
 use super::parts::add_record;
+use super::voter::Past;
 use super::{Record, StateMachine, VOTERS};
 use crate::consensus::{self, Entry};
 use crate::item::NodeInfo;
@@ -11,6 +12,8 @@ pub struct RestoredRecords<M: StateMachine> {
     records: Vec<Record<M>>,
     /// How many of them belong to the initial snapshot of a journal in format 3; otherwise 0.
     in_snapshot: usize,
+    /// Whether the node has given up its log to join another cluster.
+    has_lost_memory: bool,
 }
 
 impl<M: StateMachine> RestoredRecords<M> {
@@ -23,10 +26,19 @@ impl<M: StateMachine> RestoredRecords<M> {
         self.in_snapshot = self.records.len();
     }
 
-    /// Takes the records for this node's voter.
-    pub fn take(&mut self, node: NodeInfo) -> Vec<Record<M>> {
+    /// Makes the voter start as one that has lost its memory.
+    pub fn lose_memory(&mut self) {
+        self.has_lost_memory = true;
+    }
+
+    /// Takes what this node's voter starts from.
+    pub fn take(&mut self, node: NodeInfo) -> Past<M::Command, M> {
+        if std::mem::take(&mut self.has_lost_memory) {
+            return Past::MemoryLoss;
+        }
+
         self.drop_duplicate_entries(node);
-        std::mem::take(&mut self.records)
+        Past::Journal(std::mem::take(&mut self.records))
     }
 
     /// Drops the entries that duplicate the end of the snapshot.

@@ -10,7 +10,7 @@
 //! starting too, one may hold entries from the terms that this voter would lead. So it derives its
 //! terms from the clock.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Letter, Stage, Voter};
@@ -39,8 +39,10 @@ pub(super) struct Joining {
     pub until: Instant,
     /// When to ask the silent voters again.
     pub retry_at: Instant,
-    /// The voters heard from, and whether each was joining too.
-    replied: BTreeMap<usize, bool>,
+    /// The voters heard from. Any letter counts as a reply.
+    replied: BTreeSet<usize>,
+    /// Those of them that are joining too.
+    fellow_joiners: BTreeSet<usize>,
 }
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
@@ -60,7 +62,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             started: now,
             until: now + wait,
             retry_at: now,
-            replied: BTreeMap::new(),
+            replied: BTreeSet::new(),
+            fellow_joiners: BTreeSet::new(),
         });
 
         // Send the first greetings. A sole voter has nobody to wait for, and finishes at once.
@@ -90,12 +93,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             return;
         };
 
-        // Any letter counts as a reply, so add the sender to `replied`.
-        let is_joining_too = joining.replied.entry(voter).or_default();
-
-        // Only a voter that is joining too sends a plain hello that asks for a reply.
-        if *letter == Letter::hello(true) {
-            *is_joining_too = true;
+        joining.replied.insert(voter);
+        if *letter == Letter::GREETING {
+            joining.fellow_joiners.insert(voter);
         }
 
         // A letter that came before our greeting says nothing about the round trip.
@@ -104,7 +104,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
         let time = now - joining.started;
 
-        let is_first_leader_silent = self.node.index > 0 && !joining.replied.contains_key(&0);
+        let is_first_leader_silent = self.node.index > 0 && !joining.replied.contains(&0);
         if time > JOIN_TIME && is_first_leader_silent {
             // The reply was slow, and voter 0, which is both the hub and the first leader, is
             // silent. It is probably down, so the delay measures the search for a backup hub, not
@@ -113,10 +113,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             return;
         }
 
-        if *letter == Letter::hello(false) {
-            // A hello that asks nothing is a reply to our greeting. A reply shows how long the
-            // others should take, so shorten the wait. It may be the hub's, and replies relayed by
-            // the hub take twice as long.
+        if *letter == Letter::GREETING_REPLY {
+            // One reply shows how long the others should take, so shorten the wait. It may be the
+            // hub's, and replies relayed by the hub take twice as long.
             joining.until = joining.until.min(joining.started + JOIN_TIME.max(time * 2));
         }
 
@@ -139,10 +138,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         joining.retry_at = now + JOIN_RETRY_DELAY;
 
         let silent: Vec<usize> = (0..self.voters)
-            .filter(|voter| *voter != self.node.index && !joining.replied.contains_key(voter))
+            .filter(|voter| *voter != self.node.index && !joining.replied.contains(voter))
             .collect();
         for voter in silent {
-            self.send(voter, Letter::hello(true));
+            self.send(voter, Letter::GREETING);
         }
     }
 
@@ -174,8 +173,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         let early = std::mem::take(&mut self.early);
         if let Stage::Joining(joining) = &self.stage {
             // Unless all the others are just starting too, one may know this voter's first terms.
-            let starting = joining.replied.values().filter(|is_joining| **is_joining);
-            if incarnation == 0 && starting.count() + 1 < self.voters {
+            let is_everyone_starting = joining.fellow_joiners.len() + 1 >= self.voters;
+            if incarnation == 0 && !is_everyone_starting {
                 replica.assume_new_cluster(self.node.epoch);
             }
             for (voter, message) in early {

@@ -90,6 +90,14 @@ pub struct Voter<C, S> {
     outbox: Vec<Packet<C, S>>,
 }
 
+/// What a voter starts from.
+pub enum Past<C, S> {
+    /// The records of its journal; none on a first start, or if the node keeps no journal.
+    Journal(Vec<Record<C, S>>),
+    /// Nothing, although the cluster is known to exist. The voter has to be admitted.
+    MemoryLoss,
+}
+
 /// An input, handled at the end of the turn.
 #[derive(Clone, Debug)]
 enum Input<C, S> {
@@ -115,19 +123,18 @@ enum Stage<C, S> {
 }
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
-    /// Creates a node's voter from its journal records; `None` if the node does not vote.
-    pub fn new(node: NodeInfo, limits: Limits, records: Vec<Record<C, S>>) -> Option<Voter<C, S>> {
+    /// Creates a node's voter; `None` if the node does not vote.
+    pub fn new(node: NodeInfo, limits: Limits, past: Past<C, S>) -> Option<Voter<C, S>> {
         let voters = node.nodes.min(VOTERS);
         if node.index >= voters {
             return None;
         }
 
-        let replica = match records[..] {
-            [] => None,
-            // The mark of a voter that has lost its memory, left by `lose_memory` in `member.rs`.
-            // The epoch becomes its new incarnation.
-            [Record::Term(0)] => Some(Replica::new(voters, node.index, node.epoch)),
-            _ => Some(Replica::restore(voters, node.index, records)),
+        let replica = match past {
+            Past::Journal(records) if records.is_empty() => None,
+            Past::Journal(records) => Some(Replica::restore(voters, node.index, records)),
+            // The epoch becomes the new incarnation.
+            Past::MemoryLoss => Some(Replica::new(voters, node.index, node.epoch)),
         };
 
         // The journal may be an old copy, which only other voters can tell.

@@ -58,7 +58,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                     is_complete: Some(!is_stale),
                 }
             }
-            _ => Letter::hello(false),
+            _ => Letter::GREETING_REPLY,
         };
         self.send(from, reply);
     }

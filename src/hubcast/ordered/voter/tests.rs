@@ -22,7 +22,7 @@ fn voter(index: usize, epoch: u64, records: Vec<TestRecord>) -> TestVoter {
     };
     let has_commit = |record: &TestRecord| matches!(record, Record::Commit(1..));
     let has_id = records.iter().any(has_commit);
-    let mut voter = Voter::new(node, Limits::default(), records).unwrap();
+    let mut voter = Voter::new(node, Limits::default(), Past::Journal(records)).unwrap();
     voter.set_founding(Founding::Proposing(1));
     if has_id {
         tell_id(&mut voter);
@@ -113,7 +113,7 @@ fn new_voters_start_once_all_have_replied() {
 fn new_voter_starts_alone_after_four_seconds_of_retries() {
     let mut voter = voter(0, 10, Vec::new());
     voter.propose(ms(0), 7);
-    let is_hello = |packet: &TestPacket| packet.letter == Letter::hello(true);
+    let is_hello = |packet: &TestPacket| packet.letter == Letter::GREETING;
     for now in (0..4000).step_by(500) {
         let (_, packets) = voter.end_turn(ms(now));
         assert!(packets.len() == 2 && packets.iter().all(is_hello));
@@ -430,7 +430,7 @@ fn only_the_first_five_nodes_vote() {
             is_root: index == 0,
             epoch: 1,
         };
-        TestVoter::new(node, Limits::default(), Vec::new()).is_some()
+        TestVoter::new(node, Limits::default(), Past::Journal(Vec::new())).is_some()
     };
     assert_eq!((0..7).filter(|index| has_vote(*index)).count(), 5);
 }
@@ -602,7 +602,7 @@ fn two_voters_converge_after_one_commits_from_a_stale_journal() {
             is_root: index == 0,
             epoch,
         };
-        Voter::new(node, Limits::default(), records).unwrap()
+        Voter::new(node, Limits::default(), Past::Journal(records)).unwrap()
     };
     let second = 1_000_000;
     let mut voters: Vec<TestVoter> = (0..2).map(|index| pair(index, 10, Vec::new())).collect();

@@ -133,14 +133,19 @@ pub enum Part<C, S> {
 }
 
 impl<C, S> Letter<C, S> {
-    /// A plain hello, which requests a reply if `asks`.
-    pub fn hello(asks: bool) -> Letter<C, S> {
-        Letter::Hello {
-            asks,
-            memory: None,
-            is_complete: None,
-        }
-    }
+    /// The hello of a voter that is joining. It asks for a reply.
+    pub const GREETING: Letter<C, S> = Letter::Hello {
+        asks: true,
+        memory: None,
+        is_complete: None,
+    };
+
+    /// The reply to a [greeting](Letter::GREETING).
+    pub const GREETING_REPLY: Letter<C, S> = Letter::Hello {
+        asks: false,
+        memory: None,
+        is_complete: None,
+    };
 
     /// The commit index that the letter mentions, or else 0.
     pub fn commit(&self) -> u64 {
