@@ -76,3 +76,5 @@ impl fmt::Display for ClusterError {
         write!(f, " reason={}", Json::String(self.reason().into()))
     }
 }
+
+impl std::error::Error for ClusterError {}

@@ -4,6 +4,8 @@
 //! items have arrived, what the neighbour's next items are, and what it holds.
 //! [`handle_segment`](Link::handle_segment) takes them in that order.
 
+use std::fmt;
+
 use super::*;
 
 /// The longest transfer time a neighbour can announce: enough for 8 MB at 64 kB a second.
@@ -23,6 +25,19 @@ pub enum LinkError {
     /// An *invalid* segment, which no correct neighbour could have sent, with an error message.
     Wrong(String),
 }
+
+impl fmt::Display for LinkError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            LinkError::FromThePast { epoch, peer } => {
+                write!(f, "epoch {epoch}, but the sender has already used {peer}")
+            }
+            LinkError::Wrong(text) => f.write_str(text),
+        }
+    }
+}
+
+impl std::error::Error for LinkError {}
 
 /// What the [gossip](crate::gossip) layer, which owns the link, needs to know about a segment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -222,8 +237,8 @@ impl<I: Item> Link<I> {
     fn track_announcement(&mut self, now: Instant, segment: &Segment<I>) {
         if !segment.items.is_empty() {
             self.announced_until = None;
-        } else if let Some((millis, _)) = segment.next {
-            self.announced_until = Some(now + Duration::from_millis(millis).min(MAX_ANNOUNCED));
+        } else if let Some(transfer_time) = segment.transfer_time() {
+            self.announced_until = Some(now + transfer_time.min(MAX_ANNOUNCED));
         }
     }
 }

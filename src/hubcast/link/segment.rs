@@ -8,6 +8,8 @@
 //! {"type":"sync","epoch":17,"peer":0,"offset":0,"ack":0,"ts":1000213,"held":0,"probe":true,"have":[[0,812],[815,900]]}
 //! ```
 
+use std::time::Duration;
+
 use crate::item::{Item, read_numbers, write_numbers};
 use crate::json::{Json, Object};
 use crate::link::{MAX_EPOCH, Range};
@@ -41,9 +43,12 @@ pub struct Segment<I> {
     /// To a hub or on a backup link: the age of the oldest item, in whole milliseconds. Omitted
     /// when 0.
     pub waited: u64,
-    /// To a child: the time until items must arrive for the next flush, and the flush interval, in
-    /// milliseconds; `None` without a schedule. In an ack: how long the next segment may take to
-    /// arrive, paired with 0.
+    /// The fields `next` and `every`, in milliseconds. Their meaning depends on the segment:
+    ///
+    /// - In a delta to a child, they are the parent's flush schedule: the time until items must
+    ///   arrive for the next flush, and the flush interval. `None` if it has no schedule.
+    /// - In an ack, `next` announces a large segment, and is how long that may take to arrive.
+    ///   `every` is 0.
     pub next: Option<(u64, u64)>,
     /// Whether the segment carries a digest.
     pub digest: bool,
@@ -80,6 +85,19 @@ impl<I> Segment<I> {
     /// One past the offset of the last item.
     pub fn items_end(&self) -> u64 {
         self.offset.saturating_add(self.items.len() as u64)
+    }
+
+    /// Makes this ack announce a large segment, which may take `transfer_time` to arrive.
+    pub(super) fn with_transfer_time(self, transfer_time: Duration) -> Segment<I> {
+        let next = Some((transfer_time.as_millis() as u64, 0));
+        Segment { next, ..self }
+    }
+
+    /// How long the large segment that this one announces may take to arrive; `None` if it
+    /// announces none.
+    pub(super) fn transfer_time(&self) -> Option<Duration> {
+        let (millis, _) = self.next?;
+        self.items.is_empty().then(|| Duration::from_millis(millis))
     }
 }
 

@@ -202,14 +202,13 @@ impl<I: Item> Link<I> {
         }
 
         self.has_announced = true;
-        Some(Segment {
-            // In an ack, `next` holds the transfer time, and its second number is unused.
-            next: Some((transfer_time.as_millis() as u64, 0)),
+        let ack = Segment {
             // The reply measures the round trip without the transfer.
             probe: true,
             ts: Some(now.as_micros()),
             ..self.empty_segment(now)
-        })
+        };
+        Some(ack.with_transfer_time(transfer_time))
     }
 
     /// How many of the items in `start..end` fit in one segment.
