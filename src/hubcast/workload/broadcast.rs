@@ -103,19 +103,19 @@ impl<const G_SET: bool> Set<G_SET> {
         effects: &mut Effects<'_, I>,
     ) {
         let start = effects.replies.len();
-        let mut is_complete = true;
+        let mut long_list_at = None;
         effects.reply(request, "read_ok", |body| {
             let out = body.field(Self::NAMES.all_values);
-            is_complete = self.listing.write(&self.values, others, out);
+            let is_written = self.listing.write(&self.values, others, out);
+            long_list_at = (!is_written).then_some(out.len());
         });
 
-        // The list was too long to write, so the reply ends in `"messages":}}` or the like. Remove
-        // the closing braces, and move the rest to the listing, which sends it ahead of the list's
-        // parts.
-        if !is_complete {
-            let end = effects.replies.len() - "}}\n".len();
-            effects.replies.truncate(end);
-            self.listing.send_parts(effects.replies.split_off(start));
+        // A list that was too long to write has left a gap in the reply. The listing takes the text
+        // on both sides of the gap, and sends the list between them, in parts.
+        if let Some(gap) = long_list_at {
+            let after = effects.replies.split_off(gap);
+            let before = effects.replies.split_off(start);
+            self.listing.send_parts(before, after);
         }
     }
 }

@@ -21,8 +21,18 @@ pub struct Listing {
     text: Vec<u8>,
     /// `text`'s length at the last read.
     read_length: usize,
-    /// Long replies in progress: each one's prefix, and how many bytes of `text` it has sent.
-    replies: VecDeque<(Vec<u8>, usize)>,
+    replies: VecDeque<LongReply>,
+}
+
+/// A reply that is being sent in parts.
+#[derive(Clone, Debug)]
+struct LongReply {
+    /// The text before the array; empty once it has been sent.
+    before: Vec<u8>,
+    /// How many bytes of the array have been sent.
+    sent: usize,
+    /// The text after the array.
+    after: Vec<u8>,
 }
 
 impl Listing {
@@ -74,26 +84,30 @@ impl Listing {
         true
     }
 
-    /// Sends the array in parts, after `start`. The reply ends with the array.
-    pub fn send_parts(&mut self, start: Vec<u8>) {
-        self.replies.push_back((start, 0));
+    /// Sends a reply in parts: `before`, then the array, then `after`.
+    pub fn send_parts(&mut self, before: Vec<u8>, after: Vec<u8>) {
+        self.replies.push_back(LongReply {
+            before,
+            sent: 0,
+            after,
+        });
     }
 
     /// Appends the next part of a long reply. Returns whether there was one.
     pub fn poll_part(&mut self, out: &mut Vec<u8>) -> bool {
-        let Some((start, sent)) = self.replies.front_mut() else {
+        let Some(reply) = self.replies.front_mut() else {
             return false;
         };
 
-        // `append` empties `start`, so only the first part has the prefix.
-        out.append(start);
-        let end = self.text.len().min(*sent + PART_BYTES);
-        out.extend_from_slice(&self.text[*sent..end]);
-        *sent = end;
+        // `append` empties `before`, so only the first part has it.
+        out.append(&mut reply.before);
+        let end = self.text.len().min(reply.sent + PART_BYTES);
+        out.extend_from_slice(&self.text[reply.sent..end]);
+        reply.sent = end;
 
-        // The last part closes the array, the body and the message.
         if end == self.text.len() {
-            out.extend_from_slice(b"]}}\n");
+            out.push(b']');
+            out.append(&mut reply.after);
             self.replies.pop_front();
         }
         true
