@@ -98,6 +98,7 @@ pub(super) fn measure_groups(groups: &[u32]) -> BTreeMap<u32, Duration> {
 
 /// Adds up a `stat` file's user and system time, for the process and for its reaped children.
 fn parse_cpu_time(stat: &str) -> Option<Duration> {
+    // The four times are fields 14 to 17 in proc(5). Field 2 is the name, in parentheses.
     let (_, rest) = stat.rsplit_once(')')?;
     let times = rest.split_whitespace().skip(11).take(4);
     times.map(|ticks| Some(TICK * ticks.parse().ok()?)).sum()

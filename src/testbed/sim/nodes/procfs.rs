@@ -1,5 +1,7 @@
 //! Reads Linux's `/proc`. Elsewhere, it finds nothing.
 
+use std::time::Duration;
+
 /// Lists a directory's numeric entries.
 pub(super) fn list_numeric_entries(dir: &str) -> Vec<u32> {
     std::fs::read_dir(dir)
@@ -41,14 +43,23 @@ fn parse_group(stat: &str) -> Option<u32> {
     rest.split_whitespace().nth(2)?.parse().ok()
 }
 
-/// Parses a `schedstat` file into nanoseconds spent running and waiting to run.
-fn parse_times(schedstat: &str) -> Option<[u64; 2]> {
-    let mut numbers = schedstat.split_whitespace().map(str::parse);
-    Some([numbers.next()?.ok()?, numbers.next()?.ok()?])
+/// How long a thread has spent running, and waiting for a CPU to run on.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct ThreadTimes {
+    pub ran: Duration,
+    pub waited: Duration,
 }
 
-/// Reads a `schedstat` file, as for [`parse_times`].
-pub(super) fn read_times(path: &str) -> Option<[u64; 2]> {
+/// Parses a `schedstat` file, which starts with both times in nanoseconds.
+fn parse_times(schedstat: &str) -> Option<ThreadTimes> {
+    let mut numbers = schedstat.split_whitespace();
+    let ran = Duration::from_nanos(numbers.next()?.parse().ok()?);
+    let waited = Duration::from_nanos(numbers.next()?.parse().ok()?);
+    Some(ThreadTimes { ran, waited })
+}
+
+/// Reads a thread's `schedstat` file.
+pub(super) fn read_times(path: &str) -> Option<ThreadTimes> {
     parse_times(&std::fs::read_to_string(path).ok()?)
 }
 
@@ -62,7 +73,9 @@ mod tests {
         assert_eq!(parse_group(stat), Some(4700));
         assert_eq!(parse_state(stat), Some('S'));
         assert_eq!(parse_group("nonsense"), None);
-        assert_eq!(parse_times("1200345 88000 17\n"), Some([1_200_345, 88_000]));
+        let [ran, waited] = [1_200_345, 88_000].map(Duration::from_nanos);
+        let expected = ThreadTimes { ran, waited };
+        assert_eq!(parse_times("1200345 88000 17\n"), Some(expected));
         assert_eq!(parse_times(""), None);
     }
 }

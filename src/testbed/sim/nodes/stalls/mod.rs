@@ -18,6 +18,8 @@
 //! **Suspension.** A stopped testbed (after Ctrl-Z, say) neither runs nor waits for a CPU. Busy
 //! nodes cannot cause this, so it always counts as a stall.
 
+mod sampler;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,9 +46,6 @@ pub const LONG_DELAY: Duration = Duration::from_secs(1);
 /// The time between samples, a few times the margin. It is short enough that many brief waits in
 /// one sample do not add up to a stall, and that a stall can be placed in time.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(40);
-
-/// How often to look for new node threads and processes. Infrequent, as it scans all of `/proc`.
-const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How many samples to keep: one second's worth. For longer waits, only the last second decides
 /// whether the nodes were busy.
@@ -187,7 +186,8 @@ impl Watch {
             is_over: AtomicBool::default(),
         });
         let thread_shared = Arc::clone(&shared);
-        let thread = thread::Builder::new().spawn(move || thread_shared.watch(began));
+        let sample = move || sampler::sample_until_over(&thread_shared, began);
+        let thread = thread::Builder::new().spawn(sample);
         Watch {
             shared,
             thread: thread.ok(),
@@ -262,71 +262,9 @@ impl Shared {
         for node in locked(&self.nodes).iter_mut() {
             // A member that exits without being reaped by another takes its time with it.
             let known = node.used.entry(node.group).or_default();
-            *known = times.get(&node.group).map_or(*known, |it| *it.max(known));
-        }
-    }
-
-    /// Samples how long each thread waited for a CPU, and collects stalls until the run ends.
-    fn watch(&self, began: Clock) {
-        let processors = thread::available_parallelism().map_or(1, usize::from) as u32;
-        let mut threads = Threads::default();
-        let mut last_search = None;
-        let mut groups = Vec::new();
-        let mut samples = VecDeque::new();
-        let mut was_active = active_time();
-
-        while !self.is_over.load(Ordering::Relaxed) {
-            let sleep_start = Clock::now();
-            thread::sleep(SAMPLE_INTERVAL);
-            let late = sleep_start.elapsed().saturating_sub(SAMPLE_INTERVAL);
-
-            // Nodes restart and spawn threads, so the list of threads goes out of date.
-            let is_new = self.groups() != groups;
-            if is_new || last_search.is_none_or(|at: Clock| at.elapsed() > SEARCH_INTERVAL) {
-                groups = self.groups();
-                threads.search(&groups);
-                self.update_cpu_times();
-                last_search = Some(Clock::now());
+            if let Some(&measured) = times.get(&node.group) {
+                *known = measured.max(*known);
             }
-
-            let mut measured = threads.measure();
-            let testbed = measured.remove(&None).unwrap_or_default();
-            let time = sleep_start.elapsed();
-            samples.push_front(Sample {
-                used: measured.values().map(|it| it.used).sum(),
-                wait: Duration::ZERO,
-                time,
-            });
-            samples.truncate(SAMPLES);
-
-            // Time in which this thread was neither active nor meant to sleep is a suspension, such
-            // as Ctrl-Z. This also covers one that began while the thread was awake.
-            let now = Clock::now();
-            let active = active_time();
-            let stopped = (now - *locked(&self.sampled_at))
-                .saturating_sub(SAMPLE_INTERVAL + active.saturating_sub(was_active));
-            was_active = active;
-            let is_suspended = stopped >= SUSPENSION;
-
-            let mut stalled = Vec::new();
-            for (index, node) in locked(&self.nodes).iter_mut().enumerate() {
-                let own = measured.remove(&Some(index)).unwrap_or_default();
-                let time = node.add_sample(Sample { time, ..own }, &samples, processors);
-                stalled.push((Some(index), time));
-            }
-
-            // Oversleeping counts as a wait too.
-            let testbed_wait = testbed.wait.max(late);
-            if is_suspended {
-                stalled.push((None, testbed_wait.max(stopped)));
-            } else if is_stall(testbed_wait, &samples, processors) {
-                stalled.push((None, testbed_wait));
-            }
-
-            let end = Instant::ZERO + (now - began);
-            let found = stalled.into_iter().filter(|(_, time)| *time > MARGIN);
-            locked(&self.stalls).extend(found.map(|(node, time)| Stall { node, end, time }));
-            *locked(&self.sampled_at) = now;
         }
     }
 }
@@ -368,14 +306,6 @@ fn is_stall(wait: Duration, samples: &VecDeque<Sample>, processors: u32) -> bool
     wait > MARGIN && used < time.min(wait) * processors / 4
 }
 
-/// The threads being monitored, in the testbed and the nodes.
-#[derive(Debug, Default)]
-struct Threads {
-    /// Each thread's node (`None` for the testbed) and its times when they were last read, by
-    /// `schedstat` path.
-    threads: BTreeMap<String, (Option<usize>, [u64; 2])>,
-}
-
 /// Those of these process groups that the machine is not holding up: they sleep, or they get CPU
 /// time. Watches them for up to a second. Empty without `/proc`.
 pub fn find_unhindered(groups: &[u32]) -> Vec<u32> {
@@ -414,73 +344,24 @@ impl Activity {
 
             for thread in list_numeric_entries(&format!("/proc/{process}/task")) {
                 let path = format!("/proc/{process}/task/{thread}/schedstat");
-                let [ran, _] = read_times(&path).unwrap_or_default();
-                activity.used += Duration::from_nanos(ran);
+                activity.used += read_times(&path).unwrap_or_default().ran;
             }
         }
         activity
     }
 
     fn is_unhindered_since(&self, before: &Activity) -> bool {
-        // Any other thread waits for a CPU, a disk, a debugger or SIGCONT.
+        // A thread in state S sleeps, and one in Z has exited. Any other runs, or waits for a CPU,
+        // a disk, a debugger or SIGCONT.
         let is_asleep =
             self.states.contains('S') && self.states.chars().all(|it| "SZ".contains(it));
         is_asleep || self.used >= before.used + BUSY_TIME
     }
 }
 
-/// How long this thread has been running or waiting for a CPU; zero if the OS does not say.
-fn active_time() -> Duration {
-    let [ran, waited] = read_times("/proc/thread-self/schedstat").unwrap_or_default();
-    Duration::from_nanos(ran + waited)
-}
-
-impl Threads {
-    /// Finds all threads in these process groups (one per node). In the testbed, only the main
-    /// thread counts, since it delivers the messages.
-    fn search(&mut self, groups: &[u32]) {
-        let own = std::process::id();
-        let mut found = BTreeMap::new();
-        for (process, group) in list_processes() {
-            let node = groups.iter().position(|&known| known == group);
-            let threads = match node {
-                _ if process == own => vec![own],
-                Some(_) => list_numeric_entries(&format!("/proc/{process}/task")),
-                None => continue,
-            };
-            for thread in threads {
-                let path = format!("/proc/{process}/task/{thread}/schedstat");
-                let known = self.threads.get(&path).map(|(_, times)| *times);
-                if let Some(times) = known.or_else(|| read_times(&path)) {
-                    found.insert(path, (node, times));
-                }
-            }
-        }
-        self.threads = found;
-    }
-
-    /// Samples each node and the testbed (`None`) since the last call, without a [`Sample::time`].
-    fn measure(&mut self) -> BTreeMap<Option<usize>, Sample> {
-        let mut samples: BTreeMap<Option<usize>, Sample> = BTreeMap::new();
-        for (path, (node, before)) in self.threads.iter_mut() {
-            let Some(now) = read_times(path) else {
-                continue;
-            };
-            let [ran, waited] = [0, 1].map(|at| now[at].saturating_sub(before[at]));
-            *before = now;
-
-            let sample = samples.entry(*node).or_default();
-            sample.used += Duration::from_nanos(ran);
-            sample.wait = sample.wait.max(Duration::from_nanos(waited));
-        }
-        samples
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::nodes::signals::Group;
 
     const fn ms(millis: u64) -> Duration {
         Duration::from_millis(millis)
@@ -560,28 +441,6 @@ mod tests {
         assert!(!is_unhindered("SR", 3));
         assert!(!is_unhindered("ST", 0));
         assert!(!is_unhindered("", 0));
-    }
-
-    #[test]
-    fn cpu_time_includes_child_processes() {
-        if !crate::test_skip::require_linux("/proc") {
-            return;
-        }
-        if read_times("/proc/self/schedstat").is_none() {
-            return crate::test_skip::skip("this system has no scheduler statistics");
-        }
-        let mut command = std::process::Command::new("sh");
-        command.args(["-c", "while :; do :; done & wait"]);
-        let node = Group::start(&mut command).unwrap();
-        let (mut threads, mut used) = (Threads::default(), Duration::ZERO);
-        // Accumulating that much CPU time takes longer on a busy machine.
-        let is_busy = (0..60_000).any(|_| {
-            threads.search(&[node.id()]);
-            thread::sleep(ms(1));
-            used += threads.measure()[&Some(0)].used;
-            used > ms(20)
-        });
-        assert!(is_busy, "expected over 20 ms of CPU time, got {used:?}");
     }
 
     #[test]
