@@ -68,22 +68,29 @@ pub fn is_echo(entry: &str) -> bool {
         return false;
     }
 
+    !is_complaint(&remark, message)
+}
+
+/// Whether `remark`, the text around a logged `message`, says that something went wrong.
+fn is_complaint(remark: &str, message: &str) -> bool {
     // "Error" may be the message's type, a logger's way to reach stderr, or an empty variable.
-    let is_error_harmless = has_any_word(message, "error")
-        || remark.contains("ERROR") && has_any_word(&remark, "received sent")
-        || remark.contains("<nil>");
-    let is_complaint = |word: &str| {
+    let is_error_message = has_any_word(message, "error");
+    let is_log_level = remark.contains("ERROR") && has_any_word(remark, "received sent");
+    let is_nil = remark.contains("<nil>");
+    let is_error_harmless = is_error_message || is_log_level || is_nil;
+
+    split_words(remark).any(|word| {
         if has_any_word(word, "err error") {
             return !is_error_harmless;
         }
         is_error_word(word) || is_exception_name(word) || has_any_word(word, COMPLAINTS)
-    };
-    !split_words(&remark).any(is_complaint)
+    })
 }
 
-/// The bytes of the first message or message body in `entry`.
+/// The bytes of the first message or message body in `entry`. That is usually the innermost bracket
+/// around the first name that gives a message away.
 fn find_message(entry: &str) -> Option<Range<usize>> {
-    let mut open = Vec::new();
+    let mut open_brackets = Vec::new();
     let mut is_in_name = false;
     for (at, c) in entry.char_indices() {
         let (before, rest) = entry.split_at(at);
@@ -91,10 +98,10 @@ fn find_message(entry: &str) -> Option<Range<usize>> {
         is_in_name = is_name_char(c);
 
         if OPENERS.contains(&c) {
-            open.push(at);
+            open_brackets.push(at);
         } else if CLOSERS.contains(&c) {
-            open.pop();
-        } else if starts_name && let Some(&start) = open.last() {
+            open_brackets.pop();
+        } else if starts_name && let Some(&start) = open_brackets.last() {
             let is_first = before.trim_end().len() == start + 1;
             if is_field(before, rest) || is_first && is_struct(&entry[..start], rest) {
                 return Some(start..start + measure_brackets(&entry[start..]));
@@ -121,6 +128,7 @@ fn is_field(before: &str, rest: &str) -> bool {
     let has_value = after.trim_start_matches(PADDING).starts_with([':', '=']);
     // Go puts spaces between fields, but unlike prose, none after a colon.
     let is_go = after.starts_with(':') && !after.starts_with(": ");
+    // Clojure puts the colon first: `{:src "n1", :body ...}`.
     let is_symbol = before.ends_with("{:") || before.ends_with(" :");
 
     let is_key = is_listed && has_value || is_go || is_symbol;

@@ -36,32 +36,25 @@ impl Excerpt {
         }
     }
 
+    /// Counts each different line of `log`, except for copies of messages. Gives up as soon as the
+    /// different lines outgrow a screen.
     pub(super) fn of(log: impl BufRead) -> Excerpt {
-        let decode = |line: Vec<u8>| strip_controls(String::from_utf8_lossy(&line).trim_end());
-        let lines = log.split(b'\n').map_while(Result::ok).map(decode);
-        let mut lines = lines.filter(|line| !line.is_empty()).peekable();
+        let lines = read_entries(log)
+            .filter(|entry| !is_echo(&join_lines(entry)))
+            .flatten()
+            .map(|line| clip(&line));
 
-        let mut kept: Vec<(String, usize)> = Vec::new();
-        let mut entry = Vec::new();
-        while let Some(line) = lines.next() {
-            let is_continued = lines.peek().is_some_and(|it| is_continuation(&line, it));
-            entry.push(line);
-            if is_continued {
-                continue;
-            }
-
-            if is_echo(&join_lines(&entry)) {
-                entry.clear();
-            }
-            for line in entry.drain(..).map(|line| clip(&line)) {
-                match kept.iter().position(|(known, _)| *known == line) {
-                    Some(index) => kept[index].1 += 1,
-                    None if kept.len() == screen::LINES => return Excerpt::TooLong,
-                    None => kept.push((line, 1)),
-                }
+        let mut counted: Vec<(String, usize)> = Vec::new();
+        for line in lines {
+            if let Some((_, count)) = counted.iter_mut().find(|(known, _)| *known == line) {
+                *count += 1;
+            } else if counted.len() == screen::LINES {
+                return Excerpt::TooLong;
+            } else {
+                counted.push((line, 1));
             }
         }
-        Excerpt::Whole(kept)
+        Excerpt::Whole(counted)
     }
 
     /// How much it has to tell: the number of lines that differ in more than their numbers. A log
@@ -70,7 +63,9 @@ impl Excerpt {
         let Excerpt::Whole(lines) = self else {
             return 1;
         };
-        let words = lines.iter().map(|it| Vec::from_iter(split_words(&it.0)));
+        let words = lines
+            .iter()
+            .map(|(line, _)| Vec::from_iter(split_words(line)));
         BTreeSet::from_iter(words).len()
     }
 
@@ -95,4 +90,25 @@ impl Excerpt {
         };
         lines.iter().map(quote).collect()
     }
+}
+
+/// Reads a log's entries: single lines, or the several lines over which a value is printed. Blank
+/// lines and control codes are dropped.
+fn read_entries(log: impl BufRead) -> impl Iterator<Item = Vec<String>> {
+    let mut lines = log
+        .split(b'\n')
+        .map_while(Result::ok)
+        .map(|line| strip_controls(String::from_utf8_lossy(&line).trim_end()))
+        .filter(|line| !line.is_empty())
+        .peekable();
+
+    std::iter::from_fn(move || {
+        let mut entry = vec![lines.next()?];
+        while let Some(last) = entry.last()
+            && let Some(next) = lines.next_if(|next| is_continuation(last, next))
+        {
+            entry.push(next);
+        }
+        Some(entry)
+    })
 }

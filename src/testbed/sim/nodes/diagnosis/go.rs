@@ -49,28 +49,32 @@ impl Location {
     /// The name of its `function` cannot decide that, since an inlined closure is named after its
     /// caller. It only vouches for a `GOROOT` that is not named after Go.
     fn is_standard(&self, function: &str) -> bool {
-        let starts_with_package = |text: &str| {
-            let first = text.split(['/', '.']).next();
-            STANDARD.split(' ').any(|package| Some(package) == first)
-        };
-        let is_go = |dir: &str| {
-            let name = dir.trim_end_matches(|c: char| !c.is_alphabetic());
-            ["go", "golang"].contains(&name)
-        };
+        // A user's module may well be called `log` or `unique`.
+        if self.path.ends_with("/main.go") {
+            return false;
+        }
 
         let Some((root, file)) = self.path.rsplit_once("/src/") else {
+            // A dot marks a module's domain, as in `go.example.com/node/set.go`.
             let dir = self.path.split('/').next().unwrap_or_default();
-            return !dir.contains('.') && starts_with_package(dir) && !self.is_in_main_file();
+            return !dir.contains('.') && starts_with_package(dir);
         };
-        let is_runtime = function == "panic" || starts_with_package(function);
-        let is_goroot = is_runtime || root.split('/').any(is_go);
-        is_goroot && file.contains('/') && starts_with_package(file) && !self.is_in_main_file()
+        let has_standard_name = function == "panic" || starts_with_package(function);
+        let is_goroot = has_standard_name || root.split('/').any(is_named_after_go);
+        is_goroot && file.contains('/') && starts_with_package(file)
     }
+}
 
-    /// Whether it is in a `main.go`. A user's module may well be called `log` or `unique`.
-    fn is_in_main_file(&self) -> bool {
-        self.path.ends_with("/main.go")
-    }
+/// Whether a path or a function's name starts with one of the [`STANDARD`] directories.
+fn starts_with_package(text: &str) -> bool {
+    let first = text.split(['/', '.']).next();
+    STANDARD.split(' ').any(|package| Some(package) == first)
+}
+
+/// Whether a directory has a name such as `go`, `golang` or `go-1.23`.
+fn is_named_after_go(dir: &str) -> bool {
+    let name = dir.trim_end_matches(|c: char| !c.is_alphabetic());
+    ["go", "golang"].contains(&name)
 }
 
 impl std::fmt::Display for Location {
@@ -88,17 +92,67 @@ pub fn abbreviate(line: &str) -> String {
     }
 }
 
+/// One entry of a stack, which takes two lines: a function, and then a location in it.
+struct Frame {
+    /// The function's name without its arguments, such as `main.(*server).broadcast`.
+    function: String,
+    location: Location,
+    /// Whether this is the closing "created by" entry. It shows the `go` statement that started the
+    /// goroutine, and not a call in progress.
+    is_creator: bool,
+}
+
+impl Frame {
+    fn new(function_line: &str, location: Location) -> Frame {
+        let call = function_line.trim_start_matches("created by ");
+        let function = call.rsplit_once('(').map_or(call, |(name, _)| name);
+        Frame {
+            function: function.into(),
+            location,
+            is_creator: function_line.starts_with("created by "),
+        }
+    }
+
+    fn is_in_maelstrom_library(&self) -> bool {
+        self.function.contains("jepsen-io/maelstrom/")
+    }
+
+    /// Whether it is in the user's own code.
+    fn is_own(&self) -> bool {
+        // A downloaded module has its version in its path, as in `uuid@v1.6.0/`.
+        let is_dependency = self.location.path.contains("@v") || self.function.contains("vendor/");
+        let is_library = is_dependency || self.is_in_maelstrom_library();
+        !is_library && !self.location.is_standard(&self.function)
+    }
+
+    /// Whether it is a closure, a wrapper that the compiler has generated, or `main`.
+    fn is_wrapper(&self) -> bool {
+        let marks = [".func", "wrap", "main.main"];
+        marks.iter().any(|mark| self.function.contains(mark))
+    }
+
+    /// The function's short name if it is a method of `sync`, such as "Mutex.Lock", or Maelstrom's
+    /// "SyncRPC".
+    fn blocking_method(&self) -> Option<String> {
+        if let Some(method) = self.function.strip_prefix("sync.(*") {
+            return Some(method.replace(')', ""));
+        }
+        let is_rpc = self.function.ends_with(".SyncRPC");
+        is_rpc.then(|| "SyncRPC".into())
+    }
+}
+
 /// One stack, read from the innermost frame outwards.
 #[derive(Clone, Debug, Default)]
 struct Stack {
     /// What its heading says: a wait reason, or a kind of access.
     heading: String,
     is_main: bool,
-    /// The function whose location comes next.
-    function: String,
+    /// The line that names the function whose location comes next.
+    function_line: String,
     /// The frames in the user's own code.
     frames: Vec<Location>,
-    /// The method of `sync` or of a library that the first of them called.
+    /// The [blocking method](Frame::blocking_method) that the first of them called.
     callee: Option<String>,
     /// How many named functions of the user's are on the stack.
     depth: usize,
@@ -109,55 +163,90 @@ struct Stack {
 }
 
 impl Stack {
+    /// Begins a stack if the line is a heading, such as `goroutine 19 [select, 2 minutes]:`.
+    fn parse_heading(line: &str) -> Option<Stack> {
+        let (id, state) = line.strip_prefix("goroutine ")?.split_once('[')?;
+        let reason = state.split([',', ']']).next().unwrap_or_default();
+        Some(Stack {
+            heading: reason.into(),
+            is_main: id.starts_with("1 "),
+            ..Stack::default()
+        })
+    }
+
+    /// Reads one of a frame's two lines.
     fn read_line(&mut self, line: &str) {
-        let Some(location) = Location::parse(line) else {
-            return line.trim().clone_into(&mut self.function);
-        };
+        match Location::parse(line) {
+            Some(location) => self.add_frame(Frame::new(&self.function_line, location)),
+            None => line.trim().clone_into(&mut self.function_line),
+        }
+    }
 
-        let is_creator = self.function.starts_with("created by ");
-        let function = self.function.trim_start_matches("created by ");
-        let name = function.rsplit_once('(').map_or(function, |(name, _)| name);
-        let is_maelstrom = name.contains("jepsen-io/maelstrom/");
-        let is_library = is_maelstrom || location.path.contains("@v") || name.contains("vendor/");
+    fn add_frame(&mut self, frame: Frame) {
+        // The main goroutine is in the library all the time, to read stdin.
+        self.has_request |= frame.is_in_maelstrom_library() && !self.is_main;
+        self.is_range |= frame.function == "runtime.chanrecv2";
 
-        self.has_request |= is_maelstrom && !self.is_main;
-        self.is_range |= name == "runtime.chanrecv2";
+        if frame.is_own() {
+            self.add_own_frame(frame);
+            return;
+        }
 
-        if !is_library && !location.is_standard(name) {
-            let is_wrapper = [".func", "wrap", "main.main"]
-                .iter()
-                .any(|it| name.contains(it));
-            if !is_wrapper && !is_creator {
-                self.depth += 1;
+        // Outer frames overwrite inner ones, which leaves the method that the user called:
+        // `Mutex.Lock` rather than `Mutex.lockSlow`.
+        let is_called_by_user = self.frames.is_empty() && !frame.is_creator;
+        if is_called_by_user && let Some(method) = frame.blocking_method() {
+            self.callee = Some(method);
+        }
+    }
+
+    fn add_own_frame(&mut self, frame: Frame) {
+        if frame.is_creator {
+            // The `go` statement stands in if the goroutine runs none of the user's code.
+            if self.frames.is_empty() {
+                self.frames.push(frame.location);
             }
-            if self.frames.is_empty() || !is_creator && self.frames.len() < MAX_FRAMES {
-                self.frames.push(location);
-            }
-        } else if self.frames.is_empty() && !is_creator {
-            if let Some(method) = name.strip_prefix("sync.(*") {
-                self.callee = Some(method.replace(')', ""));
-            } else if name.ends_with(".SyncRPC") {
-                self.callee = Some("SyncRPC".into());
-            }
+            return;
+        }
+
+        if !frame.is_wrapper() {
+            self.depth += 1;
+        }
+        if self.frames.len() < MAX_FRAMES {
+            self.frames.push(frame.location);
         }
     }
 
     fn suspicion(&self) -> Suspicion {
-        let reason = self.heading.as_str();
-        let is_blocked = reason.starts_with("chan send") || reason.contains("nil chan");
-        let ordinary = ["chan receive", "select", "sleep", "running", "runnable"];
-
         match self.callee.as_deref() {
+            // This is how `main` waits for the other goroutines.
             Some("WaitGroup.Wait") if self.is_main => Suspicion::Idle,
+            // Outside a request, this may be a worker that waits for its next job.
             Some("Cond.Wait") if !self.has_request => Suspicion::MayHoldLock,
             Some(_) => Suspicion::Stuck,
-            None if is_blocked => Suspicion::Stuck,
-            None if !ordinary.contains(&reason) => Suspicion::Idle,
-            None if self.has_request => Suspicion::Stuck,
-            None if self.is_range => Suspicion::Idle,
-            None if reason == "chan receive" && !self.is_main => Suspicion::MayAwaitReply,
-            None if reason == "chan receive" || self.depth > 1 => Suspicion::MayHoldLock,
-            None => Suspicion::MayBeLoop,
+            None => self.suspicion_by_reason(),
+        }
+    }
+
+    /// Rates a goroutine that is in no blocking method, by the wait reason in its heading.
+    fn suspicion_by_reason(&self) -> Suspicion {
+        let reason = self.heading.as_str();
+        let is_blocked = reason.starts_with("chan send") || reason.contains("nil chan");
+        // Reasons such as "syscall" and "force gc (idle)" are left out: input and housekeeping.
+        let may_hang = ["chan receive", "select", "sleep", "running", "runnable"].contains(&reason);
+        let is_receiving = reason == "chan receive";
+        let is_in_nested_call = self.depth > 1;
+
+        if is_blocked || (may_hang && self.has_request) {
+            Suspicion::Stuck
+        } else if !may_hang || self.is_range {
+            Suspicion::Idle
+        } else if is_receiving && !self.is_main {
+            Suspicion::MayAwaitReply
+        } else if is_receiving || is_in_nested_call {
+            Suspicion::MayHoldLock
+        } else {
+            Suspicion::MayBeLoop
         }
     }
 }
@@ -211,39 +300,42 @@ pub struct Goroutines {
 }
 
 impl Goroutines {
-    /// Returns whether the line belongs to one of a dump's stacks.
+    /// Reads a line of stderr, and returns whether it belongs to one of a dump's stacks.
+    ///
+    /// A dump starts with its reason, such as `panic: ...`, and replaces any earlier one. Each of
+    /// its stacks runs from a heading to a blank line.
     pub fn read_line(&mut self, line: &str) -> bool {
         if DUMP_STARTS.iter().any(|start| line.starts_with(start)) {
             *self = Goroutines::default();
             self.stacks = Some(0);
         }
-        let Some(stacks) = &mut self.stacks else {
+        let Some(stack_count) = self.stacks else {
             return false;
         };
-        let heading = line
-            .strip_prefix("goroutine ")
-            .and_then(|rest| rest.split_once('['));
-        match (heading, &mut self.current) {
-            (Some((id, state)), _) => {
-                *stacks += 1;
-                self.current = Some(Stack {
-                    heading: state.split([',', ']']).next().unwrap_or_default().into(),
-                    is_main: id.starts_with("1 "),
-                    ..Stack::default()
-                });
-            }
-            (None, None) => return line.is_empty() && *stacks > 0,
-            (None, Some(_)) if line.is_empty() => self.end_stack(),
-            (None, Some(stack)) => {
-                stack.read_line(line);
-                if *stacks == 1 && stack.heading == "running" {
-                    self.crash_site = stack.frames.first().cloned();
-                }
-            }
+
+        if let Some(stack) = Stack::parse_heading(line) {
+            self.stacks = Some(stack_count + 1);
+            self.current = Some(stack);
+            return true;
+        }
+        let Some(stack) = &mut self.current else {
+            // Between stacks, only blank lines are the dump's.
+            return line.is_empty() && self.has_dump();
+        };
+        if line.is_empty() {
+            self.end_stack();
+            return true;
+        }
+
+        stack.read_line(line);
+        // After a crash, Go lists the goroutine that crashed first, as "running".
+        if stack_count == 1 && stack.heading == "running" {
+            self.crash_site = stack.frames.first().cloned();
         }
         true
     }
 
+    /// Counts the current stack under its place, unless it has none of the user's code.
     fn end_stack(&mut self) {
         let stack = self.current.take().unwrap_or_default();
         let suspicion = stack.suspicion();
@@ -300,11 +392,16 @@ pub struct Races {
 impl Races {
     /// Returns whether the line belongs to a report.
     pub fn read_line(&mut self, line: &str) -> bool {
-        self.is_in_report =
-            line == "WARNING: DATA RACE" || self.is_in_report && !line.starts_with("====");
+        if line == "WARNING: DATA RACE" {
+            self.is_in_report = true;
+        } else if line.starts_with("====") {
+            self.is_in_report = false;
+        }
         if !self.is_in_report || self.is_complete {
             return self.is_in_report;
         }
+
+        // Each access has a heading such as "Write at 0x00c0 by goroutine 9:", and then a stack.
         if let Some((access, _)) = line.split_once(" at 0x") {
             self.accesses.push(Stack {
                 heading: strip_controls(access).to_lowercase(),

@@ -92,12 +92,18 @@ impl Sources {
         for (index, line) in earlier.iter().enumerate().rev() {
             let is_label =
                 line.ends_with(':') && !line.trim().contains(' ') && !line.ends_with("default:");
-            if line.is_empty() || is_label || indent_of(line) > indent {
+            // A block that has already ended, such as the body of an `if`, may not have run.
+            let is_in_ended_block = indent_of(line) > indent;
+            if line.is_empty() || is_label || is_in_ended_block {
                 continue;
             }
-            if indent_of(line) == 0 || indent_of(line) < indent && line.contains("func(") {
+
+            let starts_function = indent_of(line) == 0;
+            let starts_closure = indent_of(line) < indent && line.contains("func(");
+            if starts_function || starts_closure {
                 break;
             }
+
             indent = indent_of(line);
             passed.push((index + 1, line.trim()));
         }

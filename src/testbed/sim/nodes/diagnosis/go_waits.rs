@@ -24,6 +24,7 @@ struct Wait<'a> {
 }
 
 impl Wait<'_> {
+    /// For example: "1 goroutine waits in sleep at node.go:9, after Lock at node.go:4".
     fn describe(&self, count: usize) -> String {
         let goroutines = plural(count, "goroutine");
         let ending = if count == 1 { "s" } else { "" };
@@ -48,6 +49,7 @@ pub fn describe(places: &BTreeMap<Place, usize>, max_idle: usize) -> Vec<String>
     // The crowds show the symptom, and the lone goroutines the cause.
     waits.sort_by_key(|(wait, count)| (wait.is_awaited, !wait.is_on_lock, Reverse(*count)));
     if waits.len() > MAX_REPORTED {
+        // Keep the first symptom and the likeliest causes.
         waits.drain(1..=waits.len() - MAX_REPORTED);
     }
     waits
@@ -56,7 +58,8 @@ pub fn describe(places: &BTreeMap<Place, usize>, max_idle: usize) -> Vec<String>
         .collect()
 }
 
-/// Counts the goroutines that are stuck, and those that may be the reason.
+/// Counts the goroutines that are stuck, and those that may be the reason, by line of the report.
+/// Empty if none is stuck, because even a healthy node has goroutines that wait.
 fn select(places: &BTreeMap<Place, usize>, max_idle: usize) -> BTreeMap<Wait<'_>, usize> {
     let sources = Sources::read(places.keys().flat_map(|place| &place.frames));
     let is_any_stuck = places
@@ -66,44 +69,70 @@ fn select(places: &BTreeMap<Place, usize>, max_idle: usize) -> BTreeMap<Wait<'_>
         return BTreeMap::new();
     }
 
-    // A stuck goroutine may be waiting for the holder of a lock, or for the receiver of a channel.
-    let has_lock_wait = places.keys().any(Place::is_on_lock);
-    let full_channels: Vec<&str> = places
-        .keys()
-        .filter(|place| place.reason == "chan send")
-        .filter_map(|place| sources.find_channel(place.location()))
-        .collect();
-    let is_receiver = |at| {
-        full_channels
-            .iter()
-            .any(|name| sources.has_received(at, name))
-    };
-
+    let contention = Contention::find(places, &sources);
     let mut waits = BTreeMap::new();
-    for (place, count) in places {
-        let location = place.location();
-        // `Cond.Wait` releases its lock.
-        let may_block = has_lock_wait && place.reason != "Cond.Wait";
-        let lock = if may_block {
-            place.frames.iter().find_map(|at| sources.find_lock(at))
-        } else {
-            None
-        };
-        let is_awaited = lock.is_some() || place.frames.iter().any(is_receiver);
-
-        if is_stuck(place, *count, max_idle, &sources) || is_awaited || is_suspect(place, &sources)
-        {
-            let wait = Wait {
-                location,
-                reason: &place.reason,
-                lock,
-                is_awaited,
-                is_on_lock: place.is_on_lock(),
-            };
+    for (place, &count) in places {
+        let wait = contention.examine(place);
+        let may_be_reason = wait.is_awaited || is_suspect(place, &sources);
+        if may_be_reason || is_stuck(place, count, max_idle, &sources) {
             *waits.entry(wait).or_default() += count;
         }
     }
     waits
+}
+
+/// What goroutines need from each other: the release of a lock, or room in a channel. A dump does
+/// not say who could provide that, but the program's source does.
+struct Contention<'a> {
+    sources: &'a Sources,
+    /// Whether any goroutine waits for a mutex.
+    has_lock_wait: bool,
+    /// The names of the channels that goroutines wait to send to.
+    full_channels: Vec<&'a str>,
+}
+
+impl<'a> Contention<'a> {
+    fn find(places: &BTreeMap<Place, usize>, sources: &'a Sources) -> Contention<'a> {
+        let full_channels = places
+            .keys()
+            .filter(|place| place.reason == "chan send")
+            .filter_map(|place| sources.find_channel(place.location()))
+            .collect();
+        Contention {
+            sources,
+            has_lock_wait: places.keys().any(Place::is_on_lock),
+            full_channels,
+        }
+    }
+
+    /// Works out whether others may be waiting for the goroutines in this place.
+    fn examine<'p>(&self, place: &'p Place) -> Wait<'p> {
+        let lock = self.find_held_lock(place);
+        let is_awaited = lock.is_some() || place.frames.iter().any(|at| self.is_receiver(at));
+        Wait {
+            location: place.location(),
+            reason: &place.reason,
+            lock,
+            is_awaited,
+            is_on_lock: place.is_on_lock(),
+        }
+    }
+
+    /// Where these goroutines took a lock that they still hold; `None` if nobody waits for one.
+    fn find_held_lock(&self, place: &Place) -> Option<Location> {
+        // `Cond.Wait` releases its lock.
+        if !self.has_lock_wait || place.reason == "Cond.Wait" {
+            return None;
+        }
+        let mut frames = place.frames.iter();
+        frames.find_map(|at| self.sources.find_lock(at))
+    }
+
+    /// Whether the function at this location receives from one of the full channels.
+    fn is_receiver(&self, at: &Location) -> bool {
+        let mut channels = self.full_channels.iter();
+        channels.any(|name| self.sources.has_received(at, name))
+    }
 }
 
 /// Whether the `count` goroutines in this place are evidence of a hang on their own.
@@ -111,7 +140,9 @@ fn is_stuck(place: &Place, count: usize, max_idle: usize, sources: &Sources) -> 
     match place.suspicion {
         Suspicion::Stuck => true,
         Suspicion::Idle => false,
+        // Idle loops are few, whereas stuck goroutines pile up.
         _ if count > max_idle => true,
+        // Only the source can tell a wait for a reply from a wait for the next job.
         Suspicion::MayAwaitReply => {
             sources.has(place.location()) && !sources.is_idle(place.location())
         }

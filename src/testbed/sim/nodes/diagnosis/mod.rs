@@ -1,9 +1,10 @@
 //! What a node's stderr says about its bugs: a crash, an [exception](traces), a data race, a
-//! repeated error, or stuck [goroutines](go).
+//! repeated [error](errors), or stuck [goroutines](go).
 //!
 //! Stderr is read as it arrives, because the log on disk may lose its middle. Memory is bounded.
 
 mod echoes;
+mod errors;
 mod exception;
 mod excerpt;
 mod frames;
@@ -15,7 +16,7 @@ mod tests;
 mod traces;
 mod vocabulary;
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -23,13 +24,13 @@ use std::path::Path;
 use hubcast::message::clip;
 
 use crate::support::terminal::strip_controls;
-use echoes::{is_continuation, is_echo, may_continue, remove_echoes};
+use echoes::{is_continuation, is_echo, remove_echoes};
+use errors::Errors;
 pub use exception::{Exception, Severity};
 pub use excerpt::Excerpt;
 use go::{Goroutines, Races};
 use traces::{Role, Traces};
 pub use vocabulary::is_fatal;
-use vocabulary::{is_error_word, split_words};
 
 /// How many trailing bytes of stderr to keep, and how many of any one line. A ten-line stack trace
 /// is 1 kB.
@@ -41,14 +42,8 @@ const TAIL_LINES: usize = 10;
 /// How many bytes of each line are searched. This leaves room for a long path.
 const MAX_SEARCHED: usize = 500;
 
-/// How many lines of one log entry are searched.
-const MAX_ENTRY: usize = 30;
-
-/// How many different errors are counted. When there are more, the rare ones make room.
-const MAX_ERRORS: usize = 100;
-
-/// How often an error must be logged to be worth quoting.
-const MIN_REPEATS: usize = 5;
+/// The byte that starts a terminal's colour code.
+const ESCAPE: u8 = 0x1b;
 
 /// How the lines start that Node.js prints after any fatal error, and Rust after a panic.
 const FOOTERS: [&str; 3] = [
@@ -62,17 +57,12 @@ const FOOTERS: [&str; 3] = [
 pub struct Diagnosis {
     /// How many bytes the node has written to its log.
     length: u64,
-    /// The last complete lines. Of a Go program's stacks, only the first is kept, and of other
-    /// stack traces only the user's frames.
+    /// The last complete lines, for quoting. Of a Go program's stacks, only the first is kept, and
+    /// of other stack traces only the user's frames.
     tail: Vec<u8>,
     /// The start of a line that has no newline yet.
     partial: Vec<u8>,
-    /// The lines of a log entry that may not be complete yet.
-    entry: Vec<String>,
-    /// Each error's count and first line, keyed by its words.
-    errors: BTreeMap<String, (usize, String)>,
-    /// Whether the last line announced an error, which is on this one.
-    is_error_next: bool,
+    errors: Errors,
     traces: Traces,
     races: Races,
     goroutines: Goroutines,
@@ -97,7 +87,8 @@ impl Diagnosis {
 
         let mut line = std::mem::take(&mut self.partial);
         for part in chunk.split_inclusive(|&byte| byte == b'\n') {
-            line.extend_from_slice(&part[..part.len().min(MAX_TAIL - line.len())]);
+            let room = MAX_TAIL - line.len();
+            line.extend_from_slice(&part[..part.len().min(room)]);
             if part.ends_with(b"\n") {
                 self.read_line(line.trim_ascii_end());
                 line.clear();
@@ -106,13 +97,14 @@ impl Diagnosis {
         self.partial = line;
     }
 
-    /// Offers a line to each parser in turn. If none claims it, it is part of a log entry.
+    /// Offers a line to each parser in turn, until one claims it: goroutine dumps, stack traces,
+    /// reports of data races, and finally logged errors. Also adds it to the tail if it is worth
+    /// quoting.
     fn read_line(&mut self, bytes: &[u8]) {
-        let mut line = String::from_utf8_lossy(&bytes[..bytes.len().min(MAX_SEARCHED)]);
-        if bytes.contains(&b'\x1b') {
-            line = strip_controls(&line).into();
-        }
+        let line = searchable_text(bytes);
 
+        // A dump may have thousands of stacks, which would push the fatal error out of the tail.
+        // After a crash, the first stack is that of the goroutine that crashed.
         let is_in_dump = self.goroutines.read_line(&line);
         if is_in_dump {
             if self.goroutines.is_in_first_stack() {
@@ -121,17 +113,17 @@ impl Diagnosis {
             return;
         }
 
-        let role = self.traces.read_line(&line);
-        if role != Role::OtherFrame {
-            self.add_to_tail(bytes);
-        }
-        if role != Role::Text {
-            return;
+        // In the few lines that are quoted, a library's frames would crowd out the user's.
+        match self.traces.read_line(&line) {
+            Role::OtherFrame => return,
+            Role::OwnFrame => return self.add_to_tail(bytes),
+            Role::Text => self.add_to_tail(bytes),
         }
 
+        // Go exits after a dump, so what follows one is the runtime's output and not the node's.
         let is_in_race_report = self.races.read_line(&line);
         if !is_in_race_report && !self.goroutines.has_dump() {
-            self.add_to_entry(&line);
+            self.errors.read_line(&line);
         }
     }
 
@@ -142,69 +134,9 @@ impl Diagnosis {
         // Trim whole lines, and only now and then, because trimming moves all the other bytes.
         if self.tail.len() > 2 * MAX_TAIL {
             let excess = self.tail.len() - MAX_TAIL;
-            let rest = self.tail[excess..].iter().position(|&byte| byte == b'\n');
-            self.tail.drain(..=excess + rest.unwrap_or_default());
+            let to_newline = self.tail[excess..].iter().position(|&byte| byte == b'\n');
+            self.tail.drain(..=excess + to_newline.unwrap_or_default());
         }
-    }
-
-    /// Collects the lines of one log entry, such as an object that is printed over several lines.
-    fn add_to_entry(&mut self, line: &str) {
-        if self
-            .entry
-            .last()
-            .is_some_and(|last| !is_continuation(last, line))
-        {
-            self.end_entry();
-        }
-
-        // Most entries are one line, and need no copy. A node waits while its stderr is unread.
-        if self.entry.is_empty() && !may_continue(line) {
-            self.count_error(line.trim());
-            return;
-        }
-
-        self.entry.truncate(MAX_ENTRY);
-        self.entry.push(line.into());
-        if !may_continue(line) {
-            self.end_entry();
-        }
-    }
-
-    fn end_entry(&mut self) {
-        let lines = std::mem::take(&mut self.entry);
-        self.count_error(&join_lines(&lines));
-    }
-
-    /// Counts a log entry if it reads like an error. Entries with the same words count as one.
-    fn count_error(&mut self, line: &str) {
-        // Maelstrom's Go library logs the request, and then the handler's error.
-        let announces = line.contains("Exception handling maelstrom.");
-        let is_announced = std::mem::replace(&mut self.is_error_next, announces);
-
-        // A message that is merely logged may well contain an error.
-        let text = line.split('{').next().filter(|text| !text.is_empty());
-        let words = || split_words(text.unwrap_or(line));
-        let is_error = is_announced || words().any(is_error_word) || is_fatal(line);
-        if announces || !is_error || line.contains("<nil>") || is_echo(line) {
-            return;
-        }
-
-        let key = words().collect::<Vec<_>>().join(" ");
-        if self.errors.len() == MAX_ERRORS && !self.errors.contains_key(&key) {
-            // The table is full, so this error cancels one occurrence of every other (Misra and
-            // Gries's algorithm). Frequent errors survive, but their counts become lower bounds.
-            for (count, _) in self.errors.values_mut() {
-                *count -= 1;
-            }
-            self.errors.retain(|_, (count, _)| *count > 0);
-            return;
-        }
-
-        let (count, _) = self
-            .errors
-            .entry(key)
-            .or_insert_with(|| (0, clip(strip_controls(line).trim())));
-        *count += 1;
     }
 
     /// Takes over the log, the data races and the exceptions of the node's previous process.
@@ -226,14 +158,7 @@ impl Diagnosis {
 
     /// The count and first line of the most frequent error, if the node logged one over and over.
     pub fn repeated_error(&self) -> Option<(usize, String)> {
-        // The last entry may still be open.
-        let mut ended = self.clone();
-        if !ended.entry.is_empty() {
-            ended.end_entry();
-        }
-
-        let most_frequent = ended.errors.into_values().max();
-        most_frequent.filter(|(count, _)| *count >= MIN_REPEATS)
+        self.errors.most_frequent()
     }
 
     /// Identifies the data race or else the uncaught exception, to recognise it in another run.
@@ -270,41 +195,58 @@ impl Diagnosis {
         text.lines().rfind(|line| is_echo(line)).map(clip)
     }
 
-    /// A clause about the end of stderr, followed by quoted lines. If the process has ended, the
-    /// clause names the error, and the lines are chosen to include it.
+    /// Describes the end of stderr, to be appended to a sentence about the process. If the process
+    /// has ended, this starts with a clause that names the error:
+    ///
+    /// ```text
+    /// ; panic: no peers (at src/main.rs:3)
+    /// from its stderr:
+    ///   thread 'main' panicked at src/main.rs:3:5:
+    ///   no peers
+    /// ```
     pub fn describe_last_lines(&self, has_ended: bool) -> String {
-        let text = [&self.tail[..], &self.partial].concat();
-        let text = strip_controls(&String::from_utf8_lossy(text.trim_ascii_end()));
+        let bytes = [&self.tail[..], &self.partial].concat();
+        let text = strip_controls(&String::from_utf8_lossy(bytes.trim_ascii_end()));
         if text.is_empty() {
             return "; it wrote nothing to stderr".into();
         }
 
         let lines = quotable_lines(&text);
-        let earlier = self.describe_earlier_exception(has_ended);
-        let mut entries = lines.chunk_by(|line, next| is_continuation(line, next));
-        let Some(last_entry) = entries.next_back() else {
-            return format!("; its stderr ends with copies of messages only{earlier}");
-        };
-
-        let crash = lines.iter().rposition(|line| has_ended && is_fatal(line));
-        let clause = match (self.traces.last(), crash) {
-            _ if !has_ended => String::new(),
-            (Some(exception), _) => format!("; {exception}"),
-            (None, Some(crash)) => format!("; {}", self.describe_crash(&lines[crash..])),
-            (None, None) => format!("; it last logged: {}", clip(&join_lines(last_entry))),
-        };
-        if has_ended && lines.len() == 1 {
-            return clause + &earlier;
+        let survived = self.describe_survived_exception(has_ended);
+        if lines.is_empty() {
+            return format!("; its stderr ends with copies of messages only{survived}");
+        }
+        if !has_ended {
+            return survived + &quote_last_lines(&lines, None);
         }
 
-        // Quote the last lines, or start at the fatal error if they would miss it.
-        let from = lines.len().saturating_sub(TAIL_LINES);
-        let from = crash.map_or(from, |crash| crash.min(from));
-        let quoted = lines[from..lines.len().min(from + TAIL_LINES)].join("\n  ");
-        format!("{clause}{earlier}\nfrom its stderr:\n  {quoted}")
+        let fatal_line = lines.iter().rposition(|line| is_fatal(line));
+        let ending = self.describe_ending(&lines, fatal_line);
+        if lines.len() == 1 {
+            // A quotation would only repeat the clause.
+            return format!("; {ending}{survived}");
+        }
+        let quotation = quote_last_lines(&lines, fatal_line);
+        format!("; {ending}{survived}{quotation}")
     }
 
-    /// The fatal error that `lines` start with.
+    /// Says what ended the process, from the best evidence there is: a stack trace, the fatal error
+    /// at index `fatal_line`, or else the last log entry.
+    fn describe_ending(&self, lines: &[String], fatal_line: Option<usize>) -> String {
+        if let Some(exception) = self.traces.last() {
+            return exception.to_string();
+        }
+        if let Some(index) = fatal_line {
+            return self.describe_crash(&lines[index..]);
+        }
+
+        let mut entries = lines.chunk_by(|line, next| is_continuation(line, next));
+        let last_entry = entries.next_back().unwrap_or_default();
+        format!("it last logged: {}", clip(&join_lines(last_entry)))
+    }
+
+    /// The fatal error that `lines` start with: "fatal error: concurrent map writes (at
+    /// node.go:31)".
     fn describe_crash(&self, lines: &[String]) -> String {
         let mut error = lines[0].trim().to_owned();
         if error.ends_with(':')
@@ -319,12 +261,26 @@ impl Diagnosis {
     }
 
     /// A line about an exception that the process survived; empty if there is none.
-    fn describe_earlier_exception(&self, has_ended: bool) -> String {
-        let fatal = if has_ended { self.traces.last() } else { None };
-        self.exception()
-            .filter(|it| it.severity() < Severity::Routine)
-            .filter(|it| fatal.is_none_or(|fatal| !fatal.is_like(it)))
-            .map_or(String::new(), |it| format!("\nit had logged {it}"))
+    fn describe_survived_exception(&self, has_ended: bool) -> String {
+        let Some(worst) = self.exception() else {
+            return String::new();
+        };
+
+        let is_cause_of_exit = has_ended && self.traces.last().is_some_and(|it| it.is_like(&worst));
+        if is_cause_of_exit || worst.severity() == Severity::Routine {
+            return String::new();
+        }
+        format!("\nit had logged {worst}")
+    }
+}
+
+/// The start of a line, as text without colour codes. Most lines need no copy for this.
+fn searchable_text(line: &[u8]) -> Cow<'_, str> {
+    let text = String::from_utf8_lossy(&line[..line.len().min(MAX_SEARCHED)]);
+    if line.contains(&ESCAPE) {
+        strip_controls(&text).into()
+    } else {
+        text
     }
 }
 
@@ -345,6 +301,15 @@ fn quotable_lines(text: &str) -> Vec<String> {
         .into_iter()
         .map(|line| clip(line))
         .collect()
+}
+
+/// Quotes the last [`TAIL_LINES`] lines under a heading. If they would miss the one at index
+/// `fatal_line`, the quotation starts there instead.
+fn quote_last_lines(lines: &[String], fatal_line: Option<usize>) -> String {
+    let tail_start = lines.len().saturating_sub(TAIL_LINES);
+    let start = fatal_line.map_or(tail_start, |index| index.min(tail_start));
+    let end = lines.len().min(start + TAIL_LINES);
+    format!("\nfrom its stderr:\n  {}", lines[start..end].join("\n  "))
 }
 
 /// The lines of a log that can be evidence: all but the copies of messages, and the goroutine dump

@@ -68,6 +68,33 @@ enum State {
     Suppressed,
 }
 
+/// The line above the frames in JavaScript and Java, reduced to an exception's type and message.
+enum Heading {
+    /// It begins a new exception.
+    Exception(String),
+    /// It names the cause of the current exception.
+    Cause(String),
+}
+
+impl Heading {
+    fn parse(line: &str) -> Option<Heading> {
+        let text = find_exception(line)?.to_owned();
+        if line.contains("Caused by: ") || line.contains("[cause]: ") {
+            Some(Heading::Cause(text))
+        } else {
+            Some(Heading::Exception(text))
+        }
+    }
+}
+
+/// A line that starts with an exception's type.
+#[derive(Clone, Debug)]
+struct NamedError {
+    line: String,
+    /// How many lines have followed it.
+    age: usize,
+}
+
 /// The exceptions in one node's stderr.
 #[derive(Clone, Debug, Default)]
 pub struct Traces {
@@ -78,37 +105,46 @@ pub struct Traces {
     state: State,
     /// The last few lines since the latest line of a trace.
     recent: VecDeque<String>,
-    /// The last line since then that starts with an exception's type, and how many have followed.
-    named_error: Option<(String, usize)>,
+    /// The last line since then that starts with an exception's type.
+    named_error: Option<NamedError>,
     /// For how many more lines the current exception can explain an exit.
     aftermath: usize,
 }
 
 impl Traces {
-    /// Reads the next line, which must have no colour codes.
+    /// Reads the next line, which must have no colour codes, and returns what it is.
     pub fn read_line(&mut self, line: &str) -> Role {
-        let role = self
+        let role_in_trace = self
             .read_python(line)
             .or_else(|| self.read_rust(line))
             .or_else(|| self.skip_suppressed(line))
             .or_else(|| self.read_frame(line));
-        if let Some(role) = role {
-            self.recent.clear();
-            self.named_error = None;
-            self.aftermath = MAX_AFTERMATH;
-            return role;
-        }
+        let Some(role) = role_in_trace else {
+            self.read_other(line);
+            return Role::Text;
+        };
 
+        self.recent.clear();
+        self.named_error = None;
+        self.aftermath = MAX_AFTERMATH;
+        role
+    }
+
+    /// Reads a line that is not part of a trace, though it may turn out to be the heading of one.
+    fn read_other(&mut self, line: &str) {
         self.aftermath = self.aftermath.saturating_sub(1);
         if is_fatal(line) {
+            // This error explains an exit better than the exception before it.
             self.aftermath = 0;
-            self.named_error = Some((line.into(), 0));
-        } else if let Some((_, age)) = &mut self.named_error {
-            *age += 1;
+            self.named_error = Some(NamedError {
+                line: line.into(),
+                age: 0,
+            });
+        } else if let Some(error) = &mut self.named_error {
+            error.age += 1;
         }
 
         self.remember(line);
-        Role::Text
     }
 
     /// Adds a line to the recent ones. This runs for nearly every line, so it reuses the buffer of
@@ -123,39 +159,55 @@ impl Traces {
         self.recent.push_back(buffer);
     }
 
+    /// Reads a line of a Python traceback; `None` if it is not part of one.
+    ///
+    /// ```text
+    /// Traceback (most recent call last):
+    ///   File "/home/me/a.py", line 5, in gossip
+    ///     send(peers[1])
+    ///          ~~~~~^^^
+    /// KeyError: 1
+    /// ```
     fn read_python(&mut self, line: &str) -> Option<Role> {
         if line.ends_with("Traceback (most recent call last):") {
             self.begin_traceback(line);
             return Some(Role::Text);
         }
-        let State::Traceback(role) = &mut self.state else {
+        let State::Traceback(frame_role) = &mut self.state else {
             return None;
         };
 
         // An exception group is drawn with a margin.
         let line = line.trim_start().strip_prefix("| ").unwrap_or(line);
-        let throw = &mut self.current.last;
+
+        // The innermost frame comes last, so each of the user's frames replaces the one before.
         if let Some(frame) = Frame::parse_python(line) {
-            *role = Role::of(&frame);
-            throw.place = frame.into_own().or(throw.place.take());
-        }
-        if line.contains('^') && line.trim_matches([' ', '^', '~']).is_empty() {
-            // Once the source line is wrapped, these marks point at nothing.
-            return Some(Role::OtherFrame);
-        }
-        if line.starts_with(' ') {
-            return Some(*role);
-        }
-        if !is_python_exception(line) {
-            return None;
+            *frame_role = Role::of(&frame);
+            if let Frame::Own(place) = frame {
+                self.current.last.place = Some(place);
+            }
         }
 
-        throw.text = line.into();
-        self.state = State::Other;
-        Some(Role::Text)
+        if is_underline(line) {
+            // Once the source line is wrapped, these marks point at nothing.
+            Some(Role::OtherFrame)
+        } else if line.starts_with(' ') {
+            // This is a frame, or the source line below it.
+            Some(*frame_role)
+        } else if is_python_exception(line) {
+            self.current.last.text = line.into();
+            self.state = State::Other;
+            Some(Role::Text)
+        } else {
+            // Another thread has logged in the middle of the traceback.
+            None
+        }
     }
 
+    /// Begins a traceback. It is a new exception, unless it continues a chain or a group.
     fn begin_traceback(&mut self, line: &str) {
+        // Python links tracebacks with "The above exception was the direct cause ..." or "During
+        // handling of the above exception ...".
         let is_chained = self
             .recent
             .iter()
@@ -165,11 +217,20 @@ impl Traces {
             let previous = std::mem::take(&mut self.current.last);
             self.current.root.get_or_insert(previous);
         } else if !is_in_group {
+            // The text comes at the end of the traceback.
             self.begin("");
         }
         self.state = State::Traceback(Role::Text);
     }
 
+    /// Reads a line of a Rust panic; `None` if it is not part of one.
+    ///
+    /// ```text
+    /// thread 'main' panicked at src/main.rs:3:5:
+    /// no peers
+    /// stack backtrace:
+    ///    0: node::gossip
+    /// ```
     fn read_rust(&mut self, line: &str) -> Option<Role> {
         if line.contains("thread '")
             && let Some((_, rest)) = line.split_once(" panicked at ")
@@ -178,25 +239,43 @@ impl Traces {
             return Some(Role::Text);
         }
 
-        let throw = &mut self.current.last;
         match self.state {
             State::PanicReason => {
-                throw.text = format!("panic: {line}");
+                self.current.last.text = format!("panic: {line}");
                 self.state = State::Backtrace;
                 Some(Role::Text)
             }
-            State::Backtrace if line == "stack backtrace:" => {
-                throw.lacks_backtrace = false;
-                Some(Role::OtherFrame)
-            }
-            State::Backtrace if line.starts_with("note: Some details") => Some(Role::OtherFrame),
-            State::Backtrace if self.aftermath > 0 => {
-                let frame = Frame::parse_rust_function(line)?;
-                throw.function = throw.function.take().or(frame.into_own());
-                Some(Role::OtherFrame)
-            }
-            _ => None,
+            State::Backtrace => self.read_backtrace(line),
+            State::Other | State::Traceback(_) | State::Suppressed => None,
         }
+    }
+
+    /// Reads a line after a panic's reason; `None` if it is not part of a backtrace.
+    fn read_backtrace(&mut self, line: &str) -> Option<Role> {
+        if line == "stack backtrace:" {
+            self.current.last.lacks_backtrace = false;
+            return Some(Role::OtherFrame);
+        }
+        if line.starts_with("note: Some details") {
+            return Some(Role::OtherFrame);
+        }
+        // Long after the panic, a line such as "3: done" only happens to look like a frame.
+        if !self.is_trace_recent() {
+            return None;
+        }
+
+        // The innermost frame comes first, so the first of the user's functions is kept.
+        let frame = Frame::parse_rust_function(line)?;
+        if let Frame::Own(function) = frame {
+            self.current.last.function.get_or_insert(function);
+        }
+        Some(Role::OtherFrame)
+    }
+
+    /// Whether the latest line of a trace was at most [`MAX_AFTERMATH`] lines ago, with no fatal
+    /// error since.
+    fn is_trace_recent(&self) -> bool {
+        self.aftermath > 0
     }
 
     /// Begins a panic, given the text after "panicked at".
@@ -233,25 +312,35 @@ impl Traces {
         let frame = Frame::parse_at(line)?;
         let role = Role::of(&frame);
 
-        let named_error = self.named_error.iter();
-        let distant =
-            named_error.filter_map(|(line, age)| (*age < MAX_MESSAGE_LINES).then_some(line));
-        let heading = self.recent.iter().rev().chain(distant).find_map(|line| {
-            let is_cause = line.contains("Caused by: ") || line.contains("[cause]: ");
-            Some((find_exception(line)?.to_owned(), is_cause))
-        });
-        match heading {
-            Some((text, true)) => self.current.root = Some(Throw::new(&text)),
-            Some((text, false)) => self.begin(&text),
-            None if self.aftermath == 0 => return None,
-            None => {}
+        match self.find_heading() {
+            Some(Heading::Cause(text)) => self.current.root = Some(Throw::new(&text)),
+            Some(Heading::Exception(text)) => self.begin(&text),
+            // The frame continues the current trace.
+            None if self.is_trace_recent() => {}
+            None => return None,
         }
 
+        // The innermost frame comes first, so the first of the user's places is kept.
         let throw = self.current.root.as_mut().unwrap_or(&mut self.current.last);
-        throw.place = throw.place.take().or(frame.into_own());
+        if let Frame::Own(place) = frame {
+            throw.place.get_or_insert(place);
+        }
         Some(role)
     }
 
+    /// Finds the nearest heading since the latest line of a trace. A long message may have pushed
+    /// it out of the recent lines.
+    fn find_heading(&self) -> Option<Heading> {
+        let distant = self
+            .named_error
+            .iter()
+            .filter(|error| error.age < MAX_MESSAGE_LINES)
+            .map(|error| &error.line);
+        let mut candidates = self.recent.iter().rev().chain(distant);
+        candidates.find_map(|line| Heading::parse(line))
+    }
+
+    /// Files the current exception, and begins one with this type and message.
     fn begin(&mut self, text: &str) {
         let heading = self.recent.make_contiguous().join("\n").to_lowercase();
         let next = Exception {
@@ -279,7 +368,7 @@ impl Traces {
 
     /// The exception that stderr ends with, if any.
     pub fn last(&self) -> Option<&Exception> {
-        Some(&self.current).filter(|it| self.aftermath > 0 && !it.last.text.is_empty())
+        Some(&self.current).filter(|it| self.is_trace_recent() && !it.last.text.is_empty())
     }
 }
 
@@ -292,6 +381,11 @@ fn add(all: &mut Vec<Exception>, new: Exception) {
         all.sort_by_key(Exception::severity);
         all.truncate(MAX_EXCEPTIONS);
     }
+}
+
+/// Whether a line is Python's `~~~^^^` below a line of source.
+fn is_underline(line: &str) -> bool {
+    line.contains('^') && line.trim_matches([' ', '^', '~']).is_empty()
 }
 
 /// Whether a line can end a traceback, as `queue.Empty` and `KeyError: 1` can.
@@ -307,7 +401,8 @@ fn is_python_exception(line: &str) -> bool {
 /// The part of a heading from the exception's type on; `None` if the line is not a heading.
 fn find_exception(line: &str) -> Option<&str> {
     if let Some((_, thread)) = line.split_once("Exception in thread \"") {
-        return Some(thread.split_once("\" ")?.1).filter(|text| !text.is_empty());
+        let (_name, text) = thread.split_once("\" ")?;
+        return (!text.is_empty()).then_some(text);
     }
     if let Some(cause) = line.strip_prefix("Caused by: ") {
         return Some(cause);
@@ -316,6 +411,7 @@ fn find_exception(line: &str) -> Option<&str> {
         return None;
     }
 
+    // Skip what the program put first, as in "Error in handler: SyntaxError: ...".
     let word_starts = line.match_indices(' ').map(|(at, _)| at + 1);
     let mut endings = [0].into_iter().chain(word_starts).map(|at| &line[at..]);
     Some(endings.find(|it| is_fatal(it)).unwrap_or(line).trim())
