@@ -121,40 +121,45 @@ fn raise_unhandled(number: c_int) {
     }
 }
 
+/// What [`on_abort`] writes to stderr.
+static ABORT_MESSAGE: OnceLock<String> = OnceLock::new();
+
 /// Installs an abort handler that kills every [`Group`] and writes `exit_message` to stderr.
 pub fn handle_abort(exit_message: String) {
-    static EXIT_MESSAGE: OnceLock<String> = OnceLock::new();
-
-    // This must neither allocate nor block: the aborting thread may hold any lock.
-    extern "C" fn on_abort(number: c_int) {
-        if let Some(text) = EXIT_MESSAGE.get() {
-            // std's stderr takes a lock, which a signal handler must not do.
-            // SAFETY: the pointer and length come from a string that is never dropped.
-            unsafe { write(STDERR, text.as_ptr().cast(), text.len()) };
-        }
-
-        let Some(groups) = try_live_groups() else {
-            // This thread may be starting a node. abort(3) ends the process anyway, and the
-            // watchdog handles external signals.
-            return store_signal(number);
-        };
-        for &id in groups.iter() {
-            signal_group(id, KILL);
-        }
-
-        // No other thread may start a node now.
-        std::mem::forget(groups);
-        raise_unhandled(number);
-    }
-
-    let _ = EXIT_MESSAGE.set(exit_message);
+    let _ = ABORT_MESSAGE.set(exit_message);
     // std has no hook for an abort.
     // SAFETY: the handler only uses atomics and async-signal-safe system calls.
     unsafe { signal(ABORT, on_abort as extern "C" fn(c_int) as usize) };
 }
 
+/// Handles SIGABRT. This must neither allocate nor block: the aborting thread may hold any lock.
+extern "C" fn on_abort(number: c_int) {
+    if let Some(text) = ABORT_MESSAGE.get() {
+        // std's stderr takes a lock, which a signal handler must not do.
+        // SAFETY: the pointer and length come from a string that is never dropped.
+        unsafe { write(STDERR, text.as_ptr().cast(), text.len()) };
+    }
+
+    let Some(groups) = try_live_groups() else {
+        // This thread may hold the lock, to start a node. If it called abort(3), the process ends
+        // anyway. If the signal came from outside, the watchdog handles it.
+        store_signal(number);
+        return;
+    };
+    for &id in groups.iter() {
+        signal_group(id, KILL);
+    }
+
+    // Never release the lock, so that no other thread can start a node now.
+    std::mem::forget(groups);
+    raise_unhandled(number);
+}
+
 /// How long the process has to react to a stored signal before the watchdog ends it.
 const GRACE: Duration = Duration::from_millis(350);
+
+/// For how many of its intervals the watchdog waits for the exit message to be written.
+const MESSAGE_INTERVALS: usize = 8;
 
 /// How often the watchdog checks for a signal.
 const WATCHDOG_INTERVAL: Duration = Duration::from_millis(25);
@@ -184,28 +189,33 @@ pub fn store_signals_with_watchdog(exit_message: fn(i32)) {
     static WATCHDOG: Once = Once::new();
     store_signals();
 
-    let watch = move || {
-        let number = wait_for_signal();
-        thread::sleep(GRACE);
+    WATCHDOG.call_once(|| {
+        // If no thread can be spawned, starting the nodes fails too, and says why.
+        let _ = thread::Builder::new().spawn(move || run_watchdog(exit_message));
+    });
+}
 
-        // While this lock is held, no group is started or reaped.
-        let groups = live_groups();
-        for &id in groups.iter() {
-            signal_group(id, KILL);
-        }
+/// Waits for a signal, and ends the process unless it ends by itself within [`GRACE`].
+fn run_watchdog(exit_message: fn(i32)) {
+    let number = wait_for_signal();
+    thread::sleep(GRACE);
 
-        // Writing to stderr may block.
-        let printer = thread::Builder::new().spawn(move || exit_message(number));
-        for _ in 0..8 {
-            if printer.as_ref().is_ok_and(|printer| !printer.is_finished()) {
-                thread::sleep(WATCHDOG_INTERVAL);
+    // While this lock is held, no group is started or reaped.
+    let groups = live_groups();
+    for &id in groups.iter() {
+        signal_group(id, KILL);
+    }
+
+    // Writing to stderr may block for ever, so another thread does it, with a time limit.
+    if let Ok(printer) = thread::Builder::new().spawn(move || exit_message(number)) {
+        for _ in 0..MESSAGE_INTERVALS {
+            if printer.is_finished() {
+                break;
             }
+            thread::sleep(WATCHDOG_INTERVAL);
         }
-        std::process::exit(1);
-    };
-
-    // If no thread can be spawned, starting the nodes fails too, and says why.
-    WATCHDOG.call_once(|| drop(thread::Builder::new().spawn(watch)));
+    }
+    std::process::exit(1);
 }
 
 /// Sends a signal to a [`Group`] whose leader has not been reaped.

@@ -47,28 +47,49 @@ impl Entry {
             omitted: numbers.next().unwrap_or(Some(0))?,
         })
     }
+
+    /// Whether it points at the line that replaces the middle of a truncated log.
+    fn is_gap(&self) -> bool {
+        self.omitted > 0
+    }
 }
 
 impl fmt::Display for Entry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.start, self.at.as_micros())?;
-        if self.omitted > 0 {
+        if self.is_gap() {
             write!(f, " {}", self.omitted)?;
         }
         writeln!(f)
     }
 }
 
-/// Reads a log's index entries, along with their offsets in the index.
-fn read_entries(log: &Path) -> impl Iterator<Item = (u64, Entry)> + use<> {
-    let mut next = 0;
+/// An entry that has been read from the index.
+struct StoredEntry {
+    /// Its byte offset in the index.
+    position: u64,
+    entry: Entry,
+}
+
+impl StoredEntry {
+    /// How many bytes come before it in the log and the index together. The limit covers both.
+    fn bytes_before(&self) -> u64 {
+        self.position + self.entry.start
+    }
+}
+
+/// Reads a log's index, up to the first line that is not an entry.
+fn read_entries(log: &Path) -> impl Iterator<Item = StoredEntry> + use<> {
+    let mut bytes_read = 0;
     File::open(log.with_extension("times"))
         .into_iter()
         .flat_map(|file| BufReader::new(file).lines())
         .map_while(move |line| {
-            let (line, position) = (line.ok()?, next);
-            next += line.len() as u64 + 1;
-            Some((position, Entry::parse(&line)?))
+            let line = line.ok()?;
+            let position = bytes_read;
+            bytes_read += line.len() as u64 + 1;
+            let entry = Entry::parse(&line)?;
+            Some(StoredEntry { position, entry })
         })
 }
 
@@ -113,32 +134,31 @@ impl NodeLog {
     ///
     /// If an I/O operation fails.
     pub fn write(&mut self, now: Instant, chunk: &[u8], starts_line: bool) -> io::Result<()> {
-        let first_line = if starts_line || self.since_entry >= MAX_LINE {
-            Some(0)
-        } else {
-            chunk
-                .iter()
-                .position(|&byte| byte == b'\n')
-                .map(|end| end + 1)
-        };
+        // A line has the time of its first byte. So the chunk's entry points at the first line that
+        // starts in it, and a chunk in the middle of a line has none, unless that line is long.
+        let is_entry_due = starts_line || self.since_entry >= MAX_LINE;
+        let offset = if is_entry_due { 0 } else { skip_line(chunk) };
         self.since_entry += chunk.len() as u64;
-        if let Some(offset) = first_line.filter(|&offset| offset < chunk.len()) {
-            let start = self.text_length + offset as u64;
-            let entry = Entry {
-                start,
-                at: now,
-                omitted: 0,
-            }
-            .to_string();
-            self.times.write_all(entry.as_bytes())?;
-            self.times_length += entry.len() as u64;
+        if offset < chunk.len() {
+            self.add_entry(self.text_length + offset as u64, now)?;
             self.since_entry = (chunk.len() - offset) as u64;
         }
+
         self.text.write_all(chunk)?;
         self.text_length += chunk.len() as u64;
+
         if self.text_length + self.times_length > self.limit {
             self.truncate()?;
         }
+        Ok(())
+    }
+
+    /// Notes in the index that the log from byte `start` on was written at this time.
+    fn add_entry(&mut self, start: u64, at: Instant) -> io::Result<()> {
+        let omitted = 0;
+        let line = Entry { start, at, omitted }.to_string();
+        self.times.write_all(line.as_bytes())?;
+        self.times_length += line.len() as u64;
         Ok(())
     }
 
@@ -156,53 +176,93 @@ impl NodeLog {
     /// node's latest lines are on disk no matter how the run ends.
     fn truncate(&mut self) -> io::Result<()> {
         self.flush()?;
-        let kept = self.limit / 4;
+        let Some(truncation) = self.plan_truncation() else {
+            return Ok(());
+        };
+
+        let omitted = truncation.gap.omitted;
+        let marker = format!("[log truncated: {omitted} bytes omitted here]\n");
+        self.truncate_text(&truncation, &marker)?;
+        self.truncate_index(&truncation, &marker)
+    }
+
+    /// Chooses the entries at which the head ends and the tail starts; `None` if there are too few.
+    fn plan_truncation(&self) -> Option<Truncation> {
+        let quarter = self.limit / 4;
         let total = self.text_length + self.times_length;
         let mut entries = read_entries(&self.path).peekable();
 
-        // The gap starts after the first quarter; if there is already one, extend it. The limit
-        // covers both files, so an entry's `position` in the index adds to its `start` in the log.
-        let gap =
-            entries.find(|(position, entry)| entry.omitted > 0 || position + entry.start >= kept);
-        let Some((position, gap)) = gap else {
-            return Ok(());
-        };
-        let omitted_from = match entries.peek() {
-            Some((_, after_marker)) if gap.omitted > 0 => after_marker.start,
+        // The gap starts after the first quarter. If there is already one, it grows.
+        let head_end = entries.find(|it| it.entry.is_gap() || it.bytes_before() >= quarter)?;
+        let mut gap = head_end.entry;
+        // An earlier gap's marker is removed too, but it is not the node's output.
+        let removed_from = match entries.peek() {
+            Some(after_marker) if gap.is_gap() => after_marker.entry.start,
             _ => gap.start,
         };
 
         let tail: Vec<Entry> = entries
-            .filter(|(position, entry)| position + entry.start + kept >= total)
-            .map(|(_, entry)| entry)
+            .filter(|it| it.bytes_before() + quarter >= total)
+            .map(|it| it.entry)
             .collect();
-        let Some(tail_start) = tail.first().map(|entry| entry.start) else {
-            return Ok(());
-        };
-        let omitted = gap.omitted + tail_start - omitted_from;
-        let marker = format!("[log truncated: {omitted} bytes omitted here]\n");
+        let tail_start = tail.first()?.start;
+        gap.omitted += tail_start - removed_from;
 
-        // In the log, overwrite the middle with the marker and the tail.
+        Some(Truncation {
+            gap,
+            gap_position: head_end.position,
+            tail,
+            tail_start,
+        })
+    }
+
+    /// Overwrites the middle of the log with the marker and the tail.
+    fn truncate_text(&mut self, truncation: &Truncation, marker: &str) -> io::Result<()> {
         let mut source = File::open(&self.path)?;
-        source.seek(SeekFrom::Start(tail_start))?;
-        let mut target = File::options().write(true).open(&self.path)?;
-        target.seek(SeekFrom::Start(gap.start))?;
-        target.write_all(marker.as_bytes())?;
-        io::copy(&mut source.take(self.text_length - tail_start), &mut target)?;
-        self.text_length = target.stream_position()?;
-        target.set_len(self.text_length)?;
+        source.seek(SeekFrom::Start(truncation.tail_start))?;
+        let mut tail = source.take(self.text_length - truncation.tail_start);
 
-        // In the index, point the tail's entries at their new places.
-        self.times.get_ref().set_len(position)?;
-        write!(self.times, "{}", Entry { omitted, ..gap })?;
-        for entry in tail {
-            let start = gap.start + marker.len() as u64 + (entry.start - tail_start);
+        let mut target = File::options().write(true).open(&self.path)?;
+        target.seek(SeekFrom::Start(truncation.gap.start))?;
+        target.write_all(marker.as_bytes())?;
+        io::copy(&mut tail, &mut target)?;
+
+        self.text_length = target.stream_position()?;
+        target.set_len(self.text_length)
+    }
+
+    /// Rewrites the index from the gap on, with the tail's entries pointing at their new places.
+    fn truncate_index(&mut self, truncation: &Truncation, marker: &str) -> io::Result<()> {
+        self.times.get_ref().set_len(truncation.gap_position)?;
+        write!(self.times, "{}", truncation.gap)?;
+
+        let new_tail_start = truncation.gap.start + marker.len() as u64;
+        for &entry in &truncation.tail {
+            let start = new_tail_start + (entry.start - truncation.tail_start);
             write!(self.times, "{}", Entry { start, ..entry })?;
         }
+
         self.times.flush()?;
         self.times_length = self.times.get_ref().metadata()?.len();
         Ok(())
     }
+}
+
+/// How a log is shortened to its head, a line that marks the gap, and its tail.
+struct Truncation {
+    /// The entry for the marker, which starts where the head ends.
+    gap: Entry,
+    /// The byte offset of that entry in the index.
+    gap_position: u64,
+    /// The tail's entries, and its byte offset in the log, before it is moved.
+    tail: Vec<Entry>,
+    tail_start: u64,
+}
+
+/// The offset after the chunk's first newline, or its length if it has none.
+fn skip_line(chunk: &[u8]) -> usize {
+    let newline = chunk.iter().position(|&byte| byte == b'\n');
+    newline.map_or(chunk.len(), |at| at + 1)
 }
 
 #[cfg(test)]

@@ -22,31 +22,61 @@ const LINE_OVERHEAD: usize = 48;
 /// Reads the lines written at or after `since`, without control codes. If they exceed `budget`
 /// bytes, a note replaces those in the middle.
 pub(super) fn read_excerpt(log: &Path, since: Instant, budget: usize) -> Vec<(Instant, String)> {
-    let cost = |line: &str| line.len() + LINE_OVERHEAD;
-    let (mut head, mut tail) = (Vec::new(), VecDeque::<(Instant, String)>::new());
-    let (mut head_size, mut tail_size, mut skipped) = (0, 0, 0);
-    for_each_line(log, since, |at, line| {
-        if head_size < budget / 2 {
-            head_size += cost(&line);
-            return head.push((at, line));
-        }
-        tail_size += cost(&line);
-        while tail_size > budget / 2
-            && let Some((_, oldest)) = tail.pop_front()
-        {
-            tail_size -= cost(&oldest);
-            skipped += 1;
-        }
-        tail.push_back((at, line));
-    });
-    if let Some(&(at, _)) = tail.front().filter(|_| skipped > 0) {
-        let lines = plural(skipped, "line");
-        head.push((at, format!("[{lines} not shown here; see node-logs/]")));
-    }
-    let lines = head.into_iter().chain(tail);
-    lines
+    let mut ends = Ends {
+        budget_per_end: budget / 2,
+        ..Ends::default()
+    };
+    for_each_line(log, since, |at, line| ends.add(at, line));
+
+    ends.into_lines()
         .map(|(at, line)| (at, strip_controls(&line)))
         .collect()
+}
+
+/// The first and the last lines of a log, with their times. Sizes are in bytes of memory.
+#[derive(Default)]
+struct Ends {
+    budget_per_end: usize,
+    head: Vec<(Instant, String)>,
+    head_size: usize,
+    tail: VecDeque<(Instant, String)>,
+    tail_size: usize,
+    /// How many lines between the two have been dropped.
+    skipped: usize,
+}
+
+impl Ends {
+    /// Adds a line to the head until that is full. After that, it goes to the tail, whose oldest
+    /// lines make room for it.
+    fn add(&mut self, at: Instant, line: String) {
+        let size_of = |line: &str| line.len() + LINE_OVERHEAD;
+        if self.head_size < self.budget_per_end {
+            self.head_size += size_of(&line);
+            self.head.push((at, line));
+            return;
+        }
+
+        self.tail_size += size_of(&line);
+        while self.tail_size > self.budget_per_end
+            && let Some((_, oldest)) = self.tail.pop_front()
+        {
+            self.tail_size -= size_of(&oldest);
+            self.skipped += 1;
+        }
+        self.tail.push_back((at, line));
+    }
+
+    /// The head and the tail, with a note in place of any lines between them.
+    fn into_lines(mut self) -> impl Iterator<Item = (Instant, String)> {
+        if self.skipped > 0
+            && let Some(&(at, _)) = self.tail.front()
+        {
+            let lines = plural(self.skipped, "line");
+            let note = format!("[{lines} not shown here; see node-logs/]");
+            self.head.push((at, note));
+        }
+        self.head.into_iter().chain(self.tail)
+    }
 }
 
 /// Calls `handle` for each line written at or after `since`. An unreadable log counts as empty.
@@ -56,11 +86,13 @@ fn for_each_line(
     mut handle: impl FnMut(Instant, String),
 ) -> Option<()> {
     let mut entries = read_entries(log)
-        .map(|(_, entry)| entry)
+        .map(|stored| stored.entry)
         .skip_while(|entry| entry.at < since)
         .peekable();
     let mut text = BufReader::new(File::open(log).ok()?);
     text.seek(SeekFrom::Start(entries.peek()?.start)).ok()?;
+
+    // An entry dates the lines up to the next one, and the last entry those up to the end.
     let mut line = Vec::new();
     while let Some(entry) = entries.next() {
         let end = entries.peek().map_or(u64::MAX, |next| next.start);
@@ -85,7 +117,9 @@ fn share_of(log: &Path) -> usize {
         .parent()
         .and_then(|dir| fs::read_dir(dir).ok())
         .map_or(0, Iterator::count);
-    (MAX_LOADED / (files / 2).max(1)).max(MIN_SHARE)
+    // Each log has an index beside it.
+    let logs = (files / 2).max(1);
+    (MAX_LOADED / logs).max(MIN_SHARE)
 }
 
 /// Reads a node's timestamped log lines; empty if it never started. The middle of a long log is
@@ -105,15 +139,19 @@ pub fn log_warnings(dir: &Path, nodes: &[String]) -> Vec<String> {
     let (mut truncated, mut omitted) = (Vec::new(), 0);
     for node in nodes {
         let log = log_path(dir, node);
-        if let Some((_, gap)) = read_entries(&log).find(|(_, entry)| entry.omitted > 0) {
-            omitted += gap.omitted;
+        if let Some(gap) = read_entries(&log).find(|stored| stored.entry.is_gap()) {
+            omitted += gap.entry.omitted;
             truncated.push(node);
         }
     }
-    let (nodes, size) = (name_some(&truncated), omitted >> 20);
-    let warning = format!(
+    if truncated.is_empty() {
+        return Vec::new();
+    }
+
+    let nodes = name_some(&truncated);
+    let megabytes = omitted >> 20;
+    vec![format!(
         "the stderr of {nodes} was truncated: node-logs/ keeps its start and its end, and omits \
-         {size} MB"
-    );
-    Vec::from_iter((!truncated.is_empty()).then_some(warning))
+         {megabytes} MB"
+    )]
 }

@@ -4,7 +4,7 @@
 
 use super::Processes;
 use super::hints::script_hint;
-use super::process::End;
+use super::process::{End, Process};
 use crate::sim::nodes::cpu::{self, advise_flushing};
 use crate::sim::nodes::stalls::describe_waits;
 use crate::sim::nodes::{Host, Overdue, is_reply, locked, log_warnings, memory_limit};
@@ -12,47 +12,59 @@ use crate::support::words::duration;
 use hubcast::json::Json;
 
 impl Processes {
-    /// Implements [`Host::exit_report`].
+    /// Says whether a failed node has exited, is slow or does not reply, and quotes its stderr.
+    /// `overdue` is set if the failure is a missing reply to `init` or `topology`.
     pub(super) fn examine_failed_node(&mut self, index: usize, overdue: Option<Overdue>) -> String {
+        // A clause such as "; it wrote 6 bytes with no trailing newline: ...", or nothing.
         let partial_line = self.partial_line(index);
-        let node = &mut self.nodes[index];
+        let node = &self.nodes[index];
         let has_output = locked(&node.pipes.partial_line).is_some();
         let is_running = node.pipes.is_stdout_open();
+        if !is_running {
+            return self.end_and_describe(index, &partial_line, has_output);
+        }
 
-        let slowness = match overdue {
-            Some(Overdue::Late(time)) => Some(format!(": it replied {} later", duration(time))),
-            Some(Overdue::Busy) if !node.ignores_input() => Some(format!(
-                ", or stuck in a loop: it was computing or waiting for a CPU{partial_line}"
-            )),
-            _ => None,
-        };
-        if is_running && let Some(slowness) = slowness {
+        // Slowness comes first, so that a node that was still computing is not told to flush.
+        if let Some(overdue) = overdue
+            && let Some(slowness) = describe_slowness(node, overdue, &partial_line)
+        {
             return self.examine_slow_node(index, &slowness);
         }
-        if is_running && !has_output {
+        if !has_output {
             return self.examine_silent_node(index, &partial_line);
         }
+        match overdue {
+            Some(overdue) => self.examine_missing_reply(index, overdue, &partial_line),
+            None => self.end_and_describe(index, &partial_line, has_output),
+        }
+    }
 
-        let last_lines = node.last_log_lines(false);
-        if is_running && overdue.is_some() {
-            let reply = if overdue == Some(Overdue::Silent) && self.provoke_reply(index) {
-                let advice = advise_flushing("flush each line", cpu::is_measurable());
-                format!(" and replied only after its stdin was closed: {advice}")
-            } else {
-                String::new()
-            };
-            self.dump_goroutines_of(index..index + 1);
-            let rest = last_lines + &self.log_hint(index) + &self.describe_goroutines(index);
-            return format!("the process is still running{reply}{partial_line}{rest}");
+    /// Finds out why a running node has written to stdout, but not the reply that is due.
+    fn examine_missing_reply(
+        &mut self,
+        index: usize,
+        overdue: Overdue,
+        partial_line: &str,
+    ) -> String {
+        // Capture these lines before closing stdin, since any error after that is not the cause.
+        let last_lines = self.nodes[index].last_log_lines();
+
+        let mut late_reply = String::new();
+        if overdue == Overdue::Silent && self.provoke_reply(index) {
+            let advice = advise_flushing("flush each line", cpu::is_measurable());
+            late_reply = format!(" and replied only after its stdin was closed: {advice}");
         }
 
-        self.end_and_describe(index, &partial_line, has_output)
+        self.dump_goroutines_of(index..index + 1);
+        let log = self.log_hint(index);
+        let stuck = self.describe_goroutines(index);
+        format!("the process is still running{late_reply}{partial_line}{last_lines}{log}{stuck}")
     }
 
     /// Describes a node that needed more time. Its stdin stays open, because a reply after closing
     /// it would look as if it had been buffered.
     fn examine_slow_node(&mut self, index: usize, slowness: &str) -> String {
-        let last_lines = self.nodes[index].last_log_lines(false) + &self.log_hint(index);
+        let last_lines = self.nodes[index].last_log_lines() + &self.log_hint(index);
         let waits = describe_waits(&self.watch.stalls(), index);
 
         self.dump_goroutines_of(index..index + 1);
@@ -63,7 +75,7 @@ impl Processes {
     /// Finds out why a running node has never written to stdout.
     fn examine_silent_node(&mut self, index: usize, partial_line: &str) -> String {
         // Capture these lines before closing stdin, since any error after that is not the cause.
-        let last_lines = self.nodes[index].last_log_lines(false) + &self.log_hint(index);
+        let last_lines = self.nodes[index].last_log_lines() + &self.log_hint(index);
         if self.nodes[index].ignores_input() {
             let waits = describe_waits(&self.watch.stalls(), index);
             return format!(
@@ -109,7 +121,8 @@ impl Processes {
             hints += &format!("\n{limit}");
         }
 
-        end + partial_line + &self.nodes[index].last_log_lines(has_ended) + &hints
+        let last_lines = locked(&self.nodes[index].pipes.diagnosis).describe_last_lines(has_ended);
+        end + partial_line + &last_lines + &hints
     }
 
     /// Lists where a node's goroutines are stuck, on lines of their own.
@@ -138,5 +151,18 @@ impl Processes {
             .iter()
             .filter(|(node, _)| *node == index)
             .any(|(_, line)| Json::parse(line).is_ok_and(|json| is_reply(&json)))
+    }
+}
+
+/// The words after "the process is slow"; `None` if nothing shows that it is.
+fn describe_slowness(node: &Process, overdue: Overdue, partial_line: &str) -> Option<String> {
+    match overdue {
+        Overdue::Late(time) => Some(format!(": it replied {} later", duration(time))),
+        // Whatever it is computing, it has not even read the request.
+        Overdue::Busy if node.ignores_input() => None,
+        Overdue::Busy => Some(format!(
+            ", or stuck in a loop: it was computing or waiting for a CPU{partial_line}"
+        )),
+        Overdue::Silent => None,
     }
 }

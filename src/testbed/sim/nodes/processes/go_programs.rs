@@ -34,29 +34,32 @@ fn is_go_binary(path: &Path) -> bool {
     false
 }
 
-/// Finds the Go processes in these groups, each with its group. On Linux, that includes the children
-/// of a script. Elsewhere only the leaders are known, which run `program`.
-pub fn find_go_processes(groups: &[u32], program: &Path) -> Vec<(u32, u32)> {
-    let mut processes: Vec<(u32, u32, PathBuf)> = list_processes()
-        .filter(|(_, group)| groups.contains(group))
-        .map(|(id, group)| (id, group, format!("/proc/{id}/exe").into()))
-        .collect();
-    if processes.is_empty() {
-        processes.extend(groups.iter().map(|&id| (id, id, program.into())));
+/// Whether the executable at `path`, which may be a link, is a node written in Go.
+fn is_go_node(path: &Path) -> bool {
+    let binary = path.read_link().unwrap_or(path.to_owned());
+    // `go run` is a Go program too, but not the node.
+    if binary.ends_with("go/bin/go") {
+        return false;
     }
 
-    let mut known = locked(&KNOWN);
-    processes.retain(|(.., path)| {
-        let binary = path.read_link().unwrap_or(path.clone());
-        let modified = path.metadata().and_then(|file| file.modified()).ok();
-        // `go run` is a Go program too, but not the node.
-        !binary.ends_with("go/bin/go")
-            && *known
-                .entry((binary, modified))
-                .or_insert_with(|| is_go_binary(path))
-    });
-    processes
-        .into_iter()
-        .map(|(id, group, _)| (id, group))
-        .collect()
+    let modified = path.metadata().and_then(|file| file.modified()).ok();
+    *locked(&KNOWN)
+        .entry((binary, modified))
+        .or_insert_with(|| is_go_binary(path))
+}
+
+/// Finds the Go processes in these groups, as (process, group) pairs. On Linux, that includes the
+/// children of a script. Elsewhere only the leaders are known, which run `program`.
+pub fn find_go_processes(groups: &[u32], program: &Path) -> Vec<(u32, u32)> {
+    let mut members: Vec<(u32, u32)> = list_processes()
+        .filter(|(_, group)| groups.contains(group))
+        .collect();
+    if members.is_empty() {
+        // A group has the ID of its leader.
+        let leaders = groups.iter().map(|&group| (group, group));
+        return leaders.filter(|_| is_go_node(program)).collect();
+    }
+
+    members.retain(|(process, _)| is_go_node(Path::new(&format!("/proc/{process}/exe"))));
+    members
 }

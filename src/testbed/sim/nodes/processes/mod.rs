@@ -22,6 +22,7 @@ mod log;
 mod process;
 mod readers;
 
+use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -83,6 +84,7 @@ pub struct Processes {
     nodes: Vec<Process>,
     events: Receiver<StdoutEvent>,
     started: std::time::Instant,
+    /// Measures how long the nodes and the testbed are starved of CPU.
     watch: Watch,
     /// When the engine last found no line waiting.
     caught_up_at: Instant,
@@ -141,8 +143,9 @@ impl Processes {
         };
 
         // If one fails to start, dropping `processes` kills the earlier ones.
+        let first_incarnation = 0;
         for index in 0..nodes.len() {
-            let node = processes.start_one(index, 0)?;
+            let node = processes.start_one(index, first_incarnation)?;
             processes.nodes.push(node);
         }
         Ok(processes)
@@ -150,35 +153,46 @@ impl Processes {
 
     /// Starts a node's process. `incarnation` tells its output from that of its predecessors.
     fn start_one(&self, index: usize, incarnation: u64) -> Result<Process, Failure> {
-        let name = &self.names[index];
-        let log = NodeLog::open(&self.dir, name).map_err(|error| {
+        let log = self.open_log(&self.names[index])?;
+        let command = self.build_command();
+        let process = Process::start(index, incarnation, command, log, self.sender.clone())
+            .map_err(|error| self.explain_failed_start(&error))?;
+
+        self.watch.watch_group(index, process.group.id());
+        Ok(process)
+    }
+
+    fn open_log(&self, name: &str) -> Result<StderrSink, Failure> {
+        let file = NodeLog::open(&self.dir, name).map_err(|error| {
             let path = log_path(&self.dir, name);
             Failure::new(format!("{}: {error}", describe_path(&path)))
         })?;
-        let log = StderrSink {
-            file: log,
+        Ok(StderrSink {
+            file,
             run_start: self.started,
-            display_name: self.log_stderr.then(|| name.clone()),
-        };
+            display_name: self.log_stderr.then(|| name.to_owned()),
+        })
+    }
 
+    /// The command that runs a node. As in Maelstrom, sh runs a script that has no `#!` line.
+    fn build_command(&self) -> Command {
         let mut command = Command::new(&self.program);
         if is_plain_script(&self.program) {
             command = Command::new("/bin/sh");
             command.arg(&self.program);
         }
         command.args(&self.args).current_dir(&self.dir);
+        command
+    }
 
-        let process = Process::start(index, incarnation, command, log, self.sender.clone())
-            .map_err(|error| {
-                let mut hint = script_hint(&self.program);
-                if hint.is_empty() {
-                    hint = error_hint(&error);
-                }
-                let program = self.program.display();
-                Failure::new(format!("cannot start {program}: {error}{hint}"))
-            })?;
-        self.watch.watch_group(index, process.group.id());
-        Ok(process)
+    /// Adds a hint to the OS's error. A flaw in the file itself is the more specific one.
+    fn explain_failed_start(&self, error: &io::Error) -> Failure {
+        let mut hint = script_hint(&self.program);
+        if hint.is_empty() {
+            hint = error_hint(error);
+        }
+        let program = self.program.display();
+        Failure::new(format!("cannot start {program}: {error}{hint}"))
     }
 
     /// Closes the nodes' stdin, waits for them to exit, and kills any that do not. The run is over,
@@ -224,6 +238,7 @@ impl Host for Processes {
             }
             self.sample_inputs_if_due();
 
+            // Wait in short steps, because a signal does not end the wait.
             let time = (until - self.now()).min(SIGNAL_INTERVAL);
             let event = match self.next_event(time) {
                 Some(event) => event,
@@ -231,26 +246,12 @@ impl Host for Processes {
                 None => return Ok(None),
             };
 
-            let node = event.node;
             // Lines from a killed process may still be in the channel.
-            if event.incarnation != self.nodes[node].incarnation {
-                continue;
+            let node = event.node;
+            if event.incarnation == self.nodes[node].incarnation {
+                let line = self.take_line(node, event.kind)?;
+                return Ok(Some((node, line)));
             }
-
-            return match event.kind {
-                EventKind::Line(line) => {
-                    self.watch_for_init_ok(node, &line);
-                    Ok(Some((node, line)))
-                }
-                EventKind::TooLong => {
-                    let text = format!("wrote a malformed line: more than {MAX_LINE} bytes");
-                    Err(Failure::of(node, text).with_kind(FailureKind::MalformedLine))
-                }
-                EventKind::Closed => Err(match self.nodes[node].end() {
-                    End::Exited(_) => Failure::died(node),
-                    End::Killed => Failure::of(node, "closed its stdout"),
-                }),
-            };
         }
     }
 
@@ -343,6 +344,25 @@ impl Host for Processes {
 }
 
 impl Processes {
+    /// Returns the line that a node has written. Any other event on its stdout fails the run.
+    fn take_line(&mut self, node: usize, event: EventKind) -> Result<Vec<u8>, Failure> {
+        match event {
+            EventKind::Line(line) => {
+                self.watch_for_init_ok(node, &line);
+                Ok(line)
+            }
+            EventKind::TooLong => {
+                let text = format!("wrote a malformed line: more than {MAX_LINE} bytes");
+                Err(Failure::of(node, text).with_kind(FailureKind::MalformedLine))
+            }
+            // Only ending the process shows whether it had exited or was still running.
+            EventKind::Closed => match self.nodes[node].end() {
+                End::Exited(_) => Err(Failure::died(node)),
+                End::Killed => Err(Failure::of(node, "closed its stdout")),
+            },
+        }
+    }
+
     /// Tells the watch when a node has started, because its waits count differently until then.
     fn watch_for_init_ok(&mut self, index: usize, line: &[u8]) {
         let node = &mut self.nodes[index];

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read, Write};
 use std::os::fd::OwnedFd;
 use std::os::unix::process::ExitStatusExt;
-use std::process::{Command, Stdio};
+use std::process::{ChildStderr, ChildStdout, Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{self, Receiver, Sender, SyncSender};
 use std::sync::{Arc, Mutex, Weak};
@@ -49,8 +49,16 @@ pub struct Process {
 pub struct PartialLine {
     /// The length in bytes; 0 if the last line is complete.
     pub length: usize,
-    /// The start of the line, or a later part if it is long.
+    /// The start of the line; empty if it was too long to keep.
     pub text: String,
+}
+
+impl PartialLine {
+    fn new(length: usize, bytes: &[u8]) -> PartialLine {
+        let shown = &bytes[..bytes.len().min(MAX_SHOWN)];
+        let text = String::from_utf8_lossy(shown).into_owned();
+        PartialLine { length, text }
+    }
 }
 
 /// The state of a node's pipes, updated by the pipe threads.
@@ -98,6 +106,15 @@ pub enum EventKind {
     Closed,
 }
 
+impl From<Line<'_>> for EventKind {
+    fn from(line: Line<'_>) -> EventKind {
+        match line {
+            Line::Complete(line) => EventKind::Line(line.to_vec()),
+            Line::TooLong => EventKind::TooLong,
+        }
+    }
+}
+
 /// How a failed node terminated.
 pub enum End {
     /// It exited by itself, with this status.
@@ -113,23 +130,23 @@ impl Process {
         index: usize,
         incarnation: u64,
         mut command: Command,
-        mut log: StderrSink,
+        log: StderrSink,
         events: SyncSender<StdoutEvent>,
     ) -> io::Result<Process> {
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         // From here on, any error drops the group, which kills the process.
-        let mut group = Group::start(
-            command
-                .stdin(Stdio::piped())
-                .stdout(Stdio::piped())
-                .stderr(Stdio::piped()),
-        )?;
-        let (input, lines) = mpsc::channel();
+        let mut group = Group::start(&mut command)?;
         let (Some(stdin), Some(stdout), Some(stderr)) = group.pipes() else {
             return Err(io::Error::other("a pipe is missing"));
         };
 
-        // Only the writer thread owns stdin, so the pipe closes when that thread ends.
+        // Only the writer thread owns stdin, so the pipe closes when that thread ends. The process
+        // keeps a weak reference, to see how much of the pipe is unread.
         let stdin = Arc::new(File::from(OwnedFd::from(stdin)));
+        let (input, queued_input) = mpsc::channel();
         let node = Process {
             incarnation,
             group,
@@ -143,31 +160,52 @@ impl Process {
         };
 
         // The threads exit when their pipes close.
-        let pipes = Arc::clone(&node.pipes);
-        thread::Builder::new().spawn(move || write_lines(&*stdin, &lines, &pipes))?;
+        node.spawn_stdin_writer(stdin, queued_input)?;
+        node.spawn_stdout_reader(index, stdout, events)?;
+        node.spawn_stderr_reader(stderr, log)?;
+        Ok(node)
+    }
 
-        let pipes = Arc::clone(&node.pipes);
-        thread::Builder::new().spawn(move || {
-            let send = |kind| {
-                let event = StdoutEvent {
-                    node: index,
-                    incarnation,
-                    kind,
-                };
-                events.send(event).is_ok()
+    fn spawn_stdin_writer(&self, stdin: Arc<File>, lines: Receiver<Vec<u8>>) -> io::Result<()> {
+        let pipes = Arc::clone(&self.pipes);
+        thread::Builder::new().spawn(move || write_lines(stdin.as_ref(), &lines, &pipes))?;
+        Ok(())
+    }
+
+    /// Starts the thread that sends each line on stdout to `events`, and finally its closing.
+    fn spawn_stdout_reader(
+        &self,
+        node: usize,
+        stdout: ChildStdout,
+        events: SyncSender<StdoutEvent>,
+    ) -> io::Result<()> {
+        let incarnation = self.incarnation;
+        let send = move |kind| {
+            let event = StdoutEvent {
+                node,
+                incarnation,
+                kind,
             };
-            read_lines(stdout, &pipes.partial_line, send);
+            events.send(event).is_ok()
+        };
+
+        let pipes = Arc::clone(&self.pipes);
+        thread::Builder::new().spawn(move || {
+            read_lines(stdout, &pipes.partial_line, &send);
+            // The receiver of the event reads this flag, so set it first.
             pipes.is_stdout_closed.store(true, Ordering::Relaxed);
-            // The receiver reads that flag, so set it first.
             send(EventKind::Closed);
         })?;
+        Ok(())
+    }
 
-        let pipes = Arc::clone(&node.pipes);
+    fn spawn_stderr_reader(&self, stderr: ChildStderr, mut log: StderrSink) -> io::Result<()> {
+        let pipes = Arc::clone(&self.pipes);
         thread::Builder::new().spawn(move || {
             log.copy_from(stderr, &pipes.diagnosis);
             pipes.is_stderr_closed.store(true, Ordering::Relaxed);
         })?;
-        Ok(node)
+        Ok(())
     }
 
     /// Terminates a failed node and reports how it ended.
@@ -209,8 +247,9 @@ impl Process {
             .is_some_and(|length| length > 0 && length == written())
     }
 
-    /// Formats the last lines of stderr for an error message.
-    pub fn last_log_lines(&self, has_ended: bool) -> String {
+    /// Formats the last lines of stderr for an error message about a node that is still running.
+    pub fn last_log_lines(&self) -> String {
+        let has_ended = false;
         locked(&self.pipes.diagnosis).describe_last_lines(has_ended)
     }
 }
@@ -227,40 +266,37 @@ fn write_lines(mut stdin: impl Write, lines: &Receiver<Vec<u8>>, pipes: &Pipes) 
 
 /// Forwards a node's stdout to the engine until EOF or until the engine stops. `send` returns
 /// whether the engine is still listening.
+///
+/// Whatever follows the last newline is published in `partial_line`, because a forgotten newline
+/// may be why a reply is missing.
 fn read_lines(
     mut stdout: impl Read,
     partial_line: &Mutex<Option<PartialLine>>,
     send: impl Fn(EventKind) -> bool,
 ) {
     let mut lines = Lines::default();
-    // The number of bytes since the last newline. A line is reported as soon as it is too long,
-    // because its end may never come.
-    let mut open = 0;
+    // `lines` discards an overlong line as it arrives, so its bytes are counted here.
+    let mut since_newline = 0;
     while let Ok(count @ 1..) = lines.read_from(&mut stdout) {
-        open += count;
+        since_newline += count;
+
         while let Some(line) = lines.next_line() {
-            open = 0;
-            let event = match line {
-                Line::Complete(line) => EventKind::Line(line.to_vec()),
-                Line::TooLong => EventKind::TooLong,
-            };
-            // Update this first, because the engine may read it as soon as it gets the event.
+            since_newline = 0;
+            // Clear this first, because the engine may read it as soon as it gets the event.
             *locked(partial_line) = Some(PartialLine::default());
-            if !send(event) {
+            if !send(EventKind::from(line)) {
                 return;
             }
         }
-        // If a line spans many reads, this is a later part of it, which is just as useful.
-        let start = lines.partial_line();
-        // A single read may end one line and start the next.
-        open = open.max(start.len());
-        let start = String::from_utf8_lossy(&start[..start.len().min(MAX_SHOWN)]);
-        *locked(partial_line) = Some(PartialLine {
-            length: open,
-            text: start.into_owned(),
-        });
-        if open > stdio::MAX_LINE {
-            open = 0;
+
+        // If this read ended a line, the count is back at 0, but the next line may have begun.
+        let unfinished = lines.partial_line();
+        since_newline = since_newline.max(unfinished.len());
+        *locked(partial_line) = Some(PartialLine::new(since_newline, unfinished));
+
+        // Report an overlong line right away, because its end may never come.
+        if since_newline > stdio::MAX_LINE {
+            since_newline = 0;
             if !send(EventKind::TooLong) {
                 return;
             }
