@@ -81,10 +81,13 @@ impl File {
         let (synced, written) = (self.stored.len(), self.bytes.len());
         let between = synced + rng.below((written - synced) as u64 + 1) as usize;
         let length = [synced, written, between][rng.below(3) as usize];
-        let page = PAGES[rng.below(PAGES.len() as u64) as usize];
         self.stored.resize(length, 0);
-        for start in (synced / page * page..length).step_by(page) {
-            let page = start..length.min(start + page);
+
+        // Each page with unsynced bytes has either reached the disk or not.
+        let page_size = PAGES[rng.below(PAGES.len() as u64) as usize];
+        let first_page = synced / page_size * page_size;
+        for start in (first_page..length).step_by(page_size) {
+            let page = start..length.min(start + page_size);
             if rng.chance(0.5) {
                 self.stored[page.clone()].copy_from_slice(&self.bytes[page]);
             }
@@ -159,13 +162,17 @@ impl Disk {
         let state = &mut *self.0.borrow_mut();
         let rng = &mut Rng::new(seed, "what a crash leaves");
         (state.steps_to_crash, state.steps_to_error) = (None, None);
-        if std::mem::take(&mut state.has_failed_sync) && rng.chance(0.5) {
+
+        let has_died_in_sync = std::mem::take(&mut state.has_failed_sync);
+        if has_died_in_sync && rng.chance(0.5) {
             // Only the sync failed; the machine keeps running.
             state.target_file().fail_sync();
             state.is_writing_other = false;
             return;
         }
-        // Without a rename, the unfinished second file survives.
+
+        // A rename that was not synced may be undone. Without a rename, the unfinished second file
+        // survives.
         if state.is_renamed
             && let Some(old) = state.other.take()
             && rng.chance(0.5)

@@ -123,7 +123,8 @@ impl<E> Cluster<E> {
         Cluster::with_limits(nodes, config, Limits::default())
     }
 
-    /// Like [`new`](Cluster::new), with custom limits.
+    /// Creates uninitialised nodes at time zero, with custom size limits. Each gets an in-memory
+    /// disk for its journal if `config` names a data directory.
     pub fn with_limits(nodes: usize, config: &Config, limits: Limits) -> Cluster<E> {
         Cluster {
             now: Instant::ZERO,
@@ -157,15 +158,18 @@ impl<E> Cluster<E> {
     /// compacted copy, in bytes.
     pub fn set_compaction(&mut self, length: u64, free_space: Option<usize>) {
         self.min_compaction_length = length;
-        for disk in &self.disks {
-            free_space.inspect(|&free_space| disk.limit_space(free_space));
+        if let Some(bytes) = free_space {
+            for disk in &self.disks {
+                disk.limit_space(bytes);
+            }
         }
     }
 
     /// Makes each node stall occasionally, as if paused. `times` holds the longest stall (0 for
     /// none) and the mean gap between stalls.
     pub fn set_stalls(&mut self, times: [Duration; 2], seed: u64) {
-        if !times[0].is_zero() {
+        let [longest_stall, _] = times;
+        if !longest_stall.is_zero() {
             self.processors = (0..self.nodes.len())
                 .map(|node| Processor::new(node, times, seed))
                 .collect();
@@ -235,19 +239,21 @@ impl<E> Cluster<E> {
     /// and the owner must [kill](Cluster::kill) it before restarting it. Returns whether the node
     /// has a disk.
     pub fn crash_after(&mut self, node: usize, steps: u64) -> bool {
-        self.disks
-            .get(node)
-            .map(|disk| disk.crash_after(steps))
-            .is_some()
+        let Some(disk) = self.disks.get(node) else {
+            return false;
+        };
+        disk.crash_after(steps);
+        true
     }
 
     /// Lets `steps` disk operations succeed, then fails the next one. The node exits if the real
     /// process would. Returns whether the node has a disk.
     pub fn fail_disk_after(&mut self, node: usize, steps: u64) -> bool {
-        self.disks
-            .get(node)
-            .map(|disk| disk.fail_after(steps))
-            .is_some()
+        let Some(disk) = self.disks.get(node) else {
+            return false;
+        };
+        disk.fail_after(steps);
+        true
     }
 
     /// Compacts a node's journal now, however short it is. Returns whether that succeeded.
@@ -259,8 +265,7 @@ impl<E> Cluster<E> {
         let compacted = journal.compact(self.nodes[node].short_form());
         let is_done = matches!(compacted, Ok(None));
         if !self.survives(node, compacted) {
-            self.down.insert(node);
-            self.set_timer(node, None);
+            self.mark_down(node);
         }
         is_done
     }
@@ -391,6 +396,7 @@ impl<E> Cluster<E> {
         self.end_turn(node);
     }
 
+    /// Passes a line to a node, and opens its journal if it asks for that, as it does after `init`.
     fn handle_line(&mut self, node: usize, line: &[u8]) {
         self.nodes[node].handle_line(self.now, line);
         let (Some(_), Some(disk)) = (self.nodes[node].wants_journal(), self.disks.get(node)) else {
@@ -457,7 +463,10 @@ impl<E> Cluster<E> {
                 self.run_waiting(node);
                 Some(Next::Timer(node))
             }
-            _ => Some(Next::Event(self.queue.pop()?.1)),
+            _ => {
+                let (_, event) = self.queue.pop()?;
+                Some(Next::Event(event))
+            }
         }
     }
 
@@ -466,36 +475,55 @@ impl<E> Cluster<E> {
         self.now = self.now.max(until);
     }
 
-    /// Ends a node's turn and collects its output.
+    /// Ends a node's turn: stores its records, queues its output for the owner, and sets its timer.
     fn end_turn(&mut self, node: usize) {
         if self.down.contains(&node) {
             return;
         }
-        let mut output = Vec::new();
         self.nodes[node].end_turn(self.now);
-        let mut taken = 0;
-        while self.nodes[node].poll_transmit(&mut output) {
-            let largest = &mut self.largest_outputs[node];
-            (*largest, taken) = ((output.len() - taken).max(*largest), output.len());
-            assert!(
-                output.len() < MAX_OUTPUT,
-                "n{node} should stop sending before its output reaches {MAX_OUTPUT} bytes"
-            );
+        let output = self.take_output(node);
+
+        // Nothing may be sent before the records that it depends on are on disk.
+        let has_survived = self.store_records(node);
+        if !has_survived {
+            self.mark_down(node);
+            return;
         }
-        if !self.store_records(node) {
-            self.down.insert(node);
-            return self.set_timer(node, None);
-        }
+
         let lines = output
             .split_inclusive(|&byte| byte == b'\n')
             .map(|line| (node, line[..line.len() - 1].to_owned()));
         self.sent.extend(lines);
         self.set_timer(node, self.nodes[node].poll_timeout());
+
         if self.nodes[node].has_stale_journal() {
             self.set_journal_aside(node);
         }
     }
 
+    /// Takes all that a node has to send, and notes the largest piece that it hands over at once.
+    fn take_output(&mut self, node: usize) -> Vec<u8> {
+        let mut output = Vec::new();
+        let mut piece_start = 0;
+        while self.nodes[node].poll_transmit(&mut output) {
+            let piece_length = output.len() - piece_start;
+            self.largest_outputs[node] = self.largest_outputs[node].max(piece_length);
+            piece_start = output.len();
+            assert!(
+                output.len() < MAX_OUTPUT,
+                "n{node} should stop sending before its output reaches {MAX_OUTPUT} bytes"
+            );
+        }
+        output
+    }
+
+    /// Stops a node whose disk has crashed or failed.
+    fn mark_down(&mut self, node: usize) {
+        self.down.insert(node);
+        self.set_timer(node, None);
+    }
+
+    /// Archives a journal from another cluster than the majority's, so that the node starts afresh.
     fn set_journal_aside(&mut self, node: usize) {
         let journal = self.journals[node]
             .as_mut()
@@ -504,8 +532,7 @@ impl<E> Cluster<E> {
         if self.survives(node, result.map(|()| None)) {
             self.end_turn(node);
         } else {
-            self.down.insert(node);
-            self.set_timer(node, None);
+            self.mark_down(node);
         }
     }
 
@@ -515,19 +542,24 @@ impl<E> Cluster<E> {
     /// This happens every turn, even without output, so that the owner always knows what would
     /// survive a crash.
     fn store_records(&mut self, node: usize) -> bool {
+        let Some(journal) = &mut self.journals[node] else {
+            return true;
+        };
         let mut records = Vec::new();
-        match &mut self.journals[node] {
-            Some(journal) if self.nodes[node].poll_persist(&mut records) => {
-                let stored = (self.nodes[node].back_up_journal(journal))
-                    .and_then(|()| journal.store(&records, || self.nodes[node].short_form()));
-                self.survives(node, stored)
-            }
-            _ => true,
+        let has_records = self.nodes[node].poll_persist(&mut records);
+        if !has_records {
+            return true;
         }
+
+        let stored = self.nodes[node]
+            .back_up_journal(journal)
+            .and_then(|()| journal.store(&records, || self.nodes[node].short_form()));
+        self.survives(node, stored)
     }
 
-    /// Whether a node keeps running after a journal operation with this result. As in the real
-    /// process, a failed compaction is only a warning.
+    /// Counts any failure in a journal operation's result, and returns whether the node keeps
+    /// running. `Ok(Some(error))` is a failed compaction, which is only a warning, as in the real
+    /// process.
     fn survives(&mut self, node: usize, stored: io::Result<Option<io::Error>>) -> bool {
         match stored {
             Ok(None) => true,
@@ -544,10 +576,16 @@ impl<E> Cluster<E> {
     }
 
     fn set_timer(&mut self, node: usize, timer: Option<Instant>) {
-        let known = std::mem::replace(&mut self.timer_of[node], timer);
-        if known != timer {
-            known.map(|at| self.timers.remove(&(at, node)));
-            timer.map(|at| self.timers.insert((at, node)));
+        let previous = std::mem::replace(&mut self.timer_of[node], timer);
+        if previous == timer {
+            return;
+        }
+
+        if let Some(at) = previous {
+            self.timers.remove(&(at, node));
+        }
+        if let Some(at) = timer {
+            self.timers.insert((at, node));
         }
     }
 }
