@@ -4,6 +4,8 @@
 //! on the same line as in Maelstrom's output. One rule achieves that: a value that ends before
 //! column [`WIDTH`] stays on one line, and anything longer gets one element per line.
 
+use std::fmt::Display;
+
 /// The column limit for a single-line value, not counting the closing brackets after it.
 const WIDTH: usize = 70;
 
@@ -26,7 +28,7 @@ impl Edn {
     }
 
     /// A keyword: `:name`.
-    pub fn keyword(name: &str) -> Edn {
+    pub fn keyword(name: impl Display) -> Edn {
         Edn::Word(format!(":{name}"))
     }
 

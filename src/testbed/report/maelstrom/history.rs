@@ -12,6 +12,7 @@
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
+use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
@@ -35,8 +36,8 @@ const MAX_LENGTH: usize = 256 << 20;
 const TOO_LONG: &str = "The history is too long for this form. history.jsonl has all of it.\n";
 
 /// Converts the run's `history.jsonl` to both files. `clients` is the number of clients, and
-/// `observe` is called with each event's index, op and details. Returns whether the history is
-/// complete.
+/// `observe` is called with each op's index, the op, and its line in `history.jsonl`. Returns
+/// whether the history is complete.
 ///
 /// # Errors
 ///
@@ -46,33 +47,114 @@ pub fn write(
     dir: &Path,
     mut observe: impl FnMut(usize, &Op, &Json<'_>),
 ) -> io::Result<bool> {
-    let mut is_complete = true;
     let history = Stream::open(&dir.join(HISTORY))?;
     let create = |name| File::create(dir.join(name)).map(BufWriter::new);
-    let (mut text, mut edn) = (create("history.txt")?, create("history.edn")?);
-    let (mut processes, mut index, mut length) = (Processes::new(clients), 0, 0);
+    let mut text_file = create("history.txt")?;
+    let mut edn_file = create("history.edn")?;
+
+    let mut processes = Processes::new(clients);
+    let mut is_complete = true;
+    let mut index = 0;
+    let mut text_length = 0;
     history.for_each(|entry| {
         is_complete &= entry.event != RunEvent::Truncated;
-        let Some((event, details)) = processes.event(&entry) else {
+        let Some((op, details)) = processes.convert(&entry) else {
             return Ok(());
         };
-        observe(index, &event, details);
-        if length <= MAX_LENGTH {
-            let line = event.line();
-            length += line.len();
-            text.write_all(line.as_bytes())?;
-            writeln!(edn, "{}", event.edn(index, &event.operation).line())?;
+
+        // The observer sees every op, even once the files have grown too long.
+        observe(index, &op, details);
+        if text_length <= MAX_LENGTH {
+            let line = op.line();
+            text_length += line.len();
+            text_file.write_all(line.as_bytes())?;
+            writeln!(edn_file, "{}", op.edn(index, &op.operation).line())?;
         }
         index += 1;
         Ok(())
     })?;
-    text.flush()?;
-    edn.flush()?;
-    if length > MAX_LENGTH {
+    text_file.flush()?;
+    edn_file.flush()?;
+
+    if text_length > MAX_LENGTH {
         fs::remove_file(dir.join("history.edn"))?;
         fs::write(dir.join("history.txt"), TOO_LONG)?;
     }
     Ok(is_complete)
+}
+
+/// Whether an op starts an operation, or how it ends one. This is Jepsen's `:type`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OpKind {
+    Invoke,
+    Ok,
+    /// The operation has not taken effect, and never will.
+    Fail,
+    /// The operation may have taken effect, or may still do so.
+    Info,
+}
+
+impl fmt::Display for OpKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            OpKind::Invoke => "invoke",
+            OpKind::Ok => "ok",
+            OpKind::Fail => "fail",
+            OpKind::Info => "info",
+        })
+    }
+}
+
+/// What a client asks for, under Maelstrom's name for it. This is Jepsen's `:f`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Operation {
+    Add,
+    /// A `kafka` client picks its keys, and asks where to start with `list_committed_offsets`.
+    Assign,
+    Cas,
+    Generate,
+    Poll,
+    Read,
+    Send,
+    Txn,
+    Write,
+    /// An operation that needs no special treatment, such as `broadcast`. It keeps its name.
+    Other(String),
+}
+
+impl Operation {
+    /// The operation that has this name in `history.jsonl`.
+    fn from_recorded_name(name: &str) -> Operation {
+        match name {
+            "add" => Operation::Add,
+            "list_committed_offsets" => Operation::Assign,
+            "cas" => Operation::Cas,
+            "generate" => Operation::Generate,
+            "poll" => Operation::Poll,
+            "read" => Operation::Read,
+            "send" => Operation::Send,
+            "txn" => Operation::Txn,
+            "write" => Operation::Write,
+            _ => Operation::Other(name.to_owned()),
+        }
+    }
+}
+
+impl fmt::Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Operation::Add => "add",
+            Operation::Assign => "assign",
+            Operation::Cas => "cas",
+            Operation::Generate => "generate",
+            Operation::Poll => "poll",
+            Operation::Read => "read",
+            Operation::Send => "send",
+            Operation::Txn => "txn",
+            Operation::Write => "write",
+            Operation::Other(name) => name,
+        })
+    }
 }
 
 /// An operation's invocation or completion, which Jepsen calls an op.
@@ -80,15 +162,15 @@ pub fn write(
 pub struct Op {
     /// In microseconds.
     pub time: i64,
-    /// `invoke`, `ok`, `fail` or `info`.
-    pub kind: &'static str,
+    pub kind: OpKind,
     pub process: usize,
     /// The client, and when it invoked the operation.
     pub client: usize,
     pub begun: Instant,
-    pub operation: String,
+    pub operation: Operation,
     /// Filled lazily for set reads, which can be long.
     value: OnceCell<Edn>,
+    /// What a set read returned.
     shown: Option<Shown>,
     pub error: Option<Edn>,
 }
@@ -106,7 +188,7 @@ impl Op {
         })
     }
 
-    /// The event as a line of `history.txt`.
+    /// The op as a line of `history.txt`.
     fn line(&self) -> String {
         let (process, kind, operation) = (self.process, self.kind, &self.operation);
         let value = self.value().line();
@@ -115,14 +197,15 @@ impl Op {
         format!("{process}\t:{kind}\t:{operation}\t{value}{error}\n")
     }
 
-    /// The event as a map for `history.edn`, with `name` as its operation.
-    pub fn edn(&self, index: usize, name: &str) -> Edn {
+    /// The op as a map for `history.edn`, with `operation` in place of its own.
+    pub fn edn(&self, index: usize, operation: &Operation) -> Edn {
+        let nanoseconds = self.time * 1000;
         let mut pairs = vec![
             (":index", Edn::word(index)),
-            (":time", Edn::word(self.time * 1000)),
+            (":time", Edn::word(nanoseconds)),
             (":type", Edn::keyword(self.kind)),
             (":process", Edn::word(self.process)),
-            (":f", Edn::keyword(name)),
+            (":f", Edn::keyword(operation)),
             (":value", self.value().clone()),
         ];
         pairs.extend(self.error.clone().map(|error| (":error", error)));
@@ -142,7 +225,7 @@ struct Processes {
 #[derive(Debug)]
 struct Client {
     process: usize,
-    operation: String,
+    operation: Operation,
     value: Edn,
     begun: Instant,
 }
@@ -156,8 +239,9 @@ impl Processes {
         }
     }
 
-    /// The op for a recorded event, and the event's details. `None` for non-operation events.
-    fn event<'a>(&mut self, entry: &Entry<'a>) -> Option<(Op, &'a Json<'a>)> {
+    /// Converts a recorded event to an op, and returns it with the event's line in
+    /// `history.jsonl`. Returns `None` if the event is not about an operation.
+    fn convert<'a>(&mut self, entry: &Entry<'a>) -> Option<(Op, &'a Json<'a>)> {
         let RunEvent::Operation {
             client,
             step,
@@ -169,52 +253,58 @@ impl Processes {
 
         let current = self.current.entry(client).or_insert_with(|| Client {
             process: client,
-            operation: String::new(),
+            operation: Operation::from_recorded_name(text_of(line, "op")),
             value: Edn::word("nil"),
             begun: entry.time,
         });
+        // A line that names no operation, such as a timeout, keeps the invocation's name and value.
         if let Some(name) = line.get("op").and_then(Json::as_str) {
-            // A `kafka` client picks its keys and asks where to start.
-            current.operation = name.replace("list_committed_offsets", "assign");
-            current.value = operation_value(line);
+            current.operation = Operation::from_recorded_name(name);
+            current.value = operation_value(&current.operation, line);
         }
         if step == Stage::Invoke {
             current.begun = entry.time;
         }
 
+        let (kind, error) = kind_and_error(step, &current.operation, line);
         let shown = self.reads.decode(client, line);
-        let is_read = matches!(current.operation.as_str(), "read" | "assign");
-        let (kind, error) = match step {
-            Stage::Invoke => ("invoke", None),
-            Stage::Ok => ("ok", None),
-            Stage::Fail => ("fail", Some(error(line))),
-            // A timed-out read cannot have changed anything.
-            Stage::Timeout if is_read => ("fail", Some(Edn::word(":net-timeout"))),
-            Stage::Timeout => ("info", Some(Edn::word(":net-timeout"))),
-            Stage::Info | Stage::Replaced => ("info", line.get("code").map(|_| error(line))),
+        let value = match shown {
+            // `Op::value` formats a set read on demand.
+            Some(_) => OnceCell::new(),
+            None => OnceCell::from(current.value.clone()),
         };
-
-        let event = Op {
+        let op = Op {
             time: entry.time.as_micros() as i64,
             kind,
             process: current.process,
             operation: current.operation.clone(),
             client,
             begun: current.begun,
-            value: match shown {
-                Some(_) => OnceCell::new(),
-                None => current.value.clone().into(),
-            },
+            value,
             shown,
             error,
         };
 
-        // `info` means that the operation may still take effect. A Jepsen process has only one
-        // open operation, so the client continues as a new process.
-        if kind == "info" {
+        // The operation stays open, and a process has only one open operation. So the client
+        // continues as a new process, with a number that no other client will use.
+        if kind == OpKind::Info {
             current.process += self.clients;
         }
-        Some((event, line))
+        Some((op, line))
+    }
+}
+
+/// Jepsen's `:type` and `:error` for an operation that has reached this stage.
+fn kind_and_error(stage: Stage, operation: &Operation, line: &Json<'_>) -> (OpKind, Option<Edn>) {
+    let is_read = matches!(operation, Operation::Read | Operation::Assign);
+    match stage {
+        Stage::Invoke => (OpKind::Invoke, None),
+        Stage::Ok => (OpKind::Ok, None),
+        Stage::Fail => (OpKind::Fail, Some(error(line))),
+        // A timed-out read cannot have changed anything.
+        Stage::Timeout if is_read => (OpKind::Fail, Some(Edn::word(":net-timeout"))),
+        Stage::Timeout => (OpKind::Info, Some(Edn::word(":net-timeout"))),
+        Stage::Info | Stage::Replaced => (OpKind::Info, line.get("code").map(|_| error(line))),
     }
 }
 
@@ -226,41 +316,50 @@ fn error(line: &Json<'_>) -> Edn {
     Edn::vector([Edn::word(name)].into_iter().chain(text))
 }
 
-/// An operation's value, as Maelstrom's clients record it.
-fn operation_value(line: &Json<'_>) -> Edn {
+/// An operation's value, as Maelstrom's clients record it. A field that `line` lacks, such as the
+/// result of an operation that has only just been invoked, becomes `nil`.
+fn operation_value(operation: &Operation, line: &Json<'_>) -> Edn {
+    let has_field = |name: &str| line.get(name).is_some();
     let field = |name: &str| line.get(name).map_or(Edn::word("nil"), value);
-    let pair = |first: &str, second: Edn| Edn::vector([field(first), second]);
-    match text_of(line, "op") {
-        "read" if line.get("key").is_some() => pair("key", field("shown")),
-        "write" => pair("key", field("value")),
-        "cas" => pair("key", pair("from", field("to"))),
-        "send" => {
-            let message = match line.get("offset") {
-                Some(_) => pair("offset", field("msg")),
-                None => field("msg"),
+    match operation {
+        // Only a register's read has a key, and only a counter's add has a delta.
+        Operation::Read if has_field("key") => Edn::vector([field("key"), field("shown")]),
+        Operation::Add if has_field("delta") => field("delta"),
+        Operation::Write => Edn::vector([field("key"), field("value")]),
+        Operation::Cas => Edn::vector([field("key"), Edn::vector([field("from"), field("to")])]),
+        // `[[:send "8" 1]]`, or `[[:send "8" [4 1]]]` once message 1 has got offset 4.
+        Operation::Send => {
+            let message = if has_field("offset") {
+                Edn::vector([field("offset"), field("msg")])
+            } else {
+                field("msg")
             };
             Edn::vector([Edn::vector([Edn::keyword("send"), field("key"), message])])
         }
-        "poll" => {
-            let shown = line.get("msgs").map(value);
-            Edn::vector([Edn::vector([Edn::keyword("poll")].into_iter().chain(shown))])
+        // `[[:poll]]`, or `[[:poll {"8" [[4 1]]}]]` once it has returned that message.
+        Operation::Poll => {
+            let mut poll = vec![Edn::keyword("poll")];
+            poll.extend(line.get("msgs").map(value));
+            Edn::vector([Edn::vector(poll)])
         }
-        "list_committed_offsets" => field("keys"),
-        "txn" => {
-            let steps = line.get("shown").or(line.get("txn"));
-            let steps = steps.and_then(Json::as_array).unwrap_or_default();
-            Edn::vector(steps.iter().map(|each| match each.as_array() {
-                Some([name, key, read]) => {
-                    let name = name.as_str().unwrap_or_default();
-                    Edn::vector([Edn::keyword(name), value(key), value(read)])
-                }
-                _ => value(each),
-            }))
-        }
-        "add" if line.get("delta").is_some() => field("delta"),
-        "generate" => field("id"),
-        _ => field("value"),
+        Operation::Assign => field("keys"),
+        Operation::Txn => transaction_value(line),
+        Operation::Generate => field("id"),
+        Operation::Read | Operation::Add | Operation::Other(_) => field("value"),
     }
+}
+
+/// A transaction's steps, such as `[[:r 8 [1 2]]]`: those of the reply, or else of the request.
+fn transaction_value(line: &Json<'_>) -> Edn {
+    let steps = line.get("shown").or(line.get("txn"));
+    let steps = steps.and_then(Json::as_array).unwrap_or_default();
+    Edn::vector(steps.iter().map(|step| match step.as_array() {
+        Some([name, key, read_or_written]) => {
+            let name = name.as_str().unwrap_or_default();
+            Edn::vector([Edn::keyword(name), value(key), value(read_or_written)])
+        }
+        _ => value(step),
+    }))
 }
 
 /// A JSON value in EDN.
@@ -285,7 +384,7 @@ pub mod tests {
     pub fn for_each_op(history: &str, mut observe: impl FnMut(usize, &Op, &Json<'_>)) {
         let mut processes = Processes::new(3);
         let read = Stream::from_text(history).for_each(|entry| {
-            let (op, details) = processes.event(&entry).unwrap();
+            let (op, details) = processes.convert(&entry).unwrap();
             observe(entry.index as usize, &op, details);
             Ok(())
         });

@@ -149,11 +149,12 @@ fn anomalies(result: &RunResult) -> Pairs {
             types.entry(name).or_default().push(Edn::text(&problem));
         }
     }
-    let names = Edn::list(types.keys().map(|name| Edn::keyword(name)));
+
+    let names = Edn::list(types.keys().map(Edn::keyword));
     let anomalies = if types.is_empty() {
         Edn::word("nil")
     } else {
-        let pair = |(name, cases): (String, _)| (Edn::keyword(&name), Edn::vector(cases));
+        let pair = |(name, cases): (String, _)| (Edn::keyword(name), Edn::vector(cases));
         Edn::Map(types.into_iter().map(pair).collect())
     };
     vec![(":anomaly-types", names), (":anomalies", anomalies)]

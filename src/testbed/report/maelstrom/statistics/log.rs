@@ -4,8 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::recording::event::{array_of, read_pair};
 use crate::report::maelstrom::Edn;
-use crate::report::maelstrom::history::Op;
+use crate::report::maelstrom::history::{Op, OpKind, Operation};
 use hubcast::json::Json;
+
+/// The position just before a log's first offset, which is 0.
+const BEFORE_START: i64 = -1;
 
 /// How many unseen messages are listed per key.
 const MAX_UNSEEN: usize = 32;
@@ -27,7 +30,7 @@ struct Topic {
 struct Process {
     /// When its operation started, in nanoseconds.
     begun: i64,
-    /// The highest offset polled for each assigned key, or -1.
+    /// The highest offset polled for each assigned key, or [`BEFORE_START`].
     offsets: BTreeMap<Key, i64>,
 }
 
@@ -56,25 +59,28 @@ impl KafkaStats {
     pub fn handle_event(&mut self, event: &Op, line: &Json<'_>) {
         // Jepsen counts in nanoseconds.
         let time = event.time * 1000;
-        match (event.kind, event.operation.as_str()) {
-            ("invoke", _) => self.processes.entry(event.process).or_default().begun = time,
-            ("info", "send" | "poll") => {
+        match (event.kind, &event.operation) {
+            (OpKind::Invoke, _) => self.processes.entry(event.process).or_default().begun = time,
+            (OpKind::Info, Operation::Send | Operation::Poll) => {
                 if let Some(cause) = &event.error
                     && !self.info_causes.contains(cause)
                 {
                     self.info_causes.push(cause.clone());
                 }
             }
-            ("ok", "assign") => {
-                let process = self.processes.entry(event.process).or_default();
-                let keys = array_of(line, "keys").iter().filter_map(Json::as_str);
-                let offset = |key: &str| process.offsets.get(key).copied().unwrap_or(-1);
-                process.offsets = keys.map(|key| (key.to_owned(), offset(key))).collect();
-            }
-            ("ok", "send") => self.handle_send(time, line),
-            ("ok", "poll") => self.handle_poll(event.process, time, line),
+            (OpKind::Ok, Operation::Assign) => self.handle_assign(event.process, line),
+            (OpKind::Ok, Operation::Send) => self.handle_send(time, line),
+            (OpKind::Ok, Operation::Poll) => self.handle_poll(event.process, time, line),
             _ => {}
         }
+    }
+
+    /// Replaces a process's keys. It keeps its offset in those that it already had.
+    fn handle_assign(&mut self, process: usize, line: &Json<'_>) {
+        let process = self.processes.entry(process).or_default();
+        let keys = array_of(line, "keys").iter().filter_map(Json::as_str);
+        let offset = |key: &str| process.offsets.get(key).copied().unwrap_or(BEFORE_START);
+        process.offsets = keys.map(|key| (key.to_owned(), offset(key))).collect();
     }
 
     /// Records an acknowledged send. A poll may have returned its message already.
@@ -105,7 +111,7 @@ impl KafkaStats {
     /// Records that a process polled these entries.
     fn handle_entries(&mut self, process: usize, time: i64, key: &str, entries: &[Json<'_>]) {
         let topic = self.topics.entry(key.to_owned()).or_default();
-        let mut highest = -1;
+        let mut highest = BEFORE_START;
         for (offset, message) in entries.iter().filter_map(read_pair) {
             highest = highest.max(offset);
             topic.polled.insert(message);
@@ -113,11 +119,12 @@ impl KafkaStats {
         }
         topic.record_offset(Some(highest), time);
         let process = self.processes.entry(process).or_default();
-        let offset = process.offsets.entry(key.to_owned()).or_insert(-1);
+        let offset = process.offsets.entry(key.to_owned()).or_insert(BEFORE_START);
         *offset = highest.max(*offset);
     }
 
-    /// Measures how far a process was behind the end of each log when its poll started.
+    /// Measures how far a process was behind the end of each log when its poll started. The lag is
+    /// how long the log had by then been known to go on past the highest offset that it has polled.
     fn measure_lag(&mut self, number: usize) {
         let Some(process) = self.processes.get(&number) else {
             return;
@@ -158,28 +165,31 @@ impl KafkaStats {
 
     /// The acknowledged messages that no poll returned; `None` if there are none.
     pub fn unseen(&self) -> Option<Edn> {
-        let topics = self.topics.iter().filter(|(_, it)| !it.unseen.is_empty());
-        let map = |describe: fn(&BTreeSet<i64>) -> Edn| {
-            let pair = |(key, topic): (&Key, &Topic)| (Edn::text(key), describe(&topic.unseen));
-            Edn::Map(topics.clone().map(pair).collect())
-        };
-        let first =
-            |unseen: &BTreeSet<i64>| Edn::list(unseen.iter().take(MAX_UNSEEN).map(Edn::word));
-        let has_unseen = topics.clone().next().is_some();
-        has_unseen.then(|| {
-            Edn::map([
-                (":time", Edn::word(self.last_reply)),
-                (":unseen", map(|unseen| Edn::word(unseen.len()))),
-                (":messages", map(first)),
-            ])
-        })
+        let mut counts = Vec::new();
+        let mut messages = Vec::new();
+        for (key, topic) in &self.topics {
+            if !topic.unseen.is_empty() {
+                let listed = topic.unseen.iter().take(MAX_UNSEEN).map(Edn::word);
+                counts.push((Edn::text(key), Edn::word(topic.unseen.len())));
+                messages.push((Edn::text(key), Edn::list(listed)));
+            }
+        }
+        if counts.is_empty() {
+            return None;
+        }
+
+        Some(Edn::map([
+            (":time", Edn::word(self.last_reply)),
+            (":unseen", Edn::Map(counts)),
+            (":messages", Edn::Map(messages)),
+        ]))
     }
 }
 
 impl Topic {
     /// Records an offset seen in a reply.
     fn record_offset(&mut self, offset: Option<i64>, time: i64) {
-        let end = self.ends.last().map_or(-1, |(end, _)| *end);
+        let end = self.ends.last().map_or(BEFORE_START, |(end, _)| *end);
         if let Some(offset) = offset.filter(|offset| *offset > end) {
             self.ends.push((offset, time));
         }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use super::Pairs;
 use crate::report::maelstrom::Edn;
-use crate::report::maelstrom::history::Op;
+use crate::report::maelstrom::history::{Op, OpKind, Operation};
 use crate::run::result::QUANTILES;
 use crate::workloads::broadcast::element::{Element, Fate};
 use crate::workloads::{OperationId, Verdict, quantile};
@@ -61,34 +61,39 @@ impl Stalest {
         let is_same_op = |id: OperationId| (id.client, id.begun.time) == (op.client, op.begun);
         for (value, element) in &self.values {
             let key = match op.kind {
-                "ok" if element.known.is_some_and(|(_, id)| is_same_op(id)) => ":known",
-                "invoke" if element.last_absent.is_some_and(is_same_op) => ":last-absent",
+                OpKind::Ok if element.known.is_some_and(|(_, id)| is_same_op(id)) => ":known",
+                OpKind::Invoke if element.last_absent.is_some_and(is_same_op) => ":last-absent",
                 _ => continue,
             };
-            let name = if op.operation == "read" {
-                "read"
-            } else {
-                "add"
+            // To Jepsen's set checker, a broadcast is an add.
+            let operation = match op.operation {
+                Operation::Read => Operation::Read,
+                _ => Operation::Add,
             };
-            let quoted = Edn::Tagged("#jepsen.history.Op", Box::new(op.edn(index, name)));
+            let quoted = Edn::Tagged("#jepsen.history.Op", Box::new(op.edn(index, &operation)));
             self.ops.insert((*value, key), quoted);
         }
     }
 
-    /// The results, in Maelstrom's order.
+    /// The results, in Maelstrom's order. They count and list the values by their [`Fate`]. A
+    /// *stale* value is a stable one that some read missed.
     pub fn results(&self, verdict: &Verdict) -> Pairs {
-        let [stable, lost, never_read] =
-            [Fate::Stable, Fate::Lost, Fate::NeverRead].map(|fate| select(verdict, fate));
+        let stable = select(verdict, Fate::Stable);
+        let lost = select(verdict, Fate::Lost);
+        let never_read = select(verdict, Fate::NeverRead);
         let stale = stale(verdict);
+
         let list =
             |values: &[(i64, Element)]| Edn::list(values.iter().map(|(value, _)| Edn::word(value)));
         let worst = self
             .values
             .iter()
             .map(|(value, element)| self.describe(*value, element));
+
         let mut pairs = vec![
             (":worst-stale", Edn::list(worst)),
-            // Jepsen looks for values that occur less than once in a read, so it finds none.
+            // Jepsen's test for duplicates looks for values that occur less than once in a read. It
+            // can never find one, so Maelstrom always reports 0.
             (":duplicated-count", Edn::word(0)),
             (":lost-count", Edn::word(lost.len())),
             (":lost", list(&lost)),
@@ -126,11 +131,13 @@ impl Stalest {
 fn quantiles(values: &[(i64, Element)]) -> Option<Edn> {
     let mut latencies: Vec<u128> = values.iter().map(|(_, element)| millis(element)).collect();
     latencies.sort_unstable();
-    QUANTILES
-        .map(|(_, p)| Some((Edn::word(p), Edn::word(quantile(&latencies, p)?))))
-        .into_iter()
-        .collect::<Option<_>>()
-        .map(Edn::Map)
+
+    let mut pairs = Vec::new();
+    for (_, fraction) in QUANTILES {
+        let latency = quantile(&latencies, fraction)?;
+        pairs.push((Edn::word(fraction), Edn::word(latency)));
+    }
+    Some(Edn::Map(pairs))
 }
 
 #[cfg(test)]
