@@ -57,36 +57,42 @@ impl Edn {
     /// The value on one line.
     pub fn line(&self) -> String {
         let mut out = String::new();
-        self.write(None, &mut out);
+        self.write(Placement::OneLine, &mut out);
         out
     }
 
     /// Pretty-prints the value as Maelstrom does, with a trailing newline.
     pub fn pretty(&self) -> String {
         let mut out = String::new();
-        self.write(Some(0), &mut out);
+        self.write(Placement::AtColumn(0), &mut out);
         out.push('\n');
         out
     }
 
-    /// Writes the value starting at this column, and breaks it if it is too wide. If `column` is
-    /// `None`, it stays on one line.
-    fn write(&self, column: Option<usize>, out: &mut String) {
-        let column = column.filter(|column| column + self.line().chars().count() > WIDTH);
-        let after = |width: usize| column.map(|column| column + width);
-        let separate = |out: &mut String| match after(1) {
-            Some(indent) => *out += &format!("\n{:indent$}", ""),
-            None => out.push(' '),
+    /// Appends the value to `out`. If it is broken into lines, its elements line up just inside its
+    /// opening bracket:
+    ///
+    /// ```text
+    /// {:lost-count 25,
+    ///  :lost (0
+    ///         1
+    /// ```
+    fn write(&self, placement: Placement, out: &mut String) {
+        let placement = match placement {
+            Placement::AtColumn(column) if self.fits_at(column) => Placement::OneLine,
+            other => other,
         };
+        let inside_bracket = placement.move_right(1);
+
         match self {
             Edn::Word(word) => out.push_str(word),
             Edn::List([open, close], elements) => {
                 out.push(*open);
                 for (index, element) in elements.iter().enumerate() {
                     if index > 0 {
-                        separate(out);
+                        inside_bracket.write_separator(out);
                     }
-                    element.write(after(1), out);
+                    element.write(inside_bracket, out);
                 }
                 out.push(*close);
             }
@@ -95,18 +101,49 @@ impl Edn {
                 for (index, (key, value)) in pairs.iter().enumerate() {
                     if index > 0 {
                         out.push(',');
-                        separate(out);
+                        inside_bracket.write_separator(out);
                     }
                     let key = key.line() + " ";
                     out.push_str(&key);
-                    value.write(after(1 + key.chars().count()), out);
+                    value.write(inside_bracket.move_right(key.chars().count()), out);
                 }
                 out.push('}');
             }
             Edn::Tagged(tag, value) => {
                 out.push_str(tag);
-                value.write(after(tag.len()), out);
+                value.write(placement.move_right(tag.len()), out);
             }
+        }
+    }
+
+    /// Whether the value fits on one line if it starts at this column.
+    fn fits_at(&self, column: usize) -> bool {
+        column + self.line().chars().count() <= WIDTH
+    }
+}
+
+/// Where a value is written, and whether it may be broken into lines.
+#[derive(Clone, Copy, Debug)]
+enum Placement {
+    /// The value stays on one line, however long it is.
+    OneLine,
+    /// The value starts at this column, and gets one element per line if it does not fit.
+    AtColumn(usize),
+}
+
+impl Placement {
+    fn move_right(self, columns: usize) -> Placement {
+        match self {
+            Placement::OneLine => Placement::OneLine,
+            Placement::AtColumn(column) => Placement::AtColumn(column + columns),
+        }
+    }
+
+    /// Writes the space or the line break between two elements that have this placement.
+    fn write_separator(self, out: &mut String) {
+        match self {
+            Placement::OneLine => out.push(' '),
+            Placement::AtColumn(column) => *out += &format!("\n{:column$}", ""),
         }
     }
 }

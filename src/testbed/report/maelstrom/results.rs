@@ -48,41 +48,51 @@ fn ratio(value: f64) -> Edn {
     Edn::word(format!("{:?}", value as f32))
 }
 
-/// Operation counts, in total and by kind.
+/// The `:stats` entry: operation counts, in total and by kind (`:by-f`). A kind is valid if at
+/// least one such operation succeeded.
 fn stats(result: &RunResult) -> Edn {
-    let mut kinds: Vec<(&str, &KindCounts)> = result
+    let was_tried = |kind: &KindCounts| kind.outcomes.all() > 0;
+    let has_success = |kind: &KindCounts| kind.outcomes.ok > 0;
+
+    let mut named_kinds: Vec<(&str, &KindCounts)> = result
         .counts
         .kinds
         .iter()
         .filter_map(|kind| Some((maelstrom_name(kind)?, kind)))
         .collect();
-    kinds.sort_by_key(|(name, _)| *name);
-    let counts = |valid: bool, kinds: &[(&str, &KindCounts)]| {
-        let sum = |count: fn(&KindCounts) -> u64| {
-            Edn::word(kinds.iter().map(|(_, kind)| count(kind)).sum::<u64>())
-        };
-        vec![
-            (":valid?", Edn::word(valid)),
-            (":count", sum(|kind| kind.outcomes.all())),
-            (":ok-count", sum(|kind| kind.outcomes.ok)),
-            (":fail-count", sum(|kind| kind.outcomes.failed)),
-            (":info-count", sum(|kind| kind.outcomes.indeterminate)),
-        ]
-    };
-    let has_success = |kind: &KindCounts| kind.outcomes.ok > 0;
-    let by_kind = kinds
-        .iter()
-        .filter(|(_, kind)| kind.outcomes.all() > 0)
-        .map(|(name, kind)| {
-            let counts = counts(has_success(kind), &[(name, kind)]);
-            (Edn::keyword(name), Edn::map(counts))
-        });
-    // A client crash never succeeds, and that is not an error.
-    let mut required = result.counts.kinds_with(Role::Required);
-    let is_valid = required.all(|kind| kind.outcomes.all() == 0 || has_success(kind));
-    let mut stats = counts(is_valid, &kinds);
-    stats.push((":by-f", Edn::Map(by_kind.collect())));
+    named_kinds.sort_by_key(|(name, _)| *name);
+
+    let mut by_kind = Vec::new();
+    for &(name, kind) in &named_kinds {
+        if was_tried(kind) {
+            let mut entry = vec![(":valid?", Edn::word(has_success(kind)))];
+            entry.extend(outcome_counts(&[kind]));
+            by_kind.push((Edn::keyword(name), Edn::map(entry)));
+        }
+    }
+
+    // Only required kinds count: a client crash never succeeds, and that is not an error.
+    let required = result.counts.kinds_with(Role::Required);
+    let is_valid = required.filter(|kind| was_tried(kind)).all(has_success);
+    let all_kinds: Vec<&KindCounts> = named_kinds.iter().map(|&(_, kind)| kind).collect();
+
+    let mut stats = vec![(":valid?", Edn::word(is_valid))];
+    stats.extend(outcome_counts(&all_kinds));
+    stats.push((":by-f", Edn::Map(by_kind)));
     Edn::map(stats)
+}
+
+/// How many operations of these kinds there were, in total and by outcome.
+fn outcome_counts(kinds: &[&KindCounts]) -> Pairs {
+    let sum = |count_of: fn(&KindCounts) -> u64| {
+        Edn::word(kinds.iter().copied().map(count_of).sum::<u64>())
+    };
+    vec![
+        (":count", sum(|kind| kind.outcomes.all())),
+        (":ok-count", sum(|kind| kind.outcomes.ok)),
+        (":fail-count", sum(|kind| kind.outcomes.failed)),
+        (":info-count", sum(|kind| kind.outcomes.indeterminate)),
+    ]
 }
 
 /// Maelstrom's name for a kind of operation, or `None` if Maelstrom does not count it as one.
@@ -95,33 +105,37 @@ fn maelstrom_name(kind: &KindCounts) -> Option<&'static str> {
     }
 }
 
-/// Message counts: total, client and inter-server.
+/// The `:net` entry, which counts all messages, those to and from clients, and those between nodes.
 fn net(result: &RunResult) -> Edn {
     let counts = &result.counts;
-    let (clients, server) = (counts.client_messages, counts.server);
-    let received = server.total.saturating_sub(server.dropped);
-    let messages = |sent: u64, received: u64| {
-        vec![
-            (":send-count", Edn::word(sent)),
-            (":recv-count", Edn::word(received)),
-            (":msg-count", Edn::word(sent)),
-        ]
-    };
-    let with_ratio = |sent: u64, received: u64| {
-        let mut messages = messages(sent, received);
-        if counts.ops > 0 {
-            let per_operation = sent as f64 / counts.ops as f64;
-            messages.push((":msgs-per-op", ratio(per_operation)));
-        }
-        Edn::map(messages)
-    };
-    let all = with_ratio(clients + server.total, clients + received);
+    // Drops are counted only between nodes, so every message with a client counts as received.
+    let with_clients = counts.client_messages;
+    let sent = counts.server.total;
+    let received = sent.saturating_sub(counts.server.dropped);
+
+    let mut all = message_counts(with_clients + sent, with_clients + received);
+    let clients = message_counts(with_clients, with_clients);
+    let mut servers = message_counts(sent, received);
+    if counts.ops > 0 {
+        let per_operation = |messages: u64| ratio(messages as f64 / counts.ops as f64);
+        all.push((":msgs-per-op", per_operation(with_clients + sent)));
+        servers.push((":msgs-per-op", per_operation(sent)));
+    }
+
     Edn::map([
-        (":all", all),
-        (":clients", Edn::map(messages(clients, clients))),
-        (":servers", with_ratio(server.total, received)),
+        (":all", Edn::map(all)),
+        (":clients", Edn::map(clients)),
+        (":servers", Edn::map(servers)),
         (":valid?", Edn::word(true)),
     ])
+}
+
+fn message_counts(sent: u64, received: u64) -> Pairs {
+    vec![
+        (":send-count", Edn::word(sent)),
+        (":recv-count", Edn::word(received)),
+        (":msg-count", Edn::word(sent)),
+    ]
 }
 
 /// How many duplicated ids are listed.
@@ -170,46 +184,50 @@ fn sums(sums: &PossibleSums) -> Pairs {
     ]
 }
 
-/// What the workload's checker found.
+/// How many ids were requested, returned, and returned more than once.
+fn id_counts(result: &RunResult) -> Pairs {
+    // `generate` is the workload's only kind of operation.
+    let generate = result.counts.kinds.first().cloned().unwrap_or_default();
+    let duplicates = &result.verdict.duplicated;
+    vec![
+        (":attempted-count", Edn::word(generate.begun)),
+        (":acknowledged-count", Edn::word(generate.outcomes.ok)),
+        (":duplicated-count", Edn::word(duplicates.len())),
+        (":duplicated", duplicated(duplicates)),
+    ]
+}
+
+/// The `:workload` entry, which says what the workload's checker found. Each workload has the keys
+/// of Maelstrom's checker, in the same order.
 fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
-    let verdict = &result.verdict;
     let valid = validity(result, result.validity == Validity::Valid);
-    let first = result.counts.kinds.first().cloned().unwrap_or_default();
-    let problems = result
-        .problems
-        .iter()
-        .map(|problem| Edn::text(&problem.text));
     let has_errors = !result.problems.is_empty();
-    let errors = || (":errors", Edn::list(problems.clone()));
-    let mut pairs = statistics.results(verdict);
-    match result.options.workload {
-        // Maelstrom's order comes from a hash map.
-        Name::Broadcast | Name::GSet => pairs.insert(2, valid),
-        Name::UniqueIds => {
-            let counts = [
-                valid,
-                (":attempted-count", Edn::word(first.begun)),
-                (":acknowledged-count", Edn::word(first.outcomes.ok)),
-                (":duplicated-count", Edn::word(verdict.duplicated.len())),
-                (":duplicated", duplicated(&verdict.duplicated)),
-            ];
-            pairs.splice(0..0, counts);
-        }
+    let errors = Edn::list(result.problems.iter().map(|it| Edn::text(&it.text)));
+    let from_history = statistics.results(&result.verdict);
+
+    let mut pairs = match result.options.workload {
+        // The checkers for echoes and counters always have an `:errors` key.
+        Name::Echo => return Edn::map([valid, (":errors", errors)]),
         Name::GCounter | Name::PnCounter => {
-            let nil = (":errors", Edn::word("nil"));
-            pairs = vec![valid, if has_errors { errors() } else { nil }];
-            pairs.extend(verdict.sums.iter().flat_map(sums));
+            let errors = if has_errors { errors } else { Edn::word("nil") };
+            let mut pairs = vec![valid, (":errors", errors)];
+            pairs.extend(result.verdict.sums.iter().flat_map(sums));
             return Edn::map(pairs);
         }
-        Name::Txn | Name::TxnListAppend => {
-            pairs.push(valid);
-            pairs.extend(anomalies(result));
+        Name::Broadcast | Name::GSet => {
+            // Maelstrom's order comes from a hash map, which happens to put `:valid?` third.
+            let mut pairs = from_history;
+            pairs.insert(2, valid);
+            pairs
         }
-        Name::Echo => return Edn::map([valid, errors()]),
-        _ => pairs.insert(0, valid),
-    }
+        Name::UniqueIds => [vec![valid], id_counts(result), from_history].concat(),
+        Name::Txn | Name::TxnListAppend => [from_history, vec![valid], anomalies(result)].concat(),
+        Name::Kafka | Name::LinKv => [vec![valid], from_history].concat(),
+    };
+
+    // The others get the key only if there are problems to list.
     if has_errors {
-        pairs.push(errors());
+        pairs.push((":errors", errors));
     }
     Edn::map(pairs)
 }

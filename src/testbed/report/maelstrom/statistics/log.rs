@@ -119,7 +119,10 @@ impl KafkaStats {
         }
         topic.record_offset(Some(highest), time);
         let process = self.processes.entry(process).or_default();
-        let offset = process.offsets.entry(key.to_owned()).or_insert(BEFORE_START);
+        let offset = process
+            .offsets
+            .entry(key.to_owned())
+            .or_insert(BEFORE_START);
         *offset = highest.max(*offset);
     }
 

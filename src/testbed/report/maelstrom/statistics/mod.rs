@@ -133,36 +133,46 @@ fn error_type(kind: AnomalyKind) -> Option<&'static str> {
     })
 }
 
-/// The `kafka` results, with the first cases of each error type.
+/// The `kafka` results: the worst lag, the types of error that occurred, and an entry for each
+/// type.
 fn log_results(log: &log::KafkaStats, verdict: &Verdict) -> Pairs {
-    let mut errors: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for found in verdict.problems.contradictions() {
-        if let Some(key) = error_type(found.kind) {
-            errors.entry(key).or_default().push(&found.text);
+    let mut cases_by_type: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for anomaly in verdict.problems.contradictions() {
+        if let Some(key) = error_type(anomaly.kind) {
+            cases_by_type.entry(key).or_default().push(&anomaly.text);
         }
     }
+
+    // Messages that no poll returned are a type of error too, but their entry has its own format,
+    // and comes from the history instead of the checker.
     let unseen = log.unseen();
+    let mut types: BTreeSet<&str> = cases_by_type.keys().copied().collect();
     if unseen.is_some() {
-        errors.entry(UNSEEN).or_default();
+        types.insert(UNSEEN);
     }
-    let types = || Edn::list(errors.keys().map(Edn::word));
+    cases_by_type.remove(UNSEEN);
+
+    let types = Edn::list(types.iter().map(Edn::word));
     let mut pairs = vec![
         (":worst-realtime-lag", log.worst_lag()),
-        (":bad-error-types", types()),
-        (":error-types", types()),
+        (":bad-error-types", types.clone()),
+        (":error-types", types),
         (":info-txn-causes", log.info_causes()),
     ];
-    let others = errors.iter().filter(|(key, _)| **key != UNSEEN);
-    pairs.extend(others.map(|(key, texts)| {
-        let cases = texts.iter().take(MAX_CASES).map(|text| Edn::text(text));
-        let cases = [
-            (":count", Edn::word(texts.len())),
-            (":errs", Edn::list(cases)),
-        ];
-        (*key, Edn::map(cases))
-    }));
+    for (key, cases) in cases_by_type {
+        pairs.push((key, summarise_cases(&cases)));
+    }
     pairs.extend(unseen.map(|unseen| (UNSEEN, unseen)));
     pairs
+}
+
+/// Counts the cases of one type of error, and lists the first ones.
+fn summarise_cases(cases: &[&str]) -> Edn {
+    let listed = cases.iter().take(MAX_CASES).map(|text| Edn::text(text));
+    Edn::map([
+        (":count", Edn::word(cases.len())),
+        (":errs", Edn::list(listed)),
+    ])
 }
 
 #[cfg(test)]
