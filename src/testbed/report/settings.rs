@@ -22,41 +22,61 @@ fn percent(chance: f64) -> String {
 pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
     let (network, faults, nodes) = (&options.network, &options.faults, &options.nodes);
     let (latency, distribution) = (millis(network.latency), network.latency_dist.name());
-    let (loss, duplicate) = (network.loss, network.duplicate);
-    let service = format!("{} per message", millis(network.service));
-    let (names, interval) = (options.fault_names(" "), seconds(faults.interval));
-    let schedule = format!("{names}, about every {interval}");
-    let clock = if options.maelstrom {
+    let mut settings = vec![
+        ("nodes", nodes.count.to_string()),
+        ("latency", format!("{latency} {distribution}")),
+        ("load", load(options)),
+    ];
+
+    if network.loss > 0.0 {
+        settings.push(("lost", percent(network.loss)));
+    }
+    if network.duplicate > 0.0 {
+        settings.push(("duplicated", percent(network.duplicate)));
+    }
+    if !network.service.is_zero() {
+        settings.push(("inbox", format!("{} per message", millis(network.service))));
+    }
+    if !faults.stall.is_zero() {
+        settings.push(("stalls of a node", stalls(options)));
+    }
+    if !faults.types.is_empty() {
+        let (names, interval) = (options.fault_names(" "), seconds(faults.interval));
+        settings.push(("faults", format!("{names}, about every {interval}")));
+    }
+    if nodes.volatile {
+        settings.push(("journals", "none".into()));
+    }
+
+    settings.push(("quiet at the end", seconds(options.load.quiet)));
+    // Maelstrom has no seed, so no two runs are the same.
+    if !options.maelstrom {
+        settings.push(("seed", options.seed.to_string()));
+    }
+    settings.push(("clock", clock(options).into()));
+
+    // Without `--bin`, the node is hubcast, whose options the testbed understands.
+    if let Some(bin) = &nodes.bin {
+        settings.push(("node", bin.display().to_string()));
+    } else if let Ok(config) = options::node_config(&nodes.args) {
+        settings.push(("latency target", millis(config.within)));
+        settings.push(("hubs", options.hubs().to_string()));
+    }
+    let arguments = nodes.args.join(" ");
+    if !arguments.is_empty() {
+        settings.push(("node options", arguments));
+    }
+    settings
+}
+
+fn clock(options: &Options) -> &'static str {
+    if options.maelstrom {
         "real, on Maelstrom"
     } else if options.virtual_time {
         "virtual, nodes in memory"
     } else {
         "real, one process per node"
-    };
-    let mut settings = Vec::new();
-    let mut add = |is_shown: bool, name, value| settings.extend(is_shown.then_some((name, value)));
-    add(true, "nodes", nodes.count.to_string());
-    add(true, "latency", format!("{latency} {distribution}"));
-    add(true, "load", load(options));
-    add(loss > 0.0, "lost", percent(loss));
-    add(duplicate > 0.0, "duplicated", percent(duplicate));
-    add(!network.service.is_zero(), "inbox", service);
-    add(!faults.stall.is_zero(), "stalls of a node", stalls(options));
-    add(!faults.types.is_empty(), "faults", schedule);
-    add(nodes.volatile, "journals", "none".into());
-    add(true, "quiet at the end", seconds(options.load.quiet));
-    // Maelstrom has no seed, so no two runs are the same.
-    add(!options.maelstrom, "seed", options.seed.to_string());
-    add(true, "clock", clock.into());
-    if let Some(bin) = &nodes.bin {
-        add(true, "node", bin.display().to_string());
-    } else if let Ok(config) = options::node_config(&nodes.args) {
-        add(true, "latency target", millis(config.within));
-        add(true, "hubs", options.hubs().to_string());
     }
-    let arguments = nodes.args.join(" ");
-    add(!arguments.is_empty(), "node options", arguments);
-    settings
 }
 
 fn load(options: &Options) -> String {
@@ -85,7 +105,12 @@ fn mode(options: &Options) -> String {
     }
 }
 
-/// The line that introduces a run in the terminal, followed by a blank line.
+/// The line that introduces a run in the terminal, followed by a blank line. Settings that are
+/// not in use are left out.
+///
+/// ```text
+/// broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 3)
+/// ```
 pub fn headline(options: &Options, layout: Layout) -> String {
     let Options {
         network,
@@ -95,10 +120,12 @@ pub fn headline(options: &Options, layout: Layout) -> String {
     } = options;
 
     let size = plural(nodes.count, "node");
-    let mut parts = vec![format!("{}: {size}", options.workload.name())];
+    let mut cluster = format!("{}: {size}", options.workload.name());
     if let Some(name) = nodes.bin.as_ref().and_then(|bin| bin.file_name()) {
-        parts[0] += &format!(" running {}", name.display());
+        cluster += &format!(" running {}", name.display());
     }
+
+    let mut parts = vec![cluster];
     if !network.latency.is_zero() {
         parts.push(match network.latency_dist {
             Distribution::Constant => format!("{} latency", millis(network.latency)),
@@ -119,8 +146,8 @@ pub fn headline(options: &Options, layout: Layout) -> String {
     if !faults.stall.is_zero() {
         parts.push(format!("stalls of {}", stalls(options)));
     }
-    // `partition` and `crash` always have faults, and list them.
-    if !faults.types.is_empty() && !matches!(options.job, Job::Partition | Job::Crash) {
+    let is_command_about_faults = matches!(options.job, Job::Partition | Job::Crash);
+    if !faults.types.is_empty() && !is_command_about_faults {
         let names = faults.types.iter().map(|it| format!("{}s", it.name()));
         parts.push(format!("with {}", list(names)));
     }

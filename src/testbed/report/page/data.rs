@@ -7,9 +7,9 @@ use super::lines::pack_lines;
 use crate::explain::{ExplainedRun, trace_command};
 use crate::report::settings::settings;
 use crate::run::options::Options;
-use crate::run::result::{compared, limits};
+use crate::run::result::{KindCounts, Limits, compared, limits};
 use crate::support::terminal::strip_controls;
-use crate::workloads::{self, Role};
+use crate::workloads::{self, Role, StableItem};
 use hubcast::{json::Json, tree};
 
 /// The maximum number of stable latencies in the chart.
@@ -27,29 +27,35 @@ pub type Member = (&'static str, String);
 ///
 /// If the recording cannot be read.
 pub fn data(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<String> {
-    let options = &result.options;
+    let mut members = run_members(result);
+    members.extend(replay_members(result, dir)?);
+
+    members.retain(|(name, _)| others.iter().all(|(other, _)| other != name));
+    members.extend(others);
+
+    let members: Vec<String> = members
+        .iter()
+        .map(|(name, json)| format!("\"{name}\":{json}"))
+        .collect();
+    Ok(format!("{{\n{}\n}}", members.join(",\n")))
+}
+
+/// The members that the replay and the charts need: the nodes, the items (such as broadcast
+/// values), and the recorded lines.
+fn replay_members(result: &ExplainedRun, dir: &Path) -> io::Result<Vec<Member>> {
+    let (options, verdict) = (&result.options, &result.verdict);
     let names = options.node_ids();
     let workload = workloads::entry(options.workload);
     let (lines, has_all_lines) = pack_lines(dir, &names)?;
-    let stale_reads = result
-        .verdict
+
+    let stale_reads = verdict
         .stale_reads
         .iter()
-        .map(|(node, request)| format!("[{},{request}]", string(node)));
-    let stable = result.verdict.stable.iter().take(MAX_STABLE).map(|item| {
-        let value = item.value.clamp(-MAX_SAFE, MAX_SAFE);
-        // Whole milliseconds, like the quantiles, so that the report cannot round differently.
-        let (known, latency) = (item.known.as_micros(), item.latency_ms() * 1000);
-        format!("[{value},{known},{latency}]")
-    });
-    let hubs = options.hubs();
-    let parents = (0..options.nodes.count).map(|node| {
-        let parent = tree::place(options.nodes.count, hubs, node).parent;
-        parent.map_or("-1".into(), |parent| parent.to_string())
-    });
-    let mut members = run_members(result);
-    members.extend([
-        ("parent", list(parents)),
+        .map(|(node, msg_id)| format!("[{},{msg_id}]", string(node)));
+    let stable = verdict.stable.iter().take(MAX_STABLE).map(encode_stable);
+
+    Ok(vec![
+        ("parent", encode_parents(options)),
         ("trace_command", string(&trace_command(dir))),
         ("names", strings(&names)),
         ("old_answers", list(stale_reads)),
@@ -58,63 +64,85 @@ pub fn data(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Resul
         ("stable", list(stable)),
         ("has_all_lines", has_all_lines.to_string()),
         ("lines", string(&lines)),
-    ]);
-    members.retain(|(name, _)| others.iter().all(|(other, _)| other != name));
-    members.extend(others);
-    let members: Vec<String> = members
-        .iter()
-        .map(|(name, json)| format!("\"{name}\":{json}"))
-        .collect();
-    Ok(format!("{{\n{}\n}}", members.join(",\n")))
+    ])
+}
+
+/// The index of each node's parent in hubcast's tree. The script expects -1 for the root.
+fn encode_parents(options: &Options) -> String {
+    let (nodes, hubs) = (options.nodes.count, options.hubs());
+    list((0..nodes).map(|node| {
+        let parent = tree::place(nodes, hubs, node).parent;
+        parent.map_or("-1".into(), |parent| parent.to_string())
+    }))
+}
+
+/// A point in the latency chart: `[value, when it became known, latency]`, in microseconds.
+fn encode_stable(item: &StableItem) -> String {
+    let value = item.value.clamp(-MAX_SAFE, MAX_SAFE);
+    let known = item.known.as_micros();
+    // Whole milliseconds, like the quantiles, so that the report cannot round differently.
+    let latency = item.latency_ms() * 1000;
+    format!("[{value},{known},{latency}]")
 }
 
 /// The members that describe the whole run: options, results and verdict.
 fn run_members(result: &ExplainedRun) -> Vec<Member> {
     let options = &result.options;
-    let bounds = compared(options).iter().map(|limits| {
-        let (per_op, median, maximum) = (limits.messages_per_op, limits.median, limits.maximum);
-        format!("[{},{per_op},{median},{maximum}]", string(limits.name))
-    });
-    let settings = settings(options)
-        .into_iter()
-        .map(|(name, value)| strings(&[name.into(), value]));
-    let target = result
-        .target_rows(false)
-        .into_iter()
-        .map(|row| strings(&[row.name.trim().into(), row.figure, row.remark]));
-    let optional = |figure: Option<String>| figure.map_or("null".into(), |text| string(&text));
+    let or_null = |text: Option<String>| text.map_or("null".into(), |text| string(&text));
+
     let faults = result.counts.faults.iter();
     let fault_times = faults.map(|fault| strings(&fault.format_times()));
     let interruptions = result.describe_interruptions().map(String::from);
-    let requests = result.counts.kinds.iter().map(|kind| {
-        let is_operation = kind.role != Role::SubRequest;
-        let (name, count) = (string(kind.name), kind.begun);
-        format!(r#"{{"name":{name},"count":{count},"is_operation":{is_operation}}}"#)
-    });
+    let target_rows = result
+        .notable_target_rows()
+        .into_iter()
+        .map(|row| strings(&[row.name.trim().into(), row.figure, row.remark]));
+    let settings = settings(options)
+        .into_iter()
+        .map(|(name, value)| strings(&[name.into(), value]));
+    let is_other_program = options.nodes.bin.is_some();
+
     vec![
         ("results", result.to_json().to_string()),
-        // The terminal's figures. Rounding those in `results` again could give others.
-        ("messages_per_op", optional(result.format_messages_per_op())),
-        ("availability", optional(result.format_availability())),
-        ("quiet_after", optional(result.format_quiet_after())),
+        // Figures as the terminal shows them. Those in `results` are already rounded, and rounding
+        // them again could give a different last digit.
+        ("messages_per_op", or_null(result.format_messages_per_op())),
+        ("availability", or_null(result.format_availability())),
+        ("quiet_after", or_null(result.format_quiet_after())),
+        // The table of faults.
         ("fault_times", list(fault_times)),
         ("fault_victims", strings(&result.fault_victims())),
         ("victims_heading", string(result.victims_heading())),
-        ("interruptions", optional(interruptions)),
+        ("interruptions", or_null(interruptions)),
+        // How the run went.
         ("outcome", string(result.outcome().label())),
         ("verdict", string(&result.verdict_line())),
-        ("kinds", list(requests)),
-        ("target_rows", list(target)),
+        ("kinds", list(result.counts.kinds.iter().map(encode_kind))),
+        ("target_rows", list(target_rows)),
         ("other_problems", strings(&result.unexplained_problems())),
+        // How the run was set up.
         ("command", string(&options.command_line())),
         ("settings", list(settings)),
-        ("limits", list(bounds)),
+        ("limits", list(compared(options).iter().map(encode_limits))),
         ("limits_apply", (!limits(options).is_empty()).to_string()),
-        ("foreign", options.nodes.bin.is_some().to_string()),
+        ("foreign", is_other_program.to_string()),
         ("program", string(&program(options))),
         ("node_count", options.nodes.count.to_string()),
         ("latency", options.network.latency.as_micros().to_string()),
     ]
+}
+
+/// How many requests of a kind were begun, and whether each is an operation of its own.
+fn encode_kind(kind: &KindCounts) -> String {
+    let is_operation = kind.role != Role::SubRequest;
+    let (name, count) = (string(kind.name), kind.begun);
+    format!(r#"{{"name":{name},"count":{count},"is_operation":{is_operation}}}"#)
+}
+
+/// A challenge's limits, such as `["3d",30,400,600]`.
+fn encode_limits(limits: &Limits) -> String {
+    let (per_op, median, maximum) = (limits.messages_per_op, limits.median, limits.maximum);
+    format!("[{},{per_op},{median},{maximum}]", string(limits.name))
 }
 
 /// The name of the program under test.

@@ -1,4 +1,7 @@
 //! Builds the report's explanations and finds the messages that carry each item, for any program.
+//!
+//! An *item* is anything that can be traced, such as a broadcast value or a node that stopped
+//! replying. Its *explanation* tells what happened to it, sentence by sentence.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -8,7 +11,7 @@ use super::lines::MAX_LINES;
 use super::pack::pack;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::causes::{self, Explainer};
+use crate::explain::causes::{self, Explainer, Explanation};
 use crate::recording::reader::{Files, Recorded};
 use crate::workloads::entry;
 
@@ -26,36 +29,49 @@ const MAX_CARRIERS: usize = 12_000_000;
 /// suffix.
 const LAST_READ: &str = ":read";
 
-/// The explanations and each item's messages; empty if the recording is too long or the workload
-/// has no explanations.
+/// The members of the report's data that let it trace items:
+///
+/// - `stories`: the explanations of the items that a reader is likely to pick.
+/// - `wrong_items`: the items that failed.
+/// - `carriers`: the messages that carry each item, if the program is not hubcast.
+/// - `lacks_traces`: set if a size limit cut the carriers short, or ruled out all three.
+///
+/// There are none if the recording cannot be read, or if the workload has no explanations.
 pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
     let Ok(files) = Files::read(dir) else {
         return Vec::new();
     };
-    let incomplete = ("lacks_traces", "true".to_owned());
+    let lacks_traces = ("lacks_traces", "true".to_owned());
     if files.size() > MAX_RECORDING {
-        return vec![incomplete];
+        return vec![lacks_traces];
     }
+
     let mut run = files.parse();
     run.consistency = result.options.consistency();
-    let Ok(all) = causes::explanations(&run) else {
+    let Ok(explainer) = causes::explanations(&run) else {
         return Vec::new();
     };
-    let packed = |json: &str| string(&pack(json));
-    let mut wrong = result.verdict.problems.items();
-    if wrong.is_empty() && !result.causes.is_empty() {
-        wrong = all.find_wrong_items();
+
+    // Some workloads' checkers cannot name the items that failed.
+    let mut wrong_items = result.verdict.problems.items();
+    if wrong_items.is_empty() && !result.causes.is_empty() {
+        wrong_items = explainer.find_wrong_items();
     }
-    let explanations = explain(&*all, &run, &likely_items(result, &wrong));
+    let items = likely_items(result, &wrong_items);
+    let explanations = explain(explainer.as_ref(), &run, &items);
     let mut members = vec![
-        ("stories", packed(&explanations)),
-        ("wrong_items", strings(&wrong)),
+        ("stories", string(&pack(&explanations))),
+        ("wrong_items", strings(&wrong_items)),
     ];
-    // The report already knows hubcast's message fields.
-    if result.options.nodes.bin.is_some() {
-        let (carriers, is_complete) = carriers(&*all, &run);
-        members.push(("carriers", packed(&carriers)));
-        members.extend((!is_complete).then_some(incomplete));
+
+    // The report's script finds the items in hubcast's messages by itself.
+    let is_other_program = result.options.nodes.bin.is_some();
+    if is_other_program {
+        let (carriers, is_complete) = carriers(explainer.as_ref(), &run);
+        members.push(("carriers", string(&pack(&carriers))));
+        if !is_complete {
+            members.push(lacks_traces);
+        }
     }
     members
 }
@@ -90,44 +106,65 @@ fn slowest_values(result: &ExplainedRun) -> Vec<String> {
     stable.iter().map(|item| item.value.to_string()).collect()
 }
 
-/// Explains as many of these items as fit. Each entry has the item, title, conclusion and
-/// sentences.
-fn explain(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
-    let (mut explained, mut length) = (Vec::new(), 0);
-    let silent = causes::silent_nodes(run);
+/// Explains as many of these items as fit, and returns the explanations as a JSON array.
+fn explain(explainer: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
+    let silent_nodes = causes::silent_nodes(run);
+    let mut explained = Vec::new();
+    let mut length = 0;
     for item in items {
-        let silent = silent
-            .iter()
-            .find(|explanation| explanation.item == *item)
-            .cloned()
-            .or_else(|| causes::explain_errors(run, item));
-        let subject = item.strip_suffix(LAST_READ).unwrap_or(item);
-        let Some(mut explanation) = silent.or_else(|| all.explain(subject).ok()) else {
+        let Some(mut explanation) = explain_item(explainer, run, &silent_nodes, item) else {
             continue;
         };
-        if subject != item {
-            explanation.item.clone_from(item);
-        }
         explanation.sentences.sort_by_key(|sentence| sentence.at);
         let start = explanation.sentences.first().map(|sentence| sentence.at);
-        let sentences = explanation
-            .sentences
-            .iter()
-            .map(|sentence| sentence_json(run, sentence));
-        let (item, title) = (string(&explanation.item), string(&explanation.title));
-        let conclusion = string(&explanation.paragraph());
-        let explanation = list([item, title, conclusion, list(sentences)]);
-        length += explanation.len();
+        let json = explanation_json(run, &explanation);
+
+        length += json.len();
         if length > MAX_EXPLANATIONS {
             break;
         }
-        explained.push((start, explanation));
+        explained.push((start, json));
     }
+
     // In chronological order, numbers differ less and so compress better.
     explained.sort();
-    list(explained.into_iter().map(|(_, explanation)| explanation))
+    list(explained.into_iter().map(|(_, json)| json))
 }
 
+/// Explains an item, which names one of the `silent_nodes` that stopped replying, or operations
+/// that went wrong, or else something that the workload's `explainer` knows.
+fn explain_item(
+    explainer: &dyn Explainer,
+    run: &Recorded<'_>,
+    silent_nodes: &[Explanation],
+    item: &str,
+) -> Option<Explanation> {
+    let last_reader = item.strip_suffix(LAST_READ);
+    let silent_node = silent_nodes.iter().find(|it| it.item == item).cloned();
+    let mut explanation = silent_node
+        .or_else(|| causes::explain_errors(run, item))
+        .or_else(|| explainer.explain(last_reader.unwrap_or(item)).ok())?;
+
+    // The script looks the explanation up with the suffix, which the explainer does not know.
+    if last_reader.is_some() {
+        explanation.item = item.to_owned();
+    }
+    Some(explanation)
+}
+
+/// Encodes an explanation as `[item, title, conclusion, sentences]`.
+fn explanation_json(run: &Recorded<'_>, explanation: &Explanation) -> String {
+    let sentences = explanation.sentences.iter();
+    list([
+        string(&explanation.item),
+        string(&explanation.title),
+        string(&explanation.paragraph()),
+        list(sentences.map(|sentence| sentence_json(run, sentence))),
+    ])
+}
+
+/// Encodes a sentence as `[time, node, message, is_arrival, words]`. The script expects -1 if there
+/// is no node or no message.
 fn sentence_json(run: &Recorded<'_>, sentence: &Sentence) -> String {
     let (at, words) = (sentence.at.as_micros(), string(&sentence.words));
     let node = sentence.node().map_or(-1, |node| node as i64);
@@ -137,10 +174,11 @@ fn sentence_json(run: &Recorded<'_>, sentence: &Sentence) -> String {
 }
 
 /// Lists each item with the messages that carry it. Also returns whether all items fit.
-fn carriers(all: &dyn Explainer, run: &Recorded<'_>) -> (String, bool) {
+fn carriers(explainer: &dyn Explainer, run: &Recorded<'_>) -> (String, bool) {
     let (mut entries, mut length) = (Vec::new(), 0);
-    for (index, item) in all.items().into_iter().enumerate() {
-        let lines = all
+    for (index, item) in explainer.items().into_iter().enumerate() {
+        // The report embeds only the start of a long recording.
+        let lines = explainer
             .carriers(index)
             .into_iter()
             .take_while(|&message| run.messages[message].body.offset() < MAX_LINES as u64)

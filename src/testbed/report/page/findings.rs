@@ -16,21 +16,23 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
         remarks.extend(result.describe_logged_error());
         remarks.extend(result.describe_cpu_usage());
     }
-    let problems = result.problem_texts();
-    let said = warnings.iter().chain(&problems);
-    remarks.retain(|remark| !said.clone().any(|text| remark.ends_with(text)));
 
-    let with_cause = |text: &String| {
-        let mut causes = result.causes.iter();
-        encode_warning(
-            text,
-            causes.position(|cause| result.warn_about(cause) == *text),
-        )
-    };
-    vec![
-        ("warnings", list(warnings.iter().map(with_cause))),
-        ("remarks", strings(&remarks)),
-    ]
+    // Leave out a remark that repeats a warning or a problem, even with a label in front.
+    let problems = result.problem_texts();
+    for text in warnings.iter().chain(&problems) {
+        remarks.retain(|remark| !remark.ends_with(text));
+    }
+
+    let warnings = warnings
+        .iter()
+        .map(|text| encode_warning(text, find_cause(result, text)));
+    vec![("warnings", list(warnings)), ("remarks", strings(&remarks))]
+}
+
+/// The index of the cause that this warning describes, if any.
+fn find_cause(result: &ExplainedRun, warning: &str) -> Option<usize> {
+    let mut causes = result.causes.iter();
+    causes.position(|cause| result.warn_about(cause) == warning)
 }
 
 /// The same members for a run that ended before it could be checked, and `has_ended_early`.

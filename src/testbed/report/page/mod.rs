@@ -142,37 +142,43 @@ fn write_early_end(
     fs::write(dir.join("report.html"), page)
 }
 
-/// Updates the `trace` commands in the report and the results of a run that has moved from `old` to `new`.
+/// Updates the `trace` commands in the report and the results of a run that has moved from `old` to
+/// `new`.
 ///
 /// # Errors
 ///
 /// If a file cannot be read or written.
 pub fn redirect_commands(old: &Path, new: &Path) -> io::Result<()> {
-    // A command ends with its line or its JSON string, or goes on with an item.
-    let unclosed = |json: String, end: &str| format!("{}{end}", &json[..json.len() - 1]);
-    let forms = |dir| {
-        let command = trace_command(dir);
-        let in_results = || Json::String(command.as_str().into()).to_string();
-        let in_data = || escape_for_script(&string(&command));
-        [
-            unclosed(in_results(), " "),
-            unclosed(in_data(), " "),
-            unclosed(in_data(), "\""),
-            escape_html(&command) + " ",
-            escape_html(&command) + "\n",
-        ]
-    };
-
     // The real Maelstrom's runs have no report, and an aborted run has no results.
     let paths = ["report.html", "results.json"].map(|name| new.join(name));
     for path in paths.iter().filter(|path| path.exists()) {
         let mut text = fs::read_to_string(path)?;
-        for (old, new) in zip(forms(old), forms(new)) {
-            text = text.replace(&old, &new);
+        for (old_form, new_form) in zip(command_forms(old), command_forms(new)) {
+            text = text.replace(&old_form, &new_form);
         }
         fs::write(path, text)?;
     }
     Ok(())
+}
+
+/// Each way in which the files spell the command that traces the run in `dir`.
+///
+/// A form includes the character after the path, so that `3d` does not match `3d-attempt-1`. That
+/// is a space before an item, or the end of the line or of the JSON string.
+fn command_forms(dir: &Path) -> [String; 5] {
+    let command = trace_command(dir);
+    let in_results = Json::String(command.as_str().into()).to_string();
+    let in_data = escape_for_script(&string(&command));
+    let in_text = escape_html(&command);
+
+    let without_closing_quote = |json: &str| json[..json.len() - 1].to_owned();
+    [
+        without_closing_quote(&in_results) + " ",
+        without_closing_quote(&in_data) + " ",
+        in_data,
+        format!("{in_text} "),
+        format!("{in_text}\n"),
+    ]
 }
 
 /// Renders a run's report. `others` are the optional members of its data.
@@ -188,7 +194,8 @@ fn title(options: &Options) -> String {
     format!("{}, {nodes}, seed {}", options.title(), options.seed)
 }
 
-/// Fills in the template's placeholders. `data` is JSON.
+/// Fills in the template's placeholders, and returns the finished HTML. `text` is the printed
+/// report or just the verdict, and `data` is JSON for the script.
 fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
     let header = style::header(program, "", r#"<span class="badge" id="badge"></span>"#);
     let program = escape_html(program);

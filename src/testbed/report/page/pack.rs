@@ -53,8 +53,10 @@ fn replace_numbers(text: &str) -> String {
         let is_plain = digits.len() <= MAX_DIGITS && (digits == "0" || !digits.starts_with('0'));
         match digits.parse::<i64>() {
             Ok(number) if is_plain => {
-                let last = std::mem::replace(&mut last_numbers[hash(before.as_bytes())], number);
-                let difference = number - last;
+                let slot = hash(before.as_bytes());
+                let difference = number - last_numbers[slot];
+                last_numbers[slot] = number;
+                // The lowest bit holds the sign: 3 becomes 6, and -3 becomes 5.
                 out += &(2 * difference.abs() - i64::from(difference < 0)).to_string();
             }
             _ => out.extend(["0", digits]),
@@ -64,36 +66,44 @@ fn replace_numbers(text: &str) -> String {
     out + rest
 }
 
-/// Replaces repeated text with back-references.
+/// Replaces repeated text with back-references. For example, `n3 event=suspect, n4 event=suspect`
+/// becomes the literal `n3 event=suspect, n4`, then "14 bytes from 18 bytes back".
 fn replace_repetitions(text: &str) -> String {
     let bytes = text.as_bytes();
-    // The last position of each `MIN_MATCH`-byte sequence, by hash. Hashes can collide, so the
-    // bytes are compared too.
-    let mut positions = vec![0; TABLE_SIZE];
     let mut packed = String::new();
     push_number(&mut packed, bytes.len());
-    // The literal is `new..at`, and the match is `at..end`.
-    let (mut new, mut end) = (0, 0);
-    for at in 0..(bytes.len() + 1).saturating_sub(MIN_MATCH) {
-        let entry = hash(&bytes[at..at + MIN_MATCH]);
-        let position = std::mem::replace(&mut positions[entry], at);
-        if at < end {
+
+    // Where each sequence of `MIN_MATCH` bytes was last seen, by hash. That is only a candidate for
+    // a match, because hashes can collide, and an unused slot points at the start.
+    let mut last_seen = vec![0; TABLE_SIZE];
+    // The text before this position has been packed.
+    let mut packed_until = 0;
+    for (at, sequence) in bytes.windows(MIN_MATCH).enumerate() {
+        let slot = hash(sequence);
+        let candidate = last_seen[slot];
+        last_seen[slot] = at;
+        if at < packed_until {
             continue;
         }
-        // Only ASCII is matched, so that no character is split.
-        let length = bytes[at..]
-            .iter()
-            .zip(&bytes[position..])
-            .take_while(|(own, other)| own == other && own.is_ascii())
-            .count();
-        if position < at && length >= MIN_MATCH {
-            push_step(&mut packed, &text[new..at], at - position, length);
-            end = at + length;
-            new = end;
+
+        let length = common_ascii_length(&bytes[at..], &bytes[candidate..]);
+        if candidate < at && length >= MIN_MATCH {
+            push_step(&mut packed, &text[packed_until..at], at - candidate, length);
+            packed_until = at + length;
         }
     }
-    push_step(&mut packed, &text[new..], 0, 0);
+
+    // The last step has only a literal.
+    push_step(&mut packed, &text[packed_until..], 0, 0);
     packed
+}
+
+/// How many leading bytes are the same. Only ASCII counts, so that a match splits no character.
+fn common_ascii_length(one: &[u8], other: &[u8]) -> usize {
+    one.iter()
+        .zip(other)
+        .take_while(|(one, other)| one == other && one.is_ascii())
+        .count()
 }
 
 fn push_step(packed: &mut String, literal: &str, distance: usize, length: usize) {

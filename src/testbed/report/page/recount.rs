@@ -28,24 +28,23 @@ pub fn recount(options: &Options, reason: &str, dir: &Path) -> io::Result<Explai
         };
 
         // The user may have given a node a name that starts with `c`.
-        let is_client = |end| {
-            let name = text_of(message, end);
-            name.starts_with('c') && !nodes.iter().any(|node| node == name)
-        };
-        let name = message.get("body").map_or("", |body| text_of(body, "type"));
-
-        if is_client("src") {
-            if let Some(kind) = kinds.iter_mut().find(|kind| kind.name == name) {
+        let is_client = |name: &str| name.starts_with('c') && !nodes.iter().any(|it| it == name);
+        if is_client(text_of(message, "src")) {
+            let request = message.get("body").map_or("", |body| text_of(body, "type"));
+            if let Some(kind) = kinds.iter_mut().find(|kind| kind.name == request) {
                 kind.begun += 1;
-                counts.ops += u64::from(kind.role != Role::SubRequest);
+                if kind.role != Role::SubRequest {
+                    counts.ops += 1;
+                }
             }
-        } else if !is_client("dest") {
+        } else if !is_client(text_of(message, "dest")) {
             counts.server.total += 1;
         }
         Ok(())
     })?;
 
-    // The outcomes are unknown, so the kinds must have no part in the verdict.
+    // `RunResult::new` checks how the requests of each kind ended. That is unknown here, so their
+    // counts are added only afterwards.
     let mut result = RunResult::new(options, counts, Verdict::default());
     result.counts.kinds = kinds;
     Ok(result.into())

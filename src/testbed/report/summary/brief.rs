@@ -1,10 +1,13 @@
 //! A failure in ranked parts, which a command then fits on [one screen](crate::support::screen).
+//!
+//! A part's [`Rank`] says how much it matters, and so what is left out if the screen is full.
+//! [`reasons`](super::reasons) explains the terms *finding*, *cause* and *reason*.
 
 use super::Layout;
 use super::reasons::Reason;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
-use crate::explain::causes::availability::ITEM as ERRORS;
+use crate::explain::causes::availability::ITEM as UNSUCCESSFUL_OPERATIONS;
 use crate::run::result::Outcome;
 use crate::support::failure::Failure;
 use crate::support::screen::{Part, Rank};
@@ -21,7 +24,7 @@ pub struct Brief {
 impl Brief {
     /// Splits the report of an aborted run into its first line, which is the reason, and the rest.
     pub fn split_abort(failure: &Failure, layout: Layout) -> (&str, Vec<Part>) {
-        Brief::split_report(&failure.text, |lines| layout.paragraph(2, 2, lines))
+        Brief::split_report(&failure.text, |lines| layout.indented(lines))
     }
 
     /// The same for a report's `text`. `lay_out` formats each part, and ends it with a newline.
@@ -53,93 +56,123 @@ impl ExplainedRun {
         }
     }
 
-    /// The verdict and the other problems.
+    /// The verdict's line, followed by a `problem:` line for each other reason.
     pub(super) fn rank_reasons(&self, layout: Layout) -> Vec<Part> {
         let outcome = self.outcome();
         let (summary, problems) = self.reasons();
-        let label = |label, text: &str| layout.labeled(outcome.style(), label, text);
-        let mut parts = vec![Rank::Verdict.of(label(outcome.label(), &summary))];
+        let labeled = |label, text: &str| layout.labeled(outcome.style(), label, text);
+        let mut parts = vec![Rank::Verdict.of(labeled(outcome.label(), &summary))];
 
-        // These would otherwise come as a surprise once the leading failure is fixed.
-        let lead = self.ranking().kinds().next();
-        let first_of = |is_wanted: fn(FindingKind) -> bool| {
-            let is_new = |it: &Reason| is_wanted(it.kind) && !lead.is_some_and(is_wanted);
-            problems.iter().position(is_new)
-        };
-        let surprises = [
-            first_of(|kind| kind == FindingKind::WrongReply),
-            first_of(|kind| kind == FindingKind::MissingData),
-            first_of(FindingKind::is_limit),
-            // The verdict is then about the machine, and this says what it may explain.
-            (outcome == Outcome::Inconclusive).then_some(0),
-        ];
-
+        let essential = self.find_essential_problems(&problems);
         for (index, problem) in problems.iter().enumerate() {
-            let is_surprise = surprises.contains(&Some(index));
-            let rank = if is_surprise {
+            let rank = if essential.contains(&index) {
                 Rank::Cause
             } else {
                 Rank::Detail
             };
-            parts.push(rank.of(label("problem", &problem.text)));
+            parts.push(rank.of(labeled("problem", &problem.text)));
         }
         parts
     }
 
-    /// The evidence in reading order. The ranks decide what is left out if the screen is full.
+    /// The indices of the problems that deserve a place even on a full screen.
+    fn find_essential_problems(&self, problems: &[Reason]) -> Vec<usize> {
+        // The first problem in each of these categories would come as a surprise once the leading
+        // failure is fixed, unless that failure is in the same category.
+        let categories: [fn(FindingKind) -> bool; 3] = [
+            |kind| kind == FindingKind::WrongReply,
+            |kind| kind == FindingKind::MissingData,
+            FindingKind::is_limit,
+        ];
+        let leading_kind = self.ranking().kinds().next();
+        let mut essential = Vec::new();
+        for is_in_category in categories {
+            if !leading_kind.is_some_and(is_in_category) {
+                essential.extend(problems.iter().position(|it| is_in_category(it.kind)));
+            }
+        }
+
+        // An inconclusive verdict is about the machine. The first problem says what went wrong.
+        if self.outcome() == Outcome::Inconclusive {
+            essential.push(0);
+        }
+        essential
+    }
+
+    /// What backs up the verdict, in reading order: the first cause, further evidence such as the
+    /// nodes' stderr, the other causes, general warnings, and a command to trace the failure.
     fn rank_evidence(&self, layout: Layout) -> Vec<Part> {
-        let mut evidence = Vec::new();
+        let warning = |rank: Rank, text: String| rank.of(layout.warning(&text));
         let causes = self.causes_to_show();
+
+        let mut evidence = Vec::new();
         if let Some(&(index, first)) = causes.first() {
-            // A count of unsuccessful operations says much the same as the reason.
-            let rank = if first.item == ERRORS {
+            // A count of unsuccessful operations says much the same as the verdict.
+            let rank = if first.item == UNSUCCESSFUL_OPERATIONS {
                 Rank::Detail
             } else {
                 Rank::Cause
             };
             let sentence = self.describe_cause(index, layout).map(|text| rank.of(text));
-            evidence = self.show_cause(first, sentence, layout);
+            evidence.extend(self.show_cause(first, sentence, layout));
         }
-        evidence.extend(self.quote_stderr(layout));
 
-        let warnings = self
-            .describe_flood()
-            .into_iter()
-            .chain(self.describe_unchecked_replies());
-        evidence.extend(warnings.map(|text| Rank::Cause.of(layout.warning(&text))));
+        evidence.extend(self.quote_stderr(layout));
+        if let Some(flood) = self.describe_flood() {
+            evidence.push(warning(Rank::Cause, flood));
+        }
+        for reply in self.describe_unchecked_replies() {
+            evidence.push(warning(Rank::Cause, reply));
+        }
         evidence.extend(self.closing_paragraphs(layout));
 
+        // The screen has room for one cause, so the others need `--verbose`.
         for &(index, cause) in causes.iter().skip(1) {
-            let rows = self.timeline_of(cause).map(|it| it.text(layout.width));
-            let parts = self.describe_cause(index, layout).into_iter().chain(rows);
-            evidence.extend(parts.map(|text| Rank::Verbose.of(text)));
+            if let Some(sentence) = self.describe_cause(index, layout) {
+                evidence.push(Rank::Verbose.of(sentence));
+            }
+            if let Some(timeline) = self.timeline_of(cause) {
+                evidence.push(Rank::Verbose.of(timeline.text(layout.width)));
+            }
         }
 
-        let low_load = self
-            .describe_slow_clients()
-            .filter(|_| self.options.maelstrom && !self.fails());
-        let delay = self.stall_warning().or(low_load);
-        evidence.extend(delay.map(|text| Rank::Cause.of(layout.warning(&text))));
-        let excess = self.describe_excess_messages();
-        evidence.extend(excess.map(|text| Rank::Detail.of(layout.warning(&text))));
-
-        evidence.extend(self.trace_commands().take(1).map(|it| Rank::Detail.of(it)));
+        if let Some(slowness) = self.warn_about_slowness() {
+            evidence.push(warning(Rank::Cause, slowness));
+        }
+        if let Some(excess) = self.describe_excess_messages() {
+            evidence.push(warning(Rank::Detail, excess));
+        }
+        if let Some(command) = self.trace_commands().next() {
+            evidence.push(Rank::Detail.of(command));
+        }
         evidence
     }
 
-    /// A cause's rows, then its `sentence`, then its facts.
+    /// Warns that the machine may have been too slow. On the real Maelstrom, a low rate of requests
+    /// is the sign of that.
+    fn warn_about_slowness(&self) -> Option<String> {
+        let is_rate_telling = self.options.maelstrom && !self.fails();
+        let low_rate = self.describe_slow_clients().filter(|_| is_rate_telling);
+        self.stall_warning().or(low_rate)
+    }
+
+    /// The rows of a cause's timeline, then its `sentence`, then the timeline's facts.
     pub fn show_cause(&self, cause: &Cause, sentence: Option<Part>, layout: Layout) -> Vec<Part> {
         let Some(timeline) = self.timeline_of(cause) else {
             return Vec::from_iter(sentence);
         };
         let mut parts = vec![Rank::Rows.of(timeline.rows_text(layout.width))];
         parts.extend(sentence);
-        let ranks = (0..timeline.facts.len()).map(|index| match timeline.specific_facts {
-            count if index < count => Rank::Detail,
-            _ => Rank::Verbose,
-        });
-        let facts = ranks.zip(timeline.fact_texts(layout.width));
-        parts.extend(facts.map(|(rank, text)| rank.of(text)));
+
+        for (index, fact) in timeline.fact_texts(layout.width).enumerate() {
+            let is_about_rows = index < timeline.specific_facts;
+            let rank = if is_about_rows {
+                Rank::Detail
+            } else {
+                Rank::Verbose
+            };
+            parts.push(rank.of(fact));
+        }
         parts
     }
 

@@ -7,7 +7,12 @@ use crate::support::words::plural;
 use crate::workloads::{Role, quantile};
 
 impl ExplainedRun {
-    /// Outcomes and reply times for each kind of operation.
+    /// A table of the outcomes and reply times for each kind of operation:
+    ///
+    /// ```text
+    /// operation                    ok  failed  unknown   median reply  slowest reply
+    /// reads                      1027       0        0         0.2 ms         1.5 ms
+    /// ```
     pub(super) fn operations_table(&self) -> String {
         let row = |[name, ok, failed, unknown, median, max]: [&str; 6]| {
             format!("{name:<23}{ok:>8}{failed:>8}{unknown:>9}{median:>15}{max:>15}\n")
@@ -20,42 +25,44 @@ impl ExplainedRun {
             "median reply",
             "slowest reply",
         ]);
+
         for kind in &self.counts.kinds {
+            // The only optional kind is a client's crash, which sends no request.
             if kind.role == Role::Optional {
                 continue;
             }
-            let (outcomes, sorted) = (kind.outcomes, kind.sorted_latency());
-            let time = |p| {
-                quantile(&sorted, p).map_or("-".into(), |time| {
-                    format!("{:.1} ms", time.as_secs_f64() * 1e3)
-                })
+            let latencies = kind.sorted_latency();
+            let reply_time = |fraction| match quantile(&latencies, fraction) {
+                Some(time) => format!("{:.1} ms", time.as_secs_f64() * 1e3),
+                None => "-".into(),
             };
             text += &row([
                 &plural_name(kind.name),
-                &outcomes.ok.to_string(),
-                &outcomes.failed.to_string(),
-                &outcomes.indeterminate.to_string(),
-                &time(0.5),
-                &time(1.0),
+                &kind.outcomes.ok.to_string(),
+                &kind.outcomes.failed.to_string(),
+                &kind.outcomes.indeterminate.to_string(),
+                &reply_time(0.5),
+                &reply_time(1.0),
             ]);
         }
         text
     }
 
-    /// Counts of messages, link events, stale reads and replaced clients. Zeros are left out.
+    /// Counts of messages, link events, stale reads and replaced clients, each in its own sentence.
+    /// Zeros are left out. For example:
+    ///
+    /// ```text
+    /// messages: 3100 deltas, 12 of them without new items, 25 standalone acks
+    /// 900 values missed by a read while still propagating
+    /// the last message between nodes was sent 1.20 s after the last operation
+    /// ```
     pub(super) fn counters(&self, layout: Layout) -> String {
         let counts = &self.counts;
-        let list = |label: &str, mut parts: Vec<String>| match parts.first_mut() {
-            Some(first) => {
-                first.insert_str(0, label);
-                layout.list(&parts)
-            }
-            None => String::new(),
-        };
-
         let mut text = String::new();
+
         // Other programs have their own message types.
-        if self.options.nodes.bin.is_none() {
+        let is_hubcast = self.options.nodes.bin.is_none();
+        if is_hubcast {
             let server = counts.server;
             let kinds = nonzero(&[
                 (server.delta, "deltas"),
@@ -63,7 +70,7 @@ impl ExplainedRun {
                 (server.ack, "standalone acks"),
                 (server.sync, "digests"),
             ]);
-            text += &list("messages: ", kinds);
+            text += &labeled_list("messages: ", kinds, layout);
         }
 
         let links = counts
@@ -71,7 +78,7 @@ impl ExplainedRun {
             .iter()
             .filter(|&(_, &count)| count != 0)
             .map(|(name, count)| format!("{count} {name}"));
-        text += &list("link counters: ", links.collect());
+        text += &labeled_list("link counters: ", links.collect(), layout);
 
         if self.verdict.stale() > 0 {
             let stale = plural(self.verdict.stale(), self.verdict.item);
@@ -93,7 +100,18 @@ impl ExplainedRun {
                 "the last message between nodes was sent {time} after the last operation"
             ));
         }
-        text.extend(self.stall_note().map(|note| layout.sentence(&note)));
+        if let Some(note) = self.stall_note() {
+            text += &layout.sentence(&note);
+        }
         text
     }
+}
+
+/// Lists `parts` after `label`. Returns an empty string if there are none.
+fn labeled_list(label: &str, mut parts: Vec<String>, layout: Layout) -> String {
+    let Some(first) = parts.first_mut() else {
+        return String::new();
+    };
+    first.insert_str(0, label);
+    layout.list(&parts)
 }

@@ -14,61 +14,55 @@ const MAX_NAMED: usize = 2;
 /// The label of the last row.
 const MEDIAN: &str = "median";
 
+/// The cells of one row, from left to right.
+#[derive(Debug, Default)]
+struct Row {
+    name: String,
+    from: String,
+    to: String,
+    recovery: String,
+    reached: String,
+    took: String,
+    victims: String,
+}
+
 impl ExplainedRun {
-    /// One row per fault. `--verbose` adds the median, and how values spread during each fault.
+    /// A table with one row per fault. `--verbose` adds the median recovery time, and two columns
+    /// on how values spread during each fault.
+    ///
+    /// ```text
+    /// partition          from      to  recovered in  cut off
+    /// one-way           1.0 s   2.0 s        300 ms  12 nodes from the rest, one way
+    /// majorities-ring   1.0 s   2.0 s        300 ms  each node from 12 peers
+    /// ```
     pub(super) fn faults_table(&self, layout: Layout) -> String {
-        let faults = &self.counts.faults;
-        // If there is only one type of fault, name it in the header instead of in every row.
-        let only = match self.options.faults.types[..] {
-            [only] => Some(only),
-            _ => None,
-        };
-        let heading = only.map_or("fault", FaultType::name);
-        let name = |fault: &Fault| match only {
-            Some(_) => fault.kind.to_owned(),
-            None => format!("{} {}", fault.fault_type.name(), fault.kind),
-        };
-
-        let widths = faults.iter().map(|fault| name(fault).len());
-        let width = widths.fold(heading.len().max(MEDIAN.len()), usize::max);
-        // Short faults leave no time to measure the spread.
-        let has_spread = layout.is_verbose && faults.iter().any(|fault| fault.accepted > 0);
-        let row = |[name, from, to, recovery, reached, took, who]: [&str; 7]| {
-            let mut row = format!("{name:<width$} {from:>7} {to:>7} {recovery:>13}");
-            if has_spread {
-                row += &format!(" {reached:>8} {took:>12}");
-            }
-            append_last_cell(&row, who, layout)
-        };
-
-        let who = self.victims_heading();
-        let mut text = row([
-            heading,
-            "from",
-            "to",
-            "recovered in",
-            "reached",
-            "took",
-            who,
-        ]);
-
-        for (fault, who) in faults.iter().zip(self.fault_victims()) {
-            let [from, to, recovery] = fault.format_times();
-            text += &row([
-                &name(fault),
-                &from,
-                &to,
-                &recovery,
-                &reached(fault),
-                &took(fault),
-                &who,
-            ]);
-        }
+        let mut rows = self.fault_rows();
         if layout.is_verbose
             && let Some(median) = self.median_recovery()
         {
-            let median = format!("{} ms", median.as_millis());
-            text += &row([MEDIAN, "", "", &median, "", "", ""]);
+            rows.push(Row {
+                name: MEDIAN.into(),
+                recovery: format!("{} ms", median.as_millis()),
+                ..Row::default()
+            });
+        }
+
+        // Short faults leave no time to measure the spread.
+        let is_spread_measured = self.counts.faults.iter().any(|fault| fault.accepted > 0);
+        let has_spread = layout.is_verbose && is_spread_measured;
+        let name_lengths = rows.iter().map(|row| row.name.len());
+        let name_width = name_lengths.fold(MEDIAN.len(), usize::max);
+
+        let mut text = String::new();
+        for row in rows {
+            let mut line = format!(
+                "{:<name_width$} {:>7} {:>7} {:>13}",
+                row.name, row.from, row.to, row.recovery
+            );
+            if has_spread {
+                line += &format!(" {:>8} {:>12}", row.reached, row.took);
+            }
+            text += &append_last_cell(&line, &row.victims, layout);
         }
 
         if let Some(note) = self.describe_interruptions() {
@@ -84,6 +78,42 @@ impl ExplainedRun {
             text += &layout.sentence("took: their median and maximum time");
         }
         text
+    }
+
+    /// The row of headings, followed by one row per fault.
+    fn fault_rows(&self) -> Vec<Row> {
+        // If there is only one type of fault, name it in the heading instead of in every row.
+        let only_type = match self.options.faults.types[..] {
+            [only] => Some(only),
+            _ => None,
+        };
+        let mut rows = vec![Row {
+            name: only_type.map_or("fault", FaultType::name).into(),
+            from: "from".into(),
+            to: "to".into(),
+            recovery: "recovered in".into(),
+            reached: "reached".into(),
+            took: "took".into(),
+            victims: self.victims_heading().into(),
+        }];
+
+        for (fault, victims) in self.counts.faults.iter().zip(self.fault_victims()) {
+            let name = match only_type {
+                Some(_) => fault.kind.to_owned(),
+                None => format!("{} {}", fault.fault_type.name(), fault.kind),
+            };
+            let [from, to, recovery] = fault.format_times();
+            rows.push(Row {
+                name,
+                from,
+                to,
+                recovery,
+                reached: reached(fault),
+                took: took(fault),
+                victims,
+            });
+        }
+        rows
     }
 
     /// The heading of the column with the [`fault_victims`](Self::fault_victims).

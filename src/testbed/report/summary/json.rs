@@ -19,26 +19,13 @@ impl ExplainedRun {
         self.to_json_with_verdict(self.outcome().label())
     }
 
-    /// The results under another label, for a run that ended before it could be checked.
+    /// The same as [`to_json`](Self::to_json), with `verdict` as the label, such as `PASS`. A run
+    /// that ended before it could be checked needs a label of its own.
     pub fn to_json_with_verdict(&self, verdict: &str) -> Json<'static> {
         let counts = &self.counts;
         let options = &self.options;
 
-        let stable = self.stable_latency.map(|values| {
-            let names = QUANTILES.iter().map(|(name, _)| *name);
-            object(names.zip(values.map(int)))
-        });
-        let availability = self
-            .availability
-            .map(|part| Json::Number(format!("{:.5}", floor(part, 5)).into()));
-        let links = counts
-            .links
-            .iter()
-            .map(|(name, count)| (&**name, Json::Int(*count)));
         let lost = self.verdict.lost.iter().map(|&value| Json::Int(value));
-        let limits = compared(options)
-            .iter()
-            .map(|each| (each.name, is_met(self.outcome_under(each))));
         let models = options.consistency();
         let models = models.map(|models| array(models.names().into_iter().map(string)));
         let broadcasts = counts.kinds.iter().find(|kind| kind.name == "broadcast");
@@ -61,24 +48,24 @@ impl ExplainedRun {
             ("broadcasts", int(broadcasts.map_or(0, |kind| kind.begun))),
             ("timeouts", int(counts.timeouts.len() as u64)),
             ("operations", self.operations_json()),
-            ("availability", or_null(availability)),
+            ("availability", self.availability_json()),
             ("msgs_per_op", or_null(self.messages_per_op.map(float))),
             ("server_messages", self.server_json()),
-            ("links", object(links)),
+            ("links", self.links_json()),
             ("quiet_after_ms", ms(self.quiet_after())),
-            ("stable_latency_ms", or_null(stable)),
+            ("stable_latency_ms", self.stable_latency_json()),
             ("client_latency_ms", object(latencies)),
-            // What became of the items, and the faults that they met.
+            // What became of the items, such as broadcast values, and the faults that they met.
             ("item", string(self.verdict.item)),
             ("lost", array(lost)),
             ("stale", int(self.verdict.stale() as u64)),
             ("never_read", int(self.verdict.never_read as u64)),
-            ("faults", self.faults_json(None)),
-            ("partitions", self.faults_json(Some(FaultType::Partition))),
+            ("faults", self.faults_json()),
+            ("partitions", self.partitions_json()),
             ("median_recovery_ms", ms(self.median_recovery())),
             // The verdict and its reasons.
             ("promise", self.target_json()),
-            ("limits", object(limits)),
+            ("limits", self.limits_json()),
             ("stalls", self.stalls_json()),
             ("latency_judged", Json::Bool(self.is_latency_conclusive())),
             ("problems", strings(&self.problem_texts())),
@@ -188,34 +175,70 @@ impl ExplainedRun {
         ])
     }
 
-    /// All faults, or only faults of one type. Other programs rely on the list of partitions.
-    /// [`spread`](crate::run::spread) defines `given`, `reached` and the two times.
-    fn faults_json(&self, only: Option<FaultType>) -> Json<'static> {
-        let is_listed = |fault: &&Fault| only.is_none_or(|only| fault.fault_type == only);
-        array(self.counts.faults.iter().filter(is_listed).map(|fault| {
-            let end = fault.end.map(|end| float(end.as_secs_f64()));
+    /// Every fault, with its type and the nodes that it killed or paused.
+    fn faults_json(&self) -> Json<'static> {
+        array(self.counts.faults.iter().map(|fault| {
             let nodes = fault.nodes.iter().map(|&node| int(node as u64));
-            let target = [
+            let mut members = vec![
                 ("fault", string(fault.fault_type.name())),
                 ("nodes", array(nodes)),
             ];
-            let row = [
-                ("kind", string(fault.kind)),
-                ("start_s", float(fault.start.as_secs_f64())),
-                ("end_s", or_null(end)),
-                ("recovery_ms", ms(fault.recovery)),
-                ("given", int(fault.accepted as u64)),
-                ("reached", int(fault.spread_times.len() as u64)),
-                ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),
-                ("spread_max_ms", ms(quantile(&fault.spread_times, 1.0))),
-            ];
-
-            match only {
-                Some(_) => object(row),
-                None => object(target.into_iter().chain(row)),
-            }
+            members.extend(fault_members(fault));
+            object(members)
         }))
     }
+
+    /// Only the partitions. Other programs rely on this list.
+    fn partitions_json(&self) -> Json<'static> {
+        let faults = self.counts.faults.iter();
+        let partitions = faults.filter(|fault| fault.fault_type == FaultType::Partition);
+        array(partitions.map(|fault| object(fault_members(fault))))
+    }
+
+    /// The quantiles of the stable latency, or `null` if it was not measured.
+    fn stable_latency_json(&self) -> Json<'static> {
+        let Some(latencies) = self.stable_latency else {
+            return Json::Null;
+        };
+        let names = QUANTILES.iter().map(|(name, _)| *name);
+        object(names.zip(latencies.map(int)))
+    }
+
+    /// The share of operations that succeeded, or `null` if it is unknown. It is rounded down, so
+    /// that only a run without failures gets 1.
+    fn availability_json(&self) -> Json<'static> {
+        match self.availability {
+            Some(share) => Json::Number(format!("{:.5}", floor(share, 5)).into()),
+            None => Json::Null,
+        }
+    }
+
+    fn links_json(&self) -> Json<'static> {
+        let counters = self.counts.links.iter();
+        object(counters.map(|(name, count)| (name.as_ref(), Json::Int(*count))))
+    }
+
+    /// Whether the run meets each challenge's limits, such as `{"3d":null,"3e":true}`.
+    fn limits_json(&self) -> Json<'static> {
+        let challenges = compared(&self.options).iter();
+        object(challenges.map(|limits| (limits.name, is_met(self.outcome_under(limits)))))
+    }
+}
+
+/// A fault's kind, times and measurements. [`spread`](crate::run::spread) defines `given`,
+/// `reached` and the last two times.
+fn fault_members(fault: &Fault) -> [(&'static str, Json<'static>); 8] {
+    let end = fault.end.map(|end| float(end.as_secs_f64()));
+    [
+        ("kind", string(fault.kind)),
+        ("start_s", float(fault.start.as_secs_f64())),
+        ("end_s", or_null(end)),
+        ("recovery_ms", ms(fault.recovery)),
+        ("given", int(fault.accepted as u64)),
+        ("reached", int(fault.spread_times.len() as u64)),
+        ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),
+        ("spread_max_ms", ms(quantile(&fault.spread_times, 1.0))),
+    ]
 }
 
 /// The maximum number of stalls listed in `results.json`.

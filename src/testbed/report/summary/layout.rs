@@ -65,32 +65,21 @@ impl Layout {
         text
     }
 
-    /// Indents and wraps one line. JSON breaks after a comma where possible. Other text breaks only
-    /// at spaces, so that paths stay intact.
+    /// Wraps one line. Its first piece is indented by `first` columns, the others by `rest`.
     fn indent(self, first: usize, rest: usize, mut line: &str) -> String {
-        let (mut text, mut indent) = (String::new(), first);
-        while let Some((limit, _)) = line
-            .char_indices()
-            .nth(self.width.saturating_sub(indent).max(1))
-        {
-            let space = if line[limit..].starts_with(' ') {
-                Some(limit)
-            } else {
-                line[..limit].rfind(' ')
-            };
-            let word = line.find(' ').unwrap_or(line.len());
-            let end = space.unwrap_or(if line[..word].contains('"') {
-                line[..limit].rfind(',').map_or(limit, |comma| comma + 1)
-            } else {
-                word
-            });
-            if end == line.len() {
-                break;
-            }
+        let mut text = String::new();
+        let mut indent = first;
+        while let Some(end) = find_break(line, self.width.saturating_sub(indent).max(1)) {
             text += &format!("{:indent$}{}\n", "", line[..end].trim_end());
-            (line, indent) = (line[end..].trim_start(), rest);
+            line = line[end..].trim_start();
+            indent = rest;
         }
         text + &format!("{:indent$}{line}\n", "")
+    }
+
+    /// Wraps a paragraph whose lines are all indented by two columns.
+    pub fn indented(self, text: &str) -> String {
+        self.paragraph(2, 2, text)
     }
 
     /// Wraps a sentence that starts at the left margin.
@@ -110,18 +99,43 @@ impl Layout {
 
     /// Joins `parts` with commas, and wraps between them unless one is too long for a line.
     pub fn list(self, parts: &[String]) -> String {
+        const NO_BREAK_SPACE: &str = "\u{a0}";
+        // A part shares its line with an indent of two columns and a comma.
+        let fits = |part: &str| part.chars().count() + 3 <= self.width;
         let unbreakable: Vec<String> = parts
             .iter()
             .map(|part| {
-                if part.chars().count() + 3 > self.width {
-                    part.clone()
+                if fits(part) {
+                    part.replace(' ', NO_BREAK_SPACE)
                 } else {
-                    part.replace(' ', "\u{a0}")
+                    part.clone()
                 }
             })
             .collect();
         self.sentence(&unbreakable.join(", "))
-            .replace('\u{a0}', " ")
+            .replace(NO_BREAK_SPACE, " ")
+    }
+}
+
+/// The byte offset at which to break a line that has room for `columns` characters. Returns `None`
+/// if the line fits, or cannot be broken.
+fn find_break(line: &str, columns: usize) -> Option<usize> {
+    let (limit, next) = line.char_indices().nth(columns)?;
+    if next == ' ' {
+        return Some(limit);
+    }
+    if let Some(space) = line[..limit].rfind(' ') {
+        return Some(space);
+    }
+
+    // The first word is too long. JSON breaks after a comma where possible. Any other word stays
+    // whole, so that paths stay intact.
+    let word_end = line.find(' ');
+    let is_json = line[..word_end.unwrap_or(line.len())].contains('"');
+    if is_json {
+        Some(line[..limit].rfind(',').map_or(limit, |comma| comma + 1))
+    } else {
+        word_end
     }
 }
 

@@ -1,11 +1,20 @@
-//! Words a run's [ranking](crate::run::result::Ranking), with the causes that its recording shows.
+//! Chooses the sentences that say why a run did not pass.
+//!
+//! Three things are involved:
+//!
+//! - A [*finding*](crate::run::result::Finding) is what a check noticed, such as that values were
+//!   lost. The run's [ranking](crate::run::result::Ranking) orders the findings.
+//! - A [*cause*](Cause) is what the recording shows about why that happened, such as that a message
+//!   was dropped and not sent again. It usually traces one *item*, such as a value, as an example.
+//! - A [*reason*](Reason) is a sentence after `FAIL:` or `problem:`. It has the words of a finding,
+//!   or those of a cause that says more.
 
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::run::result::{Outcome, Ranked};
 use crate::workloads::FindingKind;
 
-/// A ranked finding, as the screen states it.
+/// A sentence that says why the run did not pass.
 #[derive(Clone, Debug)]
 pub struct Reason {
     pub kind: FindingKind,
@@ -13,21 +22,28 @@ pub struct Reason {
     pub text: String,
     /// The index of the cause that `text` quotes, which need not be printed again.
     pub cause: Option<usize>,
-    /// Whether a cause says it better, with an item as its example.
+    /// Whether this is about items that failed, and a cause's own paragraph covers such items. The
+    /// screen then usually leaves this reason out.
     is_superseded: bool,
 }
 
 impl ExplainedRun {
-    /// The reasons that have this outcome, the leading one first.
+    /// The reasons that have this outcome, the leading one first. Superseded ones are left out,
+    /// unless the verdict needs one as its first line.
     pub(super) fn reasons_with(&self, outcome: Outcome) -> Vec<Reason> {
-        let mut reasons = self.quote_causes();
+        let mut reasons = self.all_reasons();
         reasons.retain(|reason| reason.outcome == outcome);
 
-        // The verdict needs a first line, even if a cause will say more.
-        let mut is_first = reasons.iter().all(|reason| reason.is_superseded);
-        is_first |= reasons.first().is_some_and(|it| !it.kind.may_be_slowness());
-        reasons.retain(|reason| std::mem::take(&mut is_first) || !reason.is_superseded);
-        reasons
+        // The verdict needs a first line, even if a cause will say more. And a bug that no slow
+        // machine can explain keeps the lead.
+        let is_all_superseded = reasons.iter().all(|reason| reason.is_superseded);
+        let is_led_by_bug = reasons.first().is_some_and(|it| !it.kind.may_be_slowness());
+        let needs_first = is_all_superseded || is_led_by_bug;
+
+        let mut rest = reasons.into_iter();
+        let first = rest.next().filter(|it| needs_first || !it.is_superseded);
+        let others = rest.filter(|it| !it.is_superseded);
+        first.into_iter().chain(others).collect()
     }
 
     /// Whether this note or warning has become one of the run's reasons.
@@ -57,69 +73,70 @@ impl ExplainedRun {
         self.has_cause(kind) || (kind.may_be_slowness() && !self.causes.is_empty())
     }
 
-    /// One reason per finding, in the words of a cause where the recording has shown more.
-    fn quote_causes(&self) -> Vec<Reason> {
-        let state = |Ranked { finding, outcome }| Reason {
+    /// The run's reasons, most important first. Each finding starts as a reason in its own words.
+    /// Causes that say more then replace some of them, or go before them.
+    fn all_reasons(&self) -> Vec<Reason> {
+        let to_reason = |Ranked { finding, outcome }| Reason {
             kind: finding.kind,
             outcome,
             is_superseded: finding.is_about_items() && self.has_cause_for(finding.kind),
             text: finding.text,
             cause: None,
         };
-        let mut reasons: Vec<Reason> = self.ranking().findings.into_iter().map(state).collect();
+        let findings = self.ranking().findings;
+        let mut reasons: Vec<Reason> = findings.into_iter().map(to_reason).collect();
 
         for (index, cause) in self.causes.iter().enumerate() {
             if cause.is_about_input() {
+                // A node stopped reading its input, or the nodes were flooded. The headline is the
+                // cause's whole paragraph. Late replies only follow from it, so they are left out.
                 replace_kind(&mut reasons, cause, index, cause.headline());
-                // These are why the replies were late.
                 reasons.retain(|reason| reason.kind != FindingKind::LateReply);
             } else if cause.is_about_ignored_node() {
-                replace_kind(
-                    &mut reasons,
-                    cause,
-                    index,
-                    cause.why.trim_end_matches('.').into(),
-                );
+                // The testbed stopped reading a node after a late reply or a malformed line.
+                let without_full_stop = cause.why.trim_end_matches('.');
+                replace_kind(&mut reasons, cause, index, without_full_stop.into());
             }
         }
-        self.quote_witness(&mut reasons);
+
+        self.lead_with_broken_rule(&mut reasons);
         reasons
     }
 
-    /// Puts the first rule that has a *witness*, a few operations that together break it, ahead of
-    /// the other findings of its kind. The timeline then backs up the line above it.
-    fn quote_witness(&self, reasons: &mut Vec<Reason>) {
+    /// Finds the first cause that shows a checker's rule being broken, and states that rule ahead
+    /// of the other reasons of its kind. The cause's timeline then backs up the line above it.
+    fn lead_with_broken_rule(&self, reasons: &mut Vec<Reason>) {
         let mut causes = self.causes.iter().enumerate();
-        let Some((index, cause, (id, rule))) =
-            causes.find_map(|(index, cause)| Some((index, cause, cause.rule()?)))
-        else {
+        let with_rule = causes.find_map(|(index, cause)| Some((index, cause, cause.rule()?)));
+        let Some((cause_index, cause, (problem, rule))) = with_rule else {
             return;
         };
-        let Some(first) = reasons.iter().position(|it| it.kind == cause.kind) else {
+        let Some(first_of_kind) = reasons.iter().position(|it| it.kind == cause.kind) else {
             return;
         };
 
-        // Prefer the checker's own summary of the problem, if it is on the screen anyway.
-        let summary = id.and_then(|id| self.verdict.problems.summary_of(id));
-        let is_same = |it: &Reason| !it.is_superseded && Some(&it.text) == summary.as_ref();
-        let quoted = Reason {
+        let mut lead = Reason {
+            kind: cause.kind,
+            outcome: reasons[first_of_kind].outcome,
             text: format!("{rule}{}", cause.others),
-            cause: Some(index),
+            cause: Some(cause_index),
             is_superseded: false,
-            ..reasons[first]
         };
-        let quoted = match reasons.iter().position(is_same) {
-            Some(same) => Reason {
-                text: reasons.remove(same).text,
-                ..quoted
-            },
-            None => quoted,
-        };
-        reasons.insert(first.min(reasons.len()), quoted);
+
+        // If the checker's own summary of the problem would be on the screen anyway, move it up
+        // instead of saying the same thing twice.
+        let summary = problem.and_then(|id| self.verdict.problems.summary_of(id));
+        let is_summary = |it: &Reason| !it.is_superseded && Some(&it.text) == summary.as_ref();
+        if let Some(position) = reasons.iter().position(is_summary) {
+            let moved = reasons.remove(position);
+            lead.text = moved.text;
+        }
+        reasons.insert(first_of_kind.min(reasons.len()), lead);
     }
 }
 
-/// Replaces the findings of a cause's kind with `text`, its one sentence about them all.
+/// Replaces the reasons of a cause's kind with `text`, its one sentence about them all. `index` is
+/// the cause's index. Reasons that already quote a cause stay.
 fn replace_kind(reasons: &mut Vec<Reason>, cause: &Cause, index: usize, text: String) {
     let is_replaced = |reason: &Reason| reason.kind == cause.kind && reason.cause.is_none();
     if let Some(first) = reasons.iter_mut().find(|reason| is_replaced(reason)) {

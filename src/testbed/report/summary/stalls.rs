@@ -11,14 +11,16 @@ impl ExplainedRun {
     /// Warns about stalls that explain something, unless the verdict itself is about them.
     pub fn stall_warning(&self) -> Option<String> {
         let ranking = self.ranking();
+        if ranking.is_spoilt_by_stalls() {
+            return None;
+        }
+
         let excused = ranking
             .findings
             .iter()
             .find(|it| it.outcome == Outcome::Inconclusive);
         let is_inconclusive = |it: &Limits| self.outcome_under(it) == Outcome::Inconclusive;
-
         let consequence = match (excused, ranking.outcome()) {
-            _ if ranking.is_spoilt_by_stalls() => return None,
             (Some(it), Outcome::Fail) if it.finding.kind.is_limit() => {
                 "may explain a missed limit, but not the failure below"
             }

@@ -7,6 +7,10 @@ use crate::support::screen::{Part, Rank};
 use crate::support::terminal::strip_controls;
 use crate::workloads::FindingKind;
 
+/// The indent of quoted lines, in columns. The [screen](crate::support::screen) recognises a
+/// quotation by it.
+const QUOTE_INDENT: usize = 4;
+
 impl ExplainedRun {
     /// Reports the first data race that Go's race detector found.
     pub fn describe_race(&self) -> Option<String> {
@@ -16,68 +20,82 @@ impl ExplainedRun {
         })
     }
 
-    /// The paragraphs about stuck goroutines and a logged error.
+    /// The paragraphs about what stderr shows: stuck goroutines, a logged error and the message
+    /// that preceded a crash, or else an excerpt from a log.
     pub(super) fn findings_in_stderr(&self, layout: Layout) -> Vec<Part> {
-        let show = |text: Option<String>, is_cause| {
-            let rank = if is_cause { Rank::Cause } else { Rank::Detail };
-            text.map(|text| rank.of(layout.paragraph(2, 2, &text)))
-        };
+        let paragraph = |rank: Rank, text: String| rank.of(layout.indented(&text));
         let ranking = self.ranking();
         if ranking.is_spoilt_by_stalls() {
-            // A deadlock causes timeouts on a busy machine too.
-            let may_be_deadlocked = self.diagnoses().any(|(_, it)| it.has_local_wait());
-            let stuck = self
-                .describe_stuck_goroutines()
-                .filter(|_| may_be_deadlocked);
-            let findings = [stuck, self.describe_uncaught_exception()];
-            return findings
-                .into_iter()
-                .filter_map(|it| show(it, true))
-                .collect();
+            let bugs = self.describe_bugs_despite_stalls().into_iter();
+            return bugs.map(|text| paragraph(Rank::Cause, text)).collect();
         }
 
-        // Next to other evidence, a finding may be beside the point.
-        let is_main = self.causes.first().is_none_or(|cause| cause.is_hang);
-        let has_exception = self.describe_exception(Severity::Logged).is_some();
-        let has_no_wrong_reply = !ranking.has(FindingKind::WrongReply);
+        // Stderr is the main evidence if the recording shows no cause, or only that requests timed
+        // out. Otherwise it may be beside the point, and is then a detail that can be left out.
+        let is_main_evidence = self.causes.first().is_none_or(|cause| cause.is_hang);
+        let rank_of = |is_relevant: bool| {
+            if is_main_evidence || is_relevant {
+                Rank::Cause
+            } else {
+                Rank::Detail
+            }
+        };
 
-        let stuck = show(
-            self.describe_stuck_goroutines(),
-            is_main || has_no_wrong_reply,
-        );
-        let error = show(self.describe_logged_error(), is_main || has_exception);
-        let message = show(self.describe_message_before_crash(), true);
-        let log = self.quote_log(layout);
-        [stuck, error, message, log].into_iter().flatten().collect()
+        let mut parts = Vec::new();
+        if let Some(stuck) = self.describe_stuck_goroutines() {
+            // Being stuck can explain what is missing, but not a wrong reply.
+            let may_explain_failure = !ranking.has(FindingKind::WrongReply);
+            parts.push(paragraph(rank_of(may_explain_failure), stuck));
+        }
+        if let Some(error) = self.describe_logged_error() {
+            let is_likely_bug = self.find_exception(Severity::Logged).is_some();
+            parts.push(paragraph(rank_of(is_likely_bug), error));
+        }
+        if let Some(message) = self.describe_message_before_crash() {
+            parts.push(paragraph(Rank::Cause, message));
+        }
+        parts.extend(self.quote_log(layout));
+        parts
     }
 
-    /// Names a node's log, and quotes it unless it is long. `None` if a parser has found something
-    /// better.
+    /// Describes the signs of a bug that matter even if a busy machine explains the failure: a
+    /// possible deadlock, which causes timeouts on any machine, and an uncaught exception.
+    fn describe_bugs_despite_stalls(&self) -> Vec<String> {
+        let mut bugs = Vec::new();
+        let may_be_deadlocked = self.diagnoses().any(|(_, it)| it.has_local_wait());
+        if may_be_deadlocked {
+            bugs.extend(self.describe_stuck_goroutines());
+        }
+        bugs.extend(self.describe_uncaught_exception());
+        bugs
+    }
+
+    /// Names a node's log, and quotes it unless it is long. Returns `None` if stderr shows a race,
+    /// stuck goroutines or an error, which say more than an excerpt would.
     pub fn quote_log(&self, layout: Layout) -> Option<Part> {
-        let findings = [
-            self.describe_race(),
-            self.describe_stuck_goroutines(),
-            self.describe_logged_error(),
-        ];
-        if findings.iter().any(Option::is_some) {
+        let has_better_evidence = self.describe_race().is_some()
+            || self.describe_stuck_goroutines().is_some()
+            || self.describe_logged_error().is_some();
+        if has_better_evidence {
             return None;
         }
 
         let log = self.most_telling_log()?;
-        let (name, path, lines) = (&log.node, log.path.display(), log.excerpt.quote());
-        // A path must not be wrapped, even at a space.
-        let heading = strip_controls(&format!("  {name}'s log: {path}"));
-        let quote = |line: &String| {
-            let indent = 4 + line.len() - line.trim_start().len();
-            layout.paragraph(indent, indent + 2, line.trim_start())
-        };
+        // This line bypasses the layout, because a path must not be wrapped, even at a space.
+        let heading = format!("  {}'s log: {}", log.node, log.path.display());
+        let mut text = strip_controls(&heading) + "\n";
+        for line in &log.excerpt.quote() {
+            let own_indent = line.len() - line.trim_start().len();
+            let indent = QUOTE_INDENT + own_indent;
+            text += &layout.paragraph(indent, indent + 2, line.trim_start());
+        }
 
         let rank = if log.excerpt.has_error() {
             Rank::ErrorQuote
         } else {
             Rank::Quote
         };
-        Some(rank.of(heading + "\n" + &String::from_iter(lines.iter().map(quote))))
+        Some(rank.of(text))
     }
 
     /// Quotes the last message that a node got before the uncaught error that is reported.

@@ -1,5 +1,7 @@
 //! The table rows for hubcast's latency target, used in the terminal and the HTML report.
 
+use std::time::Duration;
+
 use crate::explain::ExplainedRun;
 use crate::run::result::{Check, Metric, Outcome};
 use crate::support::words::millis;
@@ -15,59 +17,87 @@ pub struct TargetRow {
 }
 
 impl ExplainedRun {
-    /// The latency target and whether the run met it, followed by the latencies that were checked
-    /// separately, if any. Unless `is_verbose`, rows appear only if the target is impossible, or if
-    /// it is checked and a value took longer.
-    pub fn target_rows(&self, is_verbose: bool) -> Vec<TargetRow> {
+    /// The [target's rows](Self::target_rows) if the target is impossible, or if it is checked and
+    /// a value took longer. Otherwise there are none.
+    pub fn notable_target_rows(&self) -> Vec<TargetRow> {
         let (Some(target), Some([.., max])) = (self.options.latency_target(), self.stable_latency)
         else {
             return Vec::new();
         };
+
+        let is_checked = target.allowed.is_some();
+        let is_exceeded = is_checked && u128::from(max) > target.within.as_millis();
         let is_impossible = target.within < target.network;
-        let is_exceeded = target.allowed.is_some() && u128::from(max) > target.within.as_millis();
-        if !(is_verbose || is_impossible || is_exceeded) {
-            return Vec::new();
+        if is_impossible || is_exceeded {
+            self.target_rows()
+        } else {
+            Vec::new()
         }
-        let row = |remark| TargetRow {
+    }
+
+    /// The latency target and whether the run met it, followed by the limits that it was held to,
+    /// if those differ. There are no rows without a target or without measured latencies.
+    ///
+    /// ```text
+    /// latency target             400 ms  higher until the network is measured
+    ///   first round trip         446 ms  within its limit of 446 ms
+    ///   later values             390 ms  within its limit of 400 ms
+    /// ```
+    pub(super) fn target_rows(&self) -> Vec<TargetRow> {
+        let (Some(target), Some(_)) = (self.options.latency_target(), self.stable_latency) else {
+            return Vec::new();
+        };
+        let target_row = |remark| TargetRow {
             name: "latency target",
             figure: millis(target.within),
             remark,
         };
+
         let checks = self.check_target();
+        let is_impossible = target.within < target.network;
         match checks[..] {
             [] if is_impossible => {
                 let network = millis(target.network);
-                vec![row(format!("impossible: the network takes {network}"))]
+                vec![target_row(format!(
+                    "impossible: the network takes {network}"
+                ))]
             }
-            [] => vec![row("not checked in this run".into())],
+            [] => vec![target_row("not checked in this run".into())],
+            // All values had the same limit.
             [check] if check.metric == Metric::Target => {
-                let mut rows = vec![row(describe_outcome(check.outcome).into())];
-                let margin = target
-                    .allowed
-                    .unwrap_or_default()
-                    .saturating_sub(target.within);
-                if !margin.is_zero() {
-                    rows.push(TargetRow {
-                        name: "  highest that passes",
-                        figure: millis(target.within + margin),
-                        remark: format!("the target, plus {} for slow machines", millis(margin)),
-                    });
-                }
+                let mut rows = vec![target_row(describe_outcome(check.outcome).into())];
+                rows.extend(margin_row(target.within, target.allowed));
                 rows
             }
+            // The values of the first round trip needed a higher limit than the later ones.
             _ => {
-                let mut rows = vec![row("higher until the network is measured".into())];
-                rows.extend(checks.iter().map(|check| TargetRow {
-                    name: match check.metric {
-                        Metric::FirstRoundTrip => "  first round trip",
-                        _ => "  later values",
-                    },
-                    figure: format!("{} ms", check.measured),
-                    remark: describe_check(check),
-                }));
+                let mut rows = vec![target_row("higher until the network is measured".into())];
+                rows.extend(checks.iter().map(check_row));
                 rows
             }
         }
+    }
+}
+
+/// The row for `allowed`, the highest latency that passes; `None` unless it is above the `target`.
+fn margin_row(target: Duration, allowed: Option<Duration>) -> Option<TargetRow> {
+    let margin = allowed?.saturating_sub(target);
+    (!margin.is_zero()).then(|| TargetRow {
+        name: "  highest that passes",
+        figure: millis(target + margin),
+        remark: format!("the target, plus {} for slow machines", millis(margin)),
+    })
+}
+
+/// The row for a group of values that was checked separately.
+fn check_row(check: &Check) -> TargetRow {
+    TargetRow {
+        name: match check.metric {
+            Metric::FirstRoundTrip => "  first round trip",
+            _ => "  later values",
+        },
+        figure: format!("{} ms", check.measured),
+        remark: describe_check(check),
     }
 }
 

@@ -3,7 +3,7 @@
 use super::Layout;
 use crate::explain::ExplainedRun;
 use crate::run::options::Job;
-use crate::run::result::{Limits, limits};
+use crate::run::result::{KindCounts, Limits, limits};
 use crate::support::screen::{self, Rank};
 use crate::support::terminal::Style;
 use crate::support::words::plural;
@@ -59,88 +59,83 @@ impl ExplainedRun {
 
     /// The metrics, next to the limits that apply. Scripts look for the labels of the first three
     /// rows, followed by the figure.
+    ///
+    /// ```text
+    ///                            result      3d limit        3e limit
+    /// messages per operation       0.38      30    ok        20    ok
+    /// stable latency, median     928 ms     400 ms over    1000 ms ok
+    /// stable latency, maximum   1693 ms     600 ms over    2000 ms ok
+    /// ```
     pub fn metrics_table(&self, layout: Layout) -> String {
-        let limits = limits(&self.options);
+        let challenges = limits(&self.options);
         let row = |name: &str, value: &str, rest: &str| {
             format!("{name:<23} {value:>9}{rest}").trim_end().to_owned() + "\n"
         };
-
-        // One cell per challenge: its limit, and whether `value` is under it.
-        let compare = |value: f64, limit: fn(&Limits) -> f64, unit: &str| -> String {
+        let limit_cells = |value: f64, limit_of: fn(&Limits) -> f64, unit: &str| -> String {
+            let limits = challenges.iter().map(limit_of);
             limits
-                .iter()
-                .map(|each| {
-                    let mark = if value < limit(each) {
-                        layout.paint(Style::Pass, "ok") + "  "
-                    } else {
-                        layout.paint(Style::Fail, "over")
-                    };
-                    format!("{:>8} {unit:<2} {mark}", limit(each))
-                })
+                .map(|limit| limit_cell(value, limit, unit, layout))
                 .collect()
         };
 
         let mut text = String::new();
-        if !limits.is_empty() {
-            let headings: String = limits
+        if !challenges.is_empty() {
+            let headings: String = challenges
                 .iter()
-                .map(|each| format!("{:>8} limit  ", each.name))
+                .map(|challenge| format!("{:>8} limit  ", challenge.name))
                 .collect();
             text += &row("", "result", &headings);
         }
 
         if let Some((count, shown)) = self.messages_per_op.zip(self.format_messages_per_op()) {
-            let cells = compare(count, |limits| limits.messages_per_op, "");
+            let cells = limit_cells(count, |limits| limits.messages_per_op, "");
             text += &row("messages per operation", &shown, &cells);
         }
         if let Some([_, median, _, _, max]) = self.stable_latency {
-            let cells = compare(median as f64, |limits| limits.median as f64, "ms");
+            let cells = limit_cells(median as f64, |limits| limits.median as f64, "ms");
             text += &row("stable latency, median", &format!("{median} ms"), &cells);
-            let cells = compare(max as f64, |limits| limits.maximum as f64, "ms");
+            let cells = limit_cells(max as f64, |limits| limits.maximum as f64, "ms");
             text += &row("stable latency, maximum", &format!("{max} ms"), &cells);
         }
-        for target in self.target_rows(layout.is_verbose) {
+
+        let target_rows = if layout.is_verbose {
+            self.target_rows()
+        } else {
+            self.notable_target_rows()
+        };
+        for target in target_rows {
             text += &row(target.name, &target.figure, &format!("  {}", target.remark));
         }
 
-        // Clients that the testbed crashes on purpose lower the figure, through no fault of the
-        // node.
-        let is_meaningful = !self.options.faults.types.is_empty() && !self.counts.has_crashes();
         if let Some(share) = self.format_availability()
-            && (is_meaningful || !self.is_available())
+            && self.is_availability_notable()
         {
             text += &row("availability", &share, "");
         }
         text
     }
 
-    /// Operation and message counts. Zero counts are omitted.
+    /// Whether the availability is too low, or shows how the nodes coped with faults. Clients that
+    /// the testbed crashes on purpose lower the figure, so it then says little about the nodes.
+    fn is_availability_notable(&self) -> bool {
+        let has_faults = !self.options.faults.types.is_empty();
+        let is_meaningful = has_faults && !self.counts.has_crashes();
+        is_meaningful || !self.is_available()
+    }
+
+    /// Counts the operations, the messages between nodes, and the items that went missing:
+    /// "1011 adds, 1027 reads, 4185 messages between nodes, 405 dropped, 417 duplicated".
     fn summary(&self, layout: Layout) -> String {
-        let mut parts = Vec::new();
-        for kind in &self.counts.kinds {
-            let outcomes = kind.sent();
-            if kind.role == Role::Optional || outcomes.all() == 0 {
-                continue;
-            }
-            let name = match outcomes.all() {
-                1 => kind.name.into(),
-                _ => plural_name(kind.name),
-            };
-            let unsuccessful = nonzero(&[
-                (outcomes.failed, "failed"),
-                (outcomes.indeterminate, "unknown"),
-            ]);
-            parts.push(match unsuccessful[..] {
-                [] => format!("{} {name}", outcomes.all()),
-                _ => format!("{} {name} ({})", outcomes.all(), unsuccessful.join(", ")),
-            });
-        }
+        let kinds = self.counts.kinds.iter();
+        let mut parts: Vec<String> = kinds.filter_map(describe_requests).collect();
+
         let server = self.counts.server;
         parts.push(plural(server.total as usize, "message") + " between nodes");
         parts.extend(nonzero(&[
             (server.dropped, "dropped"),
             (server.duplicated, "duplicated"),
         ]));
+
         if !self.verdict.lost.is_empty() {
             parts.push(plural(self.verdict.lost.len(), self.verdict.item) + " lost");
         }
@@ -164,6 +159,40 @@ impl ExplainedRun {
         notes.retain(|note| !self.is_ranked(note));
         notes
     }
+}
+
+/// A cell of the metrics table: a challenge's limit, and whether `value` is under it.
+fn limit_cell(value: f64, limit: f64, unit: &str, layout: Layout) -> String {
+    let mark = if value < limit {
+        layout.paint(Style::Pass, "ok") + "  "
+    } else {
+        layout.paint(Style::Fail, "over")
+    };
+    format!("{limit:>8} {unit:<2} {mark}")
+}
+
+/// Counts the requests of one kind, as in "40 reads (2 failed, 1 unknown)". Returns `None` if there
+/// were none.
+fn describe_requests(kind: &KindCounts) -> Option<String> {
+    let outcomes = kind.sent();
+    let count = outcomes.all();
+    // The only optional kind is a client's crash, which sends no request.
+    if kind.role == Role::Optional || count == 0 {
+        return None;
+    }
+
+    let mut text = match count {
+        1 => format!("1 {}", kind.name),
+        _ => format!("{count} {}", plural_name(kind.name)),
+    };
+    let unsuccessful = nonzero(&[
+        (outcomes.failed, "failed"),
+        (outcomes.indeterminate, "unknown"),
+    ]);
+    if !unsuccessful.is_empty() {
+        text += &format!(" ({})", unsuccessful.join(", "));
+    }
+    Some(text)
 }
 
 /// Formats each nonzero count with its label.

@@ -44,7 +44,8 @@ impl ExplainedRun {
 
     /// The verdict as a single plain line.
     pub fn verdict_line(&self) -> String {
-        format!("{}: {}", self.outcome().label(), self.reasons().0)
+        let (summary, _) = self.reasons();
+        format!("{}: {summary}", self.outcome().label())
     }
 
     /// The warnings and the verdict. A failed run also lists its other problems, their causes, and
@@ -67,7 +68,7 @@ impl ExplainedRun {
             parts.extend(commands.next().map(|command| Rank::Cause.of(command)));
             parts.extend(commands.map(|command| Rank::Aside.of(command)));
         } else if let Some(text) = self.describe_cpu_usage() {
-            parts.push(Rank::Cause.of(layout.paragraph(2, 2, &text)));
+            parts.push(Rank::Cause.of(layout.indented(&text)));
         }
         parts
     }
@@ -124,16 +125,17 @@ impl ExplainedRun {
     /// Formats a cause as a paragraph, unless the verdict already quotes it.
     pub(super) fn describe_cause(&self, index: usize, layout: Layout) -> Option<String> {
         let text = self.omit_quoted_exception(&self.causes[index].to_string(), self.fails());
-        (!self.is_quoted(index)).then(|| layout.paragraph(2, 2, &text))
+        (!self.is_quoted(index)).then(|| layout.indented(&text))
     }
 
-    /// What follows the causes: histories that are not linearizable, the message breakdown, and
-    /// whether Maelstrom would disagree.
+    /// What follows the causes: the CPU time of busy nodes, histories that are not linearizable,
+    /// the message breakdown, and whether Maelstrom would disagree.
     pub(super) fn closing_paragraphs(&self, layout: Layout) -> Vec<Part> {
-        let indented = |text: &str| layout.paragraph(2, 2, text);
-        let ranking = self.ranking();
-        let cpu = self.describe_cpu_usage();
-        let mut paragraphs = Vec::from_iter(cpu.map(|text| Rank::Cause.of(indented(&text))));
+        let mut paragraphs = Vec::new();
+        if let Some(cpu_usage) = self.describe_cpu_usage() {
+            paragraphs.push(Rank::Cause.of(layout.indented(&cpu_usage)));
+        }
+
         for violation in &self.verdict.linearizability_violations {
             let text: String = violation
                 .text()
@@ -144,23 +146,31 @@ impl ExplainedRun {
         }
 
         if let Some(breakdown) = &self.breakdown
-            && ranking.has(FindingKind::TooManyMessages)
+            && self.ranking().has(FindingKind::TooManyMessages)
         {
-            paragraphs.push(Rank::Detail.of(indented(&breakdown.to_string())));
+            paragraphs.push(Rank::Detail.of(layout.indented(&breakdown.to_string())));
         }
 
-        // A comparison with Maelstrom would distract from a busy machine, a flood or unread input.
-        if ranking.is_spoilt_by_stalls() || self.input_cause().is_some() {
-            return paragraphs;
+        paragraphs.extend(self.compare_with_maelstrom(layout));
+        paragraphs
+    }
+
+    /// A paragraph for a failed run that Maelstrom would or might accept.
+    fn compare_with_maelstrom(&self, layout: Layout) -> Option<Part> {
+        // The comparison would distract from a busy machine, a flood or unread input.
+        if self.ranking().is_spoilt_by_stalls() || self.input_cause().is_some() {
+            return None;
         }
+
         if self.lacks_evidence && self.is_available() {
             let text = "Maelstrom would accept this run, but it proves too little.";
-            paragraphs.push(Rank::Cause.of(indented(text)));
+            Some(Rank::Cause.of(layout.indented(text)))
         } else if self.verdict.may_pass_maelstrom && !self.options.is_strict() {
             let text = "Maelstrom may accept this run, because it only checks the very last read.";
-            paragraphs.push(Rank::Detail.of(indented(text)));
+            Some(Rank::Detail.of(layout.indented(text)))
+        } else {
+            None
         }
-        paragraphs
     }
 
     /// What a passing run has shown.
@@ -189,36 +199,43 @@ impl ExplainedRun {
         parts.join("; ")
     }
 
-    /// The guarantee that the workload's checker verified.
+    /// The guarantee that the workload's checker verified, such as "no duplicate ids".
     fn describe_guarantee(&self) -> String {
-        let options = &self.options;
-        let verdict = &self.verdict;
-        if options.maelstrom || !verdict.lost.is_empty() || !self.stricter_notes().is_empty() {
+        // Claim no more than Maelstrom would if it ran the test, or if the testbed saw something
+        // wrong that Maelstrom's rules allow.
+        let has_tolerated_flaws =
+            !self.verdict.lost.is_empty() || !self.stricter_notes().is_empty();
+        if self.options.maelstrom || has_tolerated_flaws {
             return "valid by Maelstrom's rules".into();
         }
 
+        match self.options.workload {
+            Name::Broadcast | Name::GSet => self.describe_set_guarantee(),
+            Name::Echo => "every echo matched its request".into(),
+            Name::UniqueIds => "no duplicate ids".into(),
+            Name::GCounter | Name::PnCounter => "the final reads add up".into(),
+            Name::Kafka => "no messages lost or reordered".into(),
+            Name::LinKv => "the history is linearizable".into(),
+            Name::Txn | Name::TxnListAppend => "no forbidden anomalies found".into(),
+        }
+    }
+
+    /// Says that no values were lost. After faults, it adds that they reached all nodes, if the run
+    /// has shown that.
+    fn describe_set_guarantee(&self) -> String {
+        let (options, verdict) = (&self.options, &self.verdict);
         // "Reached all nodes" is a stronger claim, which needs successful reads on every node.
         let was_read_everywhere = self.availability == Some(1.0)
             && options.clients() >= options.nodes.count
             && verdict.never_read == 0
             && verdict.warnings.is_empty();
-        match options.workload {
-            Name::Broadcast | Name::GSet
-                if was_read_everywhere && !self.counts.faults.is_empty() =>
-            {
-                let values = verdict.stable.len();
-                let nodes = plural(options.nodes.count, "node");
-                return format!("no values lost; all {values} reached all {nodes}");
-            }
-            Name::Broadcast | Name::GSet => "no values lost",
-            Name::Echo => "every echo matched its request",
-            Name::UniqueIds => "no duplicate ids",
-            Name::GCounter | Name::PnCounter => "the final reads add up",
-            Name::Kafka => "no messages lost or reordered",
-            Name::LinKv => "the history is linearizable",
-            Name::Txn | Name::TxnListAppend => "no forbidden anomalies found",
+        if !was_read_everywhere || self.counts.faults.is_empty() {
+            return "no values lost".into();
         }
-        .into()
+
+        let values = verdict.stable.len();
+        let nodes = plural(options.nodes.count, "node");
+        format!("no values lost; all {values} reached all {nodes}")
     }
 
     /// A suffix such as " despite 6 partitions and 2 kills", matching the fault table; empty if
@@ -229,7 +246,8 @@ impl ExplainedRun {
         for fault_type in FaultType::ALL {
             let faults = self.counts.faults.iter();
             let count = faults.filter(|it| it.fault_type == fault_type).count();
-            if count > 0 && (fault_type != FaultType::Partition || self.counts.separations > 0) {
+            let is_harmless = fault_type == FaultType::Partition && self.counts.separations == 0;
+            if count > 0 && !is_harmless {
                 counts.push(plural(count, fault_type.name()));
             }
         }

@@ -13,47 +13,79 @@ use crate::workloads::{FindingKind, Rule};
 impl ExplainedRun {
     /// Warnings to show even if the run passes, one sentence each.
     pub fn warnings(&self) -> Vec<String> {
+        // A run that fails has its own paragraphs for exceptions, causes and stuck goroutines, and
+        // notes for the stricter rules. Any other run has only these warnings.
+        let fails = self.fails();
+
         let mut warnings = Vec::from_iter(self.describe_race());
-        warnings.extend(self.describe_uncaught_exception().filter(|_| !self.fails()));
+        if !fails {
+            warnings.extend(self.describe_uncaught_exception());
+        }
         warnings.extend(self.describe_flood());
         warnings.extend(self.describe_excess_messages());
-        let is_delayed = self.ranking().delays.replies && !self.counts.timeouts.is_empty();
-        if !self.fails() {
-            let causes = self.causes_to_show().into_iter();
-            warnings.extend(causes.map(|(_, cause)| self.warn_about(cause)));
-            warnings.extend(if is_delayed {
-                Some(self.describe_delay())
+
+        if !fails {
+            for (_, cause) in self.causes_to_show() {
+                warnings.push(self.warn_about(cause));
+            }
+            if self.has_timeouts_from_stalls() {
+                warnings.push(self.describe_delay());
             } else {
-                self.describe_stuck_goroutines()
-            });
+                warnings.extend(self.describe_stuck_goroutines());
+            }
         }
-        // With Maelstrom, the low rate is what describes the delay.
-        let has_described_delay =
-            self.ranking().is_spoilt_by_stalls() || (is_delayed && !self.fails());
-        let is_rate_said = self.options.maelstrom && has_described_delay;
-        if self.input_cause().is_none() && !is_rate_said {
+
+        if !self.is_low_rate_covered() {
             warnings.extend(self.describe_slow_clients());
         }
-        // The sentences above already cover the nodes that were ignored.
-        let is_said = |text: &&String| {
-            let is_ignored = self.counts.unread_nodes.iter().any(|it| it.text == **text);
-            self.is_ranked(text) || (is_ignored && (is_delayed || !self.causes.is_empty()))
-        };
         let from_checker = self.verdict.warnings.iter();
-        warnings.extend(from_checker.filter(|it| !is_said(it)).cloned());
-        let stricter = self.stricter_notes().into_iter().filter(|_| !self.fails());
-        warnings.extend(stricter.map(|note| match self.options.job {
-            Job::Challenge(_) => format!("Maelstrom does not check this: {note}"),
-            _ => format!("with --strict this run fails: {note}"),
-        }));
+        warnings.extend(from_checker.filter(|it| !self.is_covered(it)).cloned());
+        if !fails {
+            warnings.extend(self.warn_about_stricter_rules());
+        }
         warnings.extend(self.describe_failed_requests());
         warnings.extend(self.describe_harmless_partitions());
         warnings
     }
 
+    /// Whether requests timed out, and the machine's stalls explain that.
+    fn has_timeouts_from_stalls(&self) -> bool {
+        self.ranking().delays.replies && !self.counts.timeouts.is_empty()
+    }
+
+    /// Whether another sentence already states or explains a low rate of requests.
+    fn is_low_rate_covered(&self) -> bool {
+        // The verdict or a warning then describes the delay. On Maelstrom, that includes the rate.
+        let is_delay_described = self.ranking().is_spoilt_by_stalls()
+            || (self.has_timeouts_from_stalls() && !self.fails());
+        let is_stated = self.options.maelstrom && is_delay_described;
+        // A node stopped reading its input, or the nodes were flooded.
+        let is_explained = self.input_cause().is_some();
+        is_stated || is_explained
+    }
+
+    /// Whether another sentence already covers this warning from the checker. A cause or a delay
+    /// covers the warning that Maelstrom would have stopped reading a node's output.
+    fn is_covered(&self, warning: &str) -> bool {
+        let mut unread_nodes = self.counts.unread_nodes.iter();
+        let is_about_unread_node = unread_nodes.any(|it| it.text == warning);
+        let has_explanation = self.has_timeouts_from_stalls() || !self.causes.is_empty();
+        self.is_ranked(warning) || (is_about_unread_node && has_explanation)
+    }
+
+    /// One warning for each violation of a rule that is stricter than Maelstrom's.
+    fn warn_about_stricter_rules(&self) -> Vec<String> {
+        let warn = |note| match self.options.job {
+            Job::Challenge(_) => format!("Maelstrom does not check this: {note}"),
+            _ => format!("with --strict this run fails: {note}"),
+        };
+        self.stricter_notes().into_iter().map(warn).collect()
+    }
+
     /// A cause as a warning, for a run that does not fail.
     pub fn warn_about(&self, cause: &Cause) -> String {
-        self.omit_quoted_exception(&cause.to_string(), false)
+        let has_failed = false;
+        self.omit_quoted_exception(&cause.to_string(), has_failed)
     }
 
     /// Describes a valid run in which most requests failed. A checker has little to object to in
@@ -75,16 +107,24 @@ impl ExplainedRun {
         // The real Maelstrom's faults are not counted.
         let has_partitions =
             options.faults.types.contains(&FaultType::Partition) && !options.maelstrom;
-        let advice = match (options.nodes.count, options.faults.kind) {
-            (1, _) => "that takes at least two nodes",
-            (_, Some(_)) => "try another --nemesis-kind",
-            _ if options.job == Job::Test && options.has_seed => "omit --seed to get one that does",
-            _ if matches!(options.job, Job::Challenge(_)) => "try another --seed",
-            _ => "try another --seed or a longer --time-limit",
+        if !has_partitions || self.counts.separations > 0 {
+            return None;
+        }
+
+        let advice = if options.nodes.count == 1 {
+            "that takes at least two nodes"
+        } else if options.faults.kind.is_some() {
+            "try another --nemesis-kind"
+        } else if options.job == Job::Test && options.has_seed {
+            "omit --seed to get one that does"
+        } else if matches!(options.job, Job::Challenge(_)) {
+            "try another --seed"
+        } else {
+            "try another --seed or a longer --time-limit"
         };
-        (has_partitions && self.counts.separations == 0).then(|| {
-            format!("no partition separated any nodes from the rest of the cluster; {advice}")
-        })
+        Some(format!(
+            "no partition separated any nodes from the rest of the cluster; {advice}"
+        ))
     }
 
     /// Describes a flood that is not already reported as a cause or a reason.
@@ -111,46 +151,58 @@ impl ExplainedRun {
             return None;
         }
 
+        let count = self.messages_per_op?;
         let nodes = self.options.nodes.count as f64;
-        let (count, all) = (self.messages_per_op?, nodes * (nodes - 1.0));
+        let all_to_all = nodes * (nodes - 1.0);
         self.has_excess_messages().then(|| {
             let breakdown: String = self.breakdown.iter().map(|it| format!("; {it}")).collect();
             format!(
-                "{count:.0} messages per operation; {all} are enough for each node to send each \
-                 operation to all others{breakdown}"
+                "{count:.0} messages per operation; {all_to_all} are enough for each node to send \
+                 each operation to all others{breakdown}"
             )
         })
     }
 
     /// Warns if the clients fell far short of the requested rate, as the run then tests less than
-    /// it seems to.
+    /// it seems to: "the clients managed only 36 of the requested 100 ops/s: 9 requests timed out".
     pub(super) fn describe_slow_clients(&self) -> Option<String> {
+        // A story lists its requests, so it has no rate to keep up.
+        let is_story = !self.options.load.steps.is_empty();
+        if is_story || !self.has_low_load() {
+            return None;
+        }
+
         let seconds = self.options.load.time_limit.as_secs_f64();
         let actual_rate = self.counts.ops as f64 / seconds;
         let requested_rate = self.options.load.rate;
-        let is_story = !self.options.load.steps.is_empty();
-        let timeouts = self.counts.kinds.iter().map(|kind| kind.timeouts as usize);
-        let why = match timeouts.sum() {
-            _ if self.options.maelstrom && self.is_machine_slowing_clients() => {
-                "the machine is busy, or the nodes are slow".into()
-            }
-            0 => {
-                let times = self.counts.kinds.iter().flat_map(|kind| &kind.latency);
-                let mean = times.clone().sum::<Duration>() / times.count().max(1) as u32;
-                let advice = match self.options.job {
-                    Job::Challenge(_) => "",
-                    _ => ". Use --concurrency 4n for four clients per node",
-                };
-                format!(
-                    "each client waits for a reply before its next request, and replies took {} on \
-                     average{advice}",
-                    duration(mean)
-                )
-            }
-            count => format!("{} timed out", plural(count, "request")),
+        let why = self.explain_slow_clients();
+        Some(format!(
+            "the clients managed only {actual_rate:.0} of the requested {requested_rate} ops/s: {why}"
+        ))
+    }
+
+    /// Says what held the clients up: the machine, timeouts, or else slow replies.
+    fn explain_slow_clients(&self) -> String {
+        if self.options.maelstrom && self.is_machine_slowing_clients() {
+            return "the machine is busy, or the nodes are slow".into();
+        }
+
+        let kinds = &self.counts.kinds;
+        let timeouts: usize = kinds.iter().map(|kind| kind.timeouts as usize).sum();
+        if timeouts > 0 {
+            return format!("{} timed out", plural(timeouts, "request"));
+        }
+
+        let times = kinds.iter().flat_map(|kind| &kind.latency);
+        let mean = times.clone().sum::<Duration>() / times.count().max(1) as u32;
+        let advice = match self.options.job {
+            Job::Challenge(_) => "",
+            _ => ". Use --concurrency 4n for four clients per node",
         };
-        (!is_story && self.has_low_load()).then(|| {
-            format!("the clients managed only {actual_rate:.0} of the requested {requested_rate} ops/s: {why}")
-        })
+        format!(
+            "each client waits for a reply before its next request, and replies took {} on \
+             average{advice}",
+            duration(mean)
+        )
     }
 }
