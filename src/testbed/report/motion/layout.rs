@@ -21,23 +21,22 @@ pub struct Layout {
     pub edges: BTreeSet<(usize, usize)>,
 }
 
-/// Infers the network's shape from its messages, given as (source, destination).
+/// Infers the network's shape from its messages, given as (source, destination). It is the first
+/// shape that most messages fit: a star, one of Maelstrom's grid and trees, or else a circle.
 pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
-    let share = |fits: &dyn Fn(usize, usize) -> bool| {
-        let fitting = messages.iter().filter(|(src, dest)| fits(*src, *dest));
-        fitting.count() as f64 / messages.len().max(1) as f64
-    };
+    // Two nodes have no centre.
     let hub = busiest(nodes, messages);
-    if nodes > 2 && share(&|src, dest| src == hub || dest == hub) >= MIN_SHARE {
+    if nodes > 2 && is_true_of_most(messages, |src, dest| src == hub || dest == hub) {
         return Layout {
             points: star(nodes, hub),
             edges: edges((0..nodes).map(|leaf| (hub, leaf))),
         };
     }
-    let trees = (2..=4).map(Topology::Tree);
+
+    let trees = [2, 3, 4].map(Topology::Tree);
     for topology in [Topology::Grid].into_iter().chain(trees) {
         let links = BTreeSet::from_iter(links(topology, nodes));
-        if share(&|src, dest| links.contains(&(src, dest))) >= MIN_SHARE {
+        if is_true_of_most(messages, |src, dest| links.contains(&(src, dest))) {
             let points = match topology {
                 Topology::Tree(fanout) => tree(nodes, fanout),
                 _ => grid(nodes),
@@ -46,10 +45,18 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
             return Layout { points, edges };
         }
     }
+
     Layout {
         points: circle(nodes),
         edges: edges(messages.iter().copied()),
     }
+}
+
+/// Whether `fits` accepts the source and destination of at least [`MIN_SHARE`] of the messages.
+fn is_true_of_most(messages: &[(usize, usize)], fits: impl Fn(usize, usize) -> bool) -> bool {
+    let fitting = messages.iter().filter(|(src, dest)| fits(*src, *dest));
+    let share = fitting.count() as f64 / messages.len().max(1) as f64;
+    share >= MIN_SHARE
 }
 
 /// Every link of a topology, in both directions. Flooding sends a message along each.
@@ -71,9 +78,9 @@ fn edges(links: impl IntoIterator<Item = (usize, usize)>) -> BTreeSet<(usize, us
 /// The distance between the two closest points; infinite if there are fewer than two.
 pub fn min_distance(points: &[Point]) -> f64 {
     let mut nearest = f64::INFINITY;
-    for (index, one) in points.iter().enumerate() {
-        for other in &points[..index] {
-            nearest = nearest.min((one.0 - other.0).hypot(one.1 - other.1));
+    for (index, (x, y)) in points.iter().enumerate() {
+        for (other_x, other_y) in &points[..index] {
+            nearest = nearest.min((x - other_x).hypot(y - other_y));
         }
     }
     nearest
@@ -134,15 +141,18 @@ fn tree(nodes: usize, fanout: usize) -> Vec<Point> {
 /// Positions a subtree. `leaves` counts the leaves placed so far.
 fn place_subtree(node: usize, depth: f64, fanout: usize, leaves: &mut f64, points: &mut [Point]) {
     let children = node * fanout + 1..(node * fanout + fanout + 1).min(points.len());
-    let x = if children.is_empty() {
+    if children.is_empty() {
+        points[node] = (*leaves, depth);
         *leaves += 1.0;
-        *leaves - 1.0
-    } else {
-        let (first, last) = (children.start, children.end - 1);
-        children.for_each(|child| place_subtree(child, depth + 1.0, fanout, leaves, points));
-        (points[first].0 + points[last].0) / 2.0
-    };
-    points[node] = (x, depth);
+        return;
+    }
+
+    for child in children.clone() {
+        place_subtree(child, depth + 1.0, fanout, leaves, points);
+    }
+    let (left, _) = points[children.start];
+    let (right, _) = points[children.end - 1];
+    points[node] = ((left + right) / 2.0, depth);
 }
 
 #[cfg(test)]

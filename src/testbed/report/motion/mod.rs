@@ -36,6 +36,12 @@ const PAUSE: f64 = 1.5;
 /// How many keyframes are available for node and count changes.
 const FRAMES: f64 = 50.0;
 
+/// The shortest time for which a message is shown in flight, in thousandths of a loop.
+const MIN_FLIGHT: f64 = 5.0;
+
+/// A node with a smaller radius is drawn without its name.
+const MIN_NAMED_RADIUS: f64 = 12.0;
+
 /// One run to animate.
 #[derive(Debug)]
 pub struct Scene {
@@ -243,8 +249,8 @@ impl<'a> Panel<'a> {
     fn draw_edges(&mut self) {
         self.out += "<path class=\"e\" d=\"";
         for (one, other) in &self.edges {
-            let ((x, y), (p, q)) = (self.points[*one], self.points[*other]);
-            let _ = write!(self.out, "M{x:.0} {y:.0}L{p:.0} {q:.0}");
+            let ((x, y), (end_x, end_y)) = (self.points[*one], self.points[*other]);
+            let _ = write!(self.out, "M{x:.0} {y:.0}L{end_x:.0} {end_y:.0}");
         }
         self.out += "\"/>\n";
     }
@@ -274,7 +280,7 @@ impl<'a> Panel<'a> {
                 "<circle class=\"f k{frame}\" cx=\"{x:.0}\" cy=\"{y:.0}\" r=\"{filled:.1}\"/>"
             );
         }
-        if radius >= 12.0 {
+        if radius >= MIN_NAMED_RADIUS {
             let (name, y) = (escape_html(&self.scene.nodes[node]), y + 4.0);
             let _ = write!(
                 self.out,
@@ -286,23 +292,26 @@ impl<'a> Panel<'a> {
 
     fn draw_flight(&mut self, flight: &Flight) {
         let start = self.scene.flights.start;
-        let ((x, y), (p, q)) = (self.points[flight.src], self.points[flight.dest]);
+        let ((x, y), (dest_x, dest_y)) = (self.points[flight.src], self.points[flight.dest]);
         // A dropped message stops halfway.
-        let (kind, part) = match flight.end {
+        let (symbol, part) = match flight.end {
             End::New => ("m", 1.0),
             End::Redundant => ("u", 1.0),
             End::Dropped => ("x", 0.5),
         };
+
         let duration = (flight.ended - flight.sent).as_secs_f64();
-        let length = (self.clock.percent(duration) * 10.0).round().max(5.0) as usize;
+        let thousandths = self.clock.percent(duration) * 10.0;
+        let length = thousandths.round().max(MIN_FLIGHT) as usize;
         self.lengths.insert(length);
+
         let delay = (flight.sent - start).as_secs_f64() * self.clock.slower;
         let _ = writeln!(
             self.out,
-            "<use href=\"#{kind}\" class=\"g{length}\" x=\"{x:.0}\" y=\"{y:.0}\" \
+            "<use href=\"#{symbol}\" class=\"g{length}\" x=\"{x:.0}\" y=\"{y:.0}\" \
              style=\"--x:{:.0}px;--y:{:.0}px;animation-delay:{delay:.2}s\"/>",
-            (p - x) * part,
-            (q - y) * part
+            (dest_x - x) * part,
+            (dest_y - y) * part
         );
     }
 

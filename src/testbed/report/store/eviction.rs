@@ -52,62 +52,84 @@ pub fn name_of(run: &str) -> &str {
     run.split('/').next().unwrap_or_default()
 }
 
-/// Makes room for one more run of this kind. Returns whether to warn the user, which happens once,
-/// on the last run before eviction starts.
+/// Makes room for one more run of this kind, and removes the runs that are gone from `list`, the
+/// open `runs.js`. Returns whether to warn the user, which happens once, on the last run before
+/// eviction starts.
 pub fn make_room(store: &Path, list: &mut File, kind: Kind) -> io::Result<bool> {
     let mut text = String::new();
     list.read_to_string(&mut text)?;
-    let mut runs = listed_runs(store, &text);
-    let mut same_kind = runs.clone();
+
+    let mut remaining = listed_runs(store, &text);
+    let mut same_kind = remaining.clone();
     same_kind.retain(|run| Kind::of(name_of(run)) == kind);
+    let evicted = evict_oldest(store, &same_kind);
+    remaining.retain(|run| !evicted.contains(run));
+
+    let is_quota_reached = same_kind.len() + 1 >= MAX_RUNS;
+    let has_warned = text.lines().any(|line| line == WARNED);
+    let needs_warning = is_quota_reached && !has_warned;
+
+    let mut lines: Vec<&str> = text.lines().collect();
+    lines.retain(|line| !is_obsolete(line, &remaining));
+    if needs_warning {
+        lines.push(WARNED);
+    }
+    let new_text: String = lines.iter().map(|line| format!("{line}\n")).collect();
+    list.set_len(0)?;
+    list.write_all(new_text.as_bytes())?;
+    Ok(needs_warning)
+}
+
+/// Deletes the runs that one more would push over the quota, and returns them. `runs` are of one
+/// kind, oldest first. The newest run under each name and the target of `store/latest` are spared.
+fn evict_oldest<'a>(store: &Path, runs: &[&'a str]) -> Vec<&'a str> {
     let latest = store.join("latest").canonicalize().ok();
-    for (index, run) in same_kind.iter().enumerate().rev().skip(MAX_RUNS - 1) {
-        let is_superseded = same_kind[index + 1..]
+    let excess = (runs.len() + 1).saturating_sub(MAX_RUNS);
+
+    let mut evicted = Vec::new();
+    for (index, &run) in runs[..excess].iter().enumerate().rev() {
+        let is_superseded = runs[index + 1..]
             .iter()
             .any(|later| name_of(later) == name_of(run));
         if is_superseded && store.join(run).canonicalize().ok() != latest {
             delete(store, run);
-            runs.retain(|other| other != run);
+            evicted.push(run);
         }
     }
-
-    let needs_warning = same_kind.len() + 1 >= MAX_RUNS && !text.lines().any(|line| line == WARNED);
-    let is_kept = |line: &&str| {
-        let path = Path::new(line.split('"').nth(1).unwrap_or_default());
-        !(line.starts_with(RUN) || line.starts_with(PAGE))
-            || runs.iter().any(|run| path.starts_with(run))
-    };
-    let kept: String = text
-        .lines()
-        .filter(is_kept)
-        .chain(needs_warning.then_some(WARNED))
-        .map(|line| format!("{line}\n"))
-        .collect();
-    list.set_len(0)?;
-    list.write_all(kept.as_bytes())?;
-    Ok(needs_warning)
+    evicted
 }
 
+/// Whether a line of `runs.js` lists a run or a report that belongs to none of the `remaining`
+/// runs. Other lines, such as the user's comments, are never obsolete.
+fn is_obsolete(line: &str, remaining: &[&str]) -> bool {
+    let is_entry = line.starts_with(RUN) || line.starts_with(PAGE);
+    let first_string = line.split('"').nth(1).unwrap_or_default();
+    let path = Path::new(first_string);
+    is_entry && !remaining.iter().any(|run| path.starts_with(run))
+}
+
+/// Deletes the testbed's files from a run, and from the runs in its subdirectories.
 fn delete(store: &Path, run: &str) {
     let directory = store.join(run);
     let is_part = |part: &PathBuf| {
         let name = part.file_name().unwrap_or_default().to_string_lossy();
-        // Challenge names look like `1`, `3b` or `3d-partition`.
-        let is_challenge = name_of(run) == "challenges"
-            && cleanup::strip_attempt(&name)
-                .trim_end_matches("-partition")
-                .len()
-                <= 2
-            && name.starts_with(|c: char| c.is_ascii_digit());
+        let is_challenge = name_of(run) == "challenges" && is_challenge_name(&name);
         is_challenge || name == cleanup::COMPARISON
     };
     let parts: Vec<PathBuf> = cleanup::subdirectories(&directory)
         .filter(is_part)
         .collect();
     cleanup::delete(&directory, &parts);
+
     // The link may be dangling if the user deleted a newer run by hand.
     let link = directory.with_file_name("latest");
-    if super::is_run_link(&link) && !link.exists() {
+    if super::is_dangling_run_link(&link) {
         let _ = fs::remove_file(link);
     }
+}
+
+/// Whether a directory is named like a challenge: `1`, `3b`, `3d-partition` or `3d-attempt-1`.
+fn is_challenge_name(name: &str) -> bool {
+    let id = cleanup::strip_attempt(name).trim_end_matches("-partition");
+    id.len() <= 2 && name.starts_with(|c: char| c.is_ascii_digit())
 }

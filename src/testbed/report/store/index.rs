@@ -42,12 +42,40 @@ const FILES: [(&str, &str); 6] = [
     (MAELSTROM_LOG, "Maelstrom's log"),
 ];
 
-/// The numeric columns: heading, path in `results.json`, decimals and unit.
-const FIGURES: [(&str, &[&str], usize, &str); 4] = [
-    ("Operations", &["ops"], 0, ""),
-    ("Msgs/op", &["msgs_per_op"], 2, ""),
-    ("Median latency", &["stable_latency_ms", "p50"], 0, " ms"),
-    ("Max latency", &["stable_latency_ms", "p100"], 0, " ms"),
+/// A column that shows a figure from `results.json`.
+struct Column {
+    heading: &'static str,
+    /// The keys that lead to the figure, outermost first.
+    keys: &'static [&'static str],
+    decimals: usize,
+    unit: &'static str,
+}
+
+const FIGURES: [Column; 4] = [
+    Column {
+        heading: "Operations",
+        keys: &["ops"],
+        decimals: 0,
+        unit: "",
+    },
+    Column {
+        heading: "Msgs/op",
+        keys: &["msgs_per_op"],
+        decimals: 2,
+        unit: "",
+    },
+    Column {
+        heading: "Median latency",
+        keys: &["stable_latency_ms", "p50"],
+        decimals: 0,
+        unit: " ms",
+    },
+    Column {
+        heading: "Max latency",
+        keys: &["stable_latency_ms", "p100"],
+        decimals: 0,
+        unit: " ms",
+    },
 ];
 
 /// Rewrites `store/index.html` to list the current runs.
@@ -122,7 +150,7 @@ pub fn render(store: &Path, base: &str) -> String {
             escape_html(&caller::adapt_text("./run.sh test -w echo"))
         )
     } else {
-        let figures = FIGURES.map(|(heading, ..)| format!("<th class=\"n\">{heading}"));
+        let figures = FIGURES.map(|column| format!("<th class=\"n\">{}", column.heading));
         format!(
             "<table class=\"runs\">\n<thead><tr><th>Command<th>Verdict{}<th>Started<th>Files\n\
              <tbody>\n{rows}</table>\n\
@@ -171,40 +199,58 @@ fn add_runs(store: &Path, path: &str, depth: usize, runs: &mut Vec<String>) {
     }
 }
 
-/// Renders a run's table row. Only hubcast's own runs have metrics.
+/// Renders the table row for `run`, a path under `store`. `base` is the relative URL of `store`.
+/// Only hubcast's own runs have a `results.json`, and so figures.
 fn row(store: &Path, base: &str, run: &str, entry: &Entry) -> String {
     let dir = store.join(run);
+    let dir_url = format!("{base}{run}/");
     let results = fs::read(dir.join("results.json")).unwrap_or_default();
     let results = Json::parse(&results).unwrap_or(Json::Null);
-    let link = |file: &str, text: &str| link(&format!("{base}{run}/{file}"), text);
-    let report = Some("report.html").filter(|file| dir.join(file).exists());
 
-    let figures = FIGURES.map(|(heading, path, decimals, unit)| {
-        let figure = path.iter().try_fold(&results, |json, key| json.get(key));
-        match figure.and_then(|figure| figure.to_string().parse::<f64>().ok()) {
-            Some(figure) => {
-                format!("<td class=\"n\" data-label=\"{heading}\">{figure:.decimals$}{unit}")
-            }
-            None => "<td class=\"n none\">&ndash;".into(),
-        }
-    });
-    let files = FILES
-        .into_iter()
-        .flat_map(|(file, text)| [file.into(), format!("store/latest/{file}")].map(|it| (it, text)))
-        .filter(|(file, _)| dir.join(file).exists())
-        .chain([(String::new(), "all")])
-        .map(|(file, text)| link(&file, text));
+    let command = if dir.join("report.html").exists() {
+        link(&format!("{dir_url}report.html"), &entry.command)
+    } else {
+        link(&dir_url, &entry.command)
+    };
+    let setup = escape_html(&describe_setup(&dir, run, entry, &results));
+    let status = render_status(&entry.status);
+    let figures = FIGURES.map(|column| figure_cell(&column, &results));
+    let figures = figures.concat();
+    let started = timestamp::format_readable(entry.started);
+    let files = file_links(&dir, &dir_url).join(" ");
 
     format!(
-        "<tr><td class=\"run\">{}<div class=\"soft small\">{}</div><td class=\"verdict\">{}{}\
-         <td class=\"started\">{}<td class=\"files\">{}\n",
-        link(report.unwrap_or_default(), &entry.command),
-        escape_html(&describe_setup(&dir, run, entry, &results)),
-        render_status(&entry.status),
-        figures.concat(),
-        timestamp::format_readable(entry.started),
-        files.collect::<Vec<_>>().join(" ")
+        "<tr><td class=\"run\">{command}<div class=\"soft small\">{setup}</div>\
+         <td class=\"verdict\">{status}{figures}\
+         <td class=\"started\">{started}<td class=\"files\">{files}\n"
     )
+}
+
+/// Renders a run's cell in this column. It holds a dash if `results` lack the figure.
+fn figure_cell(column: &Column, results: &Json<'_>) -> String {
+    let mut keys = column.keys.iter();
+    let json = keys.try_fold(results, |json, key| json.get(key));
+    let Some(figure) = json.and_then(|json| json.to_string().parse::<f64>().ok()) else {
+        return "<td class=\"n none\">&ndash;".into();
+    };
+
+    let (heading, decimals, unit) = (column.heading, column.decimals, column.unit);
+    format!("<td class=\"n\" data-label=\"{heading}\">{figure:.decimals$}{unit}")
+}
+
+/// Links to those of the [`FILES`] that a run has, and then to its directory.
+fn file_links(dir: &Path, dir_url: &str) -> Vec<String> {
+    let mut links = Vec::new();
+    for (file, text) in FILES {
+        // The real Maelstrom keeps its own `store` inside the run's directory.
+        for path in [file.to_owned(), format!("store/latest/{file}")] {
+            if dir.join(&path).exists() {
+                links.push(link(&format!("{dir_url}{path}"), text));
+            }
+        }
+    }
+    links.push(link(dir_url, "all"));
+    links
 }
 
 /// A run's program, cluster size, seed and clock, where known, and whether it was repeated.
@@ -236,9 +282,9 @@ fn render_status(status: &Status) -> String {
         Status::Session => ("soft", "session"),
         Status::Finished => ("soft", "finished"),
         Status::Interrupted => ("soft", "interrupted"),
-        Status::Verdict(label) if label == Outcome::Pass.label() => ("badge", &**label),
-        Status::Verdict(label) if label == Outcome::Fail.label() => ("badge bad", &**label),
-        Status::Verdict(label) => ("badge inconclusive", &**label),
+        Status::Verdict(label) if label == Outcome::Pass.label() => ("badge", label.as_str()),
+        Status::Verdict(label) if label == Outcome::Fail.label() => ("badge bad", label.as_str()),
+        Status::Verdict(label) => ("badge inconclusive", label.as_str()),
     };
     format!("<span class=\"{class}\">{}</span>", escape_html(text))
 }

@@ -80,31 +80,23 @@ impl RunDir {
         })
     }
 
+    /// Evicts old runs, creates `store/<name>/<time>/`, and adds it to the list of runs, the index
+    /// and the links.
     fn new_in_store(store: &Path, name: &str) -> io::Result<RunDir> {
         fs::create_dir_all(store)?;
-        // Start runs one at a time, or one could see an empty list and mistake it for a user's
-        // file.
-        let guard = File::open(store);
-        if let Ok(directory) = &guard {
+        // Lock the store until this function returns, so that runs start one at a time. Otherwise
+        // one could see another's list while it is still empty, and take it for a user's file.
+        let store_lock = File::open(store);
+        if let Ok(directory) = &store_lock {
             let _ = directory.lock();
         }
+
         let list_path = listing::path(store);
         let mut list = listing::open(&list_path)?;
-
-        // Every run holds a shared lock, so getting the exclusive one means that no other run is
-        // active.
-        let mut warnings = Vec::new();
-        if try_lock_exclusive(&list) {
-            if eviction::make_room(store, &mut list, Kind::of(name))? {
-                warnings.push(format!(
-                    "{} keeps only the last {MAX_RUNS} runs, so new runs delete old ones. \
-                     Copy any you want to keep elsewhere",
-                    store.display()
-                ));
-            }
-            list.unlock()?;
-        }
-        // Some file systems have no locks; on those, the user must avoid concurrent runs.
+        let eviction_warning = evict_unless_in_use(store, &mut list, Kind::of(name))?;
+        let mut warnings = Vec::from_iter(eviction_warning);
+        // This lock keeps other runs from evicting anything until this one ends. Some file systems
+        // have no locks; on those, the user must avoid concurrent runs.
         let _ = list.lock_shared();
 
         let time = create_timestamped_dir(&store.join(name))?;
@@ -197,6 +189,25 @@ impl RunDir {
     }
 }
 
+/// Makes room for a run of this kind, unless another run is active. Returns a warning if eviction
+/// is about to start.
+fn evict_unless_in_use(store: &Path, list: &mut File, kind: Kind) -> io::Result<Option<String>> {
+    // Every active run holds a shared lock on the list.
+    if !try_lock_exclusive(list) {
+        return Ok(None);
+    }
+    let needs_warning = eviction::make_room(store, list, kind)?;
+    list.unlock()?;
+
+    Ok(needs_warning.then(|| {
+        format!(
+            "{} keeps only the last {MAX_RUNS} runs, so new runs delete old ones. \
+             Copy any you want to keep elsewhere",
+            store.display()
+        )
+    }))
+}
+
 /// Creates a directory in `parent` that is named after the current time, and returns its name.
 fn create_timestamped_dir(parent: &Path) -> io::Result<String> {
     fs::create_dir_all(parent)?;
@@ -217,30 +228,35 @@ fn update_links(store: &Path, name: &str, time: &str, list: &str) -> Option<Stri
     let run = format!("{name}/{time}");
     let mut links = vec![(store.join(name).join("latest"), time)];
 
-    // Stories and sessions leave `store/latest` pointing at the run under investigation.
-    let is_test = Kind::of(name) == Kind::Test;
-    let newest_test = if is_test {
-        Some(run.as_str())
-    } else {
-        eviction::listed_runs(store, list)
-            .into_iter()
-            .rfind(|run| Kind::of(eviction::name_of(run)) == Kind::Test)
-    };
-    for link in ["current", "latest"].map(|link| store.join(link)) {
-        let is_dangling = is_run_link(&link) && !link.exists();
-        match newest_test {
-            Some(run) if is_test || is_dangling => links.push((link, run)),
-            None if is_dangling => drop(fs::remove_file(link)),
-            _ => {}
+    // A test run takes over the store's own links. A story or a `play` session leaves them pointing
+    // at the run under investigation, and only repairs them if that run has been deleted.
+    for link in [store.join("current"), store.join("latest")] {
+        if Kind::of(name) == Kind::Test {
+            links.push((link, run.as_str()));
+        } else if is_dangling_run_link(&link) {
+            if let Some(test) = find_newest_test(store, list) {
+                links.push((link, test));
+            } else {
+                let _ = fs::remove_file(link);
+            }
         }
     }
 
-    let mut warning = None;
-    for (link, run) in links {
-        // Usually all links have the same problem, so one warning is enough.
-        warning = set_link(&link, run).or(warning);
+    // Usually all links have the same problem, so one warning is enough.
+    let mut last_warning = None;
+    for (link, target) in links {
+        if let Some(warning) = set_link(&link, target) {
+            last_warning = Some(warning);
+        }
     }
-    warning
+    last_warning
+}
+
+/// The newest test run in `list` that still exists, as `<name>/<time>`.
+fn find_newest_test<'a>(store: &Path, list: &'a str) -> Option<&'a str> {
+    eviction::listed_runs(store, list)
+        .into_iter()
+        .rfind(|run| Kind::of(eviction::name_of(run)) == Kind::Test)
 }
 
 impl Drop for RunDir {
@@ -295,22 +311,15 @@ fn try_lock_exclusive(list: &File) -> bool {
 /// Points `link` at a run, atomically replacing any earlier link. Returns a warning if that failed,
 /// or if something else was in the way.
 fn set_link(link: &Path, run: &str) -> Option<String> {
-    let new = link.with_extension(format!("{}.tmp", std::process::id()));
-    let replaced = symlink(run, &new).and_then(|()| {
-        // Left by the user, or by a program that copies links as directories.
-        let is_taken = link.symlink_metadata().is_ok() && !is_run_link(link);
-        let moved = is_taken.then(|| cleanup::move_aside(link)).transpose();
-        moved
-            .and_then(|moved| fs::rename(&new, link).map(|()| moved))
-            .inspect_err(|_| drop(fs::remove_file(&new)))
-    });
-    match replaced {
+    match replace_link(link, run) {
         Ok(None) => None,
         Ok(Some(moved)) => {
-            let kind = match &moved {
-                path if path.is_symlink() => "symlink to something else",
-                path if path.is_dir() => "directory",
-                _ => "file",
+            let kind = if moved.is_symlink() {
+                "symlink to something else"
+            } else if moved.is_dir() {
+                "directory"
+            } else {
+                "file"
             };
             let (link, moved) = (link.display(), moved.display());
             Some(format!(
@@ -323,6 +332,37 @@ fn set_link(link: &Path, run: &str) -> Option<String> {
             link.display()
         )),
     }
+}
+
+/// Creates a symlink to `run` under a temporary name, and renames it to `link`. If something had to
+/// be moved out of the way, returns its new path.
+fn replace_link(link: &Path, run: &str) -> io::Result<Option<PathBuf>> {
+    let temporary = link.with_extension(format!("{}.tmp", std::process::id()));
+    symlink(run, &temporary)?;
+
+    let result = rename_link(&temporary, link);
+    if result.is_err() {
+        let _ = fs::remove_file(&temporary);
+    }
+    result
+}
+
+/// Renames the symlink `from` to `to`. Anything there that is not a link to a run is moved aside
+/// first, and its new path is returned.
+fn rename_link(from: &Path, to: &Path) -> io::Result<Option<PathBuf>> {
+    // Left by the user, or by a program that copies links as directories.
+    let is_taken = to.symlink_metadata().is_ok() && !is_run_link(to);
+    let mut moved = None;
+    if is_taken {
+        moved = Some(cleanup::move_aside(to)?);
+    }
+    fs::rename(from, to)?;
+    Ok(moved)
+}
+
+/// Whether this is a symlink to a run that no longer exists.
+fn is_dangling_run_link(link: &Path) -> bool {
+    is_run_link(link) && !link.exists()
 }
 
 /// Whether this is a symlink to a hubcast or Maelstrom run. Both name runs after their start time.

@@ -65,6 +65,8 @@ fn start_time(dir: &Path, run: &str) -> Option<Duration> {
     })
 }
 
+/// How far a run has got. Its verdict comes from `runs.js`, or else from `results.json`, or else
+/// from Maelstrom's `results.edn`.
 fn status(dir: &Path, run: &str, results: &Json<'_>, listed: Option<&Listed>) -> Status {
     let has_ended = dir.join("story.svg").exists() || dir.join("results.json").exists();
     match Kind::of(name_of(run)) {
@@ -93,12 +95,14 @@ fn status(dir: &Path, run: &str, results: &Json<'_>, listed: Option<&Listed>) ->
 /// The last `:valid?` in `results.edn`, which is the run's verdict. The file may be long, so only
 /// its end is read.
 fn read_final_validity(dir: &Path) -> Option<String> {
+    const END_BYTES: u64 = 100;
     let mut file = File::open(dir.join("results.edn")).ok()?;
     let length = file.metadata().ok()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(100)))
+    file.seek(SeekFrom::Start(length.saturating_sub(END_BYTES)))
         .ok()?;
     let mut end = Vec::new();
-    file.take(100).read_to_end(&mut end).ok()?;
+    file.take(END_BYTES).read_to_end(&mut end).ok()?;
+
     let end = String::from_utf8_lossy(&end);
     let (_, word) = end.rsplit_once(":valid? ")?;
     Some(word.trim_end().trim_end_matches('}').to_owned())

@@ -25,7 +25,7 @@ pub fn format_readable(time: Duration) -> String {
 }
 
 /// The Unix time in a directory name; `None` for other names. Maelstrom uses local time, and ends
-/// the name with its offset from UTC, such as `-0500`.
+/// the name with its offset from UTC, as in `20251231T203000.313-0500`.
 pub fn parse_name(name: &str) -> Option<Duration> {
     let number = |at: usize, digits: usize| name.get(at..at + digits)?.parse::<u64>().ok();
     let (year, month, day) = (number(0, 4)?, number(4, 2)?, number(6, 2)?);
