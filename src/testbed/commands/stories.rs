@@ -63,7 +63,7 @@ pub fn story_options(
     dir: &Path,
 ) -> Result<Options, String> {
     if let Some(program) = program
-        && is_in_memory(Some(program))
+        && program.is_built_in()
         && story.workload != Name::Broadcast
     {
         let (program, workload) = (program.display(), story.workload.name());
@@ -71,29 +71,39 @@ pub fn story_options(
             "{program} only supports broadcast, but the story is for {workload}"
         ));
     }
-    let (start, warm_up) = if story.is_warm {
+
+    // In a `warm` story, the nodes first exchange other values, and the story's steps come later.
+    let (start, mut steps) = if story.is_warm {
         (WARM_UP, transcript::warm_up(story))
     } else {
         (Duration::ZERO, Vec::new())
     };
-    let steps = story
-        .actions
-        .iter()
-        .map(|(at, action)| (start + (*at - Instant::ZERO), action.clone()));
-    let mut options = transcript::options(story, warm_up.into_iter().chain(steps).collect());
-    let quiet_period = match (options.load.steps.last(), is_in_memory(program)) {
-        (Some((_, Action::End)), _) => Duration::ZERO,
-        (_, false) => SETTLE_TIME,
-        (_, true) => transcript::MAX_REST,
-    };
+    for (at, action) in &story.actions {
+        steps.push((start + (*at - Instant::ZERO), action.clone()));
+    }
+
+    let mut options = transcript::options(story, steps);
     options.load.warm_up = start;
     // Leave time for the last step.
     options.load.time_limit = options.load.time_limit.max(start) + Duration::from_millis(1);
-    options.load.quiet = quiet_period;
-    options.nodes.bin = program.cloned();
+    options.load.quiet = quiet_period(story, program);
+
     options.virtual_time = is_in_memory(program);
+    options.nodes.bin = program.cloned();
     options.nodes.args = hubcast_args(story, program, dir);
     Ok(options)
+}
+
+/// How long the nodes keep running after a story's last step.
+fn quiet_period(story: &Story, program: Option<&Program>) -> Duration {
+    let has_end = matches!(story.actions.last(), Some((_, Action::End)));
+    if has_end {
+        Duration::ZERO
+    } else if is_in_memory(program) {
+        transcript::MAX_REST
+    } else {
+        SETTLE_TIME
+    }
 }
 
 /// Whether this program's nodes can run in memory.
@@ -134,21 +144,30 @@ pub fn find_failed_item(result: &ExplainedRun, run: &Recorded<'_>) -> Option<Str
 /// The maximum number of items explained automatically. Each explanation scans the whole run.
 const MAX_EXPLAINED: usize = 100;
 
-/// Returns the items to [explain](causes::explain) and the number left out. The items are what the
-/// clients sent, in order, then any nodes that gave a wrong reply. If there are too many, problem
-/// items come first.
-pub fn items(story: &Story, run: &Recorded<'_>) -> (Vec<String>, usize) {
-    let mut items = story.items();
-    items.extend(causes::explanations(run).map_or(Vec::new(), |all| all.find_wrong_items()));
-    if items.len() > MAX_EXPLAINED {
+/// The items of a run to [explain](causes::explain), such as its broadcast values.
+#[derive(Default)]
+pub struct Items {
+    pub names: Vec<String>,
+    /// How many more there are, beyond [`MAX_EXPLAINED`].
+    pub omitted: usize,
+}
+
+/// Lists what the clients sent, in order, then any nodes that gave a wrong reply.
+pub fn list_items(story: &Story, run: &Recorded<'_>) -> Items {
+    let mut names = story.items();
+    names.extend(causes::explanations(run).map_or(Vec::new(), |all| all.find_wrong_items()));
+
+    // If some must be left out, the items that show a problem move to the front.
+    if names.len() > MAX_EXPLAINED {
         let causes = causes::causes(run, &[], "");
-        items.splice(..0, causes.into_iter().map(|cause| cause.item));
+        names.splice(..0, causes.into_iter().map(|cause| cause.item));
     }
     let mut seen = BTreeSet::new();
-    items.retain(|item| seen.insert(item.clone()));
-    let omitted = items.len().saturating_sub(MAX_EXPLAINED);
-    items.truncate(MAX_EXPLAINED);
-    (items, omitted)
+    names.retain(|name| seen.insert(name.clone()));
+
+    let omitted = names.len().saturating_sub(MAX_EXPLAINED);
+    names.truncate(MAX_EXPLAINED);
+    Items { names, omitted }
 }
 
 #[cfg(test)]

@@ -19,15 +19,16 @@ pub struct Ending {
 
 impl Ending {
     /// Checks a story's run. `checked` holds the workload checker's findings.
+    ///
+    /// Only a story with `expect all`, which demands that every running node ends up with all
+    /// values, gets a verdict. Any other story gets warnings at most.
     pub fn check(story: &Story, run: &Recorded<'_>, checked: Findings) -> Ending {
-        let suspended = suspended_time(&run.stalls);
-        let seconds = suspended.as_secs_f64();
-        let stall = (!suspended.is_zero())
-            .then(|| format!("the testbed was suspended or starved of CPU for {seconds:.1} s"));
-
+        let stall = describe_stall(run);
         if !story.expects_all {
             let mut warnings = checked.warnings;
-            warnings.extend(stall.map(|stall| format!("{stall}, which delayed the story")));
+            if let Some(stall) = stall {
+                warnings.push(format!("{stall}, which delayed the story"));
+            }
             return Ending {
                 warnings,
                 verdict: None,
@@ -75,6 +76,14 @@ impl Ending {
         let sentence = |text: &String| format!("Warning: {}. ", text.trim_end_matches('.'));
         self.warnings.iter().map(sentence).collect()
     }
+}
+
+/// Says for how long the testbed itself stood still during the run, if it did.
+fn describe_stall(run: &Recorded<'_>) -> Option<String> {
+    let suspended = suspended_time(&run.stalls);
+    let seconds = suspended.as_secs_f64();
+    (!suspended.is_zero())
+        .then(|| format!("the testbed was suspended or starved of CPU for {seconds:.1} s"))
 }
 
 /// A story's findings as one sentence, the leading one first.

@@ -18,7 +18,7 @@ use crate::recording::writer::Recording;
 use crate::report::page::{list, string};
 use crate::report::store::entry::{Entry, Status};
 use crate::run::engine::interactive_steps::{InteractiveStep, InteractiveSteps, StepReply};
-use crate::run::options::Concurrency;
+use crate::run::options::{Concurrency, Options};
 use crate::run::run_live;
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::{cluster, locked, read_log_since, signals};
@@ -39,6 +39,9 @@ const CLIENTS: usize = 100;
 
 /// How long a step may take, allowing for nodes that are still starting.
 const STEP_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// How often a waiting thread checks again.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// State shared between the server and the run.
 #[derive(Debug, Default)]
@@ -104,7 +107,7 @@ impl Live {
         let is_running = self.submit(InteractiveStep::Read).is_ok();
         let started = std::time::Instant::now();
         loop {
-            thread::sleep(Duration::from_millis(50));
+            thread::sleep(POLL_INTERVAL);
             let files = Files::read(&self.dir)?;
             if !is_running || started.elapsed() > READ_TIMEOUT || !has_pending_reply(&files) {
                 return Ok(files);
@@ -134,8 +137,11 @@ impl Live {
     pub fn restart(&self, story: &str) -> Result<(), String> {
         parse_story(story)?;
         let mut shared = locked(&self.shared);
+        let is_already_restarting = shared.next.is_some();
+        shared.next = Some(story.to_owned());
+
         // Tell the current run to end only once. Anything queued after that is for the next run.
-        if shared.next.replace(story.to_owned()).is_none() && !shared.has_ended {
+        if !is_already_restarting && !shared.has_ended {
             let (sender, _) = mpsc::channel();
             let _ = self.steps.send((InteractiveStep::End, sender));
         }
@@ -147,8 +153,10 @@ impl Live {
     /// lines. The result is the members of a JSON object.
     pub fn lines(&self, cursor: &str) -> String {
         let mut numbers = cursor.split('/').map(|number| number.parse::<u64>().ok());
-        let [first, time, run] = [(); 3].map(|()| numbers.next().flatten());
-        let (first, time) = (first.unwrap_or(0), time.unwrap_or(0));
+        let first = numbers.next().flatten().unwrap_or(0);
+        let time = numbers.next().flatten().unwrap_or(0);
+        let run = numbers.next().flatten();
+
         // Hold the lock so that the next run cannot replace the recording.
         let shared = locked(&self.shared);
         let now = shared
@@ -161,6 +169,7 @@ impl Live {
             (0, Vec::new())
         };
         drop(shared);
+
         let (lines, logs) = (list(lines), self.logs(time));
         format!(
             r#""now":{now},"run":{runs},"next":{next},"failure":{failure},"lines":{lines},"logs":{logs}"#
@@ -191,7 +200,8 @@ impl Live {
         }))
     }
 
-    /// Runs one story after another, each with new processes.
+    /// Runs `story`, and then each story that the user [restarts](Live::restart) with, until the
+    /// testbed receives a signal. Every story gets new processes.
     pub fn run(
         &self,
         story: &str,
@@ -200,27 +210,37 @@ impl Live {
     ) -> Result<(), Failure> {
         // Ctrl-C is the normal way to end a session, so there is nothing to report.
         signals::store_signals_with_watchdog(|_| NodeFiles::finish_all());
-        let mut story = story.to_owned();
-        loop {
-            let ended = self.run_once(&story, program, steps).err();
+
+        let mut next_story = Some(story.to_owned());
+        while let Some(story) = next_story {
+            let result = self.run_once(&story, program, steps);
             if signals::signal_received().is_some() {
-                return Ok(());
+                break;
             }
-            let failure = ended.unwrap_or(Failure::new("a session cannot last longer than a day"));
-            self.end_run(failure, steps);
-            story = loop {
-                if signals::signal_received().is_some() {
-                    return Ok(());
-                }
-                let mut shared = locked(&self.shared);
-                if let Some(next) = shared.next.take() {
-                    shared.has_ended = false;
-                    break next;
-                }
-                drop(shared);
-                thread::sleep(Duration::from_millis(50));
+
+            // A restart counts as a failure too, so a run succeeds only by reaching `MAX_TIME`.
+            let failure = match result {
+                Ok(()) => Failure::new("a session cannot last longer than a day"),
+                Err(failure) => failure,
             };
+            self.end_run(failure, steps);
+            next_story = self.wait_for_next_story();
         }
+        Ok(())
+    }
+
+    /// Waits until the user restarts, and returns the new story. Returns `None` on a signal.
+    fn wait_for_next_story(&self) -> Option<String> {
+        while signals::signal_received().is_none() {
+            let mut shared = locked(&self.shared);
+            if let Some(next) = shared.next.take() {
+                shared.has_ended = false;
+                return Some(next);
+            }
+            drop(shared);
+            thread::sleep(POLL_INTERVAL);
+        }
+        None
     }
 
     /// Discards any steps the run did not get to.
@@ -232,27 +252,30 @@ impl Live {
             shared.failure.clear();
             return;
         }
-        while !matches!(steps.try_recv(), Ok((InteractiveStep::End, _)) | Err(_)) {}
+
+        // Any steps after an `End` are meant for the next run.
+        for (step, _) in steps.try_iter() {
+            if matches!(step, InteractiveStep::End) {
+                break;
+            }
+        }
         shared.failure = failure.text;
     }
 
+    /// Starts the nodes, and runs `story` and then the user's `steps` until the run ends.
     fn run_once(
         &self,
         story: &str,
         program: &Program,
         steps: &InteractiveSteps,
     ) -> Result<(), Failure> {
-        let parsed = parse_story(story).map_err(Failure::new)?;
-        let mut options = story_options(&parsed, Some(program), &self.dir).map_err(Failure::new)?;
-        options.load.time_limit = MAX_TIME;
-        let needed = options.clients() / options.nodes.count;
-        options.load.concurrency = Concurrency::EachNode(needed.max(CLIENTS) + 1);
+        let options = self.create_options(story, program).map_err(Failure::new)?;
+
+        // Hold the lock until the run has its number, so that `lines` cannot take the new recording
+        // for that of the previous run.
         let mut shared = locked(&self.shared);
-        let mut recording = Recording::create(&self.dir)?;
-        recording.has_values = true;
-        let command = format!("play{}", bin_option(Some(program)));
-        Entry::new(&command, Some(program)).write(&self.dir, Status::Session)?;
-        let path = std::path::absolute(&**program)
+        let recording = self.create_recording(program)?;
+        let path = std::path::absolute(program.as_os_str())
             .map_err(Failure::cannot("find the working directory"))?;
         let _node_files = NodeFiles::watch(&self.dir);
         let mut nodes = job::start_nodes(&options, &path, &self.dir)?;
@@ -260,9 +283,31 @@ impl Live {
         shared.runs += 1;
         shared.failure.clear();
         drop(shared);
+
         let ended = run_live(&options, &mut nodes, recording, steps);
         nodes.stop();
         ended
+    }
+
+    /// The options for running `story`, with enough time and clients for the user's own steps.
+    fn create_options(&self, story: &str, program: &Program) -> Result<Options, String> {
+        let mut options = story_options(&parse_story(story)?, Some(program), &self.dir)?;
+        options.load.time_limit = MAX_TIME;
+
+        // The extra client does the reads for "why?".
+        let story_clients = options.clients() / options.nodes.count;
+        options.load.concurrency = Concurrency::EachNode(story_clients.max(CLIENTS) + 1);
+        Ok(options)
+    }
+
+    /// Replaces the previous run's recording, and enters the session in the list of runs.
+    fn create_recording(&self, program: &Program) -> Result<Recording, Failure> {
+        let mut recording = Recording::create(&self.dir)?;
+        recording.has_values = true;
+
+        let command = format!("play{}", bin_option(Some(program)));
+        Entry::new(&command, Some(program)).write(&self.dir, Status::Session)?;
+        Ok(recording)
     }
 }
 

@@ -90,6 +90,27 @@ impl Play {
         }
         Ok(())
     }
+
+    /// The program to start as real processes; `None` if the nodes run in memory.
+    fn process_program(&self) -> Option<&Program> {
+        self.bin.as_ref().filter(|it| !is_in_memory(Some(it)))
+    }
+
+    /// The text of the story that the session begins with.
+    fn initial_story(&self) -> Result<String, Failure> {
+        if let Some(file) = &self.file {
+            return Ok(read_story(file).map_err(Failure::usage)?.text);
+        }
+
+        let settings = match self.process_program() {
+            Some(_) => NEW_LIVE_STORY,
+            None => NEW_STORY,
+        };
+        Ok(match &self.workload {
+            Some(name) => format!("workload {name}\n{settings}"),
+            None => settings.into(),
+        })
+    }
 }
 
 /// Serves the playground until the process is stopped.
@@ -98,60 +119,46 @@ impl Play {
 ///
 /// [`Failure`] if there is no such program or story, or if the port is in use.
 pub fn main(options: &Play) -> Result<(), Failure> {
-    let has_processes = !is_in_memory(options.bin.as_ref());
-    let initial = if has_processes {
-        NEW_LIVE_STORY
-    } else {
-        NEW_STORY
-    };
-    let story = match (&options.file, &options.workload) {
-        (Some(file), _) => read_story(file).map_err(Failure::usage)?.text,
-        (None, Some(name)) => format!("workload {name}\n{initial}"),
-        (None, None) => initial.into(),
-    };
-
     // Reject a bad story or program in the terminal, before a browser opens.
-    let parsed = parse_story(&story).map_err(Failure::usage)?;
-    story_options(&parsed, options.bin.as_ref(), Path::new("")).map_err(Failure::usage)?;
-    if has_processes {
+    let text = options.initial_story()?;
+    let story = parse_story(&text).map_err(Failure::usage)?;
+    story_options(&story, options.bin.as_ref(), Path::new("")).map_err(Failure::usage)?;
+    if options.process_program().is_some() {
         job::find_program(options.bin.as_deref())?;
     }
 
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, options.port)).map_err(|error| {
         Failure::new(format!("cannot listen on port {}: {error}", options.port))
     })?;
-    let address = listener.local_addr().map_err(Failure::cannot("listen"))?;
 
-    let run = if has_processes {
-        Some(open_run_dir("play", "play")?)
+    if let Some(program) = options.process_program() {
+        // This thread drives the processes, and the server's threads send it the user's steps.
+        let dir = open_run_dir("play", "play")?;
+        let (live, steps) = Live::new(&dir.path);
+        let live = Arc::new(live);
+        start_server(listener, Site::new(options, story, Some(Arc::clone(&live))))?;
+        live.run(&text, program, &steps)
     } else {
-        None
-    };
-    let (live, steps) = run.as_ref().map(|run| Live::new(&run.path)).unzip();
-    let site = Arc::new(Site {
-        program: options.bin.clone(),
-        initial: parsed.clone(),
-        current: Mutex::new(parsed),
-        last_run: Mutex::default(),
-        live,
-    });
+        // The server's threads run nodes in memory themselves, so this one only waits for Ctrl-C.
+        start_server(listener, Site::new(options, story, None))?;
+        let signal = signals::wait_for_signal();
+        Scratch::remove_all();
+        signals::die_of(signal)
+    }
+}
 
-    let shared = Arc::clone(&site);
+/// Serves `site` in the background, and opens it in a browser.
+fn start_server(listener: TcpListener, site: Site) -> Result<(), Failure> {
+    let address = listener.local_addr().map_err(Failure::cannot("listen"))?;
     signals::store_signals();
     thread::Builder::new()
-        .spawn(move || serve(&listener, &shared))
+        .spawn(move || serve(&listener, &Arc::new(site)))
         .map_err(Failure::no_thread)?;
+
     let url = format!("http://{address}/");
     print(&format!("Open {url} in a browser. Press Ctrl-C to stop.\n"));
     browser::open(&url);
-
-    // This thread drives real processes. With nodes in memory, it only waits for a signal.
-    if let (Some(live), Some(program), Some(steps)) = (&site.live, &site.program, &steps) {
-        return live.run(&story, program, steps);
-    }
-    let signal = signals::wait_for_signal();
-    Scratch::remove_all();
-    signals::die_of(signal)
+    Ok(())
 }
 
 /// Handles each connection in its own thread.
@@ -175,10 +182,21 @@ struct Site {
     current: Mutex<Story>,
     /// The most recent in-memory run.
     last_run: Mutex<Option<Files>>,
-    live: Option<Live>,
+    /// The session with real processes; `None` if the nodes run in memory.
+    live: Option<Arc<Live>>,
 }
 
 impl Site {
+    fn new(options: &Play, story: Story, live: Option<Arc<Live>>) -> Site {
+        Site {
+            program: options.bin.clone(),
+            initial: story.clone(),
+            current: Mutex::new(story),
+            last_run: Mutex::default(),
+            live,
+        }
+    }
+
     /// Each handler returns the members of the JSON object to respond with.
     fn respond(&self, request: &Request) -> Response {
         if !request.is_for_loopback() || !request.is_same_origin() {

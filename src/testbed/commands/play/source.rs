@@ -1,5 +1,7 @@
 //! Where a page's story comes from, and so which commands run it again.
 
+use std::ops::Deref;
+
 use hubcast::workload::Name;
 
 use crate::commands::bin_option;
@@ -29,12 +31,12 @@ impl Source<'_> {
             Source::BuiltIn(Some(workload)) => format!(" -w {}", workload.name()),
             Source::Playground | Source::File(_) => format!(" {}", self.quoted_file()),
         };
-        format!("trace{story}{}", bin_option(program.map(|it| &**it)))
+        format!("trace{story}{}", bin_option(program.map(Program::deref)))
     }
 
     /// The command that continues the story in the playground, in the same form.
     pub fn play_command(self, program: Option<&Program>) -> String {
-        let bin = bin_option(program.map(|it| &**it));
+        let bin = bin_option(program.map(Program::deref));
         format!("play --story {}{bin}", self.quoted_file())
     }
 

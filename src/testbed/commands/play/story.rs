@@ -49,45 +49,77 @@ pub fn add_step(story: &str, at: Duration, step: &str) -> String {
     insert(story, &format!("{at} {step}"), |time| time > at)
 }
 
+/// A message's place among those that were sent on its link in quick succession.
+struct Group {
+    /// When the group's first message was sent.
+    start: Duration,
+    /// The message's position in the group, counting from 1.
+    position: usize,
+    /// When the last message before the group was sent on the link, if any was.
+    previous_message: Option<Duration>,
+}
+
+impl Group {
+    /// Finds the group of `message`, by walking back along its link to the first pause that is
+    /// longer than [`GROUP_GAP`].
+    fn of(message: &Sent, sent: &[Sent]) -> Group {
+        let is_same_link = |other: &&Sent| (other.src, other.dest) == (message.src, message.dest);
+        let earlier_messages: Vec<&Sent> = sent
+            .iter()
+            .filter(is_same_link)
+            .take_while(|other| other.id != message.id)
+            .collect();
+
+        let mut group = Group {
+            start: message.at,
+            position: 1,
+            previous_message: None,
+        };
+        for earlier in earlier_messages.into_iter().rev() {
+            if group.start.saturating_sub(earlier.at) > GROUP_GAP {
+                group.previous_message = Some(earlier.at);
+                break;
+            }
+            group.start = earlier.at;
+            group.position += 1;
+        }
+        group
+    }
+
+    /// A time that should still fall just before this group if the timing varies in another run.
+    fn safe_time_before(&self, story: &str) -> Duration {
+        let early = self.start.saturating_sub(MAX_LEAD);
+        if let Some(previous) = self.previous_message {
+            let middle_of_pause = previous + (self.start - previous) / 2;
+            return early.max(middle_of_pause);
+        }
+
+        // The link's first message may be triggered by the preceding step, and could be sent sooner
+        // in another run.
+        let preceding_step = story
+            .lines()
+            .filter_map(time_of)
+            .map(Duration::from_millis)
+            .take_while(|step| *step <= self.start)
+            .last();
+        preceding_step.map_or(early, |step| early.min(step))
+    }
+}
+
 /// Adds a step that drops message `id`. Returns `None` if `sent` does not contain it.
+///
+/// A story cannot name a message by its ID. Instead, `700 lose n1 n0 2` drops the second message
+/// that n1 sends to n0 from 700 ms on. The step goes into the pause before the message's [`Group`],
+/// so that it hits the same message in another run.
 pub fn add_loss(story: &str, sent: &[Sent], id: u64) -> Option<String> {
     let message = sent.iter().find(|message| message.id == id)?;
-    let is_same_link = |other: &&Sent| (other.src, other.dest) == (message.src, message.dest);
-    let before: Vec<Duration> = sent
-        .iter()
-        .filter(is_same_link)
-        .take_while(|each| each.id != id)
-        .map(|message| message.at)
-        .collect();
-    // Put the step in the pause before the message's group, and give its position in the group.
-    let (mut first, mut number, mut pause) = (message.at, 1, None);
-    for &earlier in before.iter().rev() {
-        if first.saturating_sub(earlier) > GROUP_GAP {
-            pause = Some(earlier + (first - earlier) / 2);
-            break;
-        }
-        (first, number) = (earlier, number + 1);
+    let group = Group::of(message, sent);
+    let at = group.safe_time_before(story).as_millis() as u64;
+
+    let mut line = format!("{at} lose n{} n{}", message.src, message.dest);
+    if group.position > 1 {
+        line += &format!(" {}", group.position);
     }
-    // The link's first message may be triggered by the preceding step, and could be sent sooner in
-    // another run.
-    let last_step = story
-        .lines()
-        .filter_map(time_of)
-        .map(Duration::from_millis)
-        .take_while(|step| *step <= first)
-        .last();
-    let at = first.saturating_sub(MAX_LEAD);
-    let at = match pause {
-        Some(pause) => at.max(pause),
-        None => at.min(last_step.unwrap_or(at)),
-    };
-    let at = at.as_millis() as u64;
-    let (src, dest) = (message.src, message.dest);
-    let number = match number {
-        1 => String::new(),
-        number => format!(" {number}"),
-    };
-    let line = format!("{at} lose n{src} n{dest}{number}");
     Some(insert(story, &line, |time| time >= at))
 }
 

@@ -3,10 +3,10 @@
 use hubcast::time::Instant;
 
 use super::{Source, explain_why};
-use crate::commands::stories::items;
+use crate::commands::stories::list_items;
 use crate::explain::causes;
 use crate::explain::causes::diagram::Sentence;
-use crate::recording::reader::Files;
+use crate::recording::reader::{Files, Recorded};
 use crate::report::page::{escape_for_script, list, script, string};
 use crate::report::style::{STYLESHEET, header};
 use crate::sim::nodes::program::{Kind, Program};
@@ -34,34 +34,45 @@ const MAX_SAVED: u64 = 4_000_000;
 /// Returns a page that shows a story's recording without a server. `program` ran the story (`None`
 /// for hubcast), and `note` is shown when the page opens.
 pub fn saved_page(
-    parsed: &Story,
+    story: &Story,
     program: Option<&Program>,
     source: Source<'_>,
     note: &str,
     files: &Files,
     sentences: &[Sentence],
 ) -> String {
-    let run = files.parse();
-    let ((items, omitted), explain_item) = (items(parsed, &run), causes::explain_each(&run));
-    let explanations = items
-        .iter()
-        .filter_map(|item| {
-            let why = explain_why(&explain_item(Some(item)).ok()?);
-            Some(format!("{}:{}", string(item), string(&why)))
-        })
-        .collect::<Vec<_>>()
-        .join(",");
+    // With no server to ask, the page must bring its answers to "why?" for the story's items, such
+    // as its broadcast values.
+    let recorded = files.parse();
+    let items = list_items(story, &recorded);
+    let whys = whys_as_json(&recorded, &items.names);
+
     let mut note = note.to_owned();
     if files.messages.size() > MAX_SAVED {
         note += " The story is too long to show in full; this is its beginning.";
     }
-    if omitted > 0 {
-        note += &format!(" Only {} of its items are explained here.", items.len());
+    if items.omitted > 0 {
+        let explained = items.names.len();
+        note += &format!(" Only {explained} of its items are explained here.");
     }
-    let run = run_as_json(files, sentences, MAX_SAVED);
+
     let note = string(note.trim_start());
-    let fields = format!(r#""isLive":false,"note":{note},"whys":{{{explanations}}},"run":{run}"#);
-    fill(parsed, program, source, &fields)
+    let run = run_as_json(files, sentences, MAX_SAVED);
+    let fields = format!(r#""isLive":false,"note":{note},"whys":{whys},"run":{run}"#);
+    fill(story, program, source, &fields)
+}
+
+/// Returns a JSON object that maps each of the `items` to what became of it.
+fn whys_as_json(run: &Recorded<'_>, items: &[String]) -> String {
+    let explain = causes::explain_each(run);
+    let mut members = Vec::new();
+    for item in items {
+        if let Ok(explanation) = explain(Some(item)) {
+            let why = explain_why(&explanation);
+            members.push(format!("{}:{}", string(item), string(&why)));
+        }
+    }
+    format!("{{{}}}", members.join(","))
 }
 
 /// Returns the page for a story. `fields` are the remaining members of `PageData` in `basics.js`,
@@ -125,28 +136,16 @@ fn sentence_as_json(sentence: &Sentence) -> String {
 
 /// Returns what the page needs to know about a story: `Story` in `basics.js`.
 pub fn story_as_json(story: &Story) -> String {
-    let (mut steps, mut captions) = (Vec::new(), Vec::new());
-    let mut highest = story.values().fold(10, i64::max);
+    let mut steps = Vec::new();
+    let mut captions = Vec::new();
     for (at, action) in &story.actions {
-        let at = (*at - Instant::ZERO).as_millis();
-        let (kind, link) = match action {
-            Action::Lose(..) => ("lose", String::new()),
-            Action::LoseEither(a, b) => ("lose", format!(r#","link":[{a},{b}]"#)),
-            Action::Kill(_) => ("kill", String::new()),
-            Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => ("cut", String::new()),
-            Action::End => ("end", String::new()),
-            _ => ("other", String::new()),
-        };
-        steps.push(format!(r#"{{"at":{at},"kind":"{kind}"{link}}}"#));
-        match action {
-            Action::Say(text) => captions.push(format!("[{at},{}]", string(text))),
-            Action::Txn(_, parts) => {
-                let written = parts.iter().filter_map(|(_, value)| *value);
-                highest = written.fold(highest, i64::max);
-            }
-            _ => {}
+        let millis = (*at - Instant::ZERO).as_millis();
+        steps.push(step_as_json(millis, action));
+        if let Action::Say(text) = action {
+            captions.push(format!("[{millis},{}]", string(text)));
         }
     }
+
     format!(
         r#"{{"text":{},"about":{},"nodes":{},"workload":"{}","latency":{},"nextValue":{},"steps":{},"captions":{}}}"#,
         string(&story.text),
@@ -154,10 +153,38 @@ pub fn story_as_json(story: &Story) -> String {
         story.nodes,
         story.workload.name(),
         story.latency.as_millis(),
-        highest.saturating_add(1),
+        next_value(story),
         list(steps),
         list(captions),
     )
+}
+
+/// Returns a step as JSON, such as `{"at":700,"kind":"kill"}`.
+fn step_as_json(millis: u128, action: &Action) -> String {
+    let kind = match action {
+        Action::Lose(..) | Action::LoseEither(..) => "lose",
+        Action::Kill(_) => "kill",
+        Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => "cut",
+        Action::End => "end",
+        _ => "other",
+    };
+    let link = match action {
+        Action::LoseEither(one, other) => format!(r#","link":[{one},{other}]"#),
+        _ => String::new(),
+    };
+    format!(r#"{{"at":{millis},"kind":"{kind}"{link}}}"#)
+}
+
+/// The value for the user's next request: 11, or one more than the highest that the story uses.
+fn next_value(story: &Story) -> i64 {
+    let mut highest = story.values().fold(10, i64::max);
+    for (_, action) in &story.actions {
+        if let Action::Txn(_, operations) = action {
+            let written = operations.iter().filter_map(|(_key, value)| *value);
+            highest = written.fold(highest, i64::max);
+        }
+    }
+    highest.saturating_add(1)
 }
 
 /// The first block of comment lines in a story's settings, as one paragraph.

@@ -1,0 +1,209 @@
+//! Puts into words what happened when a node program ran a story.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use hubcast::time::Instant;
+
+use crate::commands::stories::{Items, find_failed_item, list_items};
+use crate::explain::ExplainedRun;
+use crate::explain::causes::ending::{describe_failure, describe_read};
+use crate::explain::causes::timeline::Exchanges;
+use crate::explain::causes::{self, Explanation};
+use crate::explain::transcript::Transcript;
+use crate::recording::reader::{Message, Operation, Party, Recorded};
+use crate::report::summary::Layout;
+use crate::sim::story::{Action, Story};
+use crate::support::args::caller;
+use crate::support::screen;
+use crate::support::terminal::fill;
+use crate::support::words::plural;
+
+/// The requests that a story's `read` and `committed` steps send, in any workload.
+const READ_REQUESTS: [&str; 3] = ["read", "poll", "list_committed_offsets"];
+
+/// Everything that is known about a story's run.
+pub struct Account<'a> {
+    pub story: &'a Story,
+    pub result: &'a ExplainedRun,
+    pub run: &'a Recorded<'a>,
+    /// A description of every message; `None` if the program's protocol is unknown.
+    pub transcript: Option<&'a Transcript>,
+    /// Whether the story has expectations that the run did not meet.
+    pub has_failed: bool,
+    /// The run's directory.
+    pub dir: &'a Path,
+    pub layout: Layout,
+}
+
+impl Account<'_> {
+    /// Returns all that is printed before the verdict: the transcript, the traces of items, and
+    /// what the nodes' logs add to them.
+    pub fn text(&self) -> String {
+        let mut text = self.transcript.map_or(String::new(), |it| it.text.clone());
+
+        let items = self.choose_items();
+        let (traces, explanations) = self.trace_items(&items.names);
+        if !text.is_empty() && !traces.is_empty() {
+            text.push('\n');
+        }
+        text += &traces;
+        if items.omitted > 0 {
+            text += &self.describe_omitted_traces(items.omitted);
+        }
+        text += &self.describe_node_trouble();
+
+        // A transcript has the captions, the reads and the number of messages already.
+        if self.transcript.is_none() {
+            text += &describe_captions_and_reads(self.story, self.run);
+        }
+        if let Some(hidden) = self.run.describe_hidden_lines(&explanations) {
+            text += &self.quote_short_log().unwrap_or(fill(&hidden));
+        }
+        if self.transcript.is_none() {
+            text += &describe_traffic(self.run);
+        }
+        text
+    }
+
+    /// Chooses the items to trace. After a failure, that is only the item that failed. Otherwise it
+    /// is all of them, unless a transcript has told their story already.
+    fn choose_items(&self) -> Items {
+        if self.has_failed
+            && let Some(item) = find_failed_item(self.result, self.run)
+        {
+            return Items {
+                names: vec![item],
+                omitted: 0,
+            };
+        }
+
+        if self.transcript.is_some() {
+            return Items::default();
+        }
+        list_items(self.story, self.run)
+    }
+
+    /// Returns the traces of `items` as text, and the explanations that they were made from.
+    fn trace_items(&self, items: &[String]) -> (String, Vec<Explanation>) {
+        let explain = causes::explain_each(self.run);
+        let totals = Exchanges::new(self.run).totals().to_vec();
+
+        let mut text = String::new();
+        let mut explanations = Vec::new();
+        let mut shown_totals = BTreeSet::new();
+        for item in items {
+            match explain(Some(item)) {
+                Ok(mut explanation) => {
+                    // Totals, such as how many messages the nodes sent, are facts about the whole
+                    // run. Only the first trace that mentions one keeps it.
+                    let facts = &mut explanation.facts;
+                    facts.retain(|fact| !shown_totals.contains(fact));
+                    shown_totals.extend(facts.iter().filter(|it| totals.contains(it)).cloned());
+
+                    // `describe_node_trouble` quotes the exception in full.
+                    explanation.conclusion = self
+                        .result
+                        .omit_quoted_exception(&explanation.conclusion, self.has_failed);
+
+                    text += &explanation.text(self.run);
+                    explanations.push(explanation);
+                }
+                Err(reason) => text += &fill(&reason),
+            }
+            text.push('\n');
+        }
+        (text, explanations)
+    }
+
+    /// Says how many traces are left out, and which command shows one.
+    fn describe_omitted_traces(&self, omitted: usize) -> String {
+        let command = caller::adapt_text("./run.sh trace");
+        let dir = caller::quote_path(self.dir);
+        let sentence = fill(&format!("Not shown: {omitted} more traces. To see one:"));
+        format!("{sentence}  {command} {dir} ITEM\n")
+    }
+
+    /// Describes what went wrong inside the nodes, one paragraph per finding. A stuck goroutine or
+    /// an uncaught exception is always worth a mention. The rest only helps to explain a failure.
+    fn describe_node_trouble(&self) -> String {
+        let result = self.result;
+        let mut findings = Vec::new();
+        findings.extend(result.describe_stuck_goroutines());
+        if self.has_failed {
+            findings.extend(result.describe_logged_error());
+            findings.extend(result.describe_message_before_crash());
+            findings.extend(result.describe_cpu_usage());
+        } else {
+            findings.extend(result.describe_uncaught_exception());
+        }
+
+        let paragraph = |finding: &String| self.layout.paragraph(0, 0, finding);
+        findings.iter().map(paragraph).collect()
+    }
+
+    /// After a failure, quotes a node's log if it fits on the screen.
+    fn quote_short_log(&self) -> Option<String> {
+        if !self.has_failed {
+            return None;
+        }
+
+        // The first line only names the log.
+        let quote = self.result.quote_log(self.layout)?.text;
+        let has_log_lines = quote.lines().count() > 1;
+        (has_log_lines && screen::height(&quote) <= screen::LINES).then_some(quote)
+    }
+}
+
+/// Says how many messages the nodes sent to each other and to services, as in "The nodes sent 4
+/// messages, and 2 requests to services."
+fn describe_traffic(run: &Recorded<'_>) -> String {
+    let between_nodes = run.messages.iter().filter(|each| each.link().is_some());
+    let messages = plural(between_nodes.count(), "message");
+
+    let is_request = |message: &&Message<'_>| matches!(message.dest, Party::Service(_));
+    let requests = match run.messages.iter().filter(is_request).count() {
+        0 => String::new(),
+        count => format!(", and {} to services", plural(count, "request")),
+    };
+    format!("The nodes sent {messages}{requests}.\n")
+}
+
+/// Lists every `say` caption and read result, in story order.
+fn describe_captions_and_reads(story: &Story, run: &Recorded<'_>) -> String {
+    let is_read =
+        |each: &&Operation<'_>| each.node.is_some() && READ_REQUESTS.contains(&each.kind.as_str());
+    // The nth step that reads belongs to the nth recorded read, because the checker's final reads
+    // come after the story's own.
+    let mut reads = run.operations.iter().filter(is_read);
+
+    let mut text = String::new();
+    for (at, action) in &story.actions {
+        match action {
+            Action::Say(caption) => text += &describe_caption(*at, caption),
+            Action::Read(_) | Action::Committed(_) => {
+                if let Some(read) = reads.next() {
+                    text += &describe_read_step(run, read);
+                }
+            }
+            _ => {}
+        }
+    }
+    text
+}
+
+/// Says when and where a read happened, and what it returned or why it failed.
+fn describe_read_step(run: &Recorded<'_>, read: &Operation<'_>) -> String {
+    let node = read.node.map_or("", |node| &run.nodes[node]);
+    let at = read.begun.time.as_secs_f64();
+    let result = match describe_read(read) {
+        Some(shown) => format!("returns {shown}"),
+        None => describe_failure(run, Some(read)),
+    };
+    fill(&format!("at {at:.3} s a read on {node} {result}"))
+}
+
+/// Prefixes the text of a `say` step with its time.
+pub fn describe_caption(at: Instant, text: &str) -> String {
+    fill(&format!("at {:.3} s: {text}", at.as_secs_f64()))
+}

@@ -1,0 +1,131 @@
+//! Finds an earlier run on disk, and traces one of its items, such as a broadcast value.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use hubcast::json::Json;
+
+use crate::commands::maelstrom;
+use crate::explain::causes;
+use crate::recording::cleanup;
+use crate::recording::event::array_of;
+use crate::recording::reader::Files;
+use crate::support::args::caller;
+use crate::workloads::transactions::Consistency;
+
+/// How many directories deep a run can be. The deepest look like
+/// `store/challenges/20261218T051822.123Z/3d`.
+const MAX_DEPTH: usize = 3;
+
+/// The commands whose runs never count as the newest run.
+const IGNORED_COMMANDS: [&str; 3] = ["trace", "play", "torture"];
+
+/// Traces what the arguments of `trace` name, and returns the text:
+///
+/// | arguments | result |
+/// |---|---|
+/// | `RUN` or `RUN ITEM` | a trace from the run in that directory |
+/// | `STORY` | `None` |
+/// | `ITEM` | a trace from the newest run |
+pub fn trace(first: &str, item: Option<&str>) -> Result<Option<String>, String> {
+    let path = caller::find_path(Path::new(first));
+    let is_run = path.is_dir() || item.is_some();
+    if is_run {
+        maelstrom::require_recording(&path)?;
+        return trace_in_run(&path, item).map(Some);
+    }
+
+    // A mistyped `.story` file should be reported as a missing story, not as an unknown item.
+    let is_story = path.exists() || first.ends_with(".story");
+    if is_story {
+        return Ok(None);
+    }
+    trace_in_newest_run(first).map(Some)
+}
+
+/// Traces an item from the newest run. The errors mention story files, in case the user meant one.
+fn trace_in_newest_run(item: &str) -> Result<String, String> {
+    let runs = caller::runs_dir();
+    let Some(newest) = find_newest_run(&runs) else {
+        return Err(format!(
+            "cannot trace {item}: there are no runs in {} yet, and no story file has that name. \
+             Run a test first, such as: {}",
+            runs.display(),
+            caller::adapt_text("./run.sh efficient --virtual")
+        ));
+    };
+
+    maelstrom::require_recording(&newest)?;
+    trace_in_run(&newest, Some(item)).map_err(|error| {
+        format!(
+            "cannot trace {item} in the latest run, {}: {error}. No story file has that name either",
+            newest.display()
+        )
+    })
+}
+
+/// Traces an item from the run in `dir`. By default, picks an item with the most common cause, or
+/// failing that, the most instructive item.
+fn trace_in_run(dir: &Path, item: Option<&str>) -> Result<String, String> {
+    let files = Files::read(dir)?;
+    let mut run = files.parse();
+    run.consistency = read_consistency(dir);
+    let explanation = causes::explain(&run, item)?;
+    Ok(run.describe_interference(&explanation) + &explanation.text(&run))
+}
+
+/// The consistency models that the run in `dir` was checked for, if its results name them.
+fn read_consistency(dir: &Path) -> Option<Consistency> {
+    let results = fs::read(dir.join("results.json")).ok()?;
+    let json = Json::parse(results.trim_ascii()).ok()?;
+    let models = array_of(&json, "consistency_models");
+    let names: Vec<&str> = models.iter().filter_map(Json::as_str).collect();
+    Consistency::parse(&names.join(",")).ok()
+}
+
+/// The directory of the newest run, if that run has a failure to trace.
+pub fn find_newest_if_failed() -> Option<PathBuf> {
+    find_newest_run(&caller::runs_dir()).filter(|run| has_failed(run))
+}
+
+/// Whether this run has a failure to trace. An interrupted run has none.
+fn has_failed(run: &Path) -> bool {
+    // The real Maelstrom leaves no recording to trace.
+    if maelstrom::find_log(run).is_some() {
+        return false;
+    }
+
+    let Ok(results) = fs::read(run.join("results.json")) else {
+        // Only an aborted run has a log without results.
+        return run.join("jepsen.log").exists();
+    };
+    Json::parse(results.trim_ascii())
+        .is_ok_and(|json| json.get("verdict").and_then(Json::as_str) == Some("FAIL"))
+}
+
+/// The newest run under `dir`, apart from those of the [`IGNORED_COMMANDS`].
+fn find_newest_run(dir: &Path) -> Option<PathBuf> {
+    let mut runs = Vec::new();
+    collect_runs(dir, MAX_DEPTH, &mut runs);
+    runs.into_iter().max().map(|(_, run)| run)
+}
+
+/// Collects the runs in `dir` and up to `depth` levels under it, each with its end time.
+fn collect_runs(dir: &Path, depth: usize, runs: &mut Vec<(SystemTime, PathBuf)>) {
+    let log = maelstrom::find_log(dir).unwrap_or(dir.join("history.jsonl"));
+    if let Ok(ended) = fs::metadata(log).and_then(|file| file.modified()) {
+        runs.push((ended, dir.to_owned()));
+    }
+    if depth == 0 {
+        return;
+    }
+
+    // This skips links such as `store/latest`, which are aliases.
+    for child in cleanup::subdirectories(dir) {
+        let is_ignored = IGNORED_COMMANDS.iter().any(|name| child.ends_with(name));
+        if !is_ignored {
+            collect_runs(&child, depth - 1, runs);
+        }
+    }
+}
