@@ -41,6 +41,8 @@ pub fn run_if_child(challenges: &Challenges) -> bool {
     let Some((run, width, directory)) = assignment() else {
         return false;
     };
+
+    // The parent writes nothing to stdin, and closes it to stop this process.
     let watcher = thread::Builder::new().spawn(|| {
         let _ = io::copy(&mut io::stdin(), &mut io::sink());
         signals::terminate_self();
@@ -54,6 +56,7 @@ pub fn run_if_child(challenges: &Challenges) -> bool {
     true
 }
 
+/// Reads [`ASSIGNMENT`]: this child's run, the wrap width for its notes, and its directory.
 fn assignment() -> Option<(&'static Challenge, usize, PathBuf)> {
     let assignment = std::env::var_os(ASSIGNMENT)?;
     let mut parts = assignment.as_bytes().splitn(2, |byte| *byte == b':');
@@ -127,7 +130,9 @@ impl Children {
         ids.join(", ")
     }
 
+    /// Draws the progress line. Once the planned runs have ended, it shows only the current repeat.
     fn draw_progress(&self) {
+        // A run in progress counts in part, but never as done, however long it takes.
         let share = |run: &Running| run.started.elapsed().div_duration_f64(TYPICAL_RUN);
         let partial: f64 = self.running.iter().map(|run| share(run).min(0.95)).sum();
         let (ended, planned, ids) = (self.ended, self.planned, self.running_ids());
@@ -183,10 +188,12 @@ impl Runner for Children {
         let index = index.expect("output should come only from runs that were started");
         let run = self.running.remove(index);
         self.ended += 1;
+
         let status = run.process.and_then(|mut child| child.wait());
         if let Some(summary) = output.lines().last().and_then(Summary::decode) {
             return Ok((id, summary));
         }
+
         let reason = match status {
             Ok(status) => format!("the testbed ended without a result ({status})\n{output}"),
             Err(error) => format!(

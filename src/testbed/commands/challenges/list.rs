@@ -129,9 +129,9 @@ impl Challenge {
 
     /// Looks up an option's value in the run's arguments.
     fn value(&self, option: &str) -> &'static str {
-        let mut args = self.args.split_whitespace();
-        args.find(|arg| *arg == option);
-        args.next().unwrap_or_default()
+        let args = self.args.split_whitespace();
+        let mut from_option = args.skip_while(|arg| *arg != option);
+        from_option.nth(1).unwrap_or_default()
     }
 
     pub fn workload(&self) -> &'static str {

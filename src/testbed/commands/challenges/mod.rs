@@ -1,7 +1,7 @@
 //! Runs the Gossip Glomers challenges in parallel and prints a scoreboard.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::{job, maelstrom, open_run_dir, print};
 use crate::run::options::DEFAULT_SEED;
@@ -126,26 +126,43 @@ impl Challenges {
         numbers(self.chosen().filter(|run| !self.has_program(run)))
     }
 
-    /// Checks the programs before the first run. With `--only`, every chosen challenge needs one.
-    /// Otherwise one is enough, and challenges without a program are skipped.
+    /// Checks, before the first run, that a `--bin` directory has neither too few programs nor too
+    /// many.
     fn check_programs(&self) -> Result<(), Failure> {
-        let Some(bin) = self.bin.as_deref().filter(|_| !self.virtual_time) else {
+        match self.bin.as_deref() {
+            Some(bin) if !self.virtual_time => {
+                self.reject_missing_programs(bin)?;
+                self.reject_ambiguous_programs()
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if the directory `bin` lacks a program. With `--only`, every chosen challenge needs
+    /// one. Otherwise one is enough, and challenges without a program are skipped.
+    fn reject_missing_programs(&self, bin: &Path) -> Result<(), Failure> {
+        let missing = self.without_program();
+        let Some(first) = missing.first() else {
             return Ok(());
         };
-        let (runs, missing) = (self.runnable(), self.without_program());
-        let needs_all = !self.only.is_empty();
-        if let [first, ..] = missing[..]
-            && (needs_all || runs.is_empty())
-        {
-            return Err(Failure::usage(format!(
-                "the folder {} has no program for {}: a program is named after its challenge, \
-                 {first} or {first}.py",
-                describe_path(bin),
-                missing.join(", ")
-            )));
+        let may_skip_them = self.only.is_empty() && !self.runnable().is_empty();
+        if may_skip_them {
+            return Ok(());
         }
-        for number in numbers(runs.iter().copied()) {
-            if let paths @ [_, _, ..] = &self.candidates(number)[..] {
+
+        Err(Failure::usage(format!(
+            "the folder {} has no program for {}: a program is named after its challenge, \
+             {first} or {first}.py",
+            describe_path(bin),
+            missing.join(", ")
+        )))
+    }
+
+    /// Fails if a challenge has several programs, such as `2.py` and `2.bak`.
+    fn reject_ambiguous_programs(&self) -> Result<(), Failure> {
+        for number in numbers(self.runnable()) {
+            let paths = self.candidates(number);
+            if paths.len() > 1 {
                 return Err(Failure::usage(format!(
                     "several programs are named after challenge {number}: {}; keep one, or pass it \
                      to --bin",
@@ -156,6 +173,22 @@ impl Challenges {
         Ok(())
     }
 
+    /// Checks that every run can start, so that none starts if one cannot. Returns where a run
+    /// leaves its report, relative to its own directory.
+    fn check_runs(&self) -> Result<&'static str, Failure> {
+        let mut report = "report.html";
+        for run in self.runnable() {
+            let options = job::with_maelstrom(run.options(self)?)?;
+            if options.maelstrom {
+                report = "store/latest/";
+            }
+            if !options.virtual_time {
+                job::find_node(&options)?;
+            }
+        }
+        Ok(report)
+    }
+
     /// Adds comma-separated challenges to the selection. A bare number selects all its parts, and
     /// selecting a challenge selects all its runs.
     ///
@@ -164,9 +197,11 @@ impl Challenges {
     /// [`UsageError`] for an unknown challenge.
     pub fn select(&mut self, ids: &str) -> Result<(), UsageError> {
         for id in ids.split_terminator(',').map(str::trim) {
+            let lowercase = id.to_ascii_lowercase();
+            // The run `3d-partition` also answers to `3d` and to `3`.
             let is_selected = |run: &&Challenge| {
                 let chapter = run.number().trim_end_matches(char::is_alphabetic);
-                [run.id, run.number(), chapter].contains(&&*id.to_ascii_lowercase())
+                [run.id, run.number(), chapter].contains(&lowercase.as_str())
             };
             let selected: Vec<&Challenge> = CHALLENGES.iter().filter(is_selected).collect();
             if selected.is_empty() {
@@ -225,34 +260,35 @@ impl Challenges {
 /// [`Failure`] if the same command is already running here, if `--bin` has no program for a
 /// challenge, or if the testbed receives a signal.
 pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
+    // Each run takes place in a child process, which has the same command line as its parent.
     if children::run_if_child(challenges) {
         return Ok(true);
     }
+
     challenges.check_programs()?;
-    let mut report = "report.html";
-    for run in challenges.runnable() {
-        let options = job::with_maelstrom(run.options(challenges)?)?;
-        if options.maelstrom {
-            report = "store/latest/";
-        }
-        // Reject a run that cannot start before starting any.
-        if !options.virtual_time {
-            job::find_node(&options)?;
-        }
-    }
+    let report = challenges.check_runs()?;
     let dir = open_run_dir("challenges", "challenges")?;
     let mut children = Children::new(&dir.path, challenges.runnable().len());
+
     let link_report = |run: &Challenge, summary: &Summary| {
-        // A child that was killed has recorded no verdict.
+        // The parent records the verdict too, in case the child was killed before it could.
         dir.set_status(run.id, summary.outcome.into())?;
         dir.link_report(run.id)?;
         let report_path = dir.path.join(run.id).join(report);
         Ok(report_path.exists().then_some(report_path))
     };
-    let print = |text: &str| print(&job::shorten_paths(text, &dir.path));
-    let all_reports = caller::is_hubcast()
-        .then(|| crate::report::store::index_path(&caller::runs_dir()))
-        .flatten()
-        .unwrap_or_else(|| dir.path.join("*").join(report));
-    scoreboard::run(challenges, &mut children, link_report, &all_reports, print)
+    let all_reports = locate_all_reports(&dir.path, report);
+    let show = |text: &str| print(&job::shorten_paths(text, &dir.path));
+    scoreboard::run(challenges, &mut children, link_report, &all_reports, show)
+}
+
+/// One path that leads to every run's `report`: the page that lists all runs if there is one, or
+/// else a pattern such as `DIR/*/report.html`.
+fn locate_all_reports(dir: &Path, report: &str) -> PathBuf {
+    if caller::is_hubcast()
+        && let Some(index) = crate::report::store::index_path(&caller::runs_dir())
+    {
+        return index;
+    }
+    dir.join("*").join(report)
 }

@@ -55,21 +55,77 @@ impl Capacity {
     }
 }
 
-/// Starts each waiting run that there is room for, and moves it to `running`.
-fn start_admitted(
-    waiting: &mut Vec<&'static Challenge>,
-    running: &mut Vec<&'static Challenge>,
+/// Where each run stands. It moves from `waiting` to `running`, and then to `finished` or
+/// `to_repeat`.
+struct Schedule {
     capacity: Capacity,
-    runner: &mut impl Runner,
-) {
-    waiting.retain(|&run| {
-        let can_start = capacity.admits(run, running);
-        if can_start {
-            runner.start(run);
-            running.push(run);
+    waiting: Vec<&'static Challenge>,
+    running: Vec<&'static Challenge>,
+    /// The summaries of the runs that need no second attempt, by ID.
+    finished: BTreeMap<&'static str, Summary>,
+    /// The summaries of the runs that need one, by ID.
+    to_repeat: BTreeMap<&'static str, Summary>,
+    /// The IDs of the runs that have shared the machine at some point.
+    shared: BTreeSet<&'static str>,
+}
+
+impl Schedule {
+    /// Starts each waiting run that there is room for.
+    fn start_admitted(&mut self, runner: &mut impl Runner) {
+        for run in std::mem::take(&mut self.waiting) {
+            if self.capacity.admits(run, &self.running) {
+                runner.start(run);
+                self.running.push(run);
+            } else {
+                self.waiting.push(run);
+            }
         }
-        !can_start
-    });
+
+        if self.running.len() > 1 {
+            self.shared.extend(self.running.iter().map(|run| run.id));
+        }
+    }
+
+    /// Waits for any run to end, and decides whether it needs a second attempt.
+    fn wait_for_any(&mut self, runner: &mut impl Runner) -> Result<(), Failure> {
+        let (id, summary) = runner.wait()?;
+        self.running.retain(|run| run.id != id);
+
+        let was_disturbed = summary.outcome == Outcome::Inconclusive || self.shared.contains(id);
+        if summary.may_be_repeated && was_disturbed {
+            self.to_repeat.insert(id, summary);
+        } else {
+            self.finished.insert(id, summary);
+        }
+        Ok(())
+    }
+
+    /// Keeps all runs going until `run` has its final summary. Returns that, and the first attempt
+    /// if the run was repeated.
+    fn complete(
+        &mut self,
+        run: &'static Challenge,
+        runner: &mut impl Runner,
+    ) -> Result<(Summary, Option<FirstAttempt>), Failure> {
+        loop {
+            self.start_admitted(runner);
+            if let Some(summary) = self.finished.remove(run.id) {
+                return Ok((summary, None));
+            }
+
+            // A repeat waits until it has the machine to itself.
+            if self.running.is_empty()
+                && let Some(summary) = self.to_repeat.remove(run.id)
+            {
+                let directory = runner.keep_files(run)?;
+                runner.start(run);
+                let (_, second) = runner.wait()?;
+                return Ok((second, Some(FirstAttempt { summary, directory })));
+            }
+
+            self.wait_for_any(runner)?;
+        }
+    }
 }
 
 /// Executes `runs` and passes each one's summary to `report`, in order.
@@ -87,46 +143,18 @@ pub fn run_all(
     runner: &mut impl Runner,
     mut report: impl FnMut(&'static Challenge, Summary, Option<FirstAttempt>) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let mut waiting = runs.to_vec();
-    let mut running: Vec<&Challenge> = Vec::new();
-    // The IDs of the runs that have shared the machine at some point.
-    let mut shared = BTreeSet::new();
-    let mut finished = BTreeMap::new();
-    let mut to_repeat = BTreeMap::new();
+    let mut schedule = Schedule {
+        capacity,
+        waiting: runs.to_vec(),
+        running: Vec::new(),
+        finished: BTreeMap::new(),
+        to_repeat: BTreeMap::new(),
+        shared: BTreeSet::new(),
+    };
 
-    // Runs end in any order. The inner loop keeps them going until `next` can be reported.
-    for &next in runs {
-        loop {
-            start_admitted(&mut waiting, &mut running, capacity, runner);
-            if running.len() > 1 {
-                shared.extend(running.iter().map(|run| run.id));
-            }
-
-            if let Some(summary) = finished.remove(next.id) {
-                report(next, summary, None)?;
-                break;
-            }
-
-            // A repeat waits until it has the machine to itself.
-            if running.is_empty()
-                && let Some(summary) = to_repeat.remove(next.id)
-            {
-                let directory = runner.keep_files(next)?;
-                runner.start(next);
-                let (_, second) = runner.wait()?;
-                report(next, second, Some(FirstAttempt { summary, directory }))?;
-                break;
-            }
-
-            let (id, summary) = runner.wait()?;
-            running.retain(|run| run.id != id);
-            let was_disturbed = summary.outcome == Outcome::Inconclusive || shared.contains(id);
-            if summary.may_be_repeated && was_disturbed {
-                to_repeat.insert(id, summary);
-            } else {
-                finished.insert(id, summary);
-            }
-        }
+    for &run in runs {
+        let (summary, first_attempt) = schedule.complete(run, runner)?;
+        report(run, summary, first_attempt)?;
     }
     Ok(())
 }

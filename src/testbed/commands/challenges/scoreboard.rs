@@ -40,46 +40,46 @@ pub fn run(
     all_reports: &Path,
     mut print: impl FnMut(&str),
 ) -> Result<bool, Failure> {
+    // `table` keeps a copy of what is printed, to work out how much of the screen is left.
     let runs = challenges.runnable();
-    let title = if runs.iter().any(|run| !run.is_broadcast()) {
-        "challenge (* reply time)"
-    } else {
-        "challenge"
-    };
-    let mut table = row("", title, ["msgs/op", "median", "max"]);
+    let mut table = header_row(&runs);
     print(&table);
 
     let mut results = Vec::new();
-    schedule::run_all(
-        &runs,
-        challenges.capacity(),
-        runner,
-        |run, summary, first| {
-            let mut rows = result_rows(challenges, run, &summary);
-            rows.extend(first.as_ref().map(first_attempt_rows));
-            print(&rows);
-            table += &rows;
+    let add_result = |run: &'static Challenge, summary: Summary, first: Option<FirstAttempt>| {
+        let mut rows = result_rows(challenges, run, &summary);
+        if let Some(first) = &first {
+            rows += &first_attempt_rows(first);
+        }
+        print(&rows);
+        table += &rows;
 
-            let report = finish(run, &summary)?;
-            results.push(Finished {
-                run,
-                report,
-                summary,
-            });
-            Ok(())
-        },
-    )?;
+        let report = finish(run, &summary)?;
+        results.push(Finished {
+            run,
+            report,
+            summary,
+        });
+        Ok(())
+    };
+    schedule::run_all(&runs, challenges.capacity(), runner, add_result)?;
 
-    let has_passed = results.iter().all(Finished::has_passed) && !runs.is_empty();
-    print(&if has_passed {
-        describe_success(challenges, &results, all_reports)
+    let has_passed = !runs.is_empty() && results.iter().all(Finished::has_passed);
+    if has_passed {
+        print(&describe_success(challenges, &results, all_reports));
     } else {
-        // A long table may scroll away, since the verdict names the runs again.
-        let used = Some(screen::height(&table)).filter(|lines| *lines <= MAX_TABLE);
         let parts = describe_failure(challenges, &results);
-        screen::fit(&parts, used.unwrap_or_default(), challenges.verbose)
-    });
+        let used_lines = count_lines_to_keep(&table);
+        print(&screen::fit(&parts, used_lines, challenges.verbose));
+    }
     Ok(has_passed)
+}
+
+/// How many lines of the table must stay on the screen after a failure. A long table may scroll
+/// away, since the verdict names the runs again.
+fn count_lines_to_keep(table: &str) -> usize {
+    let lines = screen::height(table);
+    if lines <= MAX_TABLE { lines } else { 0 }
 }
 
 /// A run that has ended.
@@ -115,15 +115,18 @@ impl Finished {
     }
 }
 
-/// The line that counts the challenges that passed.
+/// The line that counts the challenges, such as "INCONCLUSIVE: 1 of 2 passed, 1 inconclusive". A
+/// challenge with two runs counts once, with the worse of their outcomes.
 fn describe_total(challenges: &Challenges, results: &[Finished], verdict: Outcome) -> String {
     let count = |is_counted: fn(Outcome) -> bool| {
         let counted = results.iter().filter(|it| is_counted(it.summary.outcome));
         numbers(counted.map(|it| it.run)).len()
     };
-    let (all, not_passed) = (count(|_| true), count(|outcome| outcome != Outcome::Pass));
-    let label = paint(verdict.style(), verdict.label());
+    let all = count(|_| true);
+    let not_passed = count(|outcome| outcome != Outcome::Pass);
     let inconclusive = not_passed - count(|outcome| outcome == Outcome::Fail);
+
+    let label = paint(verdict.style(), verdict.label());
     let mut parts = vec![format!("{} of {all} passed", all - not_passed)];
     parts.extend(nonzero(&[
         (inconclusive as u64, "inconclusive"),
@@ -132,6 +135,8 @@ fn describe_total(challenges: &Challenges, results: &[Finished], verdict: Outcom
     format!("\n{label}: {}\n", parts.join(", "))
 }
 
+/// Returns what follows the table if every run passed: any warnings, the verdict, what to try next,
+/// and where the reports are.
 fn describe_success(challenges: &Challenges, results: &[Finished], all_reports: &Path) -> String {
     let runs = challenges.runnable();
     let warnings = results.iter().flat_map(Finished::notes);
@@ -140,8 +145,11 @@ fn describe_success(challenges: &Challenges, results: &[Finished], all_reports: 
     if !text.is_empty() {
         text.insert(0, '\n');
     }
+
     text += &describe_total(challenges, results, Outcome::Pass);
-    text += &suggest_torture(challenges, &runs).unwrap_or_else(|| suggest_next(challenges, &runs));
+    let suggestion = suggest_torture(challenges, &runs).or_else(|| suggest_next(challenges, &runs));
+    text += &suggestion.unwrap_or_default();
+
     let reports: Vec<&PathBuf> = results.iter().flat_map(|it| &it.report).collect();
     text + &match reports[..] {
         [] => String::new(),
@@ -150,60 +158,116 @@ fn describe_success(challenges: &Challenges, results: &[Finished], all_reports: 
     }
 }
 
-/// The evidence for one run, then the verdict and every run's reasons.
+/// Returns what follows the table if not every run passed. Each part has a [`Rank`], which says how
+/// much it deserves its place if the screen is too small for all. The parts end like this:
+///
+/// ```text
+/// rerun:  ./run.sh challenges 1
+///
+/// FAIL: 13 of 14 passed
+/// 1: FAIL: n0 did not answer
+/// ```
 fn describe_failure(challenges: &Challenges, results: &[Finished]) -> Vec<Part> {
-    let (passed, others): (Vec<_>, Vec<_>) = results.iter().partition(|it| it.has_passed());
-    let not_passed = numbers(others.iter().map(|it| it.run));
+    let (passed, failed): (Vec<_>, Vec<_>) = results.iter().partition(|it| it.has_passed());
+    let failures = Failures::new(failed);
     let runs = challenges.runnable();
-    let mut passing = runs.clone();
-    passing.retain(|run| !not_passed.contains(&run.number()));
-
-    // A missed limit speaks for itself, and an inconclusive run has no evidence.
-    let needs_no_evidence = |it: &Summary| (it.outcome != Outcome::Fail, it.missed_only_limits);
-    let shown = others
-        .iter()
-        .min_by_key(|it| needs_no_evidence(&it.summary))
-        .map(|it| it.run);
-    let is_shown = |it: &Finished| shown.is_some_and(|run| run.id == it.run.id);
 
     let mut parts = vec![Rank::Verdict.of("\n")];
-    parts.extend(passed.iter().flat_map(|it| it.notes()));
+    parts.extend(passed.iter().flat_map(|result| result.notes()));
     parts.push(Rank::Verbose.of(describe_pairs(&runs)));
     parts.push(Rank::Detail.of(describe_programs(challenges, &runs)));
-
-    // The screen has room for one run's evidence. The rest is left to `--verbose`.
-    for it in &others {
-        let evidence = it.evidence(results.len());
-        let min_rank = if is_shown(it) {
-            Rank::Verdict
-        } else {
-            Rank::Verbose
-        };
-        parts.extend(evidence.iter().map(|it| it.rank.max(min_rank).of(&it.text)));
-    }
+    parts.extend(failures.evidence(results.len()));
 
     // If everything failed, the rerun command would just repeat what the user typed.
+    let mut passing = runs;
+    passing.retain(|run| !failures.numbers.contains(&run.number()));
     if !passing.is_empty() {
         parts.extend(suggest_torture(challenges, &passing).map(|text| Rank::Detail.of(text)));
-        let command = rerun_command(challenges, &not_passed);
+        let command = rerun_command(challenges, &failures.numbers);
         parts.push(Rank::Verdict.of(format!("rerun:  {command}\n")));
     }
 
-    let worst = others.iter().map(|it| it.summary.outcome).max();
-    let total = describe_total(challenges, results, worst.unwrap_or(Outcome::Fail));
+    let total = describe_total(challenges, results, failures.worst_outcome());
     parts.push(Rank::Verdict.of(total));
-    for it in &others {
-        let is_same_challenge = shown.is_some_and(|run| run.number() == it.run.number());
-        let lower = |rank: Rank| match rank {
-            _ if is_shown(it) => rank,
-            // A few failures all keep their reason, even if the evidence has to make room.
-            Rank::Verdict if not_passed.len() <= MAX_REASONS => Rank::Cause,
-            _ if is_same_challenge => rank.max(Rank::Cause),
-            _ => rank.max(Rank::Detail),
-        };
-        parts.extend(it.notes().map(|part| lower(part.rank).of(part.text)));
-    }
+    parts.extend(failures.reasons());
     parts
+}
+
+/// The runs that failed or were inconclusive.
+struct Failures<'a> {
+    results: Vec<&'a Finished>,
+    /// The numbers of their challenges, such as `3d`.
+    numbers: Vec<&'static str>,
+    /// The run whose evidence is shown. The screen has no room for that of a second one.
+    featured: Option<&'static Challenge>,
+}
+
+impl<'a> Failures<'a> {
+    fn new(results: Vec<&'a Finished>) -> Failures<'a> {
+        // Feature the first run that needs its evidence most. An inconclusive run has none, and a
+        // missed limit speaks for itself.
+        let featured = results.iter().min_by_key(|result| {
+            let is_inconclusive = result.summary.outcome != Outcome::Fail;
+            (is_inconclusive, result.summary.missed_only_limits)
+        });
+
+        Failures {
+            featured: featured.map(|result| result.run),
+            numbers: numbers(results.iter().map(|result| result.run)),
+            results,
+        }
+    }
+
+    fn is_featured(&self, run: &Challenge) -> bool {
+        self.featured.is_some_and(|featured| featured.id == run.id)
+    }
+
+    fn worst_outcome(&self) -> Outcome {
+        let outcomes = self.results.iter().map(|result| result.summary.outcome);
+        outcomes.max().unwrap_or(Outcome::Fail)
+    }
+
+    /// Every run's evidence. Only `--verbose` shows that of the runs that are not featured.
+    fn evidence(&self, run_count: usize) -> Vec<Part> {
+        let mut parts = Vec::new();
+        for result in &self.results {
+            for mut part in result.evidence(run_count) {
+                if !self.is_featured(result.run) {
+                    part.rank = Rank::Verbose;
+                }
+                parts.push(part);
+            }
+        }
+        parts
+    }
+
+    /// Every run's reasons, each prefixed with its ID.
+    fn reasons(&self) -> Vec<Part> {
+        let mut parts = Vec::new();
+        for result in &self.results {
+            for part in result.notes() {
+                parts.push(self.rank_reason(result.run, part.rank).of(part.text));
+            }
+        }
+        parts
+    }
+
+    /// Lowers the `rank` of one of a run's reasons, so that it does not crowd out the featured run.
+    /// A greater rank is less important.
+    fn rank_reason(&self, run: &Challenge, rank: Rank) -> Rank {
+        if self.is_featured(run) {
+            return rank;
+        }
+
+        // A few failures all keep their main reason, even if the evidence has to make room.
+        let is_one_of_few = rank == Rank::Verdict && self.numbers.len() <= MAX_REASONS;
+        let is_featured_challenge = self.featured.is_some_and(|it| it.number() == run.number());
+        if is_one_of_few || is_featured_challenge {
+            rank.max(Rank::Cause)
+        } else {
+            rank.max(Rank::Detail)
+        }
+    }
 }
 
 /// If `--bin` is a directory, lists the files tested and the challenges that had no program.
@@ -266,14 +330,28 @@ fn suggest_torture(challenges: &Challenges, passing: &[&Challenge]) -> Option<St
 }
 
 /// Suggests the challenge after the last one that the user's node has passed.
-fn suggest_next(challenges: &Challenges, runs: &[&Challenge]) -> String {
-    let last = runs.last().map(|run| run.id);
-    let mut later = CHALLENGES.iter().skip_while(|run| Some(run.id) != last);
-    let next = later.nth(1);
-    match next.filter(|_| challenges.bin.is_some() && !challenges.virtual_time) {
-        Some(next) => format!("next:   {}\n", rerun_command(challenges, &[next.number()])),
-        None => String::new(),
+fn suggest_next(challenges: &Challenges, runs: &[&Challenge]) -> Option<String> {
+    let is_users_node = challenges.bin.is_some() && !challenges.virtual_time;
+    if !is_users_node {
+        return None;
     }
+
+    let last = runs.last()?;
+    let index = CHALLENGES.iter().position(|run| run.id == last.id)?;
+    let next = CHALLENGES.get(index + 1)?;
+    let command = rerun_command(challenges, &[next.number()]);
+    Some(format!("next:   {command}\n"))
+}
+
+/// The table's first line. For workloads other than broadcast, the latencies are reply times, and
+/// the line explains the `*` that marks them.
+fn header_row(runs: &[&Challenge]) -> String {
+    let title = if runs.iter().all(|run| run.is_broadcast()) {
+        "challenge"
+    } else {
+        "challenge (* reply time)"
+    };
+    row("", title, ["msgs/op", "median", "max"])
 }
 
 /// A run's row, followed by its limits, if any.

@@ -44,30 +44,31 @@ fn figures(result: &ExplainedRun) -> [String; 3] {
 }
 
 impl Summary {
-    /// Summarizes a run. The notes wrap at `width` columns.
+    /// Summarizes a run, or the failure that ended it early. The evidence gets the terminal's full
+    /// width. The reasons wrap at `width` columns, since the scoreboard prefixes them with an ID.
     pub fn new(run: &Result<ExplainedRun, Failure>, width: usize) -> Summary {
         let wide = Layout {
             is_colored: false,
             ..Layout::for_terminal()
         };
-        let layout = Layout { width, ..wide };
+        let narrow = Layout { width, ..wide };
 
-        let result = match run {
-            Ok(result) => result,
-            Err(failure) => return Summary::aborted(failure, wide, layout),
-        };
+        match run {
+            Ok(result) => Summary::completed(result, wide, narrow),
+            Err(failure) => Summary::aborted(failure, wide, narrow),
+        }
+    }
 
+    /// Summarizes a run that has a result. `wide` is for the evidence, `narrow` for the reasons.
+    fn completed(result: &ExplainedRun, wide: Layout, narrow: Layout) -> Summary {
         let brief = if result.passes() {
+            let warning = |text: &String| Rank::Aside.of(narrow.warning(text));
             Brief {
                 evidence: Vec::new(),
-                reasons: result
-                    .warnings()
-                    .iter()
-                    .map(|text| Rank::Aside.of(layout.warning(text)))
-                    .collect(),
+                reasons: result.warnings().iter().map(warning).collect(),
             }
         } else {
-            result.brief(wide, layout)
+            result.brief(wide, narrow)
         };
 
         let ranking = result.ranking();
@@ -81,10 +82,10 @@ impl Summary {
         }
     }
 
-    /// Summarizes a run that ended early. `wide` is for the evidence, and `layout` for the reason.
-    fn aborted(failure: &Failure, wide: Layout, layout: Layout) -> Summary {
+    /// Summarizes a run that ended early. `wide` is for the evidence, `narrow` for the reason.
+    fn aborted(failure: &Failure, wide: Layout, narrow: Layout) -> Summary {
         let (reason, evidence) = Brief::split_abort(failure, wide);
-        let reasons = vec![Rank::Verdict.of(layout.sentence(reason))];
+        let reasons = vec![Rank::Verdict.of(narrow.sentence(reason))];
         let ranking = Ranking::of_abort(failure);
         Summary {
             outcome: ranking.outcome(),
@@ -95,18 +96,20 @@ impl Summary {
         }
     }
 
-    /// The summary as one line of JSON.
+    /// The summary as one line of JSON, such as
+    /// `[false,false,"PASS","1.66","277 ms","392 ms",[],[]]`.
     pub fn encode(&self) -> String {
         let [messages, median, max] = &self.figures;
-        let string = |text: &str| Json::String(text.to_owned().into());
-        let part = |part: &Part| Json::Array(vec![Json::Int(part.rank as i64), string(&part.text)]);
-        let parts = |parts: &Vec<Part>| Json::Array(parts.iter().map(part).collect());
-        let mut fields = vec![
+        let fields = vec![
             Json::Bool(self.missed_only_limits),
             Json::Bool(self.may_be_repeated),
+            Json::String(self.outcome.label().into()),
+            Json::String(messages.into()),
+            Json::String(median.into()),
+            Json::String(max.into()),
+            encode_parts(&self.brief.reasons),
+            encode_parts(&self.brief.evidence),
         ];
-        fields.extend([self.outcome.label(), messages, median, max].map(string));
-        fields.extend([&self.brief.reasons, &self.brief.evidence].map(parts));
         Json::Array(fields).to_string()
     }
 
@@ -114,33 +117,52 @@ impl Summary {
     pub fn decode(line: &str) -> Option<Summary> {
         let json = Json::parse(line.as_bytes()).ok()?;
         let [
-            Json::Bool(missed),
+            Json::Bool(missed_only_limits),
             Json::Bool(may_be_repeated),
-            label,
-            figures @ ..,
-            reasons,
-            evidence,
+            Json::String(label),
+            Json::String(messages),
+            Json::String(median),
+            Json::String(max),
+            Json::Array(reasons),
+            Json::Array(evidence),
         ] = json.as_array()?
         else {
             return None;
         };
-        let string = |json: &Json<'_>| json.as_str().map(String::from);
-        let part = |json: &Json<'_>| match json.as_array()? {
-            [Json::Int(rank), text] => Some(Rank::ALL.get(*rank as usize)?.of(string(text)?)),
-            _ => None,
-        };
-        let parts = |json: &Json<'_>| json.as_array()?.iter().map(part).collect::<Option<_>>();
-        let figures: Vec<String> = figures.iter().map(string).collect::<Option<_>>()?;
-        let mut outcomes = [Outcome::Pass, Outcome::Fail, Outcome::Inconclusive].into_iter();
+
         Some(Summary {
-            outcome: outcomes.find(|outcome| label.as_str() == Some(outcome.label()))?,
-            missed_only_limits: *missed,
+            outcome: decode_outcome(label)?,
+            missed_only_limits: *missed_only_limits,
             may_be_repeated: *may_be_repeated,
-            figures: figures.try_into().ok()?,
+            figures: [messages.to_string(), median.to_string(), max.to_string()],
             brief: Brief {
-                evidence: parts(evidence)?,
-                reasons: parts(reasons)?,
+                evidence: evidence.iter().map(decode_part).collect::<Option<_>>()?,
+                reasons: reasons.iter().map(decode_part).collect::<Option<_>>()?,
             },
         })
     }
+}
+
+/// Encodes each part as `[RANK, TEXT]`, where the rank is an index into [`Rank::ALL`].
+fn encode_parts(parts: &[Part]) -> Json<'_> {
+    let mut pairs = Vec::new();
+    for Part { rank, text } in parts {
+        let pair = vec![Json::Int(*rank as i64), Json::String(text.into())];
+        pairs.push(Json::Array(pair));
+    }
+    Json::Array(pairs)
+}
+
+fn decode_part(json: &Json<'_>) -> Option<Part> {
+    let [Json::Int(index), text] = json.as_array()? else {
+        return None;
+    };
+    let rank = Rank::ALL.get(*index as usize)?;
+    Some(rank.of(text.as_str()?))
+}
+
+fn decode_outcome(label: &str) -> Option<Outcome> {
+    [Outcome::Pass, Outcome::Fail, Outcome::Inconclusive]
+        .into_iter()
+        .find(|outcome| outcome.label() == label)
 }
