@@ -18,7 +18,11 @@ const NEMESIS_REJECTED: &str = "this version of Maelstrom can only inject partit
 /// How many lines of Maelstrom's output are quoted.
 const MAX_QUOTED: usize = 6;
 
-/// Describes the failure, given `what` Maelstrom did, its output, and the file that holds it.
+/// The words that precede, in Maelstrom's log, the exception that ended the run.
+const FATAL_MARKER: &str = "Here's why:";
+
+/// Explains why Maelstrom exited without usable results, from its `log`, which is stored at `path`.
+/// `what` completes the sentence "Maelstrom ...", as in "produced no results".
 pub fn describe(
     options: &Options,
     what: &str,
@@ -26,38 +30,58 @@ pub fn describe(
     log: &str,
     path: &Path,
 ) -> Failure {
-    // When Maelstrom rejects a nemesis, it lists the ones it supports.
+    // When Maelstrom rejects a kind of fault (a nemesis), it lists the ones it supports.
     let is_rejection = |line: &&str| line.ends_with("Must be one of partition");
     if let Some(line) = log.lines().find(is_rejection) {
         return Failure::new(format!("{NEMESIS_REJECTED}\nMaelstrom said: {line}"));
     }
-    let dir = path.parent().unwrap_or(path);
-    let mut failure = find_crashed_node(options, log, dir).unwrap_or_else(|| {
-        // Replies that it rejects during the load do not end the run.
-        let fatal = log.rsplit_once("Here's why:").map_or(log, |(_, why)| why);
-        if let Some(reply) = rejected::describe_in_text(fatal) {
-            return Failure::new(format!("{reply}; it {what} ({status})"));
-        }
-        if let Some(silence) = describe_unanswered(fatal) {
-            return Failure::new(format!("{silence}, so Maelstrom {what} ({status})"));
-        }
 
-        let mut lines: Vec<&str> = log.lines().collect();
-        lines.retain(|line| !line.starts_with("\tat ") && !line.trim().is_empty());
-        let reason = lines.iter().rposition(|line| line.ends_with("Here's why:"));
-        let from = reason.map_or(lines.len().saturating_sub(MAX_QUOTED), |at| at + 1);
-        let quoted = lines[from..].iter().take(MAX_QUOTED);
-        let mut quoted: String = quoted.map(|line| format!("\n  {}", clip(line))).collect();
-        if !quoted.is_empty() {
-            quoted.insert_str(0, "\nfrom its output:");
-        }
-        Failure::new(format!("Maelstrom {what} ({status}){quoted}"))
-    });
+    let dir = path.parent().unwrap_or(path);
+    let mut failure = match find_crashed_node(options, log, dir) {
+        Some(crash) => crash,
+        None => Failure::new(describe_fatal_error(log, &format!("{what} ({status})"))),
+    };
+
     for warning in unread::describe_unread_nodes(log) {
         failure.text += &format!("\n{}", warning.text);
     }
     failure.text += &format!("\nMaelstrom's log: {}", path.display());
     failure
+}
+
+/// Says what ended a run in which no node crashed: a reply that Maelstrom rejected, a missing
+/// reply, or else whatever its log says. `ending` completes the sentence "Maelstrom ...".
+fn describe_fatal_error(log: &str, ending: &str) -> String {
+    // Skip the earlier exceptions. A reply that is rejected during the load does not end the run.
+    let fatal = log.rsplit_once(FATAL_MARKER).map_or(log, |(_, why)| why);
+    if let Some(reply) = rejected::describe_in_text(fatal) {
+        return format!("{reply}; it {ending}");
+    }
+    if let Some(silence) = describe_unanswered(fatal) {
+        return format!("{silence}, so Maelstrom {ending}");
+    }
+
+    let mut text = format!("Maelstrom {ending}");
+    let quoted = select_lines_to_quote(log);
+    if !quoted.is_empty() {
+        text += "\nfrom its output:";
+    }
+    for line in quoted {
+        text += &format!("\n  {}", clip(line));
+    }
+    text
+}
+
+/// The first lines of the fatal exception, or else the last lines of the log, without stack frames.
+fn select_lines_to_quote(log: &str) -> Vec<&str> {
+    let is_telling = |line: &&str| !line.starts_with("\tat ") && !line.trim().is_empty();
+    let lines: Vec<&str> = log.lines().filter(is_telling).collect();
+
+    let start = match lines.iter().rposition(|line| line.ends_with(FATAL_MARKER)) {
+        Some(marker) => marker + 1,
+        None => lines.len().saturating_sub(MAX_QUOTED),
+    };
+    lines.into_iter().skip(start).take(MAX_QUOTED).collect()
 }
 
 /// Names the request whose timeout ended the run, given the fatal exception and its stack trace.
@@ -69,17 +93,19 @@ fn describe_unanswered(fatal: &str) -> Option<String> {
     }
 
     let (_, trace) = fatal.split_once("Client read timeout")?;
-    let (request, seconds) = trace.lines().find_map(|line| {
-        let frame = line.trim_start().strip_prefix("at maelstrom.")?;
-        let is_topology = frame.starts_with("workload.broadcast$") && frame.contains("topology");
-        let is_init = frame.starts_with("db$");
-        is_topology
-            .then_some(("topology", 5))
-            .or(is_init.then_some(("init", 10)))
-    })?;
-    Some(format!(
-        "a node did not reply to {request} within {seconds} s"
-    ))
+    // Otherwise only the stack frames tell which request it was.
+    for line in trace.lines() {
+        let Some(frame) = line.trim_start().strip_prefix("at maelstrom.") else {
+            continue;
+        };
+        if frame.starts_with("workload.broadcast$") && frame.contains("topology") {
+            return Some("a node did not reply to topology within 5 s".into());
+        }
+        if frame.starts_with("db$") {
+            return Some("a node did not reply to init within 10 s".into());
+        }
+    }
+    None
 }
 
 /// Reads Maelstrom's report of a node that has exited (`stop-node!` in process.clj).
@@ -91,12 +117,15 @@ fn find_crashed_node(options: &Options, log: &str, dir: &Path) -> Option<Failure
     let (_, report) = report.split_once("And to STDERR:\n")?;
     let (stderr, rest) = report.split_once("Full STDERR logs are available in ")?;
     let file = dir.join(rest.lines().next().unwrap_or_default());
-    // Maelstrom quotes only the last lines, which may all be stacks.
+
+    // Prefer the full log. Maelstrom quotes only the last lines, which may all be stacks.
     let mut diagnosis = Diagnosis::of_file(&file);
     if !file.is_file() {
         diagnosis.read(stderr.trim_start().as_bytes());
     }
-    let last_lines = diagnosis.describe_last_lines(true);
+
+    let has_ended = true;
+    let last_lines = diagnosis.describe_last_lines(has_ended);
     let file = file.display();
     let mut text =
         format!("{name} crashed with exit status {status}{last_lines}\nfull log: {file}");

@@ -53,8 +53,10 @@ impl History {
         };
 
         let function = text_of(operation, "f").into();
-        *self.timeouts.entry(function).or_default() +=
-            u64::from(error.as_str() == Some("net-timeout"));
+        let timeouts = self.timeouts.entry(function).or_default();
+        if error.as_str() == Some("net-timeout") {
+            *timeouts += 1;
+        }
         if !self.failures.iter().any(is_alike) {
             self.failures.push(operation.to_static());
         }

@@ -3,6 +3,7 @@
 //! Maelstrom checks the run and writes `results.edn`. The testbed [reads](results) that file, so
 //! the report looks the same either way, and a valid run needs the same [`evidence`].
 
+mod command_line;
 mod crash;
 mod edn;
 mod history;
@@ -11,7 +12,6 @@ mod rejected;
 mod results;
 mod unread;
 
-use std::fmt::Display;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
@@ -21,17 +21,17 @@ use super::{check_for_signal, handle_signals, own_program, programs_on_path};
 use crate::recording::MESSAGES;
 use crate::report::store::MAELSTROM_LOG;
 use crate::run::evidence;
-use crate::run::options::{Job, Options};
+use crate::run::options::Options;
 use crate::run::result::{Finding, RunResult};
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::log_path;
-use crate::sim::nodes::processes::with_absolute_paths;
 use crate::sim::nodes::signals::Group;
 use crate::sim::world::nemesis::FaultType;
 use crate::sim::world::network::Distribution;
 use crate::support::args::caller;
 use crate::support::failure::{Failure, describe_path};
 use crate::support::terminal;
+use command_line::arguments;
 use history::History;
 use log::Follower;
 
@@ -59,22 +59,27 @@ pub fn check_options(options: &Options) -> Result<(), Failure> {
     let (network, faults) = (options.network, &options.faults);
     let is_jvm = network.latency_dist == Distribution::Jvm;
     let has_stalls = faults.stall_every != defaults.faults.stall_every;
-    let unsupported: Vec<&str> = [
+    let has_seed = options.has_seed || options.seed != defaults.seed;
+
+    // The options that only the built-in testbed has, each with whether this run uses it.
+    let testbed_only = [
         (network.loss > 0.0, "--loss"),
         (network.duplicate > 0.0, "--duplicate"),
         (!network.service.is_zero(), "--service-ms"),
         (is_jvm, "--latency-dist jvm"),
         (has_stalls, "--stall-every"),
         (options.load.quiet != defaults.load.quiet, "--quiet"),
-        (options.seed != defaults.seed || options.has_seed, "--seed"),
+        (has_seed, "--seed"),
         (options.rules.strict, "--strict"),
         (options.output.verbose, "--verbose"),
         (faults.kind.is_some(), "--nemesis-kind"),
         (options.rules.quirks.is_some(), "--accidents"),
-    ]
-    .into_iter()
-    .filter_map(|(is_given, name)| is_given.then_some(name))
-    .collect();
+    ];
+    let unsupported: Vec<&str> = testbed_only
+        .into_iter()
+        .filter_map(|(is_used, name)| is_used.then_some(name))
+        .collect();
+
     if unsupported.is_empty() {
         return Ok(());
     }
@@ -83,85 +88,6 @@ pub fn check_options(options: &Options) -> Result<(), Failure> {
          --maelstrom and unset MAELSTROM",
         unsupported.join(" or ")
     )))
-}
-
-/// Converts options that have passed [`check_options`] to Maelstrom's arguments.
-fn arguments(options: &Options, program: &Path) -> Vec<String> {
-    let defaults = Options::new(options.job);
-    let Options { load, network, .. } = options;
-    let mut args = vec!["test".to_owned()];
-    let mut option =
-        |name: &str, value: &dyn Display| args.extend([name.into(), value.to_string()]);
-
-    option("-w", &options.workload.name());
-    option("--bin", &program.display());
-    match &options.nodes.names {
-        Some(names) => option("--nodes", &names.join(",")),
-        None => option("--node-count", &options.nodes.count),
-    }
-    option("--time-limit", &load.time_limit.as_secs_f64().ceil());
-    option("--rate", &load.rate);
-
-    option("--latency", &network.latency.as_millis());
-    // At 0 ms all distributions are the same, but the exponential one crashes Maelstrom.
-    let distribution = if network.latency.is_zero() {
-        Distribution::Constant
-    } else {
-        network.latency_dist
-    };
-    option("--latency-dist", &distribution.name());
-
-    if options.is_broadcast() {
-        option("--topology", &options.nodes.topology.name());
-    }
-    if load.concurrency != defaults.load.concurrency {
-        option("--concurrency", &load.concurrency.name());
-    }
-
-    // The default of `efficient` is the testbed's own rule, which it applies to the results.
-    let is_own_rule = options.job == Job::Efficient && options.rules.availability == 1.0;
-    if options.rules.availability > 0.0 && !is_own_rule {
-        option("--availability", &options.availability_name());
-    }
-    if let Some(models) = options.consistency() {
-        // Maelstrom only splits on commas surrounded by spaces.
-        option("--consistency-models", &models.names().join(" , "));
-    }
-
-    let given = load.keys;
-    let default = defaults.load.keys;
-    for (name, value, default) in [
-        ("--key-count", given.keys as u64, default.keys as u64),
-        ("--max-txn-length", given.max_steps, default.max_steps),
-        ("--max-writes-per-key", given.max_writes, default.max_writes),
-    ] {
-        if value != default {
-            option(name, &value);
-        }
-    }
-
-    if !options.faults.types.is_empty() {
-        option("--nemesis", &options.fault_names(","));
-        option("--nemesis-interval", &options.faults.interval.as_secs_f64());
-    }
-
-    for (is_given, name) in [
-        (options.output.log_stderr, "--log-stderr"),
-        (options.output.log_net_send, "--log-net-send"),
-        (options.output.log_net_recv, "--log-net-recv"),
-    ] {
-        if is_given {
-            args.push(name.into());
-        }
-    }
-
-    // Maelstrom starts the nodes in Java's temporary directory, which all runs share.
-    let node_args = with_absolute_paths(options.program_args());
-    if !node_args.is_empty() {
-        args.push("--".into());
-        args.extend(node_args);
-    }
-    args
 }
 
 /// The path of `results.edn` for a run in `dir`. The real Maelstrom keeps its own store there.
@@ -184,9 +110,9 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
     let io_failure = |error: std::io::Error| Failure::new(format!("{}: {error}", dir.display()));
     fs::create_dir_all(dir).map_err(io_failure)?;
     // Avoid picking up stale results if this run crashes.
-    let latest = dir.join("store/latest");
-    let _ = fs::remove_file(&latest);
+    let _ = fs::remove_file(dir.join("store/latest"));
 
+    // All of Maelstrom's output goes to one file, which the follower reads as it grows.
     let output = dir.join(MAELSTROM_LOG);
     let log = fs::File::create(&output).map_err(io_failure)?;
     let mut command = Command::new(&maelstrom);
@@ -273,16 +199,13 @@ fn wait_with_progress(
     let started = Instant::now();
     loop {
         check_for_signal()?;
-        let status = group.exit_status();
 
+        // Check for the exit before reading the log, so that its last lines are not missed.
+        let status = group.exit_status();
         if options.logs_to_stderr() {
             log.show_new_lines();
         } else {
-            let fraction = started
-                .elapsed()
-                .div_duration_f64(options.load.time_limit + OVERHEAD);
-            let details = format!("{} s on Maelstrom", started.elapsed().as_secs());
-            terminal::draw_progress("running", fraction.min(0.99), &details);
+            draw_progress(started.elapsed(), options.load.time_limit + OVERHEAD);
         }
 
         if let Some(status) = status.map_err(Failure::cannot("wait for Maelstrom"))? {
@@ -290,6 +213,13 @@ fn wait_with_progress(
         }
         std::thread::sleep(POLL_INTERVAL);
     }
+}
+
+/// Draws the progress bar. It stops short of the end, because the `expected` time is only a guess.
+fn draw_progress(elapsed: Duration, expected: Duration) {
+    let fraction = elapsed.div_duration_f64(expected).min(0.99);
+    let details = format!("{} s on Maelstrom", elapsed.as_secs());
+    terminal::draw_progress("running", fraction, &details);
 }
 
 /// The log of the run in `dir`, if the real Maelstrom made that run, with or without the testbed.
@@ -381,6 +311,7 @@ fn find_maelstrom() -> Result<PathBuf, Failure> {
 mod tests {
     use super::*;
     use crate::cli::run_options;
+    use crate::run::options::Job;
     use crate::test_text::Text;
 
     #[test]

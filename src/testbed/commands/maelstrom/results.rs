@@ -5,7 +5,7 @@ use crate::recording::event::array_of;
 use crate::run::engine::CLIENT_TIMEOUT;
 use crate::run::options::Options;
 use crate::run::result::{Counts, Finding, KindCounts, RunResult, Validity};
-use crate::workloads::{FindingKind, Kind, Role, Verdict};
+use crate::workloads::{FindingKind, Kind, Profile, Role, Verdict};
 use hubcast::json::Json;
 use hubcast::message::clip;
 
@@ -22,24 +22,17 @@ const REASONS: [&str; 9] = [
     "acceptable",
 ];
 
-/// Reads Maelstrom's verdict and figures; `None` if they are not there.
+/// Builds a run's result from the verdict and figures in Maelstrom's `results`. The `history` of
+/// operations adds why they failed. Returns `None` without a verdict or the message counts.
 pub fn read_results(
     options: &Options,
     results: &Json<'_>,
     mut history: History,
 ) -> Option<RunResult> {
+    let validity = read_validity(results)?;
+    // Maelstrom calls the nodes servers. This section counts the messages between them.
     let servers = find(results, &["net", "servers"])?;
-    let validity = match results.get("valid?")? {
-        Json::Bool(true) => Validity::Valid,
-        word if word.as_str() == Some("unknown") => Validity::Undecided,
-        _ => Validity::NotValid,
-    };
-
-    if let Some(section) = results.get("exceptions") {
-        let classes = array_of(section, "exceptions").iter();
-        let examples = classes.filter_map(|class| class.get("example"));
-        history.failures.extend(examples.map(Json::to_static));
-    }
+    history.failures.extend(read_failed_operations(results));
 
     let mut counts = Counts {
         ops: count_at(results, &["stats", "count"]),
@@ -48,6 +41,7 @@ pub fn read_results(
     };
     counts.server.total = count_at(servers, &["send-count"]);
 
+    // Whatever Maelstrom does not report stays as in an empty result.
     let mut result = RunResult {
         validity,
         messages_per_op: number_at(servers, &["msgs-per-op"]),
@@ -62,6 +56,28 @@ pub fn read_results(
     Some(result)
 }
 
+/// Reads Maelstrom's overall verdict, which is `true`, `false` or `:unknown`.
+fn read_validity(results: &Json<'_>) -> Option<Validity> {
+    Some(match results.get("valid?")? {
+        Json::Bool(true) => Validity::Valid,
+        word if word.as_str() == Some("unknown") => Validity::Undecided,
+        _ => Validity::NotValid,
+    })
+}
+
+/// The operations that the results give as examples, one for each class of exception.
+fn read_failed_operations(results: &Json<'_>) -> Vec<Json<'static>> {
+    let Some(section) = results.get("exceptions") else {
+        return Vec::new();
+    };
+    array_of(section, "exceptions")
+        .iter()
+        .filter_map(|class| class.get("example"))
+        .map(Json::to_static)
+        .collect()
+}
+
+/// The value that this path of keys leads to in nested maps.
 fn find<'a>(json: &'a Json<'a>, path: &[&str]) -> Option<&'a Json<'a>> {
     path.iter().try_fold(json, |json, key| json.get(key))
 }
@@ -96,54 +112,101 @@ fn read_kinds(options: &Options, results: &Json<'_>, history: &History) -> Vec<K
     };
 
     let profile = options.create_load().profile();
-    let read = |kind: Kind| {
-        let function = match kind {
-            Kind::ListCommittedOffsets => "assign",
-            _ => kind.name(),
-        };
-        let error = history.describe_error(function);
-        let mut counts = KindCounts {
-            name: kind.name(),
-            role: kind.role(),
-            begun: count_at(by_function, &[function, "count"]),
-            refused: history.describe_rejection(function, profile),
-            timeout: CLIENT_TIMEOUT,
-            error: Some(error.unwrap_or("see Maelstrom's history.txt".into())),
-            ..KindCounts::default()
-        };
-
-        counts.outcomes.ok = count_at(by_function, &[function, "ok-count"]);
-        counts.outcomes.failed = count_at(by_function, &[function, "fail-count"]);
-        counts.outcomes.indeterminate = count_at(by_function, &[function, "info-count"]);
-        // Without a history, any operation that did not succeed may have timed out.
-        let unsuccessful = counts.outcomes.failed + counts.outcomes.indeterminate;
-        let timeouts = history.timeouts.get(function).copied();
-        counts.timeouts = timeouts.unwrap_or(if kind.role() == Role::Optional {
-            0
-        } else {
-            unsuccessful
-        });
-        if counts.outcomes.ok == counts.begun {
-            counts.error = None;
-        }
-        counts
-    };
+    let read = |kind| read_kind(kind, by_function, history, profile);
     profile.kinds().map(read).collect()
+}
+
+/// Maelstrom's name for a kind of operation, which it calls a function (`:f`).
+fn function_name(kind: Kind) -> &'static str {
+    match kind {
+        Kind::ListCommittedOffsets => "assign",
+        _ => kind.name(),
+    }
+}
+
+/// Reads the outcomes of one kind of operation from Maelstrom's counts `by_function`. The `history`
+/// says why some of them failed.
+fn read_kind(
+    kind: Kind,
+    by_function: &Json<'_>,
+    history: &History,
+    profile: Profile,
+) -> KindCounts {
+    let function = function_name(kind);
+    let count = |name| count_at(by_function, &[function, name]);
+    let mut counts = KindCounts {
+        name: kind.name(),
+        role: kind.role(),
+        begun: count("count"),
+        refused: history.describe_rejection(function, profile),
+        timeout: CLIENT_TIMEOUT,
+        ..KindCounts::default()
+    };
+    counts.outcomes.ok = count("ok-count");
+    counts.outcomes.failed = count("fail-count");
+    counts.outcomes.indeterminate = count("info-count");
+
+    counts.timeouts = match history.timeouts.get(function) {
+        Some(&timeouts) => timeouts,
+        None if kind.role() == Role::Optional => 0,
+        // Without a history, any operation that did not succeed may have timed out.
+        None => counts.outcomes.failed + counts.outcomes.indeterminate,
+    };
+
+    if counts.outcomes.ok != counts.begun {
+        let error = history.describe_error(function);
+        counts.error = Some(error.unwrap_or("see Maelstrom's history.txt".into()));
+    }
+    counts
+}
+
+/// An error from the checker of `echo`.
+struct EchoError<'a> {
+    sent: &'a Json<'a>,
+    reply: &'a Json<'a>,
+}
+
+impl<'a> EchoError<'a> {
+    /// Reads an error, which is the four parts of a sentence: words, the payload, more words, and
+    /// the reply. Returns `None` for an error of any other shape.
+    fn read(error: &'a Json<'a>) -> Option<EchoError<'a>> {
+        match error.as_array()? {
+            [_, sent, _, reply] => Some(EchoError { sent, reply }),
+            _ => None,
+        }
+    }
+
+    /// Whether the node echoed something else, as opposed to nothing.
+    fn is_wrong_reply(&self) -> bool {
+        self.reply.get("echo").is_some()
+    }
+}
+
+/// Whether the workload's checker said `true` or `false`, as opposed to `:unknown`.
+fn has_verdict(workload: &Json<'_>) -> bool {
+    matches!(workload.get("valid?"), Some(Json::Bool(_)))
 }
 
 /// Whether the workload's checker found a wrong reply, or else only missing data.
 fn classify_workload(workload: &Json<'_>) -> FindingKind {
-    if !matches!(workload.get("valid?"), Some(Json::Bool(_))) {
+    if !has_verdict(workload) {
         return FindingKind::Unchecked;
     }
 
-    let mut errors = array_of(workload, "bad-error-types").iter();
-    let mut wrong = ["duplicated", "anomaly-types", "failures"].into_iter();
-    let has_wrong_echo = |error: &Json<'_>| matches!(error.as_array(), Some([_, _, _, received]) if received.get("echo").is_some());
-    let is_wrong = errors.any(|error| error.as_str() != Some("unseen"))
-        || wrong.any(|name| workload.get(name).is_some_and(|it| !is_empty(it)))
-        || array_of(workload, "errors").iter().any(has_wrong_echo);
-    if is_wrong {
+    // Of the errors in `kafka`, only `unseen` is about missing data.
+    let has_log_error = array_of(workload, "bad-error-types")
+        .iter()
+        .any(|error| error.as_str() != Some("unseen"));
+    let has_anomaly = ["duplicated", "anomaly-types", "failures"]
+        .into_iter()
+        .filter_map(|name| workload.get(name))
+        .any(|found| !is_empty(found));
+    let has_wrong_echo = array_of(workload, "errors")
+        .iter()
+        .filter_map(EchoError::read)
+        .any(|error| error.is_wrong_reply());
+
+    if has_log_error || has_anomaly || has_wrong_echo {
         FindingKind::WrongReply
     } else {
         FindingKind::MissingData
@@ -176,19 +239,12 @@ fn list_problems(results: &Json<'_>, result: &RunResult) -> Vec<Finding> {
         return problems;
     }
 
+    // Operations that fail leave the checkers with nothing to work on, so they come first.
     for kind in result.counts.kinds_with(Role::Required) {
-        if kind.begun > 0 && kind.outcomes.ok == 0 {
-            let (count, name, why) = (kind.begun, kind.name, kind.cause());
-            let text = format!("none of the {count} {name} operations succeeded: {why}");
-            problems.push(Finding::new(
-                kind.blame().unwrap_or(FindingKind::NoReply),
-                text,
-            ));
-        } else if let Some(text) = &kind.refused {
-            problems.push(Finding::new(FindingKind::UnusableReply, text));
-        }
+        problems.extend(find_operation_problem(kind));
     }
 
+    // Each of Maelstrom's checkers has its own section of the results.
     for (name, _) in results.as_object().unwrap_or_default() {
         if let Some(exception) = invalid_section(results, name).and_then(find_exception) {
             let text =
@@ -197,41 +253,59 @@ fn list_problems(results: &Json<'_>, result: &RunResult) -> Vec<Finding> {
         }
     }
 
-    let workload = invalid_section(results, "workload").filter(|it| find_exception(it).is_none());
-    problems.extend(workload.map(|it| Finding::new(classify_workload(it), describe_workload(it))));
+    // If the workload's checker threw, the loop above has reported it.
+    if let Some(workload) = invalid_section(results, "workload")
+        && find_exception(workload).is_none()
+    {
+        let text = describe_workload(workload);
+        problems.push(Finding::new(classify_workload(workload), text));
+    }
     problems
 }
 
-/// Says why the workload's checker did not accept the run.
+/// Reports a kind of operation that never succeeded, or else a reply to it that Maelstrom rejected.
+fn find_operation_problem(kind: &KindCounts) -> Option<Finding> {
+    if kind.begun > 0 && kind.outcomes.ok == 0 {
+        let (count, name, why) = (kind.begun, kind.name, kind.cause());
+        let text = format!("none of the {count} {name} operations succeeded: {why}");
+        let blame = kind.blame().unwrap_or(FindingKind::NoReply);
+        return Some(Finding::new(blame, text));
+    }
+
+    let rejection = kind.refused.as_ref()?;
+    Some(Finding::new(FindingKind::UnusableReply, rejection))
+}
+
+/// Says why the workload's checker did not accept the run, given its section of the results. An
+/// example is `the workload check failed: lost [17,40]`.
 fn describe_workload(workload: &Json<'_>) -> String {
-    let verdict = match workload.get("valid?") {
-        Some(Json::Bool(_)) => "the workload check failed",
-        _ => "the workload check reached no verdict",
+    let verdict = if has_verdict(workload) {
+        "the workload check failed"
+    } else {
+        "the workload check reached no verdict"
     };
 
-    // The checker of `echo` reports each error as the four parts of a sentence.
     let first_error = array_of(workload, "errors").first();
-    if let Some([_, sent, _, received]) = first_error.and_then(Json::as_array) {
-        return match received.get("echo") {
-            Some(_) => format!(
-                "{verdict}: the echo of {sent} got the reply {}",
-                clip(&received.to_string())
-            ),
-            None => format!("{verdict}: the echo of {sent} did not succeed"),
+    if let Some(error) = first_error.and_then(EchoError::read) {
+        let outcome = if error.is_wrong_reply() {
+            format!("got the reply {}", clip(&error.reply.to_string()))
+        } else {
+            "did not succeed".into()
         };
+        return format!("{verdict}: the echo of {} {outcome}", error.sent);
     }
 
-    let reasons: Vec<String> = REASONS
-        .iter()
-        .filter_map(|name| {
-            let value = workload.get(name).filter(|value| !is_empty(value))?;
-            Some(format!("{name} {}", clip(&value.to_string())))
-        })
-        .collect();
-    match reasons[..] {
-        [] => format!("{verdict}; see results.edn"),
-        _ => format!("{verdict}: {}", reasons.join(", ")),
+    // For the other workloads, quote whichever of the known entries have something in them.
+    let mut reasons = Vec::new();
+    for name in REASONS {
+        if let Some(value) = workload.get(name).filter(|value| !is_empty(value)) {
+            reasons.push(format!("{name} {}", clip(&value.to_string())));
+        }
     }
+    if reasons.is_empty() {
+        return format!("{verdict}; see results.edn");
+    }
+    format!("{verdict}: {}", reasons.join(", "))
 }
 
 #[cfg(test)]

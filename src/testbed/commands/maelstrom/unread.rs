@@ -86,31 +86,48 @@ fn failed_reader(line: &str) -> Option<&str> {
     Some(start.split_once("] ")?.1)
 }
 
+/// If `line` begins an exception that ended a reader thread, returns that thread's node. The
+/// `previous` line usually names it. Failing that, an `Invalid dest` error quotes the message,
+/// whose sender is the node.
+fn node_of_exception<'a>(previous: Option<&'a str>, line: &'a str) -> Option<&'a str> {
+    previous
+        .and_then(failed_reader)
+        .or_else(|| undeliverable_field(line, ":src \""))
+}
+
+/// Whether this line logs a client's operation whose outcome is unknown (`:info`), as after a
+/// timeout. Jepsen then closes the client. Faults are logged as `:info` too, but by `:nemesis`.
+fn is_client_giving_up(line: &str) -> bool {
+    line.contains("\t:info\t") && !line.contains(":nemesis")
+}
+
 /// The nodes that Maelstrom stopped reading during the run, by reason.
 fn find_unread_nodes(log: &str) -> BTreeMap<Reason<'_>, Vec<&str>> {
     let mut unread: BTreeMap<Reason<'_>, Vec<&str>> = BTreeMap::new();
+    let has_logged_operations = log.contains("\t:invoke\t");
+    let mut has_client_given_up = false;
     let mut is_shutting_down = false;
-    let mut previous = "";
-    // Jepsen logs each operation, and closes a client after an `:info`. A log without operations
-    // cannot rule out a late reply.
-    let mut may_be_late = !log.contains("\t:invoke\t");
-    for line in log.lines() {
-        may_be_late |= line.contains("\t:info\t") && !line.contains(":nemesis");
+    let mut previous = None;
 
-        // Nodes are removed one by one at the end, so failed deliveries are harmless.
+    for line in log.lines() {
+        has_client_given_up |= is_client_giving_up(line);
         if line.contains(" - maelstrom.db Tearing down ") {
             is_shutting_down = true;
         } else if line.contains(" - maelstrom.process launching ") {
             is_shutting_down = false;
         }
-        let node = failed_reader(previous).or_else(|| undeliverable_field(line, ":src \""));
-        if let Some(node) = node.filter(|_| !is_shutting_down) {
+
+        // At shutdown, nodes are removed one by one, so failed deliveries are harmless.
+        if !is_shutting_down && let Some(node) = node_of_exception(previous, line) {
+            // A reply is late if its client has given up waiting. If the log omits the clients'
+            // operations, any of them may have.
+            let may_be_late = has_client_given_up || !has_logged_operations;
             let nodes = unread.entry(Reason::parse(line, may_be_late)).or_default();
             if !nodes.contains(&node) {
                 nodes.push(node);
             }
         }
-        previous = line;
+        previous = Some(line);
     }
     unread
 }

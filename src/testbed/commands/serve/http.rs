@@ -75,10 +75,45 @@ pub fn connections(listener: &TcpListener) -> impl Iterator<Item = TcpStream> {
 pub fn respond(stream: &mut TcpStream, handler: impl Fn(&Request) -> Response) -> io::Result<()> {
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.set_write_timeout(Some(TIMEOUT))?;
-    match Request::read(stream)? {
-        Ok(request) => handler(&request).write(stream, request.wants_body),
-        Err(status) => Response::error(status).write(stream, true),
+    match Request::read(stream) {
+        Ok(request) if request.wants_body => handler(&request).write(stream),
+        Ok(request) => handler(&request).write_head(stream),
+        Err(ReadError::Invalid(status)) => Response::error(status).write(stream),
+        Err(ReadError::Connection(error)) => Err(error),
     }
+}
+
+/// Why a request could not be read.
+enum ReadError {
+    /// The request is malformed or too long, and gets this status in response.
+    Invalid(Status),
+    Connection(io::Error),
+}
+
+/// Reads into `received` until it holds the blank line that ends a request's head. Returns the
+/// head's length in bytes. Whatever follows it is the start of the body.
+fn read_past_head(stream: &mut impl Read, received: &mut Vec<u8>) -> Result<usize, ReadError> {
+    const END: &[u8] = b"\r\n\r\n";
+    loop {
+        if let Some(at) = received.windows(END.len()).position(|it| it == END) {
+            return Ok(at + END.len());
+        }
+        if received.len() > MAX_HEADERS {
+            return Err(ReadError::Invalid(Status::TooLarge));
+        }
+        read_more(stream, received)?;
+    }
+}
+
+/// Appends the next bytes of a request to `received`. A request that ends here is invalid.
+fn read_more(stream: &mut impl Read, received: &mut Vec<u8>) -> Result<(), ReadError> {
+    let mut chunk = [0; 4096];
+    let count = stream.read(&mut chunk).map_err(ReadError::Connection)?;
+    if count == 0 {
+        return Err(ReadError::Invalid(Status::BadRequest));
+    }
+    received.extend_from_slice(&chunk[..count]);
+    Ok(())
 }
 
 #[derive(Debug, PartialEq)]
@@ -98,44 +133,26 @@ pub struct Request {
 }
 
 impl Request {
-    /// Reads a request. If it is invalid, the inner error is the status to respond with.
-    ///
-    /// # Errors
-    ///
-    /// If the connection fails.
-    pub fn read(stream: &mut impl Read) -> io::Result<Result<Request, Status>> {
-        let (mut head, mut chunk) = (Vec::new(), [0; 4096]);
-        let end = loop {
-            match head.windows(4).position(|end| end == b"\r\n\r\n") {
-                Some(end) => break end,
-                None if head.len() > MAX_HEADERS => return Ok(Err(Status::TooLarge)),
-                None => {}
-            }
-            match stream.read(&mut chunk)? {
-                0 => return Ok(Err(Status::BadRequest)),
-                count => head.extend_from_slice(&chunk[..count]),
-            }
-        };
-        let mut body = head.split_off(end + 4);
-        let head = String::from_utf8_lossy(&head);
-        let request = Request::parse(&head);
-        let Ok(mut request) = request else {
-            return Ok(request);
-        };
-        if request.body.is_some() {
+    /// Reads a request: its head (the first line and the headers), and the body of a `POST`.
+    fn read(stream: &mut impl Read) -> Result<Request, ReadError> {
+        let mut received = Vec::new();
+        let head_length = read_past_head(stream, &mut received)?;
+        let mut body = received.split_off(head_length);
+        let head = String::from_utf8_lossy(&received);
+        let mut request = Request::parse(&head).map_err(ReadError::Invalid)?;
+
+        let is_post = request.body.is_some();
+        if is_post {
             let length = header(&head, "content-length").parse().unwrap_or(0);
             if length > MAX_BODY {
-                return Ok(Err(Status::TooLarge));
+                return Err(ReadError::Invalid(Status::TooLarge));
             }
             while body.len() < length {
-                match stream.read(&mut chunk)? {
-                    0 => return Ok(Err(Status::BadRequest)),
-                    count => body.extend_from_slice(&chunk[..count]),
-                }
+                read_more(stream, &mut body)?;
             }
             request.body = Some(String::from_utf8_lossy(&body).into_owned());
         }
-        Ok(Ok(request))
+        Ok(request)
     }
 
     /// The `Host` header without its port or brackets. The port proves nothing, and tunnels such as
@@ -230,12 +247,12 @@ impl Response {
         Response::text(status, "text/plain; charset=utf-8", text)
     }
 
-    /// Writes the response with `Connection: close`.
+    /// Writes the status line and the headers, which include `Connection: close`, but not the body.
     ///
     /// # Errors
     ///
-    /// If the connection fails, or the file cannot be read.
-    pub fn write(self, stream: &mut impl Write, wants_body: bool) -> io::Result<()> {
+    /// If the connection fails.
+    pub fn write_head(&self, stream: &mut impl Write) -> io::Result<()> {
         let length = match &self.body {
             Body::Text(text) => text.len() as u64,
             Body::File(_, length) => *length,
@@ -247,8 +264,13 @@ impl Response {
             self.status.line(),
             self.content_type,
         )?;
+        stream.flush()
+    }
+
+    /// Writes the whole response.
+    fn write(self, stream: &mut impl Write) -> io::Result<()> {
+        self.write_head(stream)?;
         match self.body {
-            _ if !wants_body => {}
             Body::Text(text) => stream.write_all(text.as_bytes())?,
             Body::File(file, length) => {
                 io::copy(&mut file.take(length), stream)?;

@@ -78,7 +78,10 @@ pub fn main(options: &Serve) -> Result<(), Failure> {
         Failure::new(format!("cannot listen on {host}:{port}: {error}{hint}"))
     })?;
     let address = listener.local_addr().map_err(Failure::cannot("listen"))?;
-    let hint = if address.ip().is_loopback() && std::process::id() == 1 {
+
+    // A container's main process has the ID 1.
+    let is_in_container = std::process::id() == 1;
+    let hint = if address.ip().is_loopback() && is_in_container {
         "In a container, pass -b 0.0.0.0 to reach it from the host\n"
     } else {
         ""
@@ -105,7 +108,7 @@ fn serve(listener: &TcpListener, site: &Site) {
     thread::scope(|scope| {
         for mut stream in http::connections(listener) {
             if running.load(Ordering::Relaxed) >= MAX_REQUESTS {
-                let _ = Response::error(Status::Unavailable).write(&mut stream, false);
+                let _ = Response::error(Status::Unavailable).write_head(&mut stream);
                 continue;
             }
             running.fetch_add(1, Ordering::Relaxed);
