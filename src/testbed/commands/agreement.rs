@@ -6,9 +6,14 @@ use std::time::Duration;
 use super::series::{efficient, measure, metrics};
 use super::{job, open_run_dir, own_program, print};
 use crate::recording::writer::Recording;
+use crate::run::options::Options;
 use crate::run::result::{Outcome, RunResult};
 use crate::run::run;
 use crate::support::failure::Failure;
+
+/// How long the nodes get between the load and the final reads. It exceeds every latency target in
+/// [`SETTINGS`].
+const QUIET_PERIOD: Duration = Duration::from_secs(3);
 
 /// The settings to compare: each is a name and the node's arguments.
 const SETTINGS: [(&str, &str); 3] = [
@@ -43,54 +48,62 @@ pub fn main() -> Result<bool, Failure> {
     Ok(is_match)
 }
 
-/// Performs the runs in `dir`, and prints the table. Returns whether the results agree.
+/// Runs each of the [`SETTINGS`] on both clocks in `dir`, and prints a table with a row for each
+/// run. Returns whether the results agree.
 fn compare(dir: &Path) -> Result<bool, Failure> {
     let program = own_program()?;
 
-    let mut text = format!(
+    let mut table = format!(
         "{:<10}{:>9}{:>24}{:>10}{:>10}\n",
         "settings", "clock", "messages per operation", "median", "maximum"
     );
     let mut is_match = true;
     for (name, args) in SETTINGS {
         let mut options = efficient(args);
-        options.load.quiet = Duration::from_secs(3);
-
-        let recording = Recording::create(dir)?;
-        let mut nodes = job::start_nodes(&options, &program, dir)?;
-        let (result, _) = run(&options, &mut nodes, recording, false)?;
-        nodes.stop();
-        let in_memory = measure(&options, dir)?;
+        options.load.quiet = QUIET_PERIOD;
+        let real = measure_processes(&options, &program, dir)?;
+        let simulated = measure(&options, dir)?;
 
         // Two broken runs could agree, too.
-        if let Some(problem) = result.problems.iter().chain(&in_memory.problems).next() {
-            print(&format!(
-                "{text}\nFAIL: a run is invalid: {}\n",
-                problem.text
-            ));
+        if let Some(problem) = real.problems.first().or(simulated.problems.first()) {
+            let problem = &problem.text;
+            print(&format!("{table}\nFAIL: a run is invalid: {problem}\n"));
             return Ok(false);
         }
 
-        let real = metrics(&result);
-        let simulated = metrics(&in_memory);
-        for (time, (messages, [median, _, max])) in [("real", real), ("virtual", simulated)] {
-            text += &format!("{name:<10}{time:>9}{messages:>24.3}{median:>7} ms{max:>7} ms\n");
-        }
-        if !agree(&result, &in_memory) {
-            is_match = false;
-        }
+        table += &row(name, "real", &real);
+        table += &row(name, "virtual", &simulated);
+        is_match &= agree(&real, &simulated);
     }
 
+    print(&format!("{table}\n{}\n", describe_verdict(is_match)));
+    Ok(is_match)
+}
+
+/// Runs `options` in real time, with one process of `program` per node.
+fn measure_processes(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, Failure> {
+    let recording = Recording::create(dir)?;
+    let mut nodes = job::start_nodes(options, program, dir)?;
+    let show_progress = false;
+    let (result, _) = run(options, &mut nodes, recording, show_progress)?;
+    nodes.stop();
+    Ok(result)
+}
+
+fn row(settings: &str, clock: &str, result: &RunResult) -> String {
+    let (messages, [median, _, max]) = metrics(result);
+    format!("{settings:<10}{clock:>9}{messages:>24.3}{median:>7} ms{max:>7} ms\n")
+}
+
+/// The last line, such as "PASS: real and virtual runs agree to within 5% of messages and 30 ms".
+fn describe_verdict(is_match: bool) -> String {
     let (verdict, joiner) = if is_match {
         ("PASS: real and virtual runs agree to within", "and")
     } else {
         ("FAIL: real and virtual runs differ by more than", "or")
     };
     let percent = MAX_MESSAGE_DIFFERENCE * 100.0;
-    print(&format!(
-        "{text}\n{verdict} {percent:.0}% of messages {joiner} {MAX_LATENCY_DIFFERENCE} ms\n"
-    ));
-    Ok(is_match)
+    format!("{verdict} {percent:.0}% of messages {joiner} {MAX_LATENCY_DIFFERENCE} ms")
 }
 
 /// Whether the [`metrics`] of two runs are within the tolerances.

@@ -118,8 +118,10 @@ impl Node {
     /// The node's CPU time so far, if available.
     fn cpu_time(&self) -> Option<Duration> {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.process.id())).ok()?;
-        // The program's name is in parentheses, and may contain spaces.
-        let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
+        // The program's name is in parentheses, and may contain spaces. The 12th and 13th fields
+        // after it are `utime` and `stime`; see proc(5).
+        let (_, after_name) = stat.rsplit_once(')')?;
+        let mut fields = after_name.split_whitespace();
         let user: u32 = fields.nth(11)?.parse().ok()?;
         let system: u32 = fields.next()?.parse().ok()?;
         Some(TICK * (user + system))
@@ -174,31 +176,36 @@ fn reads(count: usize) -> Vec<u8> {
     out
 }
 
+/// The body of a delta, the message that carries values between nodes. It holds [`DELTA_VALUES`]
+/// consecutive values from `offset`, and uses none of the protocol's optional fields.
+fn plain_delta(offset: u64) -> Segment<i64> {
+    Segment {
+        una: offset,
+        offset,
+        items: (offset as i64..).take(DELTA_VALUES).collect(),
+        epoch: 1,
+        peer: 0,
+        ack: 0,
+        ts: None,
+        echo: None,
+        held: 0,
+        waited: 0,
+        next: None,
+        digest: false,
+        end: None,
+        need: 0,
+        watch: false,
+        missing: Vec::new(),
+        probe: false,
+    }
+}
+
 /// Deltas from the hub n0 to its leaf n1. The reply to the final `echo` shows that the node has
 /// handled them all.
 fn deltas() -> Vec<u8> {
     let mut out = Vec::new();
     for number in 0..DELTAS {
-        let offset = (number * DELTA_VALUES) as u64;
-        let segment = Segment {
-            una: offset,
-            offset,
-            items: (offset as i64..).take(DELTA_VALUES).collect(),
-            epoch: 1,
-            peer: 0,
-            ack: 0,
-            ts: None,
-            echo: None,
-            held: 0,
-            waited: 0,
-            next: None,
-            digest: false,
-            end: None,
-            need: 0,
-            watch: false,
-            missing: Vec::new(),
-            probe: false,
-        };
+        let segment = plain_delta((number * DELTA_VALUES) as u64);
         message::write(&mut out, "n0", "n1", |body| segment.write(body));
     }
     write_line(&mut out, "echo", |body| {
@@ -266,6 +273,7 @@ pub fn main() -> Result<String, Failure> {
     let program = &super::own_program()?;
     let parts = [
         measure_requests(program)?,
+        measure_deltas(program)?,
         measure_reads(program)?,
         measure_codec(),
         measure_worst_case_lines(),
@@ -297,118 +305,157 @@ fn measure_encoder(encode: &dyn Fn(&mut Vec<u8>)) -> f64 {
     })
 }
 
-/// Measures requests and deltas per second.
+fn format_millions_per_second(rate: f64) -> String {
+    format!("{:.2} M/s", rate / 1e6)
+}
+
+/// Measures broadcasts and reads per second, without and with a journal. Returns four rows.
 fn measure_requests(program: &Path) -> Result<String, Failure> {
-    let per_second = |rate: f64| format!("{:.2} M/s", rate / 1e6);
+    let journal_dir = caller::runs_dir().join("bench");
+    let with_journal = Some(journal_dir.as_path());
     let mut text = String::new();
+
     let init = create_init(&["n1"]);
     let requests = broadcasts(0..REQUESTS as i64);
-    let dir = &*caller::runs_dir().join("bench");
-    for (name, journal) in [("in memory", None), ("with a journal", Some(dir))] {
+    for (storage, journal) in [("in memory", None), ("with a journal", with_journal)] {
         let send = |node: &mut Node| node.exchange(&requests);
         let rate = measure_rate(program, journal, &init, REQUESTS, &send)?;
-        text += &row(&format!("broadcasts, {name}"), per_second(rate));
+        let name = format!("broadcasts, {storage}");
+        text += &row(&name, format_millions_per_second(rate));
     }
 
     let setup = [init, broadcasts(0..READ_VALUES)].concat();
-    for (name, journal) in [("", None), (", with a journal", Some(dir))] {
+    for (suffix, journal) in [("", None), (", with a journal", with_journal)] {
         let send = |node: &mut Node| node.exchange(&reads(READS));
         let rate = measure_rate(program, journal, &setup, READS, &send)?;
-        let name = format!("reads of {READ_VALUES} values{name}");
+        let name = format!("reads of {READ_VALUES} values{suffix}");
         text += &row(&name, format!("{:.0} k/s", rate / 1e3));
     }
-    cleanup::delete_journal(dir, "n1");
 
-    let (init, deltas) = (create_init(&["n0", "n1"]), deltas());
-    let rate = measure_rate(program, None, &init, DELTAS, &|node| {
-        // The output also contains acks, so counting lines would not work.
+    cleanup::delete_journal(&journal_dir, "n1");
+    Ok(text)
+}
+
+/// Measures how many deltas per second a leaf can take from its hub. Returns one row.
+fn measure_deltas(program: &Path) -> Result<String, Failure> {
+    const LAST_REPLY: &[u8] = b"echo_ok";
+    let init = create_init(&["n0", "n1"]);
+    let deltas = deltas();
+
+    // The output also contains acks, so counting lines would not work.
+    let send = |node: &mut Node| {
         let mut output = Vec::new();
         node.exchange_until(&deltas, |chunk| {
             output.extend_from_slice(chunk);
-            output.windows(7).any(|part| part == b"echo_ok")
+            let mut windows = output.windows(LAST_REPLY.len());
+            windows.any(|window| window == LAST_REPLY)
         })
-    })?;
+    };
+    let rate = measure_rate(program, None, &init, DELTAS, &send)?;
+
     let name = format!("deltas of {DELTA_VALUES} values");
-    Ok(text + &row(&name, per_second(rate)))
+    Ok(row(&name, format_millions_per_second(rate)))
 }
 
-/// Compares the CPU cost of a read after a broadcast with encoding all values from scratch. The two
-/// are interleaved, so machine load has little effect.
+/// Measures the cost of a read for each of the [`SETS`], with consecutive and with sparse values.
 fn measure_reads(program: &Path) -> Result<String, Failure> {
     let mut text = String::new();
-    for (count, reads) in SETS {
-        for (name, stride) in [("", 1), (", sparse", 9_973)] {
-            let values = |from: i64, to: i64| (from..to).map(move |value| value * stride);
-            let mut node = Node::start(program, None)?;
-            node.exchange(&create_init(&["n1"]))?;
-            node.exchange(&broadcasts(values(0, count)))?;
-            let mut set: IntervalSet = values(0, count).collect();
-            let mut from_scratch = Duration::ZERO;
-            let (mut list, before) = (Vec::new(), node.cpu_time());
-            for read in 0..reads as i64 {
-                let value = count + read;
-                let mut requests = broadcasts(values(value, value + 1));
-                requests.extend(self::reads(1));
-                node.exchange(&requests)?;
-                set.insert(value * stride);
-                let started = Instant::now();
-                list.clear();
-                set.encode(&mut list);
-                black_box(&list);
-                from_scratch += started.elapsed();
-            }
-            let after = node.cpu_time();
-            let result = after.zip(before).map(|(after, before)| {
-                let time = (after - before).as_secs_f64();
-                let each = time / reads as f64 * 1e6;
-                format!("{each:.0} us, x{:.2}", time / from_scratch.as_secs_f64())
-            });
-            let name = format!("read of {count} values{name}");
-            text += &row(&name, result.unwrap_or("-".into()));
+    for (count, read_count) in SETS {
+        for (suffix, stride) in [("", 1), (", sparse", 9_973)] {
+            let cost = measure_read_cost(program, count, stride, read_count)?;
+            text += &row(&format!("read of {count} values{suffix}"), cost);
         }
     }
     text += "(x: CPU time relative to encoding every value from scratch)\n";
     Ok(text)
 }
 
-/// Measures the throughput of the parser and the encoder.
-fn measure_codec() -> String {
+/// Measures the CPU time of a read that follows a broadcast, on a node that starts with `count`
+/// values that are `stride` apart. Returns the time per read, and its ratio to encoding all values
+/// from scratch, in the form "12 us, x0.50".
+fn measure_read_cost(
+    program: &Path,
+    count: i64,
+    stride: i64,
+    read_count: usize,
+) -> Result<String, Failure> {
+    let initial_values = (0..count).map(|index| index * stride);
+    let mut node = Node::start(program, None)?;
+    node.exchange(&create_init(&["n1"]))?;
+    node.exchange(&broadcasts(initial_values.clone()))?;
+
+    // This process encodes its own copy of the set after each of the node's reads. Taking turns
+    // exposes both to the same machine load.
+    let mut copy: IntervalSet = initial_values.collect();
+    let mut buffer = Vec::new();
+    let mut from_scratch = Duration::ZERO;
+    let cpu_before = node.cpu_time();
+    for index in count..count + read_count as i64 {
+        let value = index * stride;
+        node.exchange(&[broadcasts(std::iter::once(value)), reads(1)].concat())?;
+        copy.insert(value);
+        from_scratch += time_encoding(&copy, &mut buffer);
+    }
+
+    let (Some(before), Some(after)) = (cpu_before, node.cpu_time()) else {
+        return Ok("-".into());
+    };
+    let seconds = (after - before).as_secs_f64();
+    let micros_per_read = seconds / read_count as f64 * 1e6;
+    let ratio = seconds / from_scratch.as_secs_f64();
+    Ok(format!("{micros_per_read:.0} us, x{ratio:.2}"))
+}
+
+/// How long it takes to overwrite `buffer` with the encoded `set`.
+fn time_encoding(set: &IntervalSet, buffer: &mut Vec<u8>) -> Duration {
+    let started = Instant::now();
+    buffer.clear();
+    set.encode(buffer);
+    black_box(&*buffer);
+    started.elapsed()
+}
+
+/// Measures how fast broadcast requests are parsed and read as messages, in bytes per second.
+fn measure_decoder() -> f64 {
     let requests = broadcasts(0..100_000);
     let lines: Vec<&[u8]> = requests
         .trim_ascii_end()
         .split(|&byte| byte == b'\n')
         .collect();
     let bytes = lines.iter().map(|line| line.len()).sum();
-    let decode = measure_throughput(bytes, || {
+
+    measure_throughput(bytes, || {
         for line in &lines {
             let json = Json::parse(line);
             black_box(json.is_ok_and(|json| Message::read(&json).is_ok()));
         }
-    });
-    let messages: IntervalSet = (0..1_000_000).collect();
-    let read_ok = |out: &mut Vec<u8>| {
+    })
+}
+
+/// Measures the throughput of the parser and the encoder in this process. Returns four rows.
+fn measure_codec() -> String {
+    let rate_row = |name: &str, rate: f64| row(name, format!("{:.0} MB/s", rate / 1e6));
+    let mut text = rate_row("decoding broadcasts", measure_decoder());
+
+    let consecutive: IntervalSet = (0..1_000_000).collect();
+    let write_reply = |out: &mut Vec<u8>| {
         write_line(out, "read_ok", |body| {
-            messages.encode(body.field("messages"))
+            consecutive.encode(body.field("messages"))
         });
     };
-    let mut wire = Vec::new();
-    read_ok(&mut wire);
-    let (parse, encode) = (measure_parser(&wire), measure_encoder(&read_ok));
+    let mut reply = Vec::new();
+    write_reply(&mut reply);
+    let rate = measure_parser(&reply);
+    text += &rate_row("parsing a read of a million values", rate);
+    let rate = measure_encoder(&write_reply);
+    text += &rate_row("encoding a read of a million values", rate);
 
     let mut rng = Rng::new(1, "sparse values");
     let sparse: IntervalSet = (0..SPARSE_VALUES)
         .map(|_| rng.below(10_000_000_000) as i64)
         .collect();
-    let encode_sparse = measure_encoder(&|out| sparse.encode(out));
-    let rates = [
-        ("decoding broadcasts", decode),
-        ("parsing a read of a million values", parse),
-        ("encoding a read of a million values", encode),
-        ("encoding a read of 300,000 sparse values", encode_sparse),
-    ];
-    rates
-        .map(|(name, rate)| row(name, format!("{:.0} MB/s", rate / 1e6)))
-        .concat()
+    let rate = measure_encoder(&|out| sparse.encode(out));
+    text + &rate_row("encoding a read of 300,000 sparse values", rate)
 }
 
 /// Times the parser on worst-case lines of the maximum length, and compares the cost per byte with
@@ -445,17 +492,22 @@ fn measure_memory(program: &Path) -> Result<String, Failure> {
     Ok(text)
 }
 
-/// Measures the time and the memory that a node needs for values that are not integers.
+fn string_broadcasts(count: i64) -> Vec<u8> {
+    let mut out = Vec::new();
+    for id in 0..count {
+        write_line(&mut out, "broadcast", |body| {
+            body.int("msg_id", id);
+            body.text("message", &format!("value {id}"));
+        });
+    }
+    out
+}
+
+/// Measures the median time and the highest memory use of a node that stores strings, not integers.
 fn measure_strings(program: &Path) -> Result<String, Failure> {
     let mut text = String::new();
     for count in [100_000, 1_000_000] {
-        let mut requests = create_init(&["n1"]);
-        for id in 0..count {
-            write_line(&mut requests, "broadcast", |body| {
-                body.int("msg_id", id);
-                body.text("message", &format!("value {id}"));
-            });
-        }
+        let requests = [create_init(&["n1"]), string_broadcasts(count)].concat();
 
         let mut times = Vec::new();
         let mut memory = None;

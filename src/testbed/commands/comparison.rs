@@ -20,50 +20,69 @@ const LONG_TARGET: u64 = 1700;
 const FAULT_RUN_SECS: u64 = 5;
 
 /// Returns the table if `result` is hubcast's default verbose virtual run, or else `None`. The
-/// extra runs write to `dir`, which is deleted afterwards.
+/// table has a row for each situation, and a column each for the star and hubcast. The extra runs
+/// write to `dir`, which is deleted afterwards.
 ///
 /// # Errors
 ///
 /// [`Failure`] if a run fails or its files cannot be written.
 pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> {
-    let options = &result.options;
-    if !options.output.verbose
-        || options.job != Job::Efficient
-        || options.output.typed != ["--virtual"]
-    {
+    if !needs_table(&result.options) {
         return Ok(None);
     }
 
     // All runs use the seed of `result`, so that they can be compared with it.
-    let seed = options.seed;
+    let seed = result.options.seed;
     let run = |options: Options| measure(&Options { seed, ..options }, dir);
-    let run_star = |mut options: Options| {
-        options.nodes.bin = Some(Program::built_in_star());
-        run(options)
-    };
-    let both = |options: Options| Ok::<_, Failure>([run_star(options.clone())?, run(options)?]);
 
-    let star = run_star(efficient(""))?;
-    let partitions = both(with_faults(FaultType::Partition, "majority"))?;
-    let kills = both(with_faults(FaultType::Kill, "one"))?;
-    let relaxed = run(efficient(&format!("--within-ms {LONG_TARGET}")))?;
-
+    let star = run(with_star(efficient("")))?;
+    let partitions = with_faults(FaultType::Partition, "majority");
+    let star_partitioned = run(with_star(partitions.clone()))?;
+    let hubcast_partitioned = run(partitions)?;
+    let kills = with_faults(FaultType::Kill, "one");
+    let star_killed = run(with_star(kills.clone()))?;
+    let hubcast_killed = run(kills)?;
+    let hubcast_relaxed = run(efficient(&format!("--within-ms {LONG_TARGET}")))?;
     cleanup::delete(dir, &[]);
 
-    let heading = ["star".into(), "hubcast".into()];
-    let long_target = format!("messages per op, {LONG_TARGET} ms latency target");
-    let partitions = partitions.each_ref().map(recovery);
-    let kills = kills.each_ref().map(lost);
     let rows = [
-        ("hubcast compared with the minimal node", heading),
-        ("messages per op", [messages(&star), messages(result)]),
-        // The star's batching delay is fixed.
-        (&long_target, [messages(&star), messages(&relaxed)]),
-        ("median recovery from a majority partition", partitions),
-        ("values lost in two kills (no journals)", kills),
+        row("hubcast compared with the minimal node", "star", "hubcast"),
+        row("messages per op", &messages(&star), &messages(result)),
+        // The star's batching delay is fixed, so its first run serves for this row too.
+        row(
+            &format!("messages per op, {LONG_TARGET} ms latency target"),
+            &messages(&star),
+            &messages(&hubcast_relaxed),
+        ),
+        row(
+            "median recovery from a majority partition",
+            &recovery(&star_partitioned),
+            &recovery(&hubcast_partitioned),
+        ),
+        row(
+            "values lost in two kills (no journals)",
+            &lost(&star_killed),
+            &lost(&hubcast_killed),
+        ),
     ];
-    let rows = rows.map(|(name, [star, full])| format!("{name:<47}{star:>11}{full:>11}\n"));
     Ok(Some(rows.concat()))
+}
+
+/// Whether this is `efficient --virtual --verbose`. With other settings, the run could not be
+/// compared with the extra runs, which use the defaults.
+fn needs_table(options: &Options) -> bool {
+    let has_default_settings = options.output.typed == ["--virtual"];
+    options.job == Job::Efficient && options.output.verbose && has_default_settings
+}
+
+fn row(name: &str, star: &str, hubcast: &str) -> String {
+    format!("{name:<47}{star:>11}{hubcast:>11}\n")
+}
+
+/// The same run with the star in place of hubcast.
+fn with_star(mut options: Options) -> Options {
+    options.nodes.bin = Some(Program::built_in_star());
+    options
 }
 
 fn messages(result: &RunResult) -> String {

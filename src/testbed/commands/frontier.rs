@@ -30,6 +30,9 @@ const RATES: [f64; 7] = [1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0];
 /// The minimum number of operations per run, so low-rate runs take longer. Half are broadcasts.
 const MIN_OPERATIONS: f64 = 1000.0;
 
+/// The minimum length of a run, which is that of the standard run.
+const MIN_SECONDS: f64 = 20.0;
+
 /// One row of a table, and one point of a plot.
 struct Point {
     /// The latency target or the rate.
@@ -57,39 +60,53 @@ impl Point {
     }
 }
 
-/// Measures all latency targets and rates. Returns the tables, and writes the plots to a file.
+/// A table's first line. `name` heads the first column.
+fn header(name: &str) -> String {
+    format!(
+        "{name:>11}{:>24}{:>8}{:>9}{:>9}{:>9}{:>10}\n",
+        "messages per operation", "bound", "ratio", "p50", "p95", "maximum"
+    )
+}
+
+/// Measures all latency targets and rates. Writes the plots to a file, and returns two tables, of
+/// which the first begins like this:
+///
+/// ```text
+///      target  messages per operation   bound    ratio      p50      p95   maximum
+///      250 ms                    4.49    3.78     1.19   209 ms   239 ms    242 ms
+/// ```
 ///
 /// # Errors
 ///
 /// [`Failure`] if a run fails or its files cannot be written.
 pub fn main() -> Result<String, Failure> {
     let dir = open_run_dir("frontier", "frontier")?;
-    let header = |name: &str| {
-        format!(
-            "{name:>11}{:>24}{:>8}{:>9}{:>9}{:>9}{:>10}\n",
-            "messages per operation", "bound", "ratio", "p50", "p95", "maximum"
-        )
-    };
-    let (mut by_target, mut by_rate) = (Vec::new(), Vec::new());
+
     let mut text = header("target");
-    for within in TARGETS {
-        let options = efficient(&format!("--within-ms {within}"));
-        let point = measure_point(within as f64, &options, &dir.path)?;
-        text += &format!("{within:>8} ms{}", point.row());
+    let mut by_target = Vec::new();
+    for target in TARGETS {
+        let options = efficient(&format!("--within-ms {target}"));
+        let point = measure_point(target as f64, &options, &dir.path)?;
+        text += &format!("{target:>8} ms{}", point.row());
         by_target.push(point);
     }
+
     text += &format!("\n{}", header("ops/s"));
+    let mut by_rate = Vec::new();
     for rate in RATES {
+        let seconds = (MIN_OPERATIONS / rate).max(MIN_SECONDS);
         let mut options = efficient("");
         options.load.rate = rate;
-        options.load.time_limit = Duration::from_secs_f64((MIN_OPERATIONS / rate).max(20.0));
+        options.load.time_limit = Duration::from_secs_f64(seconds);
         let point = measure_point(rate, &options, &dir.path)?;
         text += &format!("{rate:>11}{}", point.row());
         by_rate.push(point);
     }
+
     text += "\nbound: the fewest messages with which any single-hub protocol can meet the\n\
              latency target, not counting acks\n\
              ratio: messages per operation divided by the bound\n";
+
     let path = dir.path.join("frontier.svg");
     std::fs::write(&path, draw_plots(&by_target, &by_rate)).map_err(Failure::cannot_write)?;
     dir.list_series("frontier", Status::Finished)?;
@@ -178,61 +195,81 @@ impl Panel {
         Self::BOTTOM - (messages / min).ln() / (max / min).ln() * (Self::BOTTOM - Self::TOP)
     }
 
-    fn draw_grid(&self, svg: &mut String) {
-        let (left, right) = (self.left, self.left + Self::WIDTH);
+    /// Draws a vertical grid line for each tick with its label below.
+    fn draw_x_axis(&self, svg: &mut String) {
         let (top, bottom) = (Self::TOP, Self::BOTTOM);
+        let label_y = bottom + 18.0;
         for tick in self.ticks {
-            let at = self.x(*tick);
+            let x = self.x(*tick);
             let _ = writeln!(
                 svg,
-                "<path d=\"M{at:.1} {top}V{bottom}\" stroke=\"#ddd\"/><text x=\"{at:.1}\" y=\"418\" text-anchor=\"middle\">{tick}</text>"
+                "<path d=\"M{x:.1} {top}V{bottom}\" stroke=\"#ddd\"/>\
+                 <text x=\"{x:.1}\" y=\"{label_y}\" text-anchor=\"middle\">{tick}</text>"
             );
         }
+    }
+
+    /// Draws the horizontal grid lines, each with its label on the left.
+    fn draw_y_axis(&self, svg: &mut String) {
+        let (left, right) = (self.left, self.left + Self::WIDTH);
         for messages in [0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 20.0] {
-            let at = Self::y(messages);
+            let y = Self::y(messages);
+            let (label_x, label_y) = (left - 8.0, y + 4.0);
             let _ = writeln!(
                 svg,
-                "<path d=\"M{left} {at:.1}H{right}\" stroke=\"#ddd\"/><text x=\"{:.1}\" y=\"{:.1}\" text-anchor=\"end\">{messages}</text>",
-                left - 8.0,
-                at + 4.0
+                "<path d=\"M{left} {y:.1}H{right}\" stroke=\"#ddd\"/>\
+                 <text x=\"{label_x:.1}\" y=\"{label_y:.1}\" text-anchor=\"end\">{messages}</text>"
             );
         }
+    }
+
+    /// Writes the name of the x-axis under its middle.
+    fn draw_name(&self, svg: &mut String) {
+        let (x, y) = (self.left + Self::WIDTH / 2.0, Self::BOTTOM + 44.0);
+        let name = self.name;
         let _ = writeln!(
             svg,
-            "<text x=\"{:.1}\" y=\"444\" text-anchor=\"middle\">{}</text>",
-            left + Self::WIDTH / 2.0,
-            self.name
+            "<text x=\"{x:.1}\" y=\"{y}\" text-anchor=\"middle\">{name}</text>"
         );
     }
 
-    /// Draws the measured points, and the bound as a dashed line.
-    fn draw(&self, points: &[Point], svg: &mut String) {
-        self.draw_grid(svg);
-        let line = |points: Vec<(f64, f64)>| {
-            points
-                .iter()
-                .map(|(at, y)| format!("{:.1} {:.1}", self.x(*at), Self::y(*y)))
-                .collect::<Vec<_>>()
-                .join("L")
+    /// Returns the SVG path of a line through the points, at the height that `messages` gives each.
+    /// A point without a height is skipped.
+    fn path_through(&self, points: &[Point], messages: fn(&Point) -> Option<f64>) -> String {
+        let corner = |point: &Point| {
+            let (x, y) = (self.x(point.at), Self::y(messages(point)?));
+            Some(format!("{x:.1} {y:.1}"))
         };
-        let bounds = points.iter().filter_map(|p| Some((p.at, p.bound?)));
+        let corners: Vec<String> = points.iter().filter_map(corner).collect();
+        format!("M{}", corners.join("L"))
+    }
+
+    /// Draws a measured point as a dot, with its figures as a tooltip.
+    fn draw_dot(&self, point: &Point, svg: &mut String) {
+        let (x, y) = (self.x(point.at), Self::y(point.messages));
         let _ = writeln!(
             svg,
-            "<path d=\"M{}\" fill=\"none\" stroke=\"#999\" stroke-dasharray=\"5 4\"/>\n\
-             <path d=\"M{}\" fill=\"none\" stroke=\"#0b7285\"/>",
-            line(bounds.collect()),
-            line(points.iter().map(|p| (p.at, p.messages)).collect())
+            "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"4\" fill=\"#0b7285\">\
+             <title>{:.2} messages per operation, median {} ms, maximum {} ms</title></circle>",
+            point.messages, point.median, point.max
+        );
+    }
+
+    /// Draws the axes, the bound as a dashed line, and the measured points on a solid line.
+    fn draw(&self, points: &[Point], svg: &mut String) {
+        self.draw_x_axis(svg);
+        self.draw_y_axis(svg);
+        self.draw_name(svg);
+
+        let bound = self.path_through(points, |point| point.bound);
+        let measured = self.path_through(points, |point| Some(point.messages));
+        let _ = writeln!(
+            svg,
+            "<path d=\"{bound}\" fill=\"none\" stroke=\"#999\" stroke-dasharray=\"5 4\"/>\n\
+             <path d=\"{measured}\" fill=\"none\" stroke=\"#0b7285\"/>"
         );
         for point in points {
-            let _ = writeln!(
-                svg,
-                "<circle cx=\"{:.1}\" cy=\"{:.1}\" r=\"4\" fill=\"#0b7285\"><title>{:.2} messages per operation, median {} ms, maximum {} ms</title></circle>",
-                self.x(point.at),
-                Self::y(point.messages),
-                point.messages,
-                point.median,
-                point.max
-            );
+            self.draw_dot(point, svg);
         }
     }
 }

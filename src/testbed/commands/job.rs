@@ -15,7 +15,7 @@ use crate::report::store::entry::{Entry, Status};
 use crate::report::summary::Layout;
 use crate::report::{self, page, settings};
 use crate::run::options::{Job, OPTIONS, Options};
-use crate::run::result::Ranking;
+use crate::run::result::{Ranking, RunResult};
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::program::Kind;
@@ -35,20 +35,13 @@ const EXECUTE_BITS: u32 = 0o111;
 /// [`Failure`] if a run ends without a report.
 pub fn main(options: &Options) -> Result<bool, Failure> {
     let options = with_maelstrom(options.clone())?;
-    for name in &options.output.without_effect {
-        print(&format!(
-            "{name} has no effect: the nodes are processes of this machine\n"
-        ));
-    }
-    if !options.nodes.words.is_empty() {
-        print(&lookalikes::describe_words(OPTIONS, &options.nodes.words));
-    }
+    print_argument_notes(&options);
 
     let runs = options.test_count;
     for index in 0..runs {
         if runs > 1 {
-            let space = if index > 0 { "\n" } else { "" };
-            print(&format!("{space}run {} of {runs}\n", index + 1));
+            let blank_line = if index > 0 { "\n" } else { "" };
+            print(&format!("{blank_line}run {} of {runs}\n", index + 1));
         }
 
         let is_last = index + 1 == runs;
@@ -60,6 +53,18 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
     Ok(true)
 }
 
+/// Points out the arguments that may not do what the user expects.
+fn print_argument_notes(options: &Options) {
+    for name in &options.output.without_effect {
+        print(&format!(
+            "{name} has no effect: the nodes are processes of this machine\n"
+        ));
+    }
+    if !options.nodes.words.is_empty() {
+        print(&lookalikes::describe_words(OPTIONS, &options.nodes.words));
+    }
+}
+
 /// Performs one run of a series, and prints its report. Returns whether to exit with status 0.
 fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     let layout = Layout::for_stdout(options);
@@ -69,41 +74,56 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         find_node(options)?;
     }
 
-    let old_journals = describe_old_journals(options).map(|text| layout.warning(&text));
-    let old_journals = old_journals.unwrap_or_default();
-    print(&old_journals);
+    // This warning comes before the run, and again after a failure, which it may explain.
+    let journal_warning = describe_old_journals(options).map(|text| layout.warning(&text));
+    let journal_warning = journal_warning.unwrap_or_default();
+    print(&journal_warning);
+
     let dir = if options.maelstrom {
         open_run_dir("maelstrom", "maelstrom")?
     } else {
         open_run_dir(&options.directory(), options.workload.name())?
     };
-
     let result = match execute(options, &options.short_command(), &dir) {
         Ok(result) => result,
-        Err(failure) => return report_abort(options, failure, &dir.path, &old_journals),
+        Err(failure) => return report_abort(options, failure, &dir.path, &journal_warning),
     };
     if needs_faster_build(&result) {
+        // The repeat replaces this process, so the call returns only with a failure.
         return Err(repeat_optimised(result, dir, layout));
     }
 
-    if let Some(table) = comparison::table(&result, &dir.path.join(cleanup::COMPARISON))? {
-        print(&format!("{table}\n"));
-    }
-    let text = report(&result, &dir.path, layout);
-    if is_last || !result.exits_successfully() {
-        print(&shorten_paths(&text, &dir.path));
-    } else {
-        // The next run is about to repoint `store/latest`.
-        print(&text);
-    }
-
-    if !result.exits_successfully() {
-        print(&old_journals);
+    let is_success = result.exits_successfully();
+    let has_next_run = is_success && !is_last;
+    print_report(&result, &dir.path, layout, has_next_run)?;
+    if !is_success {
+        print(&journal_warning);
     }
     if options.job == Job::Test {
         print_maelstrom_ending(options, &result, &dir.path)?;
     }
-    Ok(result.exits_successfully())
+    Ok(is_success)
+}
+
+/// Prints the report of the run in `dir`, after the comparison with the star if there is one.
+fn print_report(
+    result: &ExplainedRun,
+    dir: &Path,
+    layout: Layout,
+    has_next_run: bool,
+) -> Result<(), Failure> {
+    if let Some(table) = comparison::table(result, &dir.join(cleanup::COMPARISON))? {
+        print(&format!("{table}\n"));
+    }
+
+    let text = report(result, dir, layout);
+    if has_next_run {
+        // The next run is about to repoint `store/latest`, so the paths must stay in full.
+        print(&text);
+    } else {
+        print(&shorten_paths(&text, dir));
+    }
+    Ok(())
 }
 
 /// Ends the output as `maelstrom test` does.
@@ -184,34 +204,44 @@ fn describe_old_journals(options: &Options) -> Option<String> {
     ))
 }
 
-/// If a node aborted the run, reports that as a failure, followed by `warning`. Other failures are
-/// propagated.
+/// Reports a run that a node aborted, for example by exiting. Prints a verdict such as "FAIL: n0
+/// aborted the run", the details and `warning`. Returns `false`, since the run did not succeed.
+///
+/// # Errors
+///
+/// `failure` itself if no node is to blame, or if the testbed was interrupted.
 fn report_abort(
     options: &Options,
     failure: Failure,
     dir: &Path,
     warning: &str,
 ) -> Result<bool, Failure> {
-    let layout = Layout::for_stdout(options);
-    let (Some(node), None) = (failure.node, signals::signal_received()) else {
+    let Some(node) = failure.node else {
         return Err(failure);
     };
+    if signals::signal_received().is_some() {
+        return Err(failure);
+    }
 
+    let layout = Layout::for_stdout(options);
     let summary = format!("{} aborted the run", options.node_ids()[node]);
     let outcome = Ranking::of_abort(&failure).outcome();
     let verdict = layout.labeled(outcome.style(), outcome.label(), &summary);
+    let details = shorten_paths(&failure.text, dir);
     let mut ending = warning.to_owned();
     if options.job == Job::Test {
+        // Scripts look for Maelstrom's verdict on the last line.
         ending += &format!("\n{INVALID}\n");
     }
 
     print(&verdict);
-    let report = shorten_paths(&failure.text, dir);
     if layout.is_verbose {
-        print_error(&report);
+        print_error(&details);
     } else {
+        // The details get the lines that the rest of the run's output leaves on the screen.
         let headline = settings::headline(options, layout);
-        print_abort(&report, screen::height(&(headline + &verdict + &ending)));
+        let used_lines = screen::height(&(headline + &verdict + &ending));
+        print_abort(&details, used_lines);
     }
     print(&ending);
     Ok(false)
@@ -221,18 +251,22 @@ fn report_abort(
 /// there. Absolute paths are left alone, because `text` may quote a node's output.
 pub fn shorten_paths(text: &str, dir: &Path) -> String {
     let latest = caller::runs_dir().join("latest");
-    match (latest.canonicalize(), dir.canonicalize()) {
-        (Ok(target), Ok(own)) if target == own => {
-            let dir = dir.to_string_lossy();
-            text.split_inclusive(char::is_whitespace)
-                .map(|word| match word.strip_prefix(&*dir) {
-                    Some(rest) => format!("{}{rest}", latest.display()),
-                    None => word.to_owned(),
-                })
-                .collect()
-        }
-        _ => text.to_owned(),
+    let is_latest = match (latest.canonicalize(), dir.canonicalize()) {
+        (Ok(target), Ok(own)) => target == own,
+        _ => false,
+    };
+    if !is_latest {
+        return text.to_owned();
     }
+
+    let dir = dir.display().to_string();
+    let shorten = |word: &str| match word.strip_prefix(dir.as_str()) {
+        Some(rest) => format!("{}{rest}", latest.display()),
+        None => word.to_owned(),
+    };
+    text.split_inclusive(char::is_whitespace)
+        .map(shorten)
+        .collect()
 }
 
 /// Switches the run to the real Maelstrom if `MAELSTROM` is set.
@@ -271,31 +305,39 @@ pub fn execute(options: &Options, command: &str, dir: &RunDir) -> Result<Explain
 
 /// Executes a run in `dir`, and records it for the list of runs, which calls it `command`.
 pub fn execute_in(options: &Options, command: &str, dir: &Path) -> Result<ExplainedRun, Failure> {
-    // Reject a bad path before deleting the last run's files.
-    let program = if options.virtual_time && !options.maelstrom {
-        PathBuf::new()
+    // Reject a bad path before deleting the last run's files. Nodes in memory need no program.
+    let is_in_memory = options.virtual_time && !options.maelstrom;
+    let program = if is_in_memory {
+        None
     } else {
-        find_node(options)?
+        Some(find_node(options)?)
     };
 
     let entry = Entry::new(command, options.nodes.bin.as_deref());
-    let result = if options.maelstrom {
-        // `./run.sh` reuses the run's directory, and Maelstrom deletes nothing.
-        cleanup::clear(dir).map_err(Failure::cannot_write)?;
-        entry.write(dir, Status::Running)?;
-        run_on_maelstrom(options.clone(), &program, dir)
-    } else {
-        let recording = Recording::create(dir)?;
-        entry.write(dir, Status::Running)?;
-        run_on_testbed(options.clone(), &program, recording, dir)
+    let result = match program.as_deref() {
+        Some(program) if options.maelstrom => {
+            // `./run.sh` reuses the run's directory, and Maelstrom deletes nothing.
+            cleanup::clear(dir).map_err(Failure::cannot_write)?;
+            entry.write(dir, Status::Running)?;
+            run_on_maelstrom(options.clone(), program, dir)
+        }
+        program => {
+            let recording = Recording::create(dir)?;
+            entry.write(dir, Status::Running)?;
+            run_on_testbed(options.clone(), program, recording, dir)
+        }
     };
 
+    // The list of runs gets a status either way. The run's own failure matters more than a failure
+    // to record it.
     let status = match &result {
         Ok(result) => result.outcome().into(),
         Err(failure) => status_after_failure(failure),
     };
     let recorded = entry.write(dir, status);
-    result.and_then(|result| recorded.map(|()| result))
+    let result = result?;
+    recorded?;
+    Ok(result)
 }
 
 /// The status of a run that ended early.
@@ -306,47 +348,75 @@ pub fn status_after_failure(failure: &Failure) -> Status {
     }
 }
 
+/// Performs a run on the built-in testbed, and writes its results and reports to `dir`. The nodes
+/// are processes of `program`, or run in memory if there is none.
 fn run_on_testbed(
     mut options: Options,
-    program: &Path,
+    program: Option<&Path>,
     mut recording: Recording,
     dir: &Path,
 ) -> Result<ExplainedRun, Failure> {
-    let old_journals = describe_old_journals(&options);
-    let early_warning = old_journals.as_deref();
-    recording.has_values = !options.load.steps.is_empty();
+    // Look for old journals now, before the nodes write new ones.
+    let journal_warning = describe_old_journals(&options);
+    let journal_warning = journal_warning.as_deref();
+
+    // A story has scripted steps instead of a random load. Its report shows each node's values.
+    let is_story = !options.load.steps.is_empty();
+    recording.has_values = is_story;
     if options.needs_data_dir() {
         options.nodes.data_dir = Some(dir.join("data").display().to_string());
     }
-    let options = &options;
 
-    // The progress line would overwrite other lines.
-    let show_progress = is_interactive(&io::stderr()) && !options.logs_to_stderr();
-    let explain = |(result, _)| ExplainedRun::new(result, dir);
-    let mut explained = if options.virtual_time {
-        explain(run_virtual(options, recording, Some(dir), show_progress)?)
-    } else {
-        super::handle_signals();
-        let _node_files = NodeFiles::watch(dir);
-        let mut nodes = start_nodes(options, program, dir)?;
-        let finished = run(options, &mut nodes, recording, show_progress);
-        if let Err(failure) = &finished {
-            write_early_end(options, failure, early_warning, dir);
+    let mut explained = match program {
+        Some(program) => run_processes(&options, program, recording, journal_warning, dir)?,
+        None => {
+            let finished = run_virtual(&options, recording, Some(dir), needs_progress(&options))?;
+            explain(finished, dir)
         }
-
-        // Whatever the nodes log when their stdin closes is not part of the run.
-        let explained = explain(finished?);
-        nodes.stop();
-        explained
     };
     let warnings = log_warnings(dir, &options.node_ids());
     explained.result.verdict.warnings.extend(warnings);
 
+    // The results go out as JSON, as the HTML report, and as the files that Maelstrom would leave.
     write_results(&explained, dir)?;
-    page::write(&explained, early_warning, dir).map_err(Failure::cannot_write)?;
-    report::maelstrom::write(&explained, &report(&explained, dir, Layout::FILE), dir)
-        .map_err(Failure::cannot_write)?;
+    page::write(&explained, journal_warning, dir).map_err(Failure::cannot_write)?;
+    let text = report(&explained, dir, Layout::FILE);
+    report::maelstrom::write(&explained, &text, dir).map_err(Failure::cannot_write)?;
     Ok(explained)
+}
+
+/// Performs a run with one process of `program` per node. If the run ends early, it still gets a
+/// report, which includes `warning`.
+fn run_processes(
+    options: &Options,
+    program: &Path,
+    recording: Recording,
+    warning: Option<&str>,
+    dir: &Path,
+) -> Result<ExplainedRun, Failure> {
+    super::handle_signals();
+    let _node_files = NodeFiles::watch(dir);
+    let mut nodes = start_nodes(options, program, dir)?;
+    let finished = run(options, &mut nodes, recording, needs_progress(options));
+    if let Err(failure) = &finished {
+        write_early_end(options, failure, warning, dir);
+    }
+
+    // Read the logs before stopping the nodes. Whatever they log when their stdin closes is not
+    // part of the run.
+    let explained = explain(finished?, dir);
+    nodes.stop();
+    Ok(explained)
+}
+
+/// Whether to draw a progress line. It would overwrite anything else that goes to stderr.
+fn needs_progress(options: &Options) -> bool {
+    is_interactive(&io::stderr()) && !options.logs_to_stderr()
+}
+
+/// Adds to a finished run's result what the recording and the logs in `dir` can explain.
+fn explain((result, _recording): (RunResult, Recording), dir: &Path) -> ExplainedRun {
+    ExplainedRun::new(result, dir)
 }
 
 /// Reports a run up to the point where it ended. As in Maelstrom, there is no results file. Errors

@@ -76,22 +76,31 @@ fn wrap(text: &str, width: usize, program: &str, verbatim: &[String]) -> String 
 /// Replaces spaces inside quotations and commands with [`GLUE`]. A command extends to the end of
 /// its clause.
 fn glue(line: &str, program: &str) -> String {
-    let (mut glued, mut quote, mut is_command) = (String::new(), None, false);
+    let mut glued = String::new();
+    let mut open_quote: Option<char> = None;
+    let mut is_command = false;
     for word in line.split(' ') {
-        if quote.is_none() {
-            quote = word.chars().next().filter(|first| "'\"`".contains(*first));
+        // Outside a quotation, this word may begin one, or a command.
+        if open_quote.is_none() {
+            open_quote = word.chars().next().filter(|first| "'\"`".contains(*first));
             is_command |= COMMANDS.contains(&word) || word.rsplit('/').next() == Some(program);
         }
-        let bare = word.trim_end_matches([',', ';', ':', '.', '?', ')']);
-        quote = quote.filter(|&mark| !bare.ends_with(mark));
-        is_command &= quote.is_some() || !word.ends_with([',', ';', ':']);
+
+        // It may also end either.
+        let unpunctuated = word.trim_end_matches([',', ';', ':', '.', '?', ')']);
+        if open_quote.is_some_and(|mark| unpunctuated.ends_with(mark)) {
+            open_quote = None;
+        }
+        if open_quote.is_none() && word.ends_with([',', ';', ':']) {
+            is_command = false;
+        }
+
+        let is_unbreakable = is_command || open_quote.is_some();
         glued += word;
-        glued += if is_command || quote.is_some() {
-            GLUE
-        } else {
-            " "
-        };
+        glued += if is_unbreakable { GLUE } else { " " };
     }
+
+    // The last word needs no separator.
     glued.pop();
     glued
 }

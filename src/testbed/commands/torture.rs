@@ -24,6 +24,12 @@ use crate::torture::plan::{Plan, shrink};
 use crate::torture::run::run_and_catch_panics;
 use crate::torture::statistics::Statistics;
 
+/// How many runs pass between two updates of the progress line.
+const RUNS_PER_REDRAW: u64 = 100;
+
+/// A shrunk plan's requests are listed only if there are at most this many.
+const MAX_LISTED_REQUESTS: usize = 20;
+
 /// Options for `torture`.
 #[derive(Clone, Debug)]
 pub struct Torture {
@@ -113,23 +119,31 @@ pub fn main(test: &Torture) -> Result<bool, Failure> {
     }
 }
 
-/// Runs the torture test on all cores, and prints the result. Returns whether every run passed.
-fn run_random_plans(test: &Torture) -> bool {
-    let Torture { runs, seed, .. } = *test;
-    let started = std::time::Instant::now();
-    let next = AtomicU64::new(0);
-    let passed = Mutex::new((Statistics::default(), 0u64));
-    let failures = Mutex::new(BTreeMap::new());
-    if cfg!(panic = "abort") {
-        report_panics(test.clone());
-    }
+/// What the worker threads share.
+#[derive(Default)]
+struct Progress {
+    /// The number of the next run that no worker has taken.
+    next_run: AtomicU64,
+    passed: Mutex<Passed>,
+    /// The reason for each failure, by run number.
+    failures: Mutex<BTreeMap<u64, String>>,
+}
 
-    // Each worker takes the next run number, so that a slow plan holds up no other.
-    let work = || {
+/// The runs that have passed.
+#[derive(Default)]
+struct Passed {
+    count: u64,
+    statistics: Statistics,
+}
+
+impl Progress {
+    /// Executes runs until none is left or any worker has found a failure. A worker takes one run
+    /// at a time, so that a slow plan holds up no other.
+    fn work(&self, test: &Torture) {
         loop {
-            let number = next.fetch_add(1, Ordering::Relaxed);
-            if number >= runs || !locked(&failures).is_empty() {
-                break;
+            let number = self.next_run.fetch_add(1, Ordering::Relaxed);
+            if number >= test.runs || !locked(&self.failures).is_empty() {
+                return;
             }
 
             let plan = test.generate_plan(number);
@@ -138,46 +152,61 @@ fn run_random_plans(test: &Torture) -> bool {
             CURRENT_RUN.set(None);
 
             match result {
-                Ok(statistics) => {
-                    let (total, done) = &mut *locked(&passed);
-                    total.add(&statistics);
-                    *done += 1;
-                    if *done % 100 == 0 {
-                        let details = format!("{done}/{runs} runs");
-                        terminal::draw_progress("running", *done as f64 / runs as f64, &details);
-                    }
-                }
-                Err(text) => {
-                    locked(&failures).insert(number, text);
+                Ok(statistics) => self.add_pass(&statistics, test.runs),
+                Err(reason) => {
+                    locked(&self.failures).insert(number, reason);
                 }
             }
         }
-    };
+    }
 
+    /// Counts a run that passed, out of `runs`, and redraws the progress line now and then.
+    fn add_pass(&self, statistics: &Statistics, runs: u64) {
+        let mut passed = locked(&self.passed);
+        passed.statistics.add(statistics);
+        passed.count += 1;
+
+        let done = passed.count;
+        if done.is_multiple_of(RUNS_PER_REDRAW) {
+            let details = format!("{done}/{runs} runs");
+            terminal::draw_progress("running", done as f64 / runs as f64, &details);
+        }
+    }
+}
+
+/// Runs the torture test on all cores, and prints the result. Returns whether every run passed.
+fn run_random_plans(test: &Torture) -> bool {
+    let started = std::time::Instant::now();
+    if cfg!(panic = "abort") {
+        report_panics(test.clone());
+    }
+
+    let progress = Progress::default();
     let workers = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
+        // This thread is a worker too. If the others cannot start, as under a tight ulimit, fewer
+        // threads do the same work.
         for _ in 1..workers {
-            // Under a tight ulimit, fewer threads do the same work.
-            let _ = std::thread::Builder::new().spawn_scoped(scope, work);
+            let _ = std::thread::Builder::new().spawn_scoped(scope, || progress.work(test));
         }
-        work();
+        progress.work(test);
     });
     terminal::clear_progress();
 
-    let (total, done) = &*locked(&passed);
-    let failures = locked(&failures);
-    let text = match failures.first_key_value() {
-        Some((number, failure)) => failure_text(test, *number, failure),
-        None => {
-            let time = started.elapsed().as_secs_f64();
-            format!(
-                "{total}\n{} {done} runs in {time:.1} s on {workers} CPUs, starting at seed {seed}\n",
-                terminal::paint(Style::Pass, "PASS:")
-            )
-        }
-    };
-    terminal::print(&text);
-    failures.is_empty()
+    // Several workers may have failed. Only the run with the lowest number is reported.
+    if let Some((number, reason)) = locked(&progress.failures).first_key_value() {
+        terminal::print(&failure_text(test, *number, reason));
+        return false;
+    }
+
+    let passed = locked(&progress.passed);
+    let label = terminal::paint(Style::Pass, "PASS:");
+    let seconds = started.elapsed().as_secs_f64();
+    terminal::print(&format!(
+        "{}\n{label} {} runs in {seconds:.1} s on {workers} CPUs, starting at seed {}\n",
+        passed.statistics, passed.count, test.seed
+    ));
+    true
 }
 
 thread_local! {
@@ -203,6 +232,22 @@ fn report_panics(mut test: Torture) {
 fn failure_text(test: &Torture, number: u64, failure: &str) -> String {
     let (runs, seed) = (test.runs, test.seed.wrapping_add(number));
     let plan = test.generate_plan(number);
+    let command = reproduce_command(test, seed);
+    let text = format!(
+        "{} run {} of {runs}, seed {seed}: {failure}\n{plan}reproduce: {command}\n",
+        terminal::paint(Style::Fail, "FAIL:"),
+        number + 1
+    );
+
+    if test.shrink {
+        text + &describe_smaller_plan(&plan)
+    } else {
+        text + &format!("minimise:  {command} --shrink\n")
+    }
+}
+
+/// The command that repeats only the run with this seed.
+fn reproduce_command(test: &Torture, seed: u64) -> String {
     let mut command = caller::adapt_text(&format!("./run.sh torture --runs 1 --seed {seed}"));
     if let Some(workload) = test.workload {
         command += &format!(" --workload {}", workload.name());
@@ -210,18 +255,16 @@ fn failure_text(test: &Torture, number: u64, failure: &str) -> String {
     if test.has_journal_faults {
         command += " --journals";
     }
-    let mut text = format!(
-        "{} run {} of {runs}, seed {seed}: {failure}\n{plan}reproduce: {command}\n",
-        terminal::paint(Style::Fail, "FAIL:"),
-        number + 1
-    );
-    if !test.shrink {
-        return text + &format!("minimise:  {command} --shrink\n");
-    }
-    let small = shrink(&plan, |plan| run_and_catch_panics(plan).is_err());
+    command
+}
+
+/// Searches for a smaller plan that also fails, and describes it.
+fn describe_smaller_plan(plan: &Plan) -> String {
+    let small = shrink(plan, |plan| run_and_catch_panics(plan).is_err());
     let failure = run_and_catch_panics(&small).err().unwrap_or_default();
-    text += &format!("a smaller run that also fails: {failure}\n{small}");
-    if small.requests.len() <= 20 {
+
+    let mut text = format!("a smaller run that also fails: {failure}\n{small}");
+    if small.requests.len() <= MAX_LISTED_REQUESTS {
         for request in &small.requests {
             let (time, node, value) = (request.time, request.node, request.value);
             text += &format!("  {time} s: n{node} receives a request with {value}\n");
