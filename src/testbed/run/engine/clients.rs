@@ -17,8 +17,13 @@ pub enum Request {
     Topology,
     /// A workload operation, or its first request.
     Operation(Operation),
-    /// A follow-up request, its parent operation, and the reply to the first request.
-    FollowUp(Operation, Operation, Json<'static>),
+    /// An operation's second request, such as the commit after a poll.
+    FollowUp {
+        follow_up: Operation,
+        /// The operation that it belongs to, whose own request has succeeded.
+        first: Operation,
+        first_reply: Json<'static>,
+    },
     /// A request for the testbed's own checks. Maelstrom does not send it.
     Extra(Operation),
     /// Fetches link counters for the report. It is not part of any workload.
@@ -31,10 +36,18 @@ impl Request {
         match self {
             Request::Init => "init",
             Request::Topology => "topology",
-            Request::Operation(operation)
-            | Request::FollowUp(operation, ..)
-            | Request::Extra(operation) => operation.kind.name(),
+            Request::Operation(operation) | Request::Extra(operation) => operation.kind.name(),
+            Request::FollowUp { follow_up, .. } => follow_up.kind.name(),
             Request::Stats => "stats",
+        }
+    }
+
+    /// The operation that this request sends, if it comes from the workload.
+    pub fn operation_mut(&mut self) -> Option<&mut Operation> {
+        match self {
+            Request::Operation(operation) | Request::Extra(operation) => Some(operation),
+            Request::FollowUp { follow_up, .. } => Some(follow_up),
+            Request::Init | Request::Topology | Request::Stats => None,
         }
     }
 }
@@ -112,17 +125,25 @@ pub struct Clients {
 }
 
 impl Clients {
+    /// Creates the clients of `--concurrency`, and more if a node would be left without one.
     pub fn new(options: &Options) -> Clients {
         let count = options.clients().max(options.nodes.count);
+
+        // Addresses are numbered as they are opened, so client 3 starts as `c3`.
         let mut addresses = Addresses::default();
-        let all = (0..count)
-            .map(|client| Client {
-                address: addresses.open(Purpose::Operations { client }),
+        let mut all = Vec::new();
+        for client in 0..count {
+            let address = addresses.open(Purpose::Operations { client });
+            all.push(Client {
+                address,
                 final_requests: 0,
                 unmatched: None,
                 abandoned: None,
-            })
-            .collect();
+            });
+        }
+
+        // The observer, which reads from the nodes to time their recovery from a fault, gets the
+        // next addresses. `observer_of` relies on this order.
         for node in 0..options.nodes.count {
             addresses.open(Purpose::Observer { node });
         }
@@ -249,7 +270,7 @@ impl Clients {
         repetition: &Repetition,
         now: Instant,
     ) -> Option<Instant> {
-        let pause = repetition.pause.mul_f64(2.0 * self.rng.fraction());
+        let pause = self.draw_around(repetition.pause);
         let next = now.max(request.begun.time + pause);
         if next >= self.final_start + repetition.limit {
             return None;
@@ -267,22 +288,33 @@ impl Clients {
     pub fn take_due_operation(&mut self) -> bool {
         let can_start =
             self.is_operation_due && (0..self.workers).any(|client| self.is_free(client));
-        self.is_operation_due &= !can_start;
+        if can_start {
+            self.is_operation_due = false;
+        }
         can_start
     }
 
     /// Returns whether a client crash is due, and if so, schedules the next one.
     pub fn take_due_crash(&mut self, load: &dyn Load, now: Instant) -> bool {
-        let is_due = self.next_crash.is_some_and(|next| next <= now);
-        let Some(interval) = load.profile().crash_interval.filter(|_| is_due) else {
+        let Some(interval) = load.profile().crash_interval else {
             return false;
         };
-        let mean = interval / self.workers as u32;
-        self.next_crash = Some(now + mean.mul_f64(2.0 * self.rng.fraction()));
-        true
+
+        let is_due = self.next_crash.is_some_and(|next| next <= now);
+        if is_due {
+            let pause = self.draw_around(interval / self.workers as u32);
+            self.next_crash = Some(now + pause);
+        }
+        is_due
     }
 
-    /// Picks the delay until the next operation. At rate 0 it outlasts the load.
+    /// Draws a time uniformly between zero and twice the `mean`.
+    fn draw_around(&mut self, mean: Duration) -> Duration {
+        mean.mul_f64(2.0 * self.rng.fraction())
+    }
+
+    /// Draws the delay until the next operation, uniformly between zero and twice the mean that the
+    /// rate implies. At rate 0 it outlasts the load.
     pub fn draw_pause(&mut self, options: &Options) -> Duration {
         let seconds = self.rng.fraction() * 2.0 / options.load.rate;
         let never = options.load.time_limit * 2;
@@ -300,17 +332,30 @@ impl Clients {
             .filter(|&client| self.is_free(client))
             .collect();
         if job != Job::Test {
-            return free[self.rng.below(free.len() as u64) as usize];
+            return self.draw_one_of(&free);
         }
-        // Pick the next operation from a client group that has a free member.
-        let has_free = |&client: &usize| free.iter().any(|&it| load.part(it) == load.part(client));
-        let eligible: Vec<usize> = (0..self.workers).filter(has_free).collect();
-        let picked = eligible[self.rng.below(eligible.len() as u64) as usize];
-        free.retain(|&client| load.part(client) == load.part(picked));
-        let next = free.iter().find(|&&client| client >= self.turn);
-        let client = *next.unwrap_or(&free[0]);
+
+        let pool = self.draw_pool(&free, load);
+        free.retain(|&client| load.part(client) == pool);
+
+        let next_in_turn = free.iter().copied().find(|&client| client >= self.turn);
         self.end_turn();
-        client
+        next_in_turn.unwrap_or(free[0])
+    }
+
+    /// Draws one of the workload's [pools](Load::part) of clients that has a `free` member. A
+    /// pool's chance is proportional to its size, including its busy members.
+    fn draw_pool(&mut self, free: &[usize], load: &dyn Load) -> usize {
+        let has_free_member = |pool: usize| free.iter().any(|&client| load.part(client) == pool);
+        let pool_per_worker: Vec<usize> = (0..self.workers)
+            .map(|client| load.part(client))
+            .filter(|&pool| has_free_member(pool))
+            .collect();
+        self.draw_one_of(&pool_per_worker)
+    }
+
+    fn draw_one_of(&mut self, choices: &[usize]) -> usize {
+        choices[self.rng.below(choices.len() as u64) as usize]
     }
 
     /// Passes the turn to the next worker, or to the nemesis after the last one.

@@ -11,73 +11,103 @@ struct Pending {
     line: String,
     /// The directions it still applies to, as (source, destination).
     links: Vec<(usize, usize)>,
-    /// For a `lose`, which upcoming message to drop (1 means the next one).
-    countdown: Option<u64>,
+    kind: Kind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    /// Drops one upcoming message. A `countdown` of 1 means the next one.
+    Lose { countdown: u64 },
+    /// Drops every message until it is healed.
+    Cut,
+}
+
+impl Pending {
+    /// Returns `None` unless the action is a `lose` or a `cut`.
+    fn new(at: Duration, action: &Action, nodes: usize) -> Option<Pending> {
+        let event = match *action {
+            Action::Lose(src, dest, 1) => format!("lose n{src} n{dest}"),
+            Action::Lose(src, dest, number) => format!("lose n{src} n{dest} {number}"),
+            Action::LoseEither(one, other) => format!("lose n{one} n{other} either"),
+            Action::Isolate(node) => format!("cut n{node}"),
+            Action::Cut(src, dest) => format!("cut n{src} n{dest}"),
+            Action::CutLink(one, other) => format!("cut n{one} n{other} both"),
+            _ => return None,
+        };
+        let line = format!("{} {event}", at.as_millis());
+
+        let (links, kind) = match *action {
+            Action::Lose(src, dest, countdown) => (vec![(src, dest)], Kind::Lose { countdown }),
+            Action::LoseEither(one, other) => {
+                let both_ways = vec![(one, other), (other, one)];
+                (both_ways, Kind::Lose { countdown: 1 })
+            }
+            _ => (action.directions(nodes), Kind::Cut),
+        };
+        Some(Pending { line, links, kind })
+    }
+
+    fn applies_to(&self, src: usize, dest: usize) -> bool {
+        self.links.contains(&(src, dest))
+    }
 }
 
 /// A story's network faults that have had no effect yet.
 #[derive(Debug, Default)]
-pub struct Effects(Vec<Pending>);
+pub struct Effects {
+    pending: Vec<Pending>,
+}
 
 impl Effects {
     /// Registers a story event scheduled for time `at`. `nodes` is the cluster size.
     pub fn add(&mut self, at: Duration, action: &Action, nodes: usize) {
-        let mut links = action.directions(nodes);
-        let mut countdown = None;
-        let event = match *action {
-            Action::Lose(src, dest, number) => {
-                (links, countdown) = (vec![(src, dest)], Some(number));
-                match number {
-                    1 => format!("lose n{src} n{dest}"),
-                    _ => format!("lose n{src} n{dest} {number}"),
-                }
+        if let Some(event) = Pending::new(at, action, nodes) {
+            self.pending.push(event);
+            return;
+        }
+
+        // Among the remaining actions, only heals affect any links. A cut gets no credit for what
+        // happens on a link after it has been healed.
+        let healed = action.directions(nodes);
+        for event in &mut self.pending {
+            if event.kind == Kind::Cut {
+                event.links.retain(|link| !healed.contains(link));
             }
-            Action::LoseEither(one, other) => {
-                (links, countdown) = (vec![(one, other), (other, one)], Some(1));
-                format!("lose n{one} n{other} either")
-            }
-            Action::Isolate(node) => format!("cut n{node}"),
-            Action::Cut(src, dest) => format!("cut n{src} n{dest}"),
-            Action::CutLink(one, other) => format!("cut n{one} n{other} both"),
-            // Among the remaining actions, only heals affect any links.
-            _ => {
-                for cut in self.0.iter_mut().filter(|event| event.countdown.is_none()) {
-                    cut.links.retain(|link| !links.contains(link));
-                }
-                return;
-            }
-        };
-        self.0.push(Pending {
-            line: format!("{} {event}", at.as_millis()),
-            links,
-            countdown,
-        });
+        }
     }
 
     /// Counts an outgoing message. Returns whether a `lose` drops it.
     pub fn loses(&mut self, src: usize, dest: usize) -> bool {
-        let applies = |event: &Pending| event.links.contains(&(src, dest));
-        let is_due = |event: &Pending| applies(event) && event.countdown == Some(1);
-        let due = self.0.iter().position(is_due);
-        due.map(|index| self.0.remove(index));
-        for event in self.0.iter_mut().filter(|event| applies(event)) {
-            event.countdown = event.countdown.map(|number| (number - 1).max(1));
+        let drops_next = Kind::Lose { countdown: 1 };
+        let is_due = |event: &Pending| event.applies_to(src, dest) && event.kind == drops_next;
+        let due = self.pending.iter().position(is_due);
+        if let Some(index) = due {
+            self.pending.remove(index);
+        }
+
+        // If another `lose` was due too, it stays at 1 and takes the next message.
+        for event in &mut self.pending {
+            if event.applies_to(src, dest)
+                && let Kind::Lose { countdown } = &mut event.kind
+            {
+                *countdown = (*countdown - 1).max(1);
+            }
         }
         due.is_some()
     }
 
     /// Notes that a message has reached the end of its link, where any cut drops it.
     pub fn handle_arrival(&mut self, src: usize, dest: usize) {
-        self.0
-            .retain(|event| event.countdown.is_some() || !event.links.contains(&(src, dest)));
+        let drops_it = |event: &Pending| event.kind == Kind::Cut && event.applies_to(src, dest);
+        self.pending.retain(|event| !drops_it(event));
     }
 
     /// Returns a warning for each event that dropped nothing.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
-        self.0.iter().map(|event| {
-            let reason = match event.countdown {
-                Some(_) => "no such message was sent",
-                None => "no message tried to cross the cut",
+        self.pending.iter().map(|event| {
+            let reason = match event.kind {
+                Kind::Lose { .. } => "no such message was sent",
+                Kind::Cut => "no message tried to cross the cut",
             };
             format!("'{}' had no effect: {reason}", event.line)
         })

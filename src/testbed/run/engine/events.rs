@@ -89,7 +89,7 @@ impl Engine<'_> {
             Queued::LeaveInbox(packet) => self.leave_inbox(now, packet)?,
             Queued::WakeInbox(server) => self.wake_inbox(now, server)?,
 
-            // The load and its faults.
+            // The load and its faults. The *nemesis* decides which fault begins or ends next.
             Queued::NextOperation => {
                 if self.phase == Phase::Load {
                     self.clients.is_operation_due = true;
@@ -111,14 +111,13 @@ impl Engine<'_> {
             Queued::StartOfStory => self.recording.record_begin(now)?,
             Queued::Step(action) => {
                 self.host.handle_step(&action);
-                let at = self
-                    .load_time(due)
-                    .saturating_sub(self.options.load.warm_up);
-                self.perform(now, at, action)?;
+                let warm_up = self.options.load.warm_up;
+                let story_time = self.load_time(due).saturating_sub(warm_up);
+                self.perform(now, story_time, action)?;
             }
             Queued::Poll => self.poll(now)?,
 
-            // Measurements during and after a fault.
+            // The observer's reads during and after a fault, unless they would disturb the run.
             Queued::ObserveRecovery { fault } | Queued::ObserveSpread { fault }
                 if !self.may_observe() =>
             {

@@ -1,7 +1,7 @@
 //! Explanations of failures and problems, for the report.
 
 use super::Engine;
-use super::faults::State;
+use super::faults::{State, UnrequestedReply};
 use super::replies::type_of;
 use crate::recording::event::RunEvent;
 use crate::run::result::RunResult;
@@ -18,15 +18,23 @@ use hubcast::message::clip;
 const COMMON_LINE_LIMIT: usize = 64 << 10;
 
 impl Engine<'_> {
-    /// Records a flood and, if replies are missing, the nodes that are busy or have stopped
-    /// reading. `failure` is what ended the run early, if anything did.
-    pub(super) fn record_input(&mut self, failure: Option<&Failure>) -> Result<(), Failure> {
-        let now = self.host.now();
+    /// Records the [flood](super::floods) of messages that the nodes caused, if there was one.
+    pub(super) fn record_flood(&mut self) -> Result<(), Failure> {
         self.counts.flood = self.transport.floods.find(&self.counts.timeouts).cloned();
         if let Some(flood) = self.counts.flood.clone() {
+            let now = self.host.now();
             self.recording.record(now, RunEvent::Flood(flood))?;
         }
+        Ok(())
+    }
 
+    /// If replies are missing, records the nodes that are busy or have stopped reading. `failure`
+    /// is what ended the run early, if anything did.
+    pub(super) fn record_unresponsive_nodes(
+        &mut self,
+        failure: Option<&Failure>,
+    ) -> Result<(), Failure> {
+        let now = self.host.now();
         let lacks_replies = match failure {
             Some(failure) => failure.kind == FailureKind::NoReply,
             None => !self.counts.timeouts.is_empty(),
@@ -45,13 +53,9 @@ impl Engine<'_> {
     }
 
     /// Says that the node which aborted the run had stopped reading, or else that there was a flood.
-    fn describe_input(&self, node: usize) -> Option<String> {
-        let Some(stop) = self
-            .counts
-            .stopped_readers
-            .iter()
-            .find(|it| it.node == node)
-        else {
+    fn describe_unread_input_or_flood(&self, node: usize) -> Option<String> {
+        let stopped_readers = &self.counts.stopped_readers;
+        let Some(stop) = stopped_readers.iter().find(|stop| stop.node == node) else {
             return self.counts.flood.as_ref().map(ToString::to_string);
         };
 
@@ -65,7 +69,10 @@ impl Engine<'_> {
     }
 
     /// Adds context to a node's failure: how it exited, what Maelstrom would do, and the first
-    /// problem that preceded it.
+    /// problem that preceded it. `overdue` is what the node was doing, if the failure is a timeout.
+    ///
+    /// For example, "did not reply to init within 10 s" becomes "n0 did not reply to init within
+    /// 10 s; the process is still running; ...".
     pub(super) fn explain_failure(
         &mut self,
         failure: Failure,
@@ -74,36 +81,56 @@ impl Engine<'_> {
         let Some(node) = failure.node else {
             return failure;
         };
-        let mut end = self.host.exit_report(node, overdue);
-        if let Some(cpu) = self.counts.cpu.as_ref().filter(|_| overdue.is_some()) {
-            let first_line = end.find('\n').unwrap_or(end.len());
-            end.insert_str(first_line, &format!("; {}", cpu.describe(&self.node_ids)));
-        }
+        let name = self.node_ids[node].clone();
+        let exit_report = self.describe_process(node, overdue);
 
-        // Nothing may follow a quoted line, or it would look like part of the node's output.
+        // A failure of several lines ends by quoting the node. Anything added to that line would
+        // look like part of the quote.
         let has_quote = failure.text.contains('\n');
         let separator = if has_quote { "\n" } else { "; " };
-        let mut text = format!("{} {}{separator}{end}", self.node_ids[node], failure.text);
+        let mut text = format!("{name} {}{separator}{exit_report}", failure.text);
         if failure.kind == FailureKind::MalformedLine {
             text += "\nMaelstrom stops reading a node's output after a malformed line";
         }
-        text += &self.describe_likely_causes(node, &failure, &end);
+        text += &self.describe_likely_causes(node, &failure, &exit_report);
 
-        let problems = &self.counts.problems;
-        let problems = [problems.unusable_replies(), problems.select(Rule::STRICT)].concat();
-        if let Some(first) = problems.first()
-            && !text.contains(first)
+        if let Some(problem) = self.find_first_problem()
+            && !text.contains(&problem)
         {
-            text += &format!("\nthe first problem before that: {first}");
+            text += &format!("\nthe first problem before that: {problem}");
         }
 
-        if let Some(input) = self.describe_input(node) {
+        // An exit or a malformed line speaks for itself. Any other failure may just follow from
+        // unread input or a flood, so that comes first.
+        if let Some(cause) = self.describe_unread_input_or_flood(node) {
             text = match failure.kind {
-                FailureKind::Died | FailureKind::MalformedLine => format!("{text}\n{input}"),
-                _ => format!("{input}\n{text}"),
+                FailureKind::Died | FailureKind::MalformedLine => format!("{text}\n{cause}"),
+                _ => format!("{cause}\n{text}"),
             };
         }
         Failure { text, ..failure }
+    }
+
+    /// Says whether a node is running or how it exited, and quotes the end of its stderr. After a
+    /// timeout, the first line also says how much CPU time the nodes used.
+    fn describe_process(&mut self, node: usize, overdue: Option<Overdue>) -> String {
+        let mut report = self.host.exit_report(node, overdue);
+        if overdue.is_some()
+            && let Some(cpu) = &self.counts.cpu
+        {
+            let end_of_first_line = report.find('\n').unwrap_or(report.len());
+            let usage = format!("; {}", cpu.describe(&self.node_ids));
+            report.insert_str(end_of_first_line, &usage);
+        }
+        report
+    }
+
+    /// The first unusable reply that the engine has noted, or else the first broken rule.
+    fn find_first_problem(&self) -> Option<String> {
+        let problems = &self.counts.problems;
+        let unusable_replies = problems.unusable_replies();
+        let broken_rules = problems.select(Rule::STRICT);
+        unusable_replies.into_iter().chain(broken_rules).next()
     }
 
     /// Lists the input that may have made a node fail, each item after a newline. `exit_report`
@@ -114,16 +141,20 @@ impl Engine<'_> {
         let last_line = &slot.last_line;
         let longest = slot.longest_line;
 
-        // An unrequested reply is only blamed if the report mentions its type.
-        let unrequested = slot.unrequested_reply.as_ref();
-        if let Some((_, explanation)) = unrequested.filter(|(kind, _)| exit_report.contains(kind)) {
-            text += &format!("\n{explanation}");
+        // A node may well ignore a reply that it did not ask for. So that reply is blamed only if
+        // the node's own error output mentions its type.
+        if let Some(reply) = &slot.unrequested_reply
+            && exit_report.contains(&reply.kind)
+        {
+            text += &format!("\n{}", reply.explanation);
         }
 
-        // Otherwise the failure has named the request, or goes on to quote the unread input.
+        // The last message may be what crashed the node. Quoting it adds nothing to a mere timeout,
+        // which names its request, or if the node stopped reading, which quotes that message too.
         let may_have_crashed = failure.kind != FailureKind::NoReply || self.has_exception(node);
-        let has_stopped = self.counts.stopped_readers.iter().any(|it| it.node == node);
-        if may_have_crashed && !has_stopped && !last_line.is_empty() {
+        let stopped_readers = &self.counts.stopped_readers;
+        let has_stopped_reading = stopped_readers.iter().any(|stop| stop.node == node);
+        if may_have_crashed && !has_stopped_reading && !last_line.is_empty() {
             let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
             text += &format!("\nthe last message sent to it was {quoted}");
         }
@@ -145,38 +176,45 @@ impl Engine<'_> {
         text
     }
 
-    /// Notes a message to another node without a `msg_id`, or a reply to such a message.
-    /// Maelstrom's Go library has no callback for that reply, and exits.
+    /// Watches the messages between nodes for a reply that nobody asked for: n0 sends `gossip`
+    /// without a `msg_id`, and n1 sends back `gossip_ok` anyway. Maelstrom's Go library has no
+    /// callback for that reply and exits, so the first one is kept to explain a failure of n0.
     pub(super) fn note_unrequested_reply(&mut self, src: usize, dest: usize, body: &Json<'_>) {
-        let kind = type_of(body).unwrap_or_default();
+        // Some encoders write a missing ID as 0.
         let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
-        if self.transport.is_service(dest) || in_reply_to.is_some_and(|id| id != 0) {
+        let is_requested_reply = in_reply_to.is_some_and(|id| id != 0);
+        if self.transport.is_service(dest) || is_requested_reply {
             return;
         }
-        let slots = &mut self.faults.slots;
-        match kind.strip_suffix("_ok") {
-            Some(request) if slots[dest].last_type_without_id == request => {
-                let (src, name) = (&self.node_ids[src], &self.node_ids[dest]);
-                slots[dest].unrequested_reply.get_or_insert_with(|| {
-                    let (reply, request) = (clip(kind), clip(request));
-                    let explanation = format!(
-                        "{src} sent it {} `{reply}`, although {name}'s `{request}` had no msg_id \
-                         and so expected no reply",
-                        article(&reply)
-                    );
-                    (reply, explanation)
-                });
+
+        // The first half: a message that expects no reply.
+        let kind = type_of(body).unwrap_or_default();
+        let Some(request_kind) = kind.strip_suffix("_ok") else {
+            if ids::msg_id(body).is_none() {
+                kind.clone_into(&mut self.faults.slots[src].last_type_without_id);
             }
-            None if ids::msg_id(body).is_none() => {
-                kind.clone_into(&mut slots[src].last_type_without_id)
-            }
-            _ => {}
+            return;
+        };
+
+        // The second half: a reply to it.
+        let receiver = &mut self.faults.slots[dest];
+        if receiver.last_type_without_id == request_kind && receiver.unrequested_reply.is_none() {
+            let kind = clip(kind);
+            let explanation = format!(
+                "{} sent it {} `{kind}`, although {}'s `{}` had no msg_id and so expected no reply",
+                self.node_ids[src],
+                article(&kind),
+                self.node_ids[dest],
+                clip(request_kind)
+            );
+            receiver.unrequested_reply = Some(UnrequestedReply { kind, explanation });
         }
     }
 
-    /// Whether the run fails for more than a limit, or could not check the final state. A story's
-    /// verdict is not known yet, so any sign of trouble counts.
-    pub(super) fn needs_goroutines(&self, result: &RunResult) -> bool {
+    /// Whether it is worth seeing where Go nodes are stuck: the run fails for more than a limit, or
+    /// could not check the final state. A story's verdict is not known yet, so any sign of trouble
+    /// counts.
+    pub(super) fn needs_goroutine_dumps(&self, result: &RunResult) -> bool {
         match result.counts.timeouts.last() {
             Some(last) => result.fails() || last.is_final || self.is_story(),
             None if self.is_story() => !result.verdict.problems.select(Rule::STRICT).is_empty(),

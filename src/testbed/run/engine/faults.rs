@@ -66,16 +66,33 @@ pub struct NodeSlot {
     pub last_type_without_id: String,
     /// Whether the node has sent itself a request.
     pub has_called_itself: bool,
-    /// The type of the first reply to such a message, and an explanation.
-    pub unrequested_reply: Option<(String, String)>,
+    /// The first reply that the node got to a message without a `msg_id`.
+    pub unrequested_reply: Option<UnrequestedReply>,
+}
+
+/// A reply to a message that had no `msg_id`, and so expected none.
+#[derive(Debug)]
+pub struct UnrequestedReply {
+    /// The reply's type.
+    pub kind: String,
+    /// A sentence that says who sent it, in case the node fails because of it.
+    pub explanation: String,
+}
+
+/// Where a message for a node comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    Client,
+    /// A node or a service. The recording tracks the fate of such a message by its `id`.
+    Server {
+        id: u64,
+    },
 }
 
 /// A message for a node that is down or paused.
 #[derive(Debug)]
 struct BufferedLine {
-    /// The message's `id` in the recording if it came from another server; `None` for a client's
-    /// request.
-    packet: Option<u64>,
+    origin: Origin,
     line: Vec<u8>,
 }
 
@@ -165,8 +182,10 @@ impl Engine<'_> {
 
     /// Injects a fault, and starts to observe how values spread while it lasts.
     pub(super) fn begin_fault(&mut self, now: Instant, fault: FaultStart) -> Result<(), Failure> {
+        // What is being measured for an earlier fault would be distorted by this one.
         self.observations.interrupt(now, &mut self.counts.faults);
 
+        let index = self.counts.faults.len();
         let fault_type = fault.fault_type();
         let kind = fault.kind();
         let shape = match &fault {
@@ -188,9 +207,9 @@ impl Engine<'_> {
             is_unobservable: false,
         });
 
-        let fault = self.counts.faults.len() - 1;
-        self.observations.spread = Some(Spread::new(fault));
-        let observe = Queued::ObserveSpread { fault };
+        // The reads begin once the nodes have had time to notice the fault.
+        self.observations.spread = Some(Spread::new(index));
+        let observe = Queued::ObserveSpread { fault: index };
         self.queue.schedule(now + DETECTION_TIME, observe);
         Ok(())
     }
@@ -223,6 +242,7 @@ impl Engine<'_> {
                 nodes
             }
             FaultStart::Pause(_, mut nodes) => {
+                // Faults overlap, so some of these nodes may be down or still starting.
                 nodes.retain(|&node| self.faults.is_up(node));
                 for &node in &nodes {
                     self.host.pause(node)?;
@@ -240,28 +260,31 @@ impl Engine<'_> {
     pub(super) fn end_fault(&mut self, now: Instant, fault_type: FaultType) -> Result<(), Failure> {
         self.observations.end_spread(now, &mut self.counts.faults);
 
-        let open = self
-            .counts
-            .faults
-            .iter()
-            .rposition(|fault| fault.fault_type == fault_type && fault.end.is_none());
-        let Some(index) = open else {
-            return Ok(());
-        };
-        self.undo_fault(now, index)?;
-
-        // Recovery can only be timed if no other fault is active, and the workload supports it.
-        if !self.faults.nemesis.is_idle() {
-            self.counts.faults[index].was_interrupted = true;
-        } else if let Some(load) = self.load.recovery() {
-            self.observations
-                .begin_recovery(index, load.require_accepted());
-            self.queue
-                .schedule(now, Queued::ObserveRecovery { fault: index });
-        } else {
-            self.counts.faults[index].is_unobservable = true;
+        let is_open = |fault: &Fault| fault.fault_type == fault_type && fault.end.is_none();
+        if let Some(index) = self.counts.faults.iter().rposition(is_open) {
+            self.undo_fault(now, index)?;
+            self.begin_timing_recovery(now, index);
         }
         Ok(())
+    }
+
+    /// Starts to measure how long it takes, after fault number `index`, until every node returns
+    /// all values accepted so far. If that cannot be measured, the fault notes why.
+    fn begin_timing_recovery(&mut self, now: Instant, index: usize) {
+        let is_another_fault_active = !self.faults.nemesis.is_idle();
+        if is_another_fault_active {
+            self.counts.faults[index].was_interrupted = true;
+            return;
+        }
+        let Some(recovery) = self.load.recovery() else {
+            self.counts.faults[index].is_unobservable = true;
+            return;
+        };
+
+        let required = recovery.require_accepted();
+        self.observations.begin_recovery(index, required);
+        self.queue
+            .schedule(now, Queued::ObserveRecovery { fault: index });
     }
 
     /// Heals the partition, or restarts or resumes the nodes, of the run's fault number `index`.
@@ -362,8 +385,9 @@ impl Engine<'_> {
             return Err(Failure::of(node, unexpected(body, "init")));
         }
 
-        // hubcast has no use for a topology.
-        if self.is_story() && self.options.nodes.bin.is_some() && self.load.profile().has_topology {
+        // Unlike Maelstrom, a story sends `topology` again. hubcast has no use for one.
+        let needs_topology = self.options.nodes.bin.is_some() && self.load.profile().has_topology;
+        if self.is_story() && needs_topology {
             let purpose = Purpose::Restart { node, incarnation };
             let id = self.clients.addresses.first_request(purpose);
             let line = self.encode_request(id, node, &Request::Topology);
@@ -375,41 +399,56 @@ impl Engine<'_> {
 
     /// Marks a node as up and delivers its buffered messages.
     fn deliver_buffered(&mut self, now: Instant, node: usize) -> Result<(), Failure> {
-        for BufferedLine { packet, line } in self.faults.slots[node].come_up(now) {
-            self.deliver_line(now, node, packet, line)?;
+        let buffered = self.faults.slots[node].come_up(now);
+        for BufferedLine { origin, line } in buffered {
+            self.deliver_line(now, node, origin, line)?;
         }
         Ok(())
     }
 
-    /// Delivers a line to a node, or buffers it until the node is up. `packet` is the message's
-    /// `id` in the recording if it came from another server.
+    /// Delivers a line to a node, or buffers it until the node is up.
     pub(super) fn deliver_line(
         &mut self,
         now: Instant,
         node: usize,
-        packet: Option<u64>,
+        origin: Origin,
         line: Vec<u8>,
     ) -> Result<(), Failure> {
-        // As in Maelstrom, a client's request does not wait for a restarted node's `init_ok`.
         let slot = &mut self.faults.slots[node];
-        let is_early = slot.state == State::Starting && packet.is_none();
-        if is_early && slot.needs_init {
-            slot.early_requests += 1;
-        }
-
-        if slot.state == State::Up || is_early {
-            if let Some(id) = packet {
+        match (slot.state, origin) {
+            (State::Up, Origin::Client) => self.write_to(node, &line),
+            (State::Up, Origin::Server { id }) => {
                 self.recording.record(now, RunEvent::Receive { id })?;
+                self.write_to(node, &line)
             }
-            return self.write_to(node, &line);
+            // As in Maelstrom, a client's request does not wait for a restarted node's `init_ok`.
+            // It may even arrive before `init`, which the report mentions if the node then fails.
+            (State::Starting, Origin::Client) => {
+                if slot.needs_init {
+                    slot.early_requests += 1;
+                }
+                self.write_to(node, &line)
+            }
+            _ => self.buffer_line(now, node, BufferedLine { origin, line }),
         }
+    }
 
-        if slot.buffered.len() < MAX_BUFFERED {
-            slot.buffered.push(BufferedLine { packet, line });
-            if let Some(id) = packet {
+    /// Keeps a message for a node that is not up, or drops it if the node's buffer is full.
+    fn buffer_line(
+        &mut self,
+        now: Instant,
+        node: usize,
+        message: BufferedLine,
+    ) -> Result<(), Failure> {
+        let origin = message.origin;
+        let buffered = &mut self.faults.slots[node].buffered;
+
+        if buffered.len() < MAX_BUFFERED {
+            buffered.push(message);
+            if let Origin::Server { id } = origin {
                 self.host.handle_delay(id);
             }
-        } else if let Some(id) = packet {
+        } else if let Origin::Server { id } = origin {
             self.drop_message(now, id, DropReason::Down)?;
         }
         Ok(())
@@ -457,6 +496,7 @@ impl Engine<'_> {
 
     pub(super) fn leave_inbox(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
         self.transport.release(&packet);
-        self.deliver_line(now, packet.dest, Some(packet.id), packet.line)
+        let origin = Origin::Server { id: packet.id };
+        self.deliver_line(now, packet.dest, origin, packet.line)
     }
 }

@@ -8,6 +8,7 @@
 
 use super::Engine;
 use super::events::{Packet, Queued};
+use super::faults::Origin;
 use crate::sim::nodes::queue::Queue;
 use crate::support::failure::Failure;
 use hubcast::time::Instant;
@@ -61,7 +62,7 @@ impl Engine<'_> {
     /// Wakes the inbox's thread, which delivers its message.
     pub(super) fn wake_inbox(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
         match self.transport.inboxes[server].next.take() {
-            Some(Arrival::Request(line)) => self.deliver_line(now, server, None, line)?,
+            Some(Arrival::Request(line)) => self.deliver_line(now, server, Origin::Client, line)?,
             Some(Arrival::Packet(packet)) => self.handle_arrival(now, packet)?,
             None => {}
         }

@@ -24,51 +24,73 @@ pub enum InteractiveStep {
     End,
 }
 
-/// Reports when a step ran, in story time, or why it had no effect.
-pub type StepReply = Sender<Result<Duration, String>>;
+/// When a step ran, in story time, or why it had no effect.
+pub type StepReport = Result<Duration, String>;
+
+/// Where to send a step's report.
+pub type StepReply = Sender<StepReport>;
 
 pub type InteractiveSteps = Receiver<(InteractiveStep, StepReply)>;
 
 impl Engine<'_> {
-    /// Executes all queued steps, once the nodes are ready.
+    /// Executes the steps that the user has entered, once the nodes are ready, and replies to each.
     pub(super) fn run_interactive_steps(&mut self) -> Result<(), Failure> {
         let Some(steps) = self.interactive_steps else {
             return Ok(());
         };
+        // The playground's server follows the run by reading its recording.
         self.recording.flush()?;
         if self.phase != Phase::Load {
             return Ok(());
         }
+
         while let Ok((step, reply)) = steps.try_recv() {
             let now = self.host.now();
-            if std::mem::take(&mut self.waits_for_input) {
+            if self.waits_for_input {
+                // The story's clock starts with this first step.
+                self.waits_for_input = false;
                 self.load_start = now;
                 self.recording.record_begin(now)?;
             }
-            let at = (now - self.load_start).saturating_sub(self.options.load.warm_up);
-            let mut result = Ok(at);
-            match step {
-                InteractiveStep::Step(action) => {
-                    match action.target_node().map(|node| self.find_free_client(node)) {
-                        Some(Err(reason)) => result = Err(reason),
-                        _ => self.perform(now, at, action)?,
-                    }
-                }
-                InteractiveStep::Lose(id) if !self.drop_in_flight(now, id)? => {
-                    result = Err("the message has already arrived".into());
-                }
-                InteractiveStep::Lose(_) => {}
-                InteractiveStep::Read => self.read_from_nodes()?,
-                InteractiveStep::End => {
-                    let failure = Failure::new("the session ended");
-                    return Err(failure.with_kind(FailureKind::SessionEnded));
-                }
-            }
+            let report = self.run_interactive_step(now, step)?;
+
             // The server reads the recording as soon as it has the reply.
             self.recording.flush()?;
-            let _ = reply.send(result);
+            let _ = reply.send(report);
         }
         Ok(())
+    }
+
+    /// Executes one step, and returns what to tell the user. Only a [`Failure`] ends the run.
+    fn run_interactive_step(
+        &mut self,
+        now: Instant,
+        step: InteractiveStep,
+    ) -> Result<StepReport, Failure> {
+        let story_time = (now - self.load_start).saturating_sub(self.options.load.warm_up);
+        match step {
+            InteractiveStep::Step(action) => {
+                // `perform` would end the run if no client is free, but the user can try again.
+                if let Some(node) = action.target_node()
+                    && let Err(reason) = self.find_free_client(node)
+                {
+                    return Ok(StepReport::Err(reason));
+                }
+                self.perform(now, story_time, action)?;
+            }
+            InteractiveStep::Lose(id) => {
+                let was_in_flight = self.drop_in_flight(now, id)?;
+                if !was_in_flight {
+                    return Ok(StepReport::Err("the message has already arrived".into()));
+                }
+            }
+            InteractiveStep::Read => self.read_from_nodes()?,
+            InteractiveStep::End => {
+                let failure = Failure::new("the session ended");
+                return Err(failure.with_kind(FailureKind::SessionEnded));
+            }
+        }
+        Ok(StepReport::Ok(story_time))
     }
 
     /// Reads from every running node. Each node's last client is reserved for this, so that the

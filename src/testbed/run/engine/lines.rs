@@ -107,19 +107,12 @@ impl Engine<'_> {
     /// Parses a line, checks its envelope, and passes the message on.
     fn read_line(&mut self, now: Instant, src: usize, line: &[u8]) -> Result<(), Failure> {
         if line.trim_ascii().is_empty() {
-            if self.outputs.with_joined_lines.contains(&src) {
-                let what = "it is blank and follows a line with two messages, so several threads \
-                            are probably writing at once: use a lock, or write each message and \
-                            its newline in one call";
-                return Err(malformed(src, what, line));
-            }
-            // Some loggers start with a newline, in which case the next line is more informative.
-            self.outputs.blank.insert(src);
-            return Ok(());
+            return self.handle_blank_line(src, line);
         }
 
         let json = match Json::parse_nested(line, MAX_DEPTH) {
             Ok(json) => json,
+            // Maelstrom's parser tolerates some errors. If this is one, remove it and start over.
             Err(error) => {
                 let Some(repaired) = repair(line, &error) else {
                     return Err(malformed(src, &explain(line, &error), line));
@@ -129,6 +122,8 @@ impl Engine<'_> {
             }
         };
 
+        // This line is JSON, so a blank line before it was not the start of a log message. The
+        // blank line itself is what gets reported.
         let follows_blank_line = self.outputs.blank.remove(&src);
         if follows_blank_line {
             let what = "it is blank, but every line must be a message";
@@ -136,19 +131,36 @@ impl Engine<'_> {
         }
         check_envelope(src, line, &json)?;
 
-        match self.with_empty_body(&json) {
-            Some(json) => self.handle_message(now, src, json.to_string().as_bytes(), &json),
+        match self.fill_in_missing_body(&json) {
+            Some(filled) => self.handle_message(now, src, filled.to_string().as_bytes(), &filled),
             None => self.handle_message(now, src, line, &json),
         }
     }
 
+    /// Handles a blank line, which is malformed. Unless its cause is known, reporting it waits for
+    /// the next line: some loggers start with a newline, and then that line is more informative.
+    fn handle_blank_line(&mut self, src: usize, line: &[u8]) -> Result<(), Failure> {
+        if self.outputs.with_joined_lines.contains(&src) {
+            let what = "it is blank and follows a line with two messages, so several threads are \
+                        probably writing at once: use a lock, or write each message and its \
+                        newline in one call";
+            return Err(malformed(src, what, line));
+        }
+        self.outputs.blank.insert(src);
+        Ok(())
+    }
+
     /// If a message to a server has a null or missing body, returns it with `{}`, as Maelstrom
-    /// delivers it.
-    fn with_empty_body<'a>(&self, message: &Json<'a>) -> Option<Json<'a>> {
+    /// delivers it. Returns `None` for any other message.
+    fn fill_in_missing_body<'a>(&self, message: &Json<'a>) -> Option<Json<'a>> {
         if message.get("body").is_some_and(|body| *body != Json::Null) {
             return None;
         }
-        self.transport.find(message.get("dest")?.as_str()?)?;
+        let dest = message.get("dest")?.as_str()?;
+        let is_to_server = self.transport.find(dest).is_some();
+        if !is_to_server {
+            return None;
+        }
 
         let mut members = message.as_object()?.to_vec();
         members.retain(|(key, _)| key != "body");
@@ -156,7 +168,8 @@ impl Engine<'_> {
         Some(Json::Object(members))
     }
 
-    /// Notes any text after a message, which Maelstrom ignores.
+    /// Notes any text after a message, which Maelstrom ignores. `read` is `line` as Maelstrom reads
+    /// it.
     fn note_trailing_text(&mut self, src: usize, line: &[u8], read: &[u8]) {
         let rest = line.get(read.len()..).unwrap_or_default().trim_ascii();
         if rest.is_empty() || !line.starts_with(read) {
@@ -181,9 +194,9 @@ impl Engine<'_> {
 
 /// Rejects an envelope with an unknown key, or with an `id` that is not an integer.
 fn check_envelope(src: usize, line: &[u8], json: &Json<'_>) -> Result<(), Failure> {
-    let known = ["id", "src", "dest", "body"];
+    let is_known = |key: &str| ["id", "src", "dest", "body"].contains(&key);
     let members = json.as_object().unwrap_or_default();
-    if let Some((key, _)) = members.iter().find(|(key, _)| !known.contains(&&**key)) {
+    if let Some((key, _)) = members.iter().find(|(key, _)| !is_known(key)) {
         let what = format!("it has the key {key}, but only id, src, dest and body are allowed");
         return Err(malformed(src, &what, line));
     }

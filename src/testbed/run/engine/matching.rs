@@ -1,8 +1,12 @@
 //! Matches a node's reply to a client's request, or says why it matches none.
+//!
+//! A client changes its [address](super::addresses), such as `c3`, over the course of a run.
+//! Maelstrom *closes* an address once it has no more use for it, and a reply to a closed one kills
+//! the thread that reads the node's output.
 
 use super::addresses::{Address, Purpose, RequestId};
 use super::clients::{Abandoned, Doubt, Request};
-use super::replies::type_of;
+use super::replies::{acknowledged_type, type_of};
 use super::{Engine, Phase};
 use crate::recording::event::Trigger;
 use crate::run::result::Timeout;
@@ -89,7 +93,8 @@ impl Engine<'_> {
         None
     }
 
-    /// Handles a reply to one of `client`'s addresses, present or past.
+    /// Handles a reply to one of `client`'s addresses, present or past. It completes the pending
+    /// request, or comes too late for an abandoned one, or is a stray that fits neither.
     fn match_reply(
         &mut self,
         now: Instant,
@@ -100,7 +105,8 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         let node = self.clients.node_of(client);
         if node != src {
-            // Maelstrom's clients check only `in_reply_to`, not the sender.
+            // Maelstrom's clients check only `in_reply_to`, not the sender, so the reply still
+            // counts. It breaks only the testbed's stricter rules.
             self.counts.problems.add_stricter(format!(
                 "{} replied to {}, whose request went to {}",
                 self.node_ids[src], id.address, self.node_ids[node]
@@ -108,20 +114,23 @@ impl Engine<'_> {
         }
 
         if let Some(request) = self.clients.end_request(client, id) {
-            // `init` had `msg_id` 1 too, so this node does not deduplicate by `msg_id` alone.
-            if id.msg_id == 1 && matches!(request, Request::Operation(_)) {
+            // A node that wrongly drops duplicates by `msg_id` alone would have ignored this one,
+            // since `init` had `msg_id` 1 too. So `probe.rs` need not test this node for that bug.
+            let is_first_operation = id.msg_id == 1 && matches!(request, Request::Operation(_));
+            if is_first_operation {
                 self.clients.first_requests.answered.insert(node);
             }
             return self.complete_request(now, client, request, body);
         }
 
-        if let Some(&request) = self.clients.closed.get(&id) {
-            return self.handle_late_reply(now, src, id.address, request, body);
+        if let Some(&abandoned) = self.clients.closed.get(&id) {
+            return self.handle_late_reply(now, src, id.address, abandoned, body);
         }
         self.handle_stray_reply(src, client, id, body)
     }
 
-    /// Handles a reply that nobody at its address is waiting for.
+    /// Handles a reply that nobody at its address is waiting for. Unless it is harmless, this notes
+    /// the node's most likely bug.
     fn handle_stray_reply(
         &mut self,
         src: usize,
@@ -138,42 +147,57 @@ impl Engine<'_> {
         }
 
         // It may have the right address and the wrong `in_reply_to`.
-        let name = &self.node_ids[src];
-        let pending = self.clients.pending_of(client);
-        let awaited = pending.filter(|pending| pending.id.address == id.address);
-        if let Some(awaited) = awaited {
-            let text = format!(
-                "{name} replied with in_reply_to {}, but {}'s {} had msg_id {}; copy each \
-                 request's msg_id into in_reply_to",
-                id.msg_id,
-                id.address,
-                awaited.request.kind(),
-                awaited.id.msg_id
-            );
+        if let Some(text) = self.describe_wrong_in_reply_to(src, client, id) {
             self.note_unmatched_reply(Some(client), text);
             return Ok(());
         }
 
         // Or it may have the right `in_reply_to` and the wrong address.
         let dest = addresses.describe(id.address);
-        let (waiting, text) = match self.find_misdirected(src, &dest, body) {
-            Some(Misdirected { client, text }) => (Some(client), text),
+        let misdirected = self.find_misdirected(src, &dest, body);
+        let waiting_client = misdirected.as_ref().map(|reply| reply.client);
+        let text = match misdirected {
+            Some(reply) => reply.text,
+            // It is just a second reply to `init` or `topology`.
             None if was_requested => return Ok(()),
-            None => {
-                let why = "which matches none of that client's requests";
-                (
-                    None,
-                    format!("replied to {dest} with in_reply_to {}, {why}", id.msg_id),
-                )
-            }
+            None => format!(
+                "replied to {dest} with in_reply_to {}, which matches none of that client's \
+                 requests",
+                id.msg_id
+            ),
         };
 
-        // Maelstrom has closed this client, and a message to it kills the reader thread.
+        // Maelstrom has closed the client that sent `init`, so it would stop reading this node.
         if matches!(purpose, Purpose::Init { .. }) && self.options.has_quirks() {
             return Err(Failure::of(src, text).with_kind(FailureKind::ClosedClient));
         }
-        self.note_unmatched_reply(waiting, format!("{name} {text}"));
+        let name = &self.node_ids[src];
+        self.note_unmatched_reply(waiting_client, format!("{name} {text}"));
         Ok(())
+    }
+
+    /// Describes a reply from node `src` that names the request `id`, while `client` is waiting at
+    /// that address for the reply to another. `None` if it is not waiting there.
+    fn describe_wrong_in_reply_to(
+        &self,
+        src: usize,
+        client: usize,
+        id: RequestId,
+    ) -> Option<String> {
+        let pending = self.clients.pending_of(client)?;
+        if pending.id.address != id.address {
+            return None;
+        }
+
+        Some(format!(
+            "{} replied with in_reply_to {}, but {}'s {} had msg_id {}; copy each request's \
+             msg_id into in_reply_to",
+            self.node_ids[src],
+            id.msg_id,
+            id.address,
+            pending.request.kind(),
+            pending.id.msg_id
+        ))
     }
 
     /// Notes a reply that cannot be matched to a request, as the reason if `client` times out.
@@ -187,7 +211,7 @@ impl Engine<'_> {
 
     /// Looks for a request to node `src` that this reply fits, although it was sent to `dest`.
     fn find_misdirected(&self, src: usize, dest: &str, body: &Json<'_>) -> Option<Misdirected> {
-        let kind = type_of(body)?.strip_suffix("_ok")?;
+        let kind = acknowledged_type(body)?;
         let in_reply_to = body.get("in_reply_to")?.as_int()?;
         let (client, pending) = self.clients.pending_at(src).find(|(_, pending)| {
             pending.request.kind() == kind && pending.id.msg_id == in_reply_to
@@ -211,15 +235,16 @@ impl Engine<'_> {
             // Services reply correctly.
             return;
         };
-        let Some(kind) = type_of(body).and_then(|kind| kind.strip_suffix("_ok")) else {
+        let Some(kind) = acknowledged_type(body) else {
             if dest == src {
                 slot.has_called_itself = true;
             }
             return;
         };
 
-        let is_to_itself = dest == src && !slot.has_called_itself;
-        if !is_to_itself && !["init", "topology"].contains(&kind) {
+        let is_unasked_self_reply = dest == src && !slot.has_called_itself;
+        let is_only_for_clients = ["init", "topology"].contains(&kind);
+        if !is_unasked_self_reply && !is_only_for_clients {
             return;
         }
 
@@ -230,7 +255,8 @@ impl Engine<'_> {
     }
 
     /// Handles a reply to a client that Maelstrom has closed. This kills Maelstrom's reader thread
-    /// for the node, so the node's later messages are all dropped.
+    /// for the node, so the node's later messages are all dropped. A run that imitates Maelstrom's
+    /// quirks drops them too. Any other run only notes the problem.
     fn handle_late_reply(
         &mut self,
         now: Instant,
@@ -239,27 +265,10 @@ impl Engine<'_> {
         request: Abandoned,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
-        // A node that was paused or down could not have replied sooner, but Maelstrom makes no
-        // allowance for pauses.
-        let slot = &self.faults.slots[node];
-        let pause_note = if slot.was_up_since(request.sent) {
-            ""
-        } else if self.options.has_all_quirks() && slot.was_alive_since(request.sent) {
-            " (a pause delayed the reply)"
-        } else {
+        if self.is_lateness_excused(node, request.sent) {
             return Ok(());
-        };
-
-        let name = &self.node_ids[node];
-        let kind = type_of(body).unwrap_or("a message");
-        let after = (now - request.sent).as_secs_f64();
-        let when = match request.doubt {
-            Doubt::Timeout => format!("when the client had already given up{pause_note}"),
-            Doubt::Reply => "but its first reply had made that client close".into(),
-        };
-        let text = format!(
-            "{name} sent {client} its {kind} for a request made {after:.1} s earlier, {when}"
-        );
+        }
+        let text = self.describe_late_reply(now, node, client, request, body);
 
         if !self.options.has_quirks() {
             self.counts.problems.add_finding(
@@ -270,8 +279,10 @@ impl Engine<'_> {
             return Ok(());
         }
 
-        // Once one node is ignored, later timeouts may be mere consequences of that.
-        if self.counts.unread_nodes.is_empty() {
+        // The verdict asks whether a busy machine explains the first late reply. Later ones may be
+        // mere consequences of a node being ignored.
+        let is_first_ignored_node = self.counts.unread_nodes.is_empty();
+        if is_first_ignored_node {
             self.counts.late_reply = Some(Timeout {
                 node,
                 period: request.sent..now,
@@ -280,5 +291,42 @@ impl Engine<'_> {
         }
         let id = self.transport.last_id();
         self.ignore_node(now, node, &text, Trigger::LateReply { id })
+    }
+
+    /// Whether a fault excuses the node's late reply to a request that was `sent` at this time.
+    ///
+    /// A node that was paused or down could not have replied sooner. But Maelstrom makes no
+    /// allowance for pauses, so neither does a run that imitates all of its quirks.
+    fn is_lateness_excused(&self, node: usize, sent: Instant) -> bool {
+        let slot = &self.faults.slots[node];
+        if self.options.has_all_quirks() && slot.was_alive_since(sent) {
+            return false;
+        }
+        !slot.was_up_since(sent)
+    }
+
+    /// Describes a late reply that is not excused: "n0 sent c1 its echo_ok for a request made 5.2 s
+    /// earlier, when the client had already given up".
+    fn describe_late_reply(
+        &self,
+        now: Instant,
+        node: usize,
+        client: Address,
+        request: Abandoned,
+        body: &Json<'_>,
+    ) -> String {
+        let was_paused = !self.faults.slots[node].was_up_since(request.sent);
+        let when = match request.doubt {
+            Doubt::Timeout if was_paused => {
+                "when the client had already given up (a pause delayed the reply)"
+            }
+            Doubt::Timeout => "when the client had already given up",
+            Doubt::Reply => "but its first reply had made that client close",
+        };
+
+        let name = &self.node_ids[node];
+        let kind = type_of(body).unwrap_or("a message");
+        let after = (now - request.sent).as_secs_f64();
+        format!("{name} sent {client} its {kind} for a request made {after:.1} s earlier, {when}")
     }
 }

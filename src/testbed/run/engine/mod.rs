@@ -11,6 +11,12 @@
 //! **Phases.** A run initialises all nodes, generates load, and sends the final requests. See
 //! `phases.rs`.
 //!
+//! **Stories.** A *story* is a script of requests and faults that replaces the random ones. A
+//! *transcript* is the message-by-message account of a run that `trace` prints.
+//!
+//! **Quirks.** Maelstrom's *quirks* are side effects of how it is implemented, such as ignoring a
+//! node after a late reply. A run may [imitate](Options::has_quirks) them, to predict its verdict.
+//!
 //! **State.** [`Clients`], [`Transport`], [`Faults`] and [`Observations`] each own their state and
 //! do no I/O. The engine's methods connect them to the host, the recording and the event [`Queue`].
 
@@ -126,18 +132,6 @@ impl<'a> Engine<'a> {
         recording: Recording,
         show_progress: bool,
     ) -> Engine<'a> {
-        let timeout = load.timeout(options.network.latency);
-        let kinds = load
-            .profile()
-            .kinds()
-            .map(|kind| KindCounts {
-                name: kind.name(),
-                timeout: timeout.unwrap_or(CLIENT_TIMEOUT),
-                role: kind.role(),
-                ..KindCounts::default()
-            })
-            .collect();
-
         Engine {
             options,
             host,
@@ -153,10 +147,7 @@ impl<'a> Engine<'a> {
             faults: Faults::new(options),
             observations: Observations::new(options.nodes.count),
             outputs: Outputs::default(),
-            counts: Counts {
-                kinds,
-                ..Counts::default()
-            },
+            counts: create_counts(options, load.as_ref()),
             load,
             interactive_steps: None,
             waits_for_input: false,
@@ -165,41 +156,34 @@ impl<'a> Engine<'a> {
         }
     }
 
-    /// Runs all phases.
+    /// Runs all phases, and returns the checked result and the recording.
     ///
     /// # Errors
     ///
     /// [`Failure`] if a node dies, sends a malformed message or does not reply to `init`, if a file
     /// cannot be written, or if the testbed receives a signal.
     pub fn run(mut self) -> Result<(RunResult, Recording), Failure> {
-        let result = self.run_phases();
+        let abort = self.run_phases().err();
         let end = self.host.now();
         self.progress.clear();
 
-        // An aborted run needs this evidence too.
+        // These may explain missing replies, so an aborted run needs them too.
         self.record_stalls()?;
-        self.record_input(result.as_ref().err())?;
-        if let Err(mut failure) = result {
+        self.record_flood()?;
+        self.record_unresponsive_nodes(abort.as_ref())?;
+
+        if let Some(mut failure) = abort {
             self.recording.flush()?;
             let overdue = self.examine_timeout(&mut failure, end);
             let failure = self.explain_ignored_topology(failure)?;
             return Err(self.explain_failure(failure, overdue));
         }
 
-        // Whatever the probe makes the nodes log is not part of the run.
-        self.counts.diagnoses = self.host.diagnoses();
-        self.explain_ignored_operations()?;
-
-        let verdict = self.build_verdict();
-        let mut result = RunResult::new(self.options, std::mem::take(&mut self.counts), verdict);
-        evidence::require(&mut result);
+        let mut result = self.build_result()?;
 
         // These steps come last, because a dump or a closed stdin makes the nodes exit.
-        if self.needs_goroutines(&result) {
-            self.host.dump_goroutines();
-            for (diagnosis, later) in zip(&mut result.counts.diagnoses, self.host.diagnoses()) {
-                diagnosis.adopt_dump(later);
-            }
+        if self.needs_goroutine_dumps(&result) {
+            self.add_goroutine_dumps(&mut result);
         }
         if !result.counts.timeouts.is_empty() {
             self.record_late_replies()?;
@@ -209,11 +193,35 @@ impl<'a> Engine<'a> {
         Ok((result, self.recording))
     }
 
+    /// Checks a run that has reached its end. The engine's counts move into the result.
+    fn build_result(&mut self) -> Result<RunResult, Failure> {
+        // Take what the nodes have logged first. The next step may send them requests, and what
+        // those make them log is not part of the run.
+        self.counts.diagnoses = self.host.diagnoses();
+        self.explain_ignored_operations()?;
+
+        let verdict = self.build_verdict();
+        let counts = std::mem::take(&mut self.counts);
+        let mut result = RunResult::new(self.options, counts, verdict);
+        evidence::require(&mut result);
+        Ok(result)
+    }
+
+    /// Makes the nodes that are Go programs dump their goroutines, which shows where they are
+    /// stuck, and adds the dumps to `result`.
+    fn add_goroutine_dumps(&mut self, result: &mut RunResult) {
+        self.host.dump_goroutines();
+        for (diagnosis, later) in zip(&mut result.counts.diagnoses, self.host.diagnoses()) {
+            diagnosis.adopt_dump(later);
+        }
+    }
+
     /// The checker's verdict, with the warnings and notes that only the engine can add.
     fn build_verdict(&mut self) -> Verdict {
         let mut verdict = self.load.verdict();
         self.explain_stale_reads(&mut verdict);
         if self.is_story() {
+            // Maelstrom tolerates these two anomalies, but a story does not.
             verdict
                 .problems
                 .enforce(&[AnomalyKind::UnknownValue, AnomalyKind::ForgottenCommit]);
@@ -221,8 +229,9 @@ impl<'a> Engine<'a> {
         verdict.warnings.extend(self.transport.effects.warnings());
 
         let options = self.options;
+        let is_default_model = options.rules.consistency.is_none();
         if options.job == Job::Test
-            && options.rules.consistency.is_none()
+            && is_default_model
             && let Some(models) = options.consistency()
             && models != Consistency::STRICT_SERIALIZABLE
         {
@@ -261,32 +270,37 @@ impl<'a> Engine<'a> {
 
         while self.phase != Phase::Over {
             self.draw_progress();
-            if !self.has_transcript {
-                self.handle_due_events()
-                    .or_else(|failure| self.check_failure(failure))?;
+
+            // A transcript describes one event at a time, so there `wait_and_handle` takes them.
+            if !self.has_transcript
+                && let Err(failure) = self.handle_due_events()
+            {
+                self.abort_if_fatal(failure)?;
             }
             self.run_interactive_steps()?;
 
-            if self.has_transcript && self.is_over() {
+            // A transcript does not wait for the time limit once there is nothing left to describe.
+            if self.has_transcript && self.has_load_settled() {
                 self.end_story()?;
             }
             if self.clients.is_idle() {
                 self.begin_next_phase()?;
+                // These phases may have sent no request, so there may be nothing to wait for.
                 if matches!(self.phase, Phase::Extra | Phase::Over) {
-                    // If there are no extra requests, the next phase begins at once.
                     continue;
                 }
             }
 
             if let Err(failure) = self.wait_and_handle() {
-                self.check_failure(failure)?;
+                self.abort_if_fatal(failure)?;
             }
             self.counts.problems.set_time(self.host.now());
         }
         Ok(())
     }
 
-    /// Waits until a node writes a line, and handles it. Gives up when the next event is due.
+    /// Waits until a node writes a line, and handles it. Gives up when the next event is due, and
+    /// in a run with a transcript handles that one event instead.
     fn wait_and_handle(&mut self) -> Result<(), Failure> {
         // The queue is never empty: it holds either a waiting client's timeout or the start of
         // the next phase.
@@ -323,6 +337,26 @@ impl<'a> Engine<'a> {
     /// Whether this is a story, in which clients send only scripted requests and the final reads.
     fn is_story(&self) -> bool {
         self.recording.has_values
+    }
+}
+
+/// Creates empty counts, with an entry for each kind of operation in `load`.
+fn create_counts(options: &Options, load: &dyn Load) -> Counts {
+    let timeout = load.timeout(options.network.latency);
+    let kinds = load
+        .profile()
+        .kinds()
+        .map(|kind| KindCounts {
+            name: kind.name(),
+            timeout: timeout.unwrap_or(CLIENT_TIMEOUT),
+            role: kind.role(),
+            ..KindCounts::default()
+        })
+        .collect();
+
+    Counts {
+        kinds,
+        ..Counts::default()
     }
 }
 

@@ -1,4 +1,7 @@
 //! Routes nodes' messages to other nodes, services and clients.
+//!
+//! A *service* is one of Maelstrom's built-in stores, such as `lin-kv`. Nodes and services are both
+//! *servers*, and the services are numbered after the nodes.
 
 use super::clients::Request;
 use super::events::{Packet, Queued};
@@ -17,16 +20,28 @@ use crate::support::ids;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
+/// The servers that a message travels between.
+#[derive(Clone, Copy)]
+struct Route {
+    /// The node that has caused the message: its writer or, for a service's reply, the requester.
+    culprit: usize,
+    /// The server in the envelope's `src`. As in Maelstrom, partitions apply to this one, even if
+    /// another node wrote the message.
+    src: usize,
+    dest: usize,
+}
+
 impl Engine<'_> {
-    /// Delivers a message that node `src` has written.
+    /// Checks the envelope of a message that `node` has written, and sends it on to a server or a
+    /// client. `json` is the parsed `line`.
     pub(super) fn handle_message(
         &mut self,
         now: Instant,
-        src: usize,
+        node: usize,
         line: &[u8],
         json: &Json<'_>,
     ) -> Result<(), Failure> {
-        let malformed = |what: &str| malformed(src, what, line);
+        let malformed = |what: &str| malformed(node, what, line);
         let Some(body @ Json::Object(_)) = json.get("body") else {
             return Err(malformed("body must be an object"));
         };
@@ -34,25 +49,24 @@ impl Engine<'_> {
             return Err(malformed("dest must be a string"));
         };
         let sender = json.get("src").and_then(Json::as_str).unwrap_or_default();
-        let claimed_src = self.check_sender(src, sender, body).map_err(malformed)?;
+        let claimed_src = self.check_sender(node, sender, body).map_err(malformed)?;
 
-        if let Some(dest) = self.transport.find(dest) {
+        if let Some(server) = self.transport.find(dest) {
+            let route = Route {
+                culprit: node,
+                src: claimed_src,
+                dest: server,
+            };
             self.log_send(now, line);
-            self.count_message(now, claimed_src, dest, body);
-            self.watch_for_flood(now, src, dest, body);
-            self.note_misdirected_reply(claimed_src, dest, body);
-            self.note_unrequested_reply(src, dest, body);
+            self.inspect_message(now, route, body);
 
             // The envelope gets an `id` on delivery, so remove the node's own.
             let line = if json.get("id").is_some() {
-                cluster::line(sender, self.transport.name(dest), |out| {
-                    write_members(body, out)
-                })
+                cluster::line(sender, dest, |out| write_members(body, out))
             } else {
                 line.to_vec()
             };
-            // As in Maelstrom, partitions apply to the envelope's `src`, not to the actual sender.
-            return self.transmit(now, src, claimed_src, dest, line);
+            return self.transmit(now, route, line);
         }
 
         let Some(address) = self.clients.addresses.find(dest) else {
@@ -65,10 +79,20 @@ impl Engine<'_> {
         // A message to a client arrives at once, and is never dropped.
         self.log_send(now, line);
         self.log_recv(now, line);
-        if self.clients.addresses.purpose(address).client().is_some() {
-            self.record_reply(now, src, dest, line, body)?;
+        let is_for_testbed = self.clients.addresses.purpose(address).client().is_none();
+        if !is_for_testbed {
+            self.record_reply(now, node, dest, line, body)?;
         }
-        self.handle_reply(now, src, address, body)
+        self.handle_reply(now, node, address, body)
+    }
+
+    /// Counts a node's message to a server, and looks in it for the signs of common bugs.
+    fn inspect_message(&mut self, now: Instant, route: Route, body: &Json<'_>) {
+        let Route { culprit, src, dest } = route;
+        self.count_message(now, src, dest, body);
+        self.watch_for_flood(now, culprit, dest, body);
+        self.note_misdirected_reply(src, dest, body);
+        self.note_unrequested_reply(culprit, dest, body);
     }
 
     /// Checks the name that `node` has put in a message's `src`. Returns the server of that name,
@@ -80,25 +104,31 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) -> Result<usize, &'static str> {
         let server = self.transport.find(sender);
-        if server.is_none() && self.clients.addresses.find(sender).is_none() {
-            let is_early = ids::in_reply_to(body).is_none()
-                && self
-                    .clients
-                    .pending_at(node)
-                    .any(|(_, pending)| matches!(pending.request, Request::Init));
-            return Err(if is_early {
+        let is_known = server.is_some() || self.clients.addresses.find(sender).is_some();
+        if !is_known {
+            // A node learns its name from `init`, so it may simply have spoken too soon.
+            let is_reply = ids::in_reply_to(body).is_some();
+            return Err(if !is_reply && self.is_init_pending(node) {
                 "it was sent before the reply to init, and src is not the node's name"
             } else {
                 "src must be the name of a node or a client"
             });
         }
 
+        // Maelstrom lets a node use someone else's name, but the testbed's stricter rules do not.
         let name = &self.node_ids[node];
         if sender != name {
             let text = format!("{name} sent a message with src set to {sender}");
             self.counts.problems.add_stricter(text);
         }
         Ok(server.unwrap_or(node))
+    }
+
+    /// Whether a client is waiting for this node's reply to `init`.
+    fn is_init_pending(&self, node: usize) -> bool {
+        self.clients
+            .pending_at(node)
+            .any(|(_, pending)| matches!(pending.request, Request::Init))
     }
 
     /// Counts and records a reply to a client, in the workload's short form if it has one.
@@ -140,16 +170,10 @@ impl Engine<'_> {
         self.snapshot_built_in(node)
     }
 
-    /// Sends a message between servers. `node` is the sender or, for a service's reply, the
-    /// requester.
-    fn transmit(
-        &mut self,
-        now: Instant,
-        node: usize,
-        src: usize,
-        dest: usize,
-        line: Vec<u8>,
-    ) -> Result<(), Failure> {
+    /// Records a message between servers and sends it over the network, which delays it and may
+    /// drop or duplicate it. Fails if the nodes have put too much in flight.
+    fn transmit(&mut self, now: Instant, route: Route, line: Vec<u8>) -> Result<(), Failure> {
+        let Route { culprit, src, dest } = route;
         let id = self.transport.next_id();
         self.recording.record_send(now, id, &line)?;
         let packet = Packet {
@@ -159,33 +183,43 @@ impl Engine<'_> {
             line,
         };
 
-        let copies = self.transport.send(&packet);
-        if copies[1].is_some() {
+        let [delay, duplicate_delay] = self.transport.send(&packet);
+        if duplicate_delay.is_some() {
             self.counts.server.duplicated += 1;
         }
-        let is_lost = copies[0].is_none();
-        self.host.handle_sending(id, src, &packet.line, is_lost);
-        if is_lost {
+        let is_dropped = delay.is_none();
+        self.host.handle_sending(id, src, &packet.line, is_dropped);
+        if is_dropped {
             self.drop_message(now, id, DropReason::Loss)?;
         }
 
         if self.transport.is_overloaded() {
             let text = format!("sent too much: more than {MAX_IN_FLIGHT} bytes are in flight");
-            return Err(Failure::of(node, text));
+            return Err(Failure::of(culprit, text));
         }
 
-        for delay in copies.into_iter().flatten() {
-            if self.options.has_quirks() {
-                self.put_in_inbox(now, dest, now + delay, Arrival::Packet(packet.clone()))?;
-            } else {
-                self.queue
-                    .schedule(now + delay, Queued::Deliver(packet.clone()));
-            }
+        for delay in [delay, duplicate_delay].into_iter().flatten() {
+            self.schedule_delivery(now, now + delay, packet.clone())?;
         }
         Ok(())
     }
 
-    /// Handles a service request and replies immediately.
+    /// Arranges for a packet to arrive when it is `due`. If the run imitates Maelstrom's quirks, it
+    /// goes through the destination's [inbox](super::inbox), where others may hold it up.
+    fn schedule_delivery(
+        &mut self,
+        now: Instant,
+        due: Instant,
+        packet: Packet,
+    ) -> Result<(), Failure> {
+        if self.options.has_quirks() {
+            return self.put_in_inbox(now, packet.dest, due, Arrival::Packet(packet));
+        }
+        self.queue.schedule(due, Queued::Deliver(packet));
+        Ok(())
+    }
+
+    /// Lets a service handle a request that has reached it, and sends its reply immediately.
     pub(super) fn reply_as_service(
         &mut self,
         now: Instant,
@@ -204,30 +238,49 @@ impl Engine<'_> {
             return Ok(());
         };
         let service = request.dest - self.node_ids.len();
-        let client = &self.node_ids[request.src];
-        let reply = self.transport.services.reply(service, client, body);
-        let line = cluster::line(services::NAMES[service], client, |message| {
+        let requester = &self.node_ids[request.src];
+        let reply = self.transport.services.reply(service, requester, body);
+        let is_stale = self.transport.services.was_stale(service, requester, body);
+        let line = cluster::line(services::NAMES[service], requester, |message| {
             write_fields(&reply, message);
             // As in Maelstrom, this is null if the request has no `msg_id`.
             message.value("in_reply_to", body.get("msg_id").unwrap_or(&Json::Null));
         });
 
-        let is_stale = self.transport.services.was_stale(service, client, body);
-        self.log_send(now, &line);
-        self.count_message(now, request.dest, request.src, &Json::Null);
-        let id = self.transport.last_id() + 1;
-        self.transmit(now, request.src, request.dest, request.src, line)?;
+        let reply_id = self.transport.upcoming_id();
+        self.transmit_service_reply(now, &request, line)?;
+
+        // The recording marks a reply that came from an old state, since it may explain a failure.
         if is_stale {
-            self.recording.record(now, RunEvent::Stale { id })?;
+            self.recording
+                .record(now, RunEvent::Stale { id: reply_id })?;
         }
         Ok(())
+    }
+
+    /// Counts a service's reply to `request`, and sends it back.
+    fn transmit_service_reply(
+        &mut self,
+        now: Instant,
+        request: &Packet,
+        line: Vec<u8>,
+    ) -> Result<(), Failure> {
+        let route = Route {
+            culprit: request.src,
+            src: request.dest,
+            dest: request.src,
+        };
+        self.log_send(now, &line);
+        // It counts only towards the totals, so its body does not matter.
+        self.count_message(now, route.src, route.dest, &Json::Null);
+        self.transmit(now, route, line)
     }
 
     /// Checks whether the message that is about to be transmitted is part of a flood. Runs of
     /// hubcast's own nodes are spared the cost.
     fn watch_for_flood(&mut self, at: Instant, src: usize, dest: usize, body: &Json<'_>) {
         if self.options.nodes.bin.is_some() {
-            let id = self.transport.last_id() + 1;
+            let id = self.transport.upcoming_id();
             let sent = Sent {
                 id,
                 at,

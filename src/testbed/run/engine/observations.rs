@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Engine;
 use super::events::Queued;
+use super::faults::Origin;
 use super::requests::write_fields;
 use crate::run::observer::Observer;
 use crate::run::result::Fault;
@@ -96,22 +97,30 @@ impl Engine<'_> {
         else {
             return Ok(());
         };
+
         if spread.components.is_empty() {
-            let up = (0..self.node_ids.len()).filter(|&node| self.faults.is_up(node));
-            let is_open = |src, dest| !self.transport.network.is_cut(src, dest);
-            spread.components = spread::components(up.collect(), is_open);
-            let required = self
-                .load
-                .recovery()
-                .map_or(0, |load| load.require_accepted());
-            self.observations.observer.begin(required);
+            self.begin_spread(&mut spread);
         }
         self.send_reads(now, |node| spread.is_missing_at(node))?;
         self.observations.spread = Some(spread);
+
         let earliest = now + spread::MIN_PAUSE;
         let next = self.observations.observer.next_time(now).max(earliest);
         self.queue.schedule(next, Queued::ObserveSpread { fault });
         Ok(())
+    }
+
+    /// Finds the groups of nodes that can still reach each other, and starts the observer.
+    fn begin_spread(&mut self, spread: &mut Spread) {
+        let up = (0..self.node_ids.len()).filter(|&node| self.faults.is_up(node));
+        let is_open = |src, dest| !self.transport.network.is_cut(src, dest);
+        spread.components = spread::components(up.collect(), is_open);
+
+        let required = match self.load.recovery() {
+            Some(recovery) => recovery.require_accepted(),
+            None => 0,
+        };
+        self.observations.observer.begin(required);
     }
 
     /// Sends the observer's reads to the `wanted` nodes, except those with a read in flight.
@@ -125,7 +134,7 @@ impl Engine<'_> {
                 write_fields(&fields, body)
             });
             self.log_send(now, &line);
-            self.deliver_line(now, node, None, line)?;
+            self.deliver_line(now, node, Origin::Client, line)?;
         }
         Ok(())
     }
@@ -154,20 +163,24 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) {
         let observer = &mut self.observations.observer;
+
+        // During a fault, new values keep coming, so no reply is the last one from its node.
         if let Some(spread) = &mut self.observations.spread {
             observer.handle_reply(node, in_reply_to, None);
             spread.handle_read(now, node, self.load.shown_values(body).unwrap_or_default());
             return;
         }
-        let has_all = self
-            .load
-            .recovery()
-            .and_then(|load| load.has_required(body));
-        if self.observations.recovering.is_some()
-            && observer.handle_reply(node, in_reply_to, has_all)
-            && let Some(fault) = self.observations.recovering.take()
-        {
-            let fault = &mut self.counts.faults[fault];
+
+        // After a fault, the recovery ends when the last node returns all required values.
+        let Some(index) = self.observations.recovering else {
+            return;
+        };
+        let recovery = self.load.recovery();
+        let has_all = recovery.and_then(|recovery| recovery.has_required(body));
+        let have_all_recovered = observer.handle_reply(node, in_reply_to, has_all);
+        if have_all_recovered {
+            self.observations.recovering = None;
+            let fault = &mut self.counts.faults[index];
             fault.recovery = fault.end.map(|end| now - end);
         }
     }

@@ -1,5 +1,6 @@
 //! Finds out why a node has not replied to `init` or `topology` in time: because it was slow, and
-//! if so whether stalls explain that, or because it was not going to.
+//! if so whether stalls explain that, or because it was not going to. A *stall* is a time in which
+//! a node or the testbed got no CPU.
 
 use std::time::Duration;
 
@@ -15,36 +16,49 @@ use hubcast::time::Instant;
 const GRACE_PERIOD: Duration = Duration::from_secs(2);
 
 impl Engine<'_> {
-    /// If `failure` is such a timeout, which was noticed at `due`, sets [`Failure::was_stalled`]
-    /// and returns what the node was doing.
+    /// Returns what a node was doing when its reply to `init` or `topology` timed out at `due`, or
+    /// `None` if `failure` is not such a timeout. If the node was slow, this also sets
+    /// [`Failure::was_stalled`] to whether a busy machine explains that.
     pub(super) fn examine_timeout(
         &mut self,
         failure: &mut Failure,
         due: Instant,
     ) -> Option<Overdue> {
-        let node = failure
-            .node
-            .filter(|_| failure.kind == FailureKind::NoReply)?;
-        if self.options.virtual_time || self.has_wrong_output(node) {
-            return Some(Overdue::Silent);
+        if failure.kind != FailureKind::NoReply {
+            return None;
         }
+        let node = failure.node?;
 
-        let (reply, timeout) = match self.phase {
+        let (reply_type, timeout) = match self.phase {
             Phase::Topology => ("topology_ok", CLIENT_TIMEOUT),
             _ => ("init_ok", INIT_TIMEOUT),
         };
-        let overdue = if self.counts.busy_nodes.contains(&node) {
-            Overdue::Busy
-        } else if self.wait_for_reply(node, reply) {
+        let overdue = self.watch_overdue_node(node, reply_type, due);
+
+        if overdue != Overdue::Silent {
+            let sent = Instant::ZERO + (due - Instant::ZERO).saturating_sub(timeout);
+            let held_up = time_held_up(&self.host.stalls(), &[node], &(sent..due));
+            failure.was_stalled = held_up >= LONG_DELAY && !self.has_own_reason(node);
+        }
+        Some(overdue)
+    }
+
+    /// Finds out what a node is doing whose reply was `due`. This may take the grace period.
+    fn watch_overdue_node(&mut self, node: usize, reply_type: &str, due: Instant) -> Overdue {
+        // A virtual clock waits for the nodes, and a node that has replied wrongly was not slow.
+        if self.options.virtual_time || self.has_wrong_output(node) {
+            return Overdue::Silent;
+        }
+        if self.counts.busy_nodes.contains(&node) {
+            return Overdue::Busy;
+        }
+
+        let has_replied = self.wait_for_reply(node, reply_type);
+        if has_replied {
             Overdue::Late(self.host.now() - due)
         } else {
-            return Some(Overdue::Silent);
-        };
-
-        let sent = Instant::ZERO + (due - Instant::ZERO).saturating_sub(timeout);
-        let held_up = time_held_up(&self.host.stalls(), &[node], &(sent..due));
-        failure.was_stalled = held_up >= LONG_DELAY && !self.has_own_reason(node);
-        Some(overdue)
+            Overdue::Silent
+        }
     }
 
     /// Whether the node may have replied, but not in a way that counts.

@@ -50,23 +50,26 @@ impl Engine<'_> {
         self.load_start = now;
         self.postponed = Duration::ZERO;
 
-        let has_only_narration = self
-            .options
-            .load
-            .steps
+        // If the script of an interactive run has only captions, nothing happens until the user
+        // acts. The story's clock then starts with the user's first step.
+        let steps = &self.options.load.steps;
+        let has_only_captions = steps
             .iter()
             .all(|(_, action)| matches!(action, Action::Say(_)));
-        self.waits_for_input = self.interactive_steps.is_some() && has_only_narration;
+        self.waits_for_input = self.interactive_steps.is_some() && has_only_captions;
         if !self.waits_for_input {
             self.queue
                 .schedule(now + self.options.load.warm_up, Queued::StartOfStory);
         }
 
-        self.clients.next_crash = self.load.profile().crash_interval.map(|_| now);
+        // Some workloads crash their clients on purpose. The first crash is due at once.
+        let has_client_crashes = self.load.profile().crash_interval.is_some();
+        self.clients.next_crash = has_client_crashes.then_some(now);
+
         let pause = self.clients.draw_pause(self.options);
         self.queue.schedule(now + pause, Queued::NextOperation);
 
-        for (at, action) in &self.options.load.steps {
+        for (at, action) in steps {
             self.queue.schedule(now + *at, Queued::Step(action.clone()));
         }
         self.queue
@@ -91,8 +94,9 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Whether the load has nothing left to do.
-    pub(super) fn is_over(&self) -> bool {
+    /// Whether the load has nothing left to do: the nodes are idle, no message is in flight, and
+    /// the story has no more steps.
+    pub(super) fn has_load_settled(&self) -> bool {
         let is_pending = |event: &Queued| matches!(event, Queued::Deliver(_) | Queued::Step(_));
         self.phase == Phase::Load && self.host.is_idle() && !self.queue.iter().any(is_pending)
     }
@@ -162,15 +166,15 @@ impl Engine<'_> {
     pub(super) fn send_to_nodes(&mut self, nodes: usize, request: &Request) -> Result<(), Failure> {
         for client in 0..nodes {
             if let Err(failure) = self.send_request(client, request.clone()) {
-                self.check_failure(failure)?;
+                self.abort_if_fatal(failure)?;
             }
         }
         Ok(())
     }
 
-    /// Returns the failure if it is fatal. Node failures are ignored once the checker has all its
-    /// data.
-    pub(super) fn check_failure(&mut self, failure: Failure) -> Result<(), Failure> {
+    /// Returns the failure if it is fatal. Once the checker has all its data, a node's failure only
+    /// cancels the request to that node.
+    pub(super) fn abort_if_fatal(&mut self, failure: Failure) -> Result<(), Failure> {
         match failure.node {
             Some(node) if matches!(self.phase, Phase::Extra | Phase::Stats) => {
                 self.clients.cancel_requests(|client| client == node);

@@ -99,6 +99,8 @@ impl Engine<'_> {
             .is_some_and(|it| it.exception().is_some())
     }
 
+    /// Sends `request` with `msg_id` 1 and with an unused one, each from an address of its own.
+    /// Returns whether the node replies to the unused one alone.
     fn replies_only_to_new_id(&mut self, node: usize, request: &Request) -> Result<bool, Failure> {
         let seen = self.clients.addresses.first_request(Purpose::Probe);
         let new = RequestId {

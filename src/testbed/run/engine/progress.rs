@@ -34,33 +34,38 @@ impl Progress {
 }
 
 impl Engine<'_> {
+    /// Redraws the progress line, if that is due.
     pub(super) fn draw_progress(&mut self) {
         if !self.progress.is_due() {
             return;
         }
         self.progress.last_drawn = Some(std::time::Instant::now());
-        let label = match self.phase {
+
+        match self.phase {
             Phase::Init | Phase::Topology => {
                 let nodes = plural(self.node_ids.len(), "node");
-                return terminal::draw_progress("starting", 0.0, &nodes);
+                terminal::draw_progress("starting", 0.0, &nodes);
             }
-            Phase::Load => "running",
-            Phase::Quiet => "settling",
-            _ => "checking",
-        };
+            Phase::Load => self.draw_load_progress("running"),
+            Phase::Quiet => self.draw_load_progress("settling"),
+            _ => self.draw_load_progress("checking"),
+        }
+    }
+
+    /// Draws the line once the load has begun. It ends with the figures so far and the active
+    /// faults: `12/30 s  1200 ops  3.50 msgs/op  partition`.
+    fn draw_load_progress(&self, label: &str) {
         let total = (self.options.load.time_limit + self.quiet_time()).as_secs_f64();
         let elapsed = self.load_time(self.host.now()).as_secs_f64().min(total);
         let ops = self.counts.ops;
         let messages_per_op = self.counts.server.total as f64 / ops.max(1) as f64;
+
         let mut details =
             format!("{elapsed:.0}/{total:.0} s  {ops} ops  {messages_per_op:.2} msgs/op");
-        for fault in self
-            .counts
-            .faults
-            .iter()
-            .filter(|fault| fault.end.is_none())
-        {
-            details += &format!("  {}", fault.fault_type.name());
+        for fault in &self.counts.faults {
+            if fault.end.is_none() {
+                details += &format!("  {}", fault.fault_type.name());
+            }
         }
         terminal::draw_progress(label, elapsed / total, &details);
     }

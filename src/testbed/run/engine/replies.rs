@@ -3,7 +3,7 @@
 use super::addresses::{Address, RequestId};
 use super::clients::{Doubt, Request};
 use super::probe::DUPLICATES_HINT;
-use super::requests::write_operation;
+use super::requests::{Ending, write_operation};
 use super::{Engine, Phase};
 use crate::recording::event::Stage;
 use crate::support::failure::Failure;
@@ -40,7 +40,8 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         let request_kind = request.kind();
-        let is_ok = type_of(body).and_then(|kind| kind.strip_suffix("_ok")) == Some(request_kind);
+        let is_ok = acknowledged_type(body) == Some(request_kind);
+        let node = self.clients.node_of(client);
 
         match request {
             Request::Operation(operation) if is_ok => {
@@ -48,56 +49,46 @@ impl Engine<'_> {
             }
             Request::Operation(operation) => {
                 self.handle_error(now, &operation, body)?;
-                self.end_if_final(&operation, false)?;
+                self.end_if_final(&operation, Ending::Failed)?;
             }
-            Request::FollowUp(request, first, reply) if is_ok => {
-                self.handle_follow_up_ok(now, &request, first, &reply, body)?;
-            }
-            Request::FollowUp(request, first, _) => {
-                let counts = self.counts.of(request.kind);
-                counts.outcomes.failed += 1;
-                counts
-                    .error
-                    .get_or_insert_with(|| describe_error(&first.node, body));
-                self.handle_error(now, &first, body)?;
-                self.end_if_final(&first, false)?;
-            }
-            Request::Extra(operation) => self.handle_extra_reply(now, operation, body, is_ok),
-            Request::Topology if is_ok => {
-                if let Some(why) = find_schema_error(body, &[]) {
-                    let text = format!("{why}: {body}; Maelstrom rejects this and aborts the run");
-                    return Err(Failure::of(self.clients.node_of(client), text));
+            Request::FollowUp {
+                follow_up,
+                first,
+                first_reply,
+            } => {
+                if is_ok {
+                    self.handle_follow_up_ok(now, &follow_up, first, &first_reply, body)?;
+                } else {
+                    self.handle_follow_up_error(now, &follow_up, &first, body)?;
                 }
             }
-            // Maelstrom checks only the type of an `init_ok`.
-            _ if is_ok => {}
-            _ => {
-                let text = unexpected(body, request_kind);
-                return Err(Failure::of(self.clients.node_of(client), text));
+            Request::Extra(operation) => self.handle_extra_reply(now, operation, body),
+
+            Request::Init | Request::Topology | Request::Stats if !is_ok => {
+                return Err(Failure::of(node, unexpected(body, request_kind)));
             }
+            // Maelstrom checks the fields of a `topology_ok`, but only the type of an `init_ok`.
+            Request::Topology => check_topology_ok(node, body)?,
+            Request::Init | Request::Stats => {}
         }
 
+        // The client may be free now.
         self.begin_waiting_operation()
     }
 
-    fn end_if_final(&mut self, operation: &Operation, is_ok: bool) -> Result<(), Failure> {
+    /// Lets the client of a final operation go on to its next final request, if it should.
+    fn end_if_final(&mut self, operation: &Operation, ending: Ending) -> Result<(), Failure> {
         if operation.is_final {
-            self.end_final_request(operation, is_ok)?;
+            self.end_final_request(operation, ending)?;
         }
         Ok(())
     }
 
     /// Handles the reply to a request that Maelstrom does not send.
-    fn handle_extra_reply(
-        &mut self,
-        now: Instant,
-        mut operation: Operation,
-        body: &Json<'_>,
-        is_ok: bool,
-    ) {
+    fn handle_extra_reply(&mut self, now: Instant, mut operation: Operation, body: &Json<'_>) {
         operation.ended = self.clients.create_mark(now);
         let kind = operation.kind.name();
-        let result = if is_ok {
+        let result = if acknowledged_type(body) == Some(kind) {
             self.load.handle_ok(&operation, body)
         } else {
             Err(format!("sent an unexpected reply to its final {kind}"))
@@ -118,18 +109,23 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         let fields = self.load.profile().reply_fields(operation.kind);
         if find_schema_error(body, fields).is_some() {
-            // This rejects the reply.
+            // `complete` finds the same error, and rejects the reply.
             return self.complete(now, operation, body);
         }
 
-        // A poll in a story advances its client's offsets, but does not commit them.
+        // A story sends no follow-ups, but still asks for one: that is when a poll advances its
+        // client's offsets.
         let next_request = self.load.next_request(&operation, body);
-        if let Some(request) = next_request
+        if let Some(follow_up) = next_request
             && !self.is_story()
         {
             let client = operation.client;
-            let follow_up = Request::FollowUp(request, operation, body.to_static());
-            return self.send_request(client, follow_up);
+            let request = Request::FollowUp {
+                follow_up,
+                first: operation,
+                first_reply: body.to_static(),
+            };
+            return self.send_request(client, request);
         }
         self.complete(now, operation, body)
     }
@@ -154,12 +150,30 @@ impl Engine<'_> {
                 .get_or_insert_with(|| format!("{} {why}", first.node));
             self.replace_client(follow_up.client);
             self.handle_rejected_reply(now, &first, &why, body)?;
-            return self.end_if_final(&first, false);
+            return self.end_if_final(&first, Ending::Failed);
         }
 
         counts.outcomes.ok += 1;
         counts.latency.push(now - follow_up.begun.time);
         self.complete(now, first, first_reply)
+    }
+
+    /// Handles an error in reply to a follow-up. The operation `first` ends with the same error.
+    fn handle_follow_up_error(
+        &mut self,
+        now: Instant,
+        follow_up: &Operation,
+        first: &Operation,
+        body: &Json<'_>,
+    ) -> Result<(), Failure> {
+        let counts = self.counts.of(follow_up.kind);
+        counts.outcomes.failed += 1;
+        counts
+            .error
+            .get_or_insert_with(|| describe_error(&first.node, body));
+
+        self.handle_error(now, first, body)?;
+        self.end_if_final(first, Ending::Failed)
     }
 
     /// Completes an operation once all its requests have succeeded.
@@ -183,9 +197,10 @@ impl Engine<'_> {
                 self.handle_rejected_reply(now, &operation, &why, body)?;
             }
         }
-        self.end_if_final(&operation, true)
+        self.end_if_final(&operation, Ending::Completed)
     }
 
+    /// Counts an operation that has succeeded with the reply `body`, and records it in the history.
     fn record_success(
         &mut self,
         now: Instant,
@@ -193,6 +208,7 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         let client = operation.client;
+        let node = self.clients.node_of(client);
         let counts = self.counts.of(operation.kind);
         counts.outcomes.ok += 1;
         counts.latency.push(now - operation.begun.time);
@@ -201,27 +217,28 @@ impl Engine<'_> {
         if let Some(spread) = &mut self.observations.spread
             && let Some(value) = self.load.added_value(operation)
         {
-            spread.add_value(now, self.clients.node_of(client), value);
+            spread.add_value(now, node, value);
         }
 
+        // If the nodes hold a set of integers, the history also lists those that a read returned.
         let is_set = entry(self.options.workload).has_integer_items;
-        let shown = if is_set {
+        let read_values = if is_set {
             self.load.shown_values(body)
         } else {
             None
         };
-        self.recording.record_success(now, client, shown, |line| {
-            write_operation(operation, line);
-            self.load.write_reply(body, line);
-        })?;
+        self.recording
+            .record_success(now, client, read_values, |line| {
+                write_operation(operation, line);
+                self.load.write_reply(body, line);
+            })?;
 
-        // Built-in nodes already get a snapshot after every message, until they hold too many
-        // values.
-        if self.is_story() && (!self.options.virtual_time || self.observations.is_unpolled) {
-            self.record_snapshot(now, self.clients.node_of(client), body)
-        } else {
-            Ok(())
+        // A story's report shows which values each node holds. Unless the testbed already looks at
+        // them after every message, this reply may be the only chance to see them.
+        if self.is_story() && !self.is_watching() {
+            self.record_snapshot(now, node, body)?;
         }
+        Ok(())
     }
 
     /// Handles a reply that Maelstrom would reject, which leaves the operation's outcome unknown.
@@ -255,14 +272,18 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         let name = &operation.node;
         let kind = operation.kind.name();
+
+        // A reply that is neither an ok nor an error does not say whether the operation happened.
         if type_of(body) != Some("error") {
             self.abandon(operation, Doubt::Reply);
             return self.handle_rejected_reply(now, operation, &wrong_type(kind, body), body);
         }
 
         let code = body.get("code").and_then(Json::as_int);
-        let step = self.count_error(operation, code, body);
+        let stage = self.count_error(operation, code, body);
 
+        // A node may reply with an error. But the testbed's stricter rules require a code, and an
+        // error to a final request leaves the node's state unchecked.
         if code.is_none() {
             self.counts.problems.add_stricter(format!(
                 "{name} replied with an error that has no code: {body}"
@@ -276,7 +297,7 @@ impl Engine<'_> {
         }
 
         self.recording
-            .record_operation(now, operation.client, step, |line| {
+            .record_operation(now, operation.client, stage, |line| {
                 if let Some(code) = code {
                     line.int("code", code);
                 }
@@ -324,6 +345,22 @@ pub(super) fn type_of<'a>(body: &'a Json<'_>) -> Option<&'a str> {
     body.get("type")?.as_str()
 }
 
+/// The type of request that this body acknowledges: `read` for a `read_ok`. `None` if its type does
+/// not end in `_ok`.
+pub(super) fn acknowledged_type<'a>(body: &'a Json<'_>) -> Option<&'a str> {
+    type_of(body)?.strip_suffix("_ok")
+}
+
+/// Fails if Maelstrom would reject this `topology_ok` from `node`.
+fn check_topology_ok(node: usize, body: &Json<'_>) -> Result<(), Failure> {
+    let Some(why) = find_schema_error(body, &[]) else {
+        return Ok(());
+    };
+    let text = format!("{why}: {body}; Maelstrom rejects this and aborts the run");
+    Err(Failure::of(node, text))
+}
+
+/// Describes a reply of the wrong type: `sent the type "echo" where echo_ok was expected`.
 fn wrong_type(kind: &str, body: &Json<'_>) -> String {
     let sent = match body.get("type") {
         None => "a reply without a type".into(),
@@ -364,17 +401,19 @@ fn find_schema_error(body: &Json<'_>, fields: &[&str]) -> Option<String> {
     let kind = type_of(body).unwrap_or("");
     let article = article(kind);
 
-    members.iter().find_map(|(name, value)| match &**name {
-        "type" | "in_reply_to" => None,
-        "msg_id" if is_integer(value) => None,
-        "msg_id" => Some(format!(
-            "sent {article} {kind} whose msg_id, {value}, is not an integer"
-        )),
-        name if fields.contains(&name) => None,
-        name => Some(format!(
-            "sent {article} {kind} with the unexpected field {name} (disallowed-key)"
-        )),
-    })
+    members
+        .iter()
+        .find_map(|(name, value)| match name.as_ref() {
+            "type" | "in_reply_to" => None,
+            "msg_id" if is_integer(value) => None,
+            "msg_id" => Some(format!(
+                "sent {article} {kind} whose msg_id, {value}, is not an integer"
+            )),
+            name if fields.contains(&name) => None,
+            name => Some(format!(
+                "sent {article} {kind} with the unexpected field {name} (disallowed-key)"
+            )),
+        })
 }
 
 pub(super) fn unexpected(body: &Json<'_>, kind: &str) -> String {

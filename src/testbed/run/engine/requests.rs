@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::addresses::{Address, RequestId};
 use super::clients::{Abandoned, Doubt, Request};
 use super::events::Queued;
+use super::faults::Origin;
 use super::inbox::Arrival;
 use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
 use crate::recording::event::Stage;
@@ -18,8 +19,18 @@ use hubcast::time::Instant;
 /// How long to wait for a reply to `stats`, which not every node supports.
 const STATS_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// How an operation's exchange with its node has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// The node replied with the `_ok` type, and any follow-up succeeded.
+    Completed,
+    /// There was an error, a reply of the wrong type, a timeout or a failed follow-up.
+    Failed,
+}
+
 impl Engine<'_> {
-    /// Sends a client's next final request, if there is one.
+    /// Sends a client's next final request, if there is one. The *final* requests come after the
+    /// load, and show the checker the state that the nodes have ended up in.
     pub(super) fn begin_final_request(&mut self, client: usize) -> Result<(), Failure> {
         while let Some(operation) = self
             .load
@@ -39,20 +50,21 @@ impl Engine<'_> {
     pub(super) fn end_final_request(
         &mut self,
         request: &Operation,
-        is_ok: bool,
+        ending: Ending,
     ) -> Result<(), Failure> {
         let client = request.client;
         if let Some(repetition) = self.load.profile().repetition {
             if let Some(next) = self.clients.pause(request, &repetition, self.host.now()) {
                 self.queue.schedule(next, Queued::NextFinalRequest(client));
             }
-        } else if is_ok {
+        } else if ending == Ending::Completed {
             self.begin_final_request(client)?;
         }
         Ok(())
     }
 
-    /// Counts and records an operation that sends no request.
+    /// Counts and records an operation that sends no request, such as a client's deliberate crash.
+    /// It begins and ends at the same moment.
     fn complete_locally(&mut self, client: usize, operation: &Operation) -> Result<(), Failure> {
         self.clients.close_abandoned(client);
 
@@ -61,22 +73,19 @@ impl Engine<'_> {
         let counts = self.counts.of(operation.kind);
         counts.begun += 1;
 
-        let end = match operation.local_end {
-            Some(LocalEnd::Crash) => {
-                counts.outcomes.indeterminate += 1;
-                self.replace_client(client);
-                Stage::Replaced
-            }
-            _ => {
-                counts.outcomes.ok += 1;
-                counts.local += 1;
-                Stage::Ok
-            }
-        };
+        let is_crash = operation.local_end == Some(LocalEnd::Crash);
+        if is_crash {
+            counts.outcomes.indeterminate += 1;
+            self.replace_client(client);
+        } else {
+            counts.outcomes.ok += 1;
+            counts.local += 1;
+        }
 
-        for step in [Stage::Invoke, end] {
+        let end = if is_crash { Stage::Replaced } else { Stage::Ok };
+        for stage in [Stage::Invoke, end] {
             self.recording
-                .record_operation(now, client, step, |line| write_operation(operation, line))?;
+                .record_operation(now, client, stage, |line| write_operation(operation, line))?;
         }
         Ok(())
     }
@@ -94,22 +103,30 @@ impl Engine<'_> {
         let pause = self.clients.draw_pause(self.options);
         self.queue.schedule(due + pause, Queued::NextOperation);
 
-        let client = self.clients.choose(self.options.job, &*self.load);
+        let client = self.clients.choose(self.options.job, self.load.as_ref());
         self.counts.last_op = Some(self.host.now());
-        let is_crash = self.clients.take_due_crash(&*self.load, self.host.now());
-        let operation = if is_crash {
-            Operation {
+        let operation = self.draw_operation(client);
+
+        let needs_request = operation.local_end.is_none();
+        if needs_request {
+            self.send_request(client, Request::Operation(operation))
+        } else {
+            self.complete_locally(client, &operation)
+        }
+    }
+
+    /// Returns the client's next operation. Some workloads crash their clients on purpose, and a
+    /// crash that is due takes the place of a random operation.
+    fn draw_operation(&mut self, client: usize) -> Operation {
+        let now = self.host.now();
+        let is_crash_due = self.clients.take_due_crash(self.load.as_ref(), now);
+        if is_crash_due {
+            return Operation {
                 local_end: Some(LocalEnd::Crash),
                 ..Operation::new(Kind::Crash)
-            }
-        } else {
-            self.load.next_operation(client, &mut self.clients.rng)
-        };
-
-        if operation.local_end.is_some() {
-            return self.complete_locally(client, &operation);
+            };
         }
-        self.send_request(client, Request::Operation(operation))
+        self.load.next_operation(client, &mut self.clients.rng)
     }
 
     /// Begins the operation that was waiting for a free client, if there is one.
@@ -127,62 +144,59 @@ impl Engine<'_> {
         let now = self.host.now();
         let node = self.clients.node_of(client);
 
-        // The checker needs to know who sent an operation, to which node, and when.
-        if let Request::Operation(operation)
-        | Request::FollowUp(operation, ..)
-        | Request::Extra(operation) = &mut request
-        {
-            operation.client = client;
-            operation.node.clone_from(&self.node_ids[node]);
-            // A run with a transcript ends with these reads, so no further requests follow.
-            let is_final = matches!(self.phase, Phase::Final | Phase::Extra);
-            operation.is_final = is_final && !self.has_transcript;
-            operation.begun = self.clients.create_mark(now);
+        if let Some(operation) = request.operation_mut() {
+            self.stamp_operation(now, client, operation);
         }
-
         let id = self.clients.create_id(client, &request);
-        let timeout = match &request {
-            Request::Init => INIT_TIMEOUT,
-            Request::Topology | Request::Extra(_) => CLIENT_TIMEOUT,
-            Request::FollowUp(request, ..) => {
-                self.counts.of(request.kind).begun += 1;
-                self.counts.of(request.kind).timeout
-            }
-            Request::Operation(operation) => self.begin_operation(operation, id.address)?,
-            Request::Stats => STATS_TIMEOUT,
-        };
+        self.count_request(&request, id.address)?;
+
+        let deadline = now + self.timeout_of(&request);
         self.queue
-            .schedule(now + timeout, Queued::ClientTimeout { client, id });
+            .schedule(deadline, Queued::ClientTimeout { client, id });
 
         let line = self.encode_request(id, node, &request);
+        self.clients.begin_request(client, id, request);
+        self.transmit_request(now, node, line)
+    }
+
+    /// Notes in an operation who sends it, to which node, and when. The checker needs all three.
+    fn stamp_operation(&mut self, now: Instant, client: usize, operation: &mut Operation) {
+        let node = self.clients.node_of(client);
+        operation.client = client;
+        operation.node.clone_from(&self.node_ids[node]);
+        operation.begun = self.clients.create_mark(now);
+
+        // The reply to an operation that is marked as final makes its client send the next final
+        // request. A run with a transcript must end after one read per node, so it marks none.
+        let is_after_load = matches!(self.phase, Phase::Final | Phase::Extra);
+        operation.is_final = is_after_load && !self.has_transcript;
+    }
+
+    /// Counts a request from `src`, and the operation that it may begin.
+    fn count_request(&mut self, request: &Request, src: Address) -> Result<(), Failure> {
+        match request {
+            Request::Operation(operation) => self.begin_operation(operation, src)?,
+            Request::FollowUp { follow_up, .. } => self.counts.of(follow_up.kind).begun += 1,
+            Request::Init | Request::Topology | Request::Extra(_) | Request::Stats => {}
+        }
+
         let is_maelstrom_request = !matches!(request, Request::Extra(_) | Request::Stats);
         if is_maelstrom_request {
             self.counts.client_messages += 1;
         }
-        self.clients.begin_request(client, id, request);
-
-        self.recording
-            .record_send(now, self.transport.next_id(), &line)?;
-        self.log_send(now, &line);
-        if self.options.has_quirks() {
-            return self.put_in_inbox(now, node, now, Arrival::Request(line));
-        }
-        self.deliver_line(now, node, None, line)
+        Ok(())
     }
 
-    /// Counts and records the start of an operation. Returns how long its client will wait.
-    fn begin_operation(
-        &mut self,
-        operation: &Operation,
-        src: Address,
-    ) -> Result<Duration, Failure> {
+    /// Counts and records the start of an operation, and tells the workload.
+    fn begin_operation(&mut self, operation: &Operation, src: Address) -> Result<(), Failure> {
         let client = operation.client;
         self.clients.close_abandoned(client);
 
+        let has_new_address = src != Address(client);
         self.recording
             .record_operation(operation.begun.time, client, Stage::Invoke, |line| {
                 write_operation(operation, line);
-                if src != Address(client) {
+                if has_new_address {
                     line.text("src", &src.to_string());
                 }
             })?;
@@ -190,11 +204,38 @@ impl Engine<'_> {
         self.load.handle_begin(operation);
         self.counts.ops += 1;
         self.counts.of(operation.kind).begun += 1;
+        Ok(())
+    }
 
-        Ok(match self.phase {
-            Phase::Final => CLIENT_TIMEOUT,
-            _ => self.counts.of(operation.kind).timeout,
-        })
+    /// How long a client waits for the reply to this request.
+    fn timeout_of(&mut self, request: &Request) -> Duration {
+        match request {
+            Request::Init => INIT_TIMEOUT,
+            Request::Topology | Request::Extra(_) => CLIENT_TIMEOUT,
+            Request::Operation(_) if self.phase == Phase::Final => CLIENT_TIMEOUT,
+            Request::Operation(operation) => self.counts.of(operation.kind).timeout,
+            Request::FollowUp { follow_up, .. } => self.counts.of(follow_up.kind).timeout,
+            Request::Stats => STATS_TIMEOUT,
+        }
+    }
+
+    /// Records a client's request and passes it to `node`. The network adds no latency to it.
+    fn transmit_request(
+        &mut self,
+        now: Instant,
+        node: usize,
+        line: Vec<u8>,
+    ) -> Result<(), Failure> {
+        let id = self.transport.next_id();
+        self.recording.record_send(now, id, &line)?;
+        self.log_send(now, &line);
+
+        // In Maelstrom it is due at once too, but may be stuck in the node's inbox for a while.
+        if self.options.has_quirks() {
+            let due = now;
+            return self.put_in_inbox(now, node, due, Arrival::Request(line));
+        }
+        self.deliver_line(now, node, Origin::Client, line)
     }
 
     pub(super) fn encode_request(&self, id: RequestId, node: usize, request: &Request) -> Vec<u8> {
@@ -204,9 +245,10 @@ impl Engine<'_> {
             match request {
                 Request::Init => cluster::write_names(body, node, &self.node_ids),
                 Request::Topology => self.write_topology(body),
-                Request::Operation(operation)
-                | Request::FollowUp(operation, ..)
-                | Request::Extra(operation) => write_fields(&operation.fields, body),
+                Request::Operation(operation) | Request::Extra(operation) => {
+                    write_fields(&operation.fields, body);
+                }
+                Request::FollowUp { follow_up, .. } => write_fields(&follow_up.fields, body),
                 Request::Stats => {}
             }
         })
@@ -230,7 +272,8 @@ impl Engine<'_> {
         });
     }
 
-    /// Times out a request, unless it has already completed.
+    /// Times out a request, unless it has already completed. The timeout of `init` or `topology`
+    /// aborts the run.
     pub(super) fn handle_client_timeout(
         &mut self,
         now: Instant,
@@ -242,21 +285,25 @@ impl Engine<'_> {
         };
         let node = self.clients.node_of(client);
         let kind = request.kind();
+        // If the node did reply, but say with the wrong `in_reply_to`, this sentence tells how.
         let unmatched = self.clients[client].unmatched.take();
 
         match request {
             Request::Operation(operation) => {
-                // The node may have taken it for a duplicate, which `probe.rs` tests after the run.
-                if id.msg_id == 1 && unmatched.is_none() && !self.is_story() {
-                    self.clients
-                        .first_requests
-                        .ignored
-                        .insert(node, operation.clone());
+                // `init` had `msg_id` 1 too, so the node may have taken this request for a
+                // duplicate. `probe.rs` tests that after the run.
+                let is_ignored_first_request = id.msg_id == 1 && unmatched.is_none();
+                if is_ignored_first_request && !self.is_story() {
+                    let ignored = &mut self.clients.first_requests.ignored;
+                    ignored.insert(node, operation.clone());
                 }
                 self.time_out_operation(now, &operation, kind, unmatched)
             }
-            Request::FollowUp(request, first, _) => {
-                self.counts.of(request.kind).outcomes.indeterminate += 1;
+            // The operation that a follow-up belongs to times out with it.
+            Request::FollowUp {
+                follow_up, first, ..
+            } => {
+                self.counts.of(follow_up.kind).outcomes.indeterminate += 1;
                 self.time_out_operation(now, &first, kind, unmatched)
             }
             Request::Extra(_) => {
@@ -269,7 +316,8 @@ impl Engine<'_> {
         }
     }
 
-    /// Ends an operation whose request of type `kind` got no reply, or only an `unmatched` one.
+    /// Ends an operation whose request of type `kind` has timed out, which frees its client.
+    /// `unmatched` describes a reply that came, but could not be matched to the request.
     fn time_out_operation(
         &mut self,
         now: Instant,
@@ -279,16 +327,38 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         let client = operation.client;
         let node = self.clients.node_of(client);
+        let is_final = self.phase == Phase::Final;
+
         self.counts.timeouts.push(Timeout {
             node,
             period: operation.begun.time..now,
-            is_final: self.phase == Phase::Final,
+            is_final,
         });
+        self.count_timeout(operation, unmatched.as_deref());
 
+        // Without its final reply, a node's state goes unchecked. That is a problem in itself.
+        if is_final {
+            let likely_reason = match unmatched {
+                Some(reply) => format!(": {reply}"),
+                None => self.host.partial_line(node),
+            };
+            self.note_final_timeout(node, kind, &likely_reason);
+        }
+        self.recording
+            .record_operation(now, client, Stage::Timeout, |_| ())?;
+
+        if is_final {
+            self.end_final_request(operation, Ending::Failed)?;
+        }
+        self.begin_waiting_operation()
+    }
+
+    /// Counts the outcome of an operation that has timed out, and abandons it if that is unknown.
+    fn count_timeout(&mut self, operation: &Operation, unmatched: Option<&str>) {
         let counts = self.counts.of(operation.kind);
         counts.timeouts += 1;
         if counts.unmatched.is_none() {
-            counts.unmatched.clone_from(&unmatched);
+            counts.unmatched = unmatched.map(String::from);
         }
 
         // The request may still take effect, which only matters if it changes something.
@@ -298,22 +368,9 @@ impl Engine<'_> {
             counts.outcomes.indeterminate += 1;
             self.abandon(operation, Doubt::Timeout);
         }
-
-        if self.phase == Phase::Final {
-            let detail = match unmatched {
-                Some(reply) => format!(": {reply}"),
-                None => self.host.partial_line(node),
-            };
-            self.note_final_timeout(node, kind, &detail);
-        }
-        self.recording
-            .record_operation(now, client, Stage::Timeout, |_| ())?;
-        if self.phase == Phase::Final {
-            self.end_final_request(operation, false)?;
-        }
-        self.begin_waiting_operation()
     }
 
+    /// Notes the problem "n0 did not reply to its final read within 5 s", followed by `detail`.
     fn note_final_timeout(&mut self, node: usize, kind: &str, detail: &str) {
         let name = &self.node_ids[node];
         let time = CLIENT_TIMEOUT.as_secs();

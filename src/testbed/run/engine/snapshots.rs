@@ -44,7 +44,7 @@ impl Engine<'_> {
     }
 
     /// Whether the nodes are built in, and their values are still recorded after every message.
-    fn is_watching(&self) -> bool {
+    pub(super) fn is_watching(&self) -> bool {
         self.is_story() && self.options.virtual_time && !self.observations.is_unpolled
     }
 
@@ -73,16 +73,21 @@ impl Engine<'_> {
     pub(super) fn poll(&mut self, now: Instant) -> Result<(), Failure> {
         self.queue.schedule(now + POLL_INTERVAL, Queued::Poll);
         for node in 0..self.node_ids.len() {
-            let sent = self.observations.open_polls.get(&node);
-            let is_due = sent.is_none_or(|&sent| {
-                now >= sent + CLIENT_TIMEOUT || !self.faults.slots[node].was_up_since(sent)
-            });
-            if is_due && self.faults.is_up(node) {
+            if self.faults.is_up(node) && !self.is_poll_outstanding(now, node) {
                 self.observations.open_polls.insert(node, now);
                 self.request_snapshot(node)?;
             }
         }
         Ok(())
+    }
+
+    /// Whether a reply to the node's last poll is still expected: the poll has not timed out, and
+    /// the node has been up ever since.
+    fn is_poll_outstanding(&self, now: Instant, node: usize) -> bool {
+        let Some(&sent) = self.observations.open_polls.get(&node) else {
+            return false;
+        };
+        now < sent + CLIENT_TIMEOUT && self.faults.slots[node].was_up_since(sent)
     }
 
     fn request_snapshot(&mut self, node: usize) -> Result<(), Failure> {

@@ -18,12 +18,18 @@ impl Engine<'_> {
         at: Duration,
         action: Action,
     ) -> Result<(), Failure> {
+        // This is all that a `lose` needs: `effects` drops its message when that is sent.
         let nodes = self.node_ids.len();
         self.transport.effects.add(at, &action, nodes);
+
+        // A step with a target is a client's request to that node, such as `read`.
         if let Some(node) = action.target_node() {
             let client = self.find_free_client(node).map_err(Failure::new)?;
             return self.send_step(client, &action);
         }
+
+        // The other steps begin or end faults. Each is labelled with the kind of random fault that
+        // it resembles, such as "one" for a fault that hits one node.
         match action {
             Action::Cut(..) => self.change_cuts(now, Kind::OneWay, &action),
             Action::Isolate(_)

@@ -18,6 +18,8 @@ impl Engine<'_> {
         if self.awake_at - before < SUSPENSION {
             return;
         }
+
+        // A long gap may also be an ordinary wait, so only the measured suspensions in it count.
         let mut stalls = self.host.stalls();
         stalls.retain(|stall| stall.end > before);
         self.awake_at = self.host.now();

@@ -47,9 +47,13 @@ pub struct Transport {
 }
 
 impl Transport {
+    /// Creates an idle network between the run's nodes and Maelstrom's services.
     pub fn new(options: &Options) -> Transport {
         let mut names = options.node_ids();
         names.extend(services::NAMES.map(String::from));
+
+        // A run may imitate two quirks of Maelstrom's services: `seq-kv` can show a node an older
+        // state than before, and the replicas of `lww-kv` never converge.
         let mut services = Services::new(options.seed);
         if options.has_quirks() {
             services.disable_monotonic_reads();
@@ -57,6 +61,7 @@ impl Transport {
         if options.has_all_quirks() {
             services.disable_merging();
         }
+
         Transport {
             network: Network::new(names.len(), options.network, options.seed),
             services,
@@ -96,6 +101,11 @@ impl Transport {
     /// The last message's `id` in the recording.
     pub fn last_id(&self) -> u64 {
         self.last_id
+    }
+
+    /// The `id` that the next message will get in the recording.
+    pub fn upcoming_id(&self) -> u64 {
+        self.last_id + 1
     }
 
     /// Assigns the next message its `id` in the recording.
@@ -163,27 +173,37 @@ impl Transport {
                 counts.busiest_node = counts.busiest_node.max(self.message_counts[server]);
             }
         }
-        let server = &mut counts.server;
-        server.total += 1;
+
+        let messages = &mut counts.server;
+        messages.total += 1;
         match type_of(body) {
-            Some("ack") => server.ack += 1,
-            Some("sync") => server.sync += 1,
+            Some("ack") => messages.ack += 1,
+            Some("sync") => messages.sync += 1,
             Some("delta") => {
-                server.delta += 1;
-                let values = body.get("values").and_then(Json::as_array).unwrap_or(&[]);
-                // Another program's `delta` may have different fields.
-                let offset = body.get("offset").and_then(Json::as_int);
-                if let Some(Ok(offset)) = offset.map(u64::try_from) {
-                    let highest_end = self.stream_ends.entry((src, dest)).or_default();
-                    let end = offset.saturating_add(values.len() as u64);
-                    // The star's acks are deltas without values.
-                    let is_retransmission = !values.is_empty() && end <= *highest_end;
-                    server.retransmitted += u64::from(is_retransmission);
-                    *highest_end = (*highest_end).max(end);
-                }
+                messages.delta += 1;
+                let is_retransmission = self.track_stream(src, dest, body);
+                messages.retransmitted += u64::from(is_retransmission);
             }
             // Other programs' message types count only towards the total.
             _ => {}
         }
+    }
+
+    /// Notes how far a `delta` reaches in the numbered stream of values from `src` to `dest`.
+    /// Returns whether it is a retransmission, which means that none of its values is new.
+    fn track_stream(&mut self, src: usize, dest: usize, delta: &Json<'_>) -> bool {
+        // Another program's `delta` may have different fields.
+        let offset = delta.get("offset").and_then(Json::as_int);
+        let Some(Ok(offset)) = offset.map(u64::try_from) else {
+            return false;
+        };
+        let values = delta.get("values").and_then(Json::as_array).unwrap_or(&[]);
+        let end = offset.saturating_add(values.len() as u64);
+
+        let highest_end = self.stream_ends.entry((src, dest)).or_default();
+        // The star's acks are deltas without values.
+        let is_retransmission = !values.is_empty() && end <= *highest_end;
+        *highest_end = (*highest_end).max(end);
+        is_retransmission
     }
 }

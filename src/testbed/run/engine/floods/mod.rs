@@ -7,6 +7,11 @@
 //!
 //! On a busy machine, a loop may be slower than a timer, and shows only in the order of its copies.
 //! A timer can imitate that order, so such a flood counts only if requests time out during it.
+//!
+//! *Copies* are messages that differ only in their IDs. A *streak* is a run of copies of a request
+//! on a link that has already carried a newer request of that type: in `A B A A A`, the last three.
+//! A timer sends the newest state, or each pending message in turn, so it rarely causes streaks. A
+//! message that multiplies as it goes round a loop crowds out the newer ones, and causes many.
 
 mod content;
 #[cfg(test)]
@@ -97,6 +102,13 @@ struct Sequence {
     with_streaks: u64,
 }
 
+/// A flood, and the message and link on which it first showed.
+#[derive(Debug)]
+struct Found {
+    key: Key,
+    flood: Flood,
+}
+
 /// Counts the copies of each message between servers.
 #[derive(Debug, Default)]
 pub struct Floods {
@@ -113,9 +125,9 @@ pub struct Floods {
     /// How many copies were sent to a server over intact links, by fingerprint and server.
     incoming: BTreeMap<(u64, usize), u64>,
     /// The first flood that no timer explains.
-    proven: Option<(Key, Flood)>,
+    proven: Option<Found>,
     /// The first message that came back and seemed to multiply.
-    suspected: Option<(Key, Flood)>,
+    suspected: Option<Found>,
 }
 
 impl Floods {
@@ -129,10 +141,11 @@ impl Floods {
         }
     }
 
-    /// The flood to report for a run with these `timeouts`.
+    /// The flood to report for a run with these `timeouts`. One that may have caused a timeout
+    /// comes first. A flood that did no harm is reported only if it is proven.
     pub fn find(&self, timeouts: &[Timeout]) -> Option<&Flood> {
-        let [proven, suspected] =
-            [&self.proven, &self.suspected].map(|it| it.as_ref().map(|(_, flood)| flood));
+        let proven = self.proven.as_ref().map(|found| &found.flood);
+        let suspected = self.suspected.as_ref().map(|found| &found.flood);
         let did_harm = |flood: &&Flood| timeouts.iter().any(|it| flood.may_delay(&it.period));
 
         proven
@@ -141,7 +154,8 @@ impl Floods {
             .or(proven)
     }
 
-    /// Counts a message. The clients have begun `operations` so far.
+    /// Counts a message, and checks whether it starts or continues a flood. The clients have begun
+    /// `operations` so far, and each of those may explain one copy.
     pub fn add(&mut self, sent: Sent<'_>, operations: u64) {
         // A node may drive its own work with messages to itself.
         if sent.src == sent.dest {
@@ -155,20 +169,19 @@ impl Floods {
             dest: sent.dest,
         };
         let copies = self.count(key, sent, &content);
-        for (found, flood) in self.proven.iter_mut().chain(&mut self.suspected) {
-            flood.copies += u64::from(*found == key);
-        }
 
-        // A correct node may spin on a lock in a service while its holder is slow.
-        let is_exempt = sent.dest >= self.nodes || !content.has_data;
-        if content.purpose == Purpose::Request && is_exempt {
+        // Repeating a request proves nothing if it goes to a service, where a correct node may spin
+        // on a lock whose holder is slow, or if it has no data, since all heartbeats look alike.
+        let may_repeat = self.is_service(sent.dest) || !content.has_data;
+        if content.purpose == Purpose::Request && may_repeat {
             return;
         }
 
+        // Each tick of the fastest timer may explain one copy too. Far more copies prove a flood.
         let ticks = sent.at.as_micros() / FASTEST_TIMER.as_micros() as u64;
         let pattern = match content.purpose {
+            // Only a request explains an error, but a node may reuse a reply's type for its gossip.
             Purpose::Error => self.find_bounce(key, copies, 0),
-            // A node may reuse a reply's type for its gossip.
             Purpose::Reply => self.find_bounce(key, copies, operations + ticks),
             Purpose::Request => self.find_excess(key, copies, operations, ticks),
         };
@@ -177,19 +190,23 @@ impl Floods {
             self.proven = Some(self.extend_flood(known, pattern, key, sent));
         }
 
-        if copies.is_multiplying && copies.count >= operations && self.comes_back(key, copies) {
+        // A slow loop shows only in its streaks, which are just grounds for suspicion.
+        let may_be_slow_loop =
+            copies.is_multiplying && copies.count >= operations && self.comes_back(key, copies);
+        if may_be_slow_loop {
             let known = self.suspected.take();
             self.suspected = Some(self.extend_flood(known, Pattern::Loop, key, sent));
         }
     }
 
-    /// Updates the counts, and returns those for this message.
+    /// Adds a message to all counts, and returns those of its own copies.
     fn count(&mut self, key: Key, sent: Sent<'_>, content: &Content) -> Copies {
         if self.copies.len() >= MAX_TRACKED {
             self.copies.clear();
             self.incoming.clear();
             self.sequences.clear();
         }
+        self.count_traffic(key, sent, content.purpose);
 
         let copies = self.copies.entry(key).or_insert(Copies {
             first: sent.id,
@@ -199,35 +216,48 @@ impl Floods {
             is_multiplying: false,
         });
         copies.count += 1;
-        *self
-            .incoming
-            .entry((key.fingerprint, key.dest))
-            .or_default() += u64::from(!sent.is_cut_off);
 
-        let link = self.links.entry((key.src, key.dest)).or_default();
-        if content.purpose != Purpose::Request {
-            link.replies += 1;
-            return *copies;
+        // Look for streaks, except across a partition, where retries may come in any order.
+        if content.purpose == Purpose::Request && !sent.is_cut_off {
+            let type_on_link = Key {
+                fingerprint: content.kind,
+                ..key
+            };
+            let sequence = self.sequences.entry(type_on_link).or_default();
+            sequence.add_request(key.fingerprint, copies);
+
+            // Many streaks suggest a loop. But a timer also keeps returning to one old message, the
+            // one that says "nothing new", so that is excused if no other message has as many.
+            let may_be_from_timer =
+                || sequence.with_streaks <= 1 && may_be_idle(sent.body, self.is_zero_data);
+            copies.is_multiplying = copies.streaks >= MIN_STREAKS && !may_be_from_timer();
         }
-        link.requests += 1;
-
-        // Retries across a partition may come in any order.
-        if sent.is_cut_off {
-            return *copies;
-        }
-
-        let kind = Key {
-            fingerprint: content.kind,
-            ..key
-        };
-        let sequence = self.sequences.entry(kind).or_default();
-        sequence.add_request(key.fingerprint, copies);
-
-        // A timer sends the newest state, or each pending message in turn. The only old message that
-        // it may keep returning to is the one for "nothing new".
-        copies.is_multiplying = copies.streaks >= MIN_STREAKS
-            && (sequence.with_streaks > 1 || !may_be_idle(sent.body, self.is_zero_data));
         *copies
+    }
+
+    /// Counts a message for its link, for its destination, and for any flood that it is a copy in.
+    fn count_traffic(&mut self, key: Key, sent: Sent<'_>, purpose: Purpose) {
+        let link = self.links.entry((key.src, key.dest)).or_default();
+        match purpose {
+            Purpose::Request => link.requests += 1,
+            Purpose::Reply | Purpose::Error => link.replies += 1,
+        }
+
+        let at_dest = (key.fingerprint, key.dest);
+        let incoming = self.incoming.entry(at_dest).or_default();
+        if !sent.is_cut_off {
+            *incoming += 1;
+        }
+
+        for found in self.proven.iter_mut().chain(&mut self.suspected) {
+            if found.key == key {
+                found.flood.copies += 1;
+            }
+        }
+    }
+
+    fn is_service(&self, server: usize) -> bool {
+        server >= self.nodes
     }
 
     fn link(&self, src: usize, dest: usize) -> Link {
@@ -241,7 +271,7 @@ impl Floods {
         let back = self.link(key.dest, key.src);
         let explained = REPLIES_PER_REQUEST * (out.requests + back.requests) + excused;
         // A service replies to everything.
-        let is_mutual = key.dest >= self.nodes || back.replies * 2 >= copies.count;
+        let is_mutual = self.is_service(key.dest) || back.replies * 2 >= copies.count;
 
         (is_mutual && copies.count > FREE_COPIES + explained).then_some(Pattern::Bounce)
     }
@@ -275,14 +305,14 @@ impl Floods {
     /// Extends the `known` flood until this message, or starts one.
     fn extend_flood(
         &self,
-        known: Option<(Key, Flood)>,
+        known: Option<Found>,
         pattern: Pattern,
         key: Key,
         sent: Sent<'_>,
-    ) -> (Key, Flood) {
-        if let Some((key, mut flood)) = known {
-            flood.period.end = sent.at;
-            return (key, flood);
+    ) -> Found {
+        if let Some(mut found) = known {
+            found.flood.period.end = sent.at;
+            return found;
         }
 
         let copies = self.copies[&key];
@@ -295,7 +325,7 @@ impl Floods {
             copies: copies.count,
             period: copies.since..sent.at,
         };
-        (key, flood)
+        Found { key, flood }
     }
 }
 
@@ -310,7 +340,8 @@ impl Sequence {
         }
         self.in_a_row += 1;
 
-        if self.in_a_row == STREAK && copies.first < self.newest {
+        let is_outdated = copies.first < self.newest;
+        if self.in_a_row == STREAK && is_outdated {
             copies.streaks += 1;
             if copies.streaks == MIN_STREAKS {
                 self.with_streaks += 1;
