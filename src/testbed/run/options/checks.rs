@@ -33,33 +33,21 @@ impl Options {
     ///
     /// [`UsageError`] for an unknown option, a missing or bad value, or contradictory options.
     pub fn with(mut self, args: &[String]) -> Result<Options, UsageError> {
-        let mut nodes = NodeNaming::default();
+        // Set the run's own options, and collect those that are meant for the nodes.
+        let mut naming = NodeNaming::default();
         let mut node_options = Vec::new();
-        let (mut words, trailing) = args::parse_with_words(&accepted(), args, |arg| {
-            if args::find_option(OPTIONS, arg.name).is_some() {
-                return self.set(arg, &mut nodes);
+        let (positional, after_dashes) = args::parse_with_words(&accepted(), args, |arg| {
+            let is_run_option = args::find_option(OPTIONS, arg.name).is_some();
+            if is_run_option {
+                return self.set(arg, &mut naming);
             }
             node_options.extend([arg.name, arg.value].map(String::from));
             Ok(())
         })?;
-        nodes.apply(&mut self)?;
+        naming.apply(&mut self)?;
+        self.set_node_args(&positional, &node_options, after_dashes)?;
 
-        // Whatever is not a run option goes to the nodes, but hubcast takes only options.
-        if self.nodes.bin.is_none()
-            && let Some(word) = words.first()
-        {
-            return Err(args::unexpected_word(OPTIONS, word));
-        }
-        self.nodes.args = [&words, &node_options, trailing].concat();
-        if self.nodes.bin.is_none() {
-            // Other code looks up hubcast's options by name.
-            self.nodes.args = split_attached_values(&self.nodes.args);
-        } else {
-            // Another program may not recognise these, so tell the user they were passed on.
-            words.extend(node_options);
-        }
-        self.nodes.words = words;
-
+        // If a workload's clients work in groups, each node gets one group by default.
         if let Some(group) = workloads::entry(self.workload).group
             && !self.load.has_concurrency
         {
@@ -71,6 +59,34 @@ impl Options {
         self.check_clients()?;
         self.check_node_args()?;
         Ok(self)
+    }
+
+    /// Passes on to the nodes whatever is not a run option: the `positional` arguments, the options
+    /// that the testbed knows as hubcast's, and everything after `--`.
+    fn set_node_args(
+        &mut self,
+        positional: &[String],
+        node_options: &[String],
+        after_dashes: &[String],
+    ) -> Result<(), UsageError> {
+        let all = [positional, node_options, after_dashes].concat();
+
+        let is_other_program = self.nodes.bin.is_some();
+        if is_other_program {
+            self.nodes.args = all;
+            // It may not recognise these, so the user is told that they were passed on.
+            self.nodes.words = [positional, node_options].concat();
+            return Ok(());
+        }
+
+        // hubcast takes only options.
+        if let Some(word) = positional.first() {
+            return Err(args::unexpected_word(OPTIONS, word));
+        }
+        // Other code looks up hubcast's options by name.
+        self.nodes.args = split_attached_values(&all);
+        self.nodes.words.clear();
+        Ok(())
     }
 
     /// Checks the options that require either real or virtual time.
@@ -101,6 +117,7 @@ impl Options {
         Ok(())
     }
 
+    /// Rejects `--volatile` and `--nemesis-kind` if the run has no faults that they fit.
     fn check_faults(&self) -> Result<(), UsageError> {
         if self.nodes.volatile && !self.may_kill_nodes() {
             return reject(
@@ -114,21 +131,22 @@ impl Options {
         if self.faults.types.is_empty() {
             return reject("--nemesis-kind is for runs with a --nemesis");
         }
-        match self
-            .faults
-            .types
-            .iter()
-            .find(|fault_type| !fault_type.kinds().contains(&kind))
-        {
-            Some(fault_type) => reject(format!(
-                "--nemesis-kind takes {} for {}, not '{kind}'",
-                fault_type.kinds().join(", "),
-                fault_type.name()
-            )),
-            None => Ok(()),
+
+        // The kind applies to every fault, so each enabled type of fault must have it.
+        for fault_type in &self.faults.types {
+            let kinds = fault_type.kinds();
+            if !kinds.contains(&kind) {
+                return reject(format!(
+                    "--nemesis-kind takes {} for {}, not '{kind}'",
+                    kinds.join(", "),
+                    fault_type.name()
+                ));
+            }
         }
+        Ok(())
     }
 
+    /// If the workload's clients work in groups, checks that every node gets whole groups.
     fn check_clients(&self) -> Result<(), UsageError> {
         let concurrency = self.load.concurrency.name();
         if let Some(Group { clients, reason }) = workloads::entry(self.workload).group

@@ -64,43 +64,68 @@ impl Options {
         forced.unwrap_or_else(|| tree::default_hubs(self.nodes.count))
     }
 
-    /// Returns `None` for programs other than hubcast.
+    /// Returns the time within which hubcast aims to get each value to all nodes, and the limits
+    /// that the run checks for it. `None` for programs other than hubcast.
     pub fn latency_target(&self) -> Option<LatencyTarget> {
         if self.nodes.bin.is_some() {
             return None;
         }
-        let config = node_config(&self.nodes.args).ok()?;
-        // A leaf-to-leaf path crosses the root, plus two more hubs if there are several.
-        let hops = match self.hubs().min(self.nodes.count) {
-            1 => self.nodes.count.min(3) as u32 - 1,
+        let within = node_config(&self.nodes.args).ok()?.within;
+        let network = self.network.latency * self.longest_path();
+
+        // Messages from all other nodes may reach one inbox at once, and have to queue there.
+        let inbox_delay = self.network.service * (self.nodes.count as u32 - 1);
+        let tolerance = inbox_delay + self.scheduling_margin();
+
+        let first_batch = Duration::from_millis(within.as_millis() as u64 / FIRST_BATCH_DIVISOR);
+        let within_at_first = within.max(network + first_batch);
+
+        let is_checked = self.is_target_checked(within);
+        Some(LatencyTarget {
+            within,
+            network,
+            allowed: is_checked.then_some(within + tolerance),
+            allowed_at_first: is_checked.then_some(within_at_first + tolerance),
+        })
+    }
+
+    /// How many hops a value takes at most on its way through hubcast's tree.
+    fn longest_path(&self) -> u32 {
+        let hubs = self.hubs().min(self.nodes.count);
+        match (hubs, self.nodes.count) {
+            (1, 1) => 0,
+            (1, 2) => 1,
+            // From a leaf to the hub, and on to another leaf.
+            (1, _) => 2,
+            // From a leaf to its hub, to the root, to another hub and to its leaf.
             _ => 4,
-        };
-        let (within, network) = (config.within, self.network.latency * hops);
+        }
+    }
+
+    /// Whether the run holds hubcast to this latency `target`. Only `efficient` does, and only on a
+    /// network that makes it possible. The real Maelstrom's threads can lag too much for it.
+    fn is_target_checked(&self, target: Duration) -> bool {
         let is_steady = self.network.latency_dist == Distribution::Constant
             && self.network.loss == 0.0
             && self.network.duplicate == 0.0
             && self.faults.stall.is_zero()
             && self.faults.types.is_empty();
-        // Real processes run a little late. (Maelstrom's threads can lag even more.)
-        let scheduling_margin = if self.virtual_time {
+
+        let is_fast_enough = match self.longest_path() {
+            0 => true,
+            // Even two nodes expect a reply within the target, although a value takes only one hop.
+            hops => target >= self.network.latency * hops.max(2) + self.scheduling_margin(),
+        };
+
+        self.job == Job::Efficient && !self.maelstrom && is_steady && is_fast_enough
+    }
+
+    /// How late the nodes may run just because they are real processes.
+    fn scheduling_margin(&self) -> Duration {
+        if self.virtual_time {
             Duration::ZERO
         } else {
             stalls::MARGIN
-        };
-        // Even two nodes expect a reply within the target, although a value takes only one hop.
-        let round_trip = network * if hops == 1 { 2 } else { 1 };
-        let is_fast = hops == 0 || within >= round_trip + scheduling_margin;
-        let is_checked = self.job == Job::Efficient && is_steady && !self.maelstrom && is_fast;
-        // Messages from all other nodes may hit one inbox at the same time.
-        let inbox = self.network.service * (self.nodes.count as u32 - 1);
-        let initial_batch_delay =
-            Duration::from_millis(within.as_millis() as u64 / FIRST_BATCH_DIVISOR);
-        Some(LatencyTarget {
-            within,
-            network,
-            allowed: is_checked.then_some(within + inbox + scheduling_margin),
-            allowed_at_first: is_checked
-                .then_some(within.max(network + initial_batch_delay) + inbox + scheduling_margin),
-        })
+        }
     }
 }

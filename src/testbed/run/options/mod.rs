@@ -113,7 +113,8 @@ pub struct Options {
 }
 
 impl Options {
-    /// Uses Maelstrom's defaults for [`Job::Test`], and the 3d and 3e settings otherwise.
+    /// Returns a job's default options. [`Job::Test`] has Maelstrom's: five nodes, `n1` to `n5`,
+    /// and no latency. The others have those of challenges 3d and 3e: 25 nodes and 100 ms.
     pub fn new(job: Job) -> Options {
         let is_test = job == Job::Test;
         Options {
@@ -136,6 +137,7 @@ impl Options {
                 ..NodeOptions::default()
             },
             rules: RuleOptions {
+                // In `efficient` no node is cut off, so every operation should succeed.
                 availability: if job == Job::Efficient { 1.0 } else { 0.0 },
                 ..RuleOptions::default()
             },

@@ -56,7 +56,9 @@ pub const OPTIONS: &[Spec] = &[
 ];
 
 impl Options {
-    /// Sets one option. Node naming options are collected in `nodes`.
+    /// Sets one option. The numbers below are the lowest and highest values that each accepts.
+    ///
+    /// The options that name the nodes affect each other, so they are only collected in `nodes`.
     pub(super) fn set(&mut self, arg: Arg<'_>, nodes: &mut NodeNaming) -> Result<(), UsageError> {
         match arg.name {
             "-w" => self.workload = arg.one_of(Name::ALL)?,
@@ -106,7 +108,7 @@ impl Options {
             "--stall-every" => self.faults.stall_every = arg.seconds(0.001)?,
             "--volatile" => self.nodes.volatile = true,
 
-            // How the run is executed and judged.
+            // How the run is executed and checked.
             "--availability" => self.rules.availability = parse_availability(arg)?,
             "--consistency-models" => self.rules.consistency = Some(Consistency::parse(arg.value)?),
             "--quiet" => self.load.quiet = arg.seconds(0.0)?,
