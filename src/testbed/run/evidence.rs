@@ -15,7 +15,8 @@ use crate::workloads::{FindingKind, Role};
 /// The fraction of broadcasts that may vanish before the message count becomes misleading.
 const MAX_DROPPED: f64 = 0.01;
 
-/// Fails a valid run that proves too little. Commands that keep Maelstrom's verdict only warn.
+/// Fails a valid run that has *gaps* in its evidence, such as a node that never replied to a final
+/// read. Commands that keep Maelstrom's verdict only warn of them.
 pub fn require(result: &mut RunResult) {
     let options = &result.options;
     // A story states its own expectations.
@@ -23,79 +24,102 @@ pub fn require(result: &mut RunResult) {
         return;
     }
 
-    let of_kind = |kind| move |text| Finding::new(kind, text);
-    let mut gaps = result.counts.unread_nodes.clone();
-    gaps.extend(missing_final_reads(result).map(of_kind(FindingKind::NoFinalReply)));
-    gaps.extend(too_few_successes(result));
-    gaps.extend(dropped_broadcasts(result).map(of_kind(FindingKind::FewSuccesses)));
-    // Weak consistency models allow nodes that never talk.
-    gaps.extend(find_silence(options, &result.counts));
-    gaps.extend(missing_kills(result).map(of_kind(FindingKind::Unchecked)));
-    if matches!(options.job, Job::Test | Job::Workload) && !options.rules.strict {
-        result
-            .verdict
-            .warnings
-            .extend(gaps.into_iter().map(|gap| gap.text));
+    let mut gaps = find_gaps(result);
+    let keeps_maelstroms_verdict =
+        matches!(options.job, Job::Test | Job::Workload) && !options.rules.strict;
+    if keeps_maelstroms_verdict {
+        let texts = gaps.into_iter().map(|gap| gap.text);
+        result.verdict.warnings.extend(texts);
         return;
     }
 
-    let skipped_checks = std::mem::take(&mut result.verdict.warnings);
-    gaps.extend(
-        skipped_checks
-            .into_iter()
-            .map(of_kind(FindingKind::Unchecked)),
-    );
+    // The checker warns of each check that it had to skip, and here that is a gap too.
+    for skipped_check in std::mem::take(&mut result.verdict.warnings) {
+        gaps.push(Finding::new(FindingKind::Unchecked, skipped_check));
+    }
+
+    // A flood of messages is only a warning, unless it has cost replies. Then it fails even a run
+    // that has no other gap.
     if gaps.is_empty() && result.counts.timeouts_in_flood() > 0 {
         let text = "requests timed out during a flood";
         gaps.push(Finding::new(FindingKind::FewSuccesses, text));
     }
 
     if !gaps.is_empty() {
-        // A valid run shows these as notes, and they may be the reason for the gaps.
-        let mut unusable = find_unusable_replies(&result.counts, &result.verdict);
-        unusable.retain(|reply| !gaps.iter().any(|gap| result.counts.is_quoted(reply, gap)));
-        gaps.extend(unusable);
-
-        (result.validity, result.lacks_evidence) = (Validity::NotValid, true);
-        result.problems = gaps;
+        fail_for_gaps(result, gaps);
     }
 }
 
+/// Lists the gaps in a run's evidence: the reasons why it could have missed a bug.
+fn find_gaps(result: &RunResult) -> Vec<Finding> {
+    let mut gaps = result.counts.unread_nodes.clone();
+    gaps.extend(missing_final_reads(result));
+    gaps.extend(too_few_successes(result));
+    gaps.extend(dropped_broadcasts(result));
+    // Weak consistency models allow nodes that never talk.
+    gaps.extend(find_silence(&result.options, &result.counts));
+    gaps.extend(missing_kills(result));
+    gaps
+}
+
+/// Makes a run invalid, with these gaps in its evidence as the problems.
+fn fail_for_gaps(result: &mut RunResult, mut gaps: Vec<Finding>) {
+    // Unusable replies may be the reason for the gaps, so list those that no gap quotes already.
+    let mut unusable = find_unusable_replies(&result.counts, &result.verdict);
+    unusable.retain(|reply| !gaps.iter().any(|gap| result.counts.is_quoted(reply, gap)));
+    gaps.extend(unusable);
+
+    result.validity = Validity::NotValid;
+    result.lacks_evidence = true;
+    result.problems = gaps;
+}
+
 /// Reports nodes whose final state was never checked.
-fn missing_final_reads(result: &RunResult) -> Option<String> {
+fn missing_final_reads(result: &RunResult) -> Option<Finding> {
     let readers = result.verdict.final_readers.as_ref()?;
     let mut silent = result.options.node_ids();
+    // A node without a client gets no final read.
     silent.truncate(result.options.clients());
     silent.retain(|node| !readers.contains(node));
     if silent.is_empty() {
         return None;
     }
-    // The evidence is about the node that was the first to time out.
+
+    // The report's evidence is about the node that was the first to time out, so name it first.
     let ids = result.options.node_ids();
     let timeouts = &result.counts.timeouts;
     silent.sort_by_key(|name| {
-        timeouts
-            .iter()
-            .take_while(|it| ids[it.node] != *name)
-            .count()
+        let first_timeout = timeouts.iter().position(|it| ids[it.node] == *name);
+        first_timeout.unwrap_or(timeouts.len())
     });
+
     let nodes = list(&silent);
-    Some(format!(
-        "no final read succeeded on {nodes}, so lost data would go unnoticed"
-    ))
+    let text = format!("no final read succeeded on {nodes}, so lost data would go unnoticed");
+    Some(Finding::new(FindingKind::NoFinalReply, text))
 }
 
 /// The minimum success rate per request kind for the checks to be meaningful.
 fn required_share(options: &Options) -> f64 {
-    match options.job {
-        // A failed cas or a read of a missing key is still useful to the checker.
-        _ if options.workload == Name::LinKv => 0.0,
-        // Only successful reads can show that a value is late.
-        _ if !deciding(options).is_empty() => 0.9,
-        _ if !options.faults.types.is_empty() => 0.1,
-        Job::Challenge(_) if options.workload == Name::Echo => 1.0,
-        Job::Challenge(_) => 0.5,
-        _ => 0.1,
+    // A failed cas or a read of a missing key is still useful to the checker.
+    if options.workload == Name::LinKv {
+        return 0.0;
+    }
+
+    // Only successful reads can show that a value is late.
+    let has_limits = !deciding(options).is_empty();
+    if has_limits {
+        return 0.9;
+    }
+
+    // A challenge asks for more than the minimum, unless faults can make correct nodes fail.
+    let has_faults = !options.faults.types.is_empty();
+    let is_demanding = matches!(options.job, Job::Challenge(_)) && !has_faults;
+    if !is_demanding {
+        0.1
+    } else if options.workload == Name::Echo {
+        1.0
+    } else {
+        0.5
     }
 }
 
@@ -127,19 +151,23 @@ fn too_few_successes(result: &RunResult) -> Vec<Finding> {
 }
 
 /// Reports undelivered broadcasts, which count as operations but cost no messages.
-fn dropped_broadcasts(result: &RunResult) -> Option<String> {
+fn dropped_broadcasts(result: &RunResult) -> Option<Finding> {
     let dropped = result.verdict.never_read;
     let sent = result.counts.kinds.first()?.begun;
     let has_limits = !deciding(&result.options).is_empty();
-    (has_limits && dropped as f64 > MAX_DROPPED * sent as f64).then(|| {
-        format!(
-            "{dropped} of {sent} broadcasts were never delivered, which lowers the message count"
-        )
-    })
+    let is_misleading = has_limits && dropped as f64 > MAX_DROPPED * sent as f64;
+    if !is_misleading {
+        return None;
+    }
+
+    let text = format!(
+        "{dropped} of {sent} broadcasts were never delivered, which lowers the message count"
+    );
+    Some(Finding::new(FindingKind::FewSuccesses, text))
 }
 
 /// Reports a run that ended before it could kill a node.
-fn missing_kills(result: &RunResult) -> Option<String> {
+fn missing_kills(result: &RunResult) -> Option<Finding> {
     // The real Maelstrom's faults are not counted.
     if result.options.maelstrom {
         return None;
@@ -149,6 +177,8 @@ fn missing_kills(result: &RunResult) -> Option<String> {
         .faults
         .iter()
         .any(|fault| fault.fault_type == FaultType::Kill && !fault.nodes.is_empty());
-    (result.options.faults.types.contains(&FaultType::Kill) && !has_killed)
-        .then(|| "no node was killed; raise --time-limit or lower --nemesis-interval".into())
+    let should_kill = result.options.faults.types.contains(&FaultType::Kill);
+
+    let text = "no node was killed; raise --time-limit or lower --nemesis-interval";
+    (should_kill && !has_killed).then(|| Finding::new(FindingKind::Unchecked, text))
 }

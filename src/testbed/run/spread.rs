@@ -92,10 +92,11 @@ impl Spread {
     pub fn handle_read(&mut self, now: Instant, node: usize, mut returned: Vec<i64>) {
         returned.sort();
         for (number, value) in self.values.iter_mut() {
-            if returned.binary_search(number).is_ok()
-                && value.missing_at.remove(&node)
-                && value.missing_at.is_empty()
-            {
+            if returned.binary_search(number).is_err() {
+                continue;
+            }
+            let was_missing = value.missing_at.remove(&node);
+            if was_missing && value.missing_at.is_empty() {
                 value.spread_time = Some(now - value.accepted);
             }
         }
@@ -123,17 +124,19 @@ pub fn components(
 ) -> Vec<BTreeSet<usize>> {
     let mut components = Vec::new();
     while let Some(first) = remaining.pop_first() {
-        let (mut component, mut next) = (BTreeSet::from([first]), vec![first]);
-        while let Some(node) = next.pop() {
-            remaining.retain(|&other| {
-                let is_connected = is_open(node, other) && is_open(other, node);
-                if is_connected {
-                    component.insert(other);
-                    next.push(other);
-                }
-                !is_connected
-            });
+        // A depth-first search moves every node that `first` can reach into its component.
+        let mut component = BTreeSet::from([first]);
+        let mut to_visit = vec![first];
+        while let Some(node) = to_visit.pop() {
+            let is_connected = |&other: &usize| is_open(node, other) && is_open(other, node);
+            let neighbours: Vec<usize> = remaining.iter().copied().filter(is_connected).collect();
+            for neighbour in neighbours {
+                remaining.remove(&neighbour);
+                component.insert(neighbour);
+                to_visit.push(neighbour);
+            }
         }
+
         if component.len() > 1 {
             components.push(component);
         }

@@ -7,32 +7,41 @@ use crate::support::words::{millis, percent};
 use crate::workloads::{FindingKind, Problems, Role, Rule, Verdict, entry};
 
 impl RunResult {
-    /// Everything that the [ranking](super::ranking) has to weigh.
+    /// Lists everything that is wrong with the run: broken rules, too few successes, missed limits
+    /// and warnings. The [ranking](super::ranking) turns these into the verdict.
     pub fn findings(&self) -> Vec<Finding> {
         let mut findings = self.problems.clone();
-        if self.validity != Validity::Valid && findings.is_empty() && self.is_available() {
+        findings.extend(self.find_low_availability());
+
+        // A run without findings passes, so an invalid one needs one even if no reason is known.
+        if self.validity != Validity::Valid && findings.is_empty() {
             findings.push(Finding::new(FindingKind::Unchecked, "the run is invalid"));
         }
 
-        findings.extend(self.find_low_availability());
-        if self.lacks_latency() && !findings.iter().any(|it| it.kind == FindingKind::Unchecked) {
+        // Nor may a run pass a latency limit just because there was nothing to measure.
+        let says_unchecked = findings.iter().any(|it| it.kind == FindingKind::Unchecked);
+        if self.lacks_latency() && !says_unchecked {
             let text = "no value became stable, so there is no latency to check";
             findings.push(Finding::new(FindingKind::Unchecked, text));
         }
-        let missed = self
-            .checks()
-            .into_iter()
-            .filter(|it| it.outcome != Outcome::Pass);
-        findings.extend(missed.map(|check| self.describe_excess(check)));
+
+        for check in self.checks() {
+            if check.outcome != Outcome::Pass {
+                findings.push(self.describe_excess(check));
+            }
+        }
 
         let mut warnings = self.find_warnings();
-        warnings.retain(|warning| {
-            !findings
-                .iter()
-                .any(|it| it.text == warning.text || self.counts.is_quoted(warning, it))
-        });
+        warnings.retain(|warning| !self.is_already_said(warning, &findings));
         findings.extend(warnings);
         findings
+    }
+
+    /// Whether one of the `findings` has the same text as `warning`, or quotes it as its reason.
+    fn is_already_said(&self, warning: &Finding, findings: &[Finding]) -> bool {
+        findings
+            .iter()
+            .any(|finding| finding.text == warning.text || self.counts.is_quoted(warning, finding))
     }
 
     /// What does not fail a run by itself, but can make replies or data go missing.
@@ -86,7 +95,8 @@ impl RunResult {
         Some(Finding::new(FindingKind::FewSuccesses, text))
     }
 
-    /// The finding for a measurement that is over its limit.
+    /// The finding for a measurement that is over its limit, such as "maximum latency of 700 ms,
+    /// over the limit of 600 ms".
     fn describe_excess(&self, check: Check) -> Finding {
         let Check {
             measured, limit, ..
@@ -102,12 +112,7 @@ impl RunResult {
                 format!("maximum latency of {measured} ms, over the limit of {limit} ms")
             }
             Metric::Target => {
-                let target = match self.options.latency_target() {
-                    Some(target) if target.allowed > Some(target.within) => {
-                        format!("{} (up to {limit} ms passes)", millis(target.within))
-                    }
-                    _ => format!("{limit} ms"),
-                };
+                let target = self.describe_target(limit);
                 format!("a value took {measured} ms, over the latency target of {target}")
             }
             Metric::FirstRoundTrip => format!(
@@ -124,47 +129,69 @@ impl RunResult {
             ..Finding::new(kind, text)
         }
     }
+
+    /// Names hubcast's latency target, and the `limit` in milliseconds if that is more lenient.
+    fn describe_target(&self, limit: f64) -> String {
+        match self.options.latency_target() {
+            Some(target) if target.allowed > Some(target.within) => {
+                format!("{} (up to {limit} ms passes)", millis(target.within))
+            }
+            _ => format!("{limit} ms"),
+        }
+    }
 }
 
-/// Why a run is invalid. Empty if it is valid.
+/// Lists why a run is invalid, with the likely causes first. Empty if it is valid.
+///
+/// A run is invalid if it breaks a rule, or if a required kind of operation never succeeds. A
+/// strict run is also invalid if it has a reply that Maelstrom's clients could not use.
 pub(super) fn find_violations(
     options: &Options,
     counts: &Counts,
     verdict: &Verdict,
 ) -> Vec<Finding> {
-    let is_strict = options.is_strict();
-    let broken_rules = [&verdict.problems, &counts.problems]
-        .map(|problems| list_problems(problems, Rule::deciding(is_strict)))
-        .concat();
-    let mut failed_kinds: Vec<&KindCounts> = counts.kinds.iter().collect();
-    failed_kinds.retain(|kind| kind.never_succeeded() && kind.role != Role::Optional);
+    let rules = Rule::deciding(options.is_strict());
+    let mut broken_rules = list_problems(&verdict.problems, rules);
+    broken_rules.extend(list_problems(&counts.problems, rules));
+    let has_failed_kind = counts
+        .kinds_with(Role::Required)
+        .any(KindCounts::never_succeeded);
 
-    let has_failed_kind = failed_kinds.iter().any(|kind| kind.role == Role::Required);
-    if broken_rules.is_empty() && !has_failed_kind && !is_strict {
-        return Vec::new();
-    }
-    let mut unusable = find_unusable_replies(counts, verdict);
     if broken_rules.is_empty() && !has_failed_kind {
-        return unusable;
+        return if options.is_strict() {
+            find_unusable_replies(counts, verdict)
+        } else {
+            Vec::new()
+        };
     }
 
-    // An operation that never succeeded may explain the other problems, even if the workload does
-    // not require it.
-    let mut findings = Vec::new();
-    for kind in failed_kinds {
-        let (all, why) = (kind.outcomes.all(), kind.cause());
-        let text = format!("no {} succeeded, of {all}: {why}", kind.name);
-        findings.push(Finding::new(
-            kind.blame().unwrap_or(FindingKind::NoReply),
-            text,
-        ));
-    }
-
+    // The run is invalid, so also list whatever may explain that: requests that never succeeded,
+    // unusable replies that those findings do not quote already, and nodes that never talk.
+    let mut findings = find_failed_kinds(counts);
+    let mut unusable = find_unusable_replies(counts, verdict);
     unusable.retain(|reply| !findings.iter().any(|it| counts.is_quoted(reply, it)));
     findings.extend(unusable);
-    findings.extend(find_silence(options, counts).filter(|_| counts.ops > 0));
+    if counts.ops > 0 {
+        findings.extend(find_silence(options, counts));
+    }
+
     findings.extend(broken_rules);
     findings
+}
+
+/// One finding for each kind of operation or follow-up request that never succeeded, unless it is
+/// optional: "no read succeeded, of 12: no reply came within 5 s".
+fn find_failed_kinds(counts: &Counts) -> Vec<Finding> {
+    counts
+        .kinds
+        .iter()
+        .filter(|kind| kind.never_succeeded() && kind.role != Role::Optional)
+        .map(|kind| {
+            let (all, why) = (kind.outcomes.all(), kind.cause());
+            let text = format!("no {} succeeded, of {all}: {why}", kind.name);
+            Finding::new(kind.blame().unwrap_or(FindingKind::NoReply), text)
+        })
+        .collect()
 }
 
 /// Reports nodes that never talk to each other, in a workload that requires replication.

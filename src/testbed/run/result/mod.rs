@@ -64,37 +64,37 @@ pub struct RunResult {
 }
 
 impl RunResult {
+    /// Decides from a run's counts and its checker's verdict whether it is valid, and computes the
+    /// figures that the reports show.
     pub fn new(options: &Options, counts: Counts, verdict: Verdict) -> RunResult {
-        let operations = counts
-            .kinds
-            .iter()
-            .filter(|kind| kind.role != Role::SubRequest);
-        let outcomes = || operations.clone().map(|kind| kind.outcomes);
-        let all: u64 = outcomes().map(|outcomes| outcomes.all()).sum();
-        let ok: u64 = outcomes().map(|outcomes| outcomes.ok).sum();
         let mut problems = findings::find_violations(options, &counts, &verdict);
-        let validity = match (problems.is_empty(), verdict.undecided.is_empty()) {
-            (true, true) => Validity::Valid,
-            (true, false) => Validity::Undecided,
-            (false, _) => Validity::NotValid,
+        let validity = if !problems.is_empty() {
+            Validity::NotValid
+        } else if !verdict.undecided.is_empty() {
+            Validity::Undecided
+        } else {
+            Validity::Valid
         };
-        problems.extend(
-            verdict
-                .undecided
-                .iter()
-                .map(|text| Finding::new(FindingKind::Unchecked, format!("not decided: {text}"))),
-        );
+        for check in &verdict.undecided {
+            let text = format!("not decided: {check}");
+            problems.push(Finding::new(FindingKind::Unchecked, text));
+        }
+
+        // Nodes that flood each other make the machine busy themselves, so that excuses nothing.
+        let stall_effect = match counts.flood {
+            Some(_) => None,
+            None => StallEffect::new(options, &counts.stalls, &verdict),
+        };
+
         RunResult {
             options: options.clone(),
             validity,
             lacks_evidence: false,
             problems,
-            messages_per_op: (counts.ops > 0)
-                .then(|| counts.server.total as f64 / counts.ops as f64),
+            messages_per_op: ratio(counts.server.total, counts.ops),
             stable_latency: quantiles(&verdict.stable_latencies()),
-            stall_effect: StallEffect::new(options, &counts.stalls, &verdict)
-                .filter(|_| counts.flood.is_none()),
-            availability: (all > 0).then(|| ok as f64 / all as f64),
+            stall_effect,
+            availability: measure_availability(&counts),
             verdict,
             counts,
         }
@@ -105,20 +105,30 @@ impl RunResult {
         self.problems.iter().map(|it| it.text.clone()).collect()
     }
 
-    /// Whether enough operations succeeded. In `efficient` no node is cut off, so all of them
-    /// should. But that is the testbed's own rule, and applies only with `is_strict`. Maelstrom
-    /// requires only the fraction given in `--availability`.
-    fn meets_availability(&self, is_strict: bool) -> bool {
-        let is_testbed_rule =
-            self.options.job == Job::Efficient && self.options.rules.availability == 1.0;
-        let is_required = !is_testbed_rule || (is_strict && !self.counts.has_crashes());
-        let share = self.availability.filter(|_| is_required);
-        share.is_none_or(|part| part >= self.options.rules.availability)
+    /// Whose rule the run breaks if too few of its operations succeeded; `None` if enough did.
+    ///
+    /// Maelstrom requires only the fraction given in `--availability`. In `efficient` no node is
+    /// cut off, so the testbed's stricter rules require all, unless the load crashes its clients.
+    fn broken_availability_rule(&self) -> Option<Rule> {
+        let required = self.options.rules.availability;
+        if self.availability? >= required {
+            return None;
+        }
+
+        let is_testbed_rule = self.options.job == Job::Efficient && required == 1.0;
+        if !is_testbed_rule {
+            return Some(Rule::Maelstrom);
+        }
+        (!self.counts.has_crashes()).then_some(Rule::Stricter)
     }
 
-    /// Whether enough operations succeeded.
+    /// Whether enough operations succeeded for the rules that this run enforces.
     pub fn is_available(&self) -> bool {
-        self.meets_availability(self.options.is_strict())
+        match self.broken_availability_rule() {
+            None => true,
+            Some(Rule::Stricter) => !self.options.is_strict(),
+            Some(_) => false,
+        }
     }
 
     /// Unusable replies, unless they are already listed as problems.
@@ -138,7 +148,7 @@ impl RunResult {
         }
         let mut notes = self.verdict.problems.select(&[Rule::Stricter]);
         notes.extend(self.counts.problems.select(&[Rule::Stricter]));
-        if self.meets_availability(false) && !self.meets_availability(true) {
+        if self.broken_availability_rule() == Some(Rule::Stricter) {
             notes.push("some operations failed, and in efficient all should succeed".into());
         }
         notes
@@ -167,6 +177,25 @@ impl RunResult {
     pub fn quiet_after(&self) -> Option<Duration> {
         Some(self.counts.last_message? - self.counts.last_op?)
     }
+}
+
+/// The fraction of operations that succeeded; `None` if there were none. A follow-up request is
+/// part of another operation, and does not count on its own.
+fn measure_availability(counts: &Counts) -> Option<f64> {
+    let mut ok = 0;
+    let mut all = 0;
+    for kind in &counts.kinds {
+        if kind.role != Role::SubRequest {
+            ok += kind.outcomes.ok;
+            all += kind.outcomes.all();
+        }
+    }
+    ratio(ok, all)
+}
+
+/// Returns `None` if the denominator is 0.
+fn ratio(numerator: u64, denominator: u64) -> Option<f64> {
+    (denominator > 0).then(|| numerator as f64 / denominator as f64)
 }
 
 /// The [`QUANTILES`] of sorted values; `None` if there are no values.

@@ -100,35 +100,52 @@ impl Finding {
     }
 }
 
-impl Ranking {
-    /// Ranks the findings of a run with these delays.
-    pub fn new(mut findings: Vec<Finding>, delays: &Delays) -> Ranking {
-        // A busy machine must not fail the first command that a user runs.
-        findings.retain(|it| !(it.is_missed_target() && delays.explain(it)));
+impl Ranked {
+    fn new(finding: Finding, delays: &Delays) -> Ranked {
+        let outcome = if delays.explain(&finding) {
+            Outcome::Inconclusive
+        } else {
+            Outcome::Fail
+        };
+        Ranked { finding, outcome }
+    }
 
+    /// The key to sort by: failures first, then by kind, then by time, with untimed findings last.
+    fn order(&self) -> (bool, FindingKind, bool, Option<Instant>) {
+        let is_excused = self.outcome == Outcome::Inconclusive;
+        let Finding { kind, at, .. } = self.finding;
+        (is_excused, kind, at.is_none(), at)
+    }
+}
+
+impl Ranking {
+    /// Picks the findings that decide a run, gives each its outcome, and sorts the worst first.
+    /// `delays` says what the machine's stalls can have made late or missing.
+    pub fn new(mut findings: Vec<Finding>, delays: &Delays) -> Ranking {
+        // If stalls explain a miss of hubcast's own latency target, the run simply passes. A busy
+        // machine must not fail the first command that a user runs.
+        let is_excused_miss = |it: &Finding| it.is_missed_target() && delays.explain(it);
+        findings.retain(|it| !is_excused_miss(it));
+
+        // A bug such as a crash loses replies on any machine, so stalls then excuse none.
         let has_bug = findings.iter().any(|it| it.kind.causes_absences());
         let delays = if has_bug { Delays::default() } else { *delays };
 
-        let is_absence = |it: &Finding| it.kind.is_absence() && !it.is_warning();
-        if !findings.iter().any(is_absence) {
+        // Warnings count only if replies or data are missing, because they may be the reason.
+        let is_something_missing = findings
+            .iter()
+            .any(|it| it.kind.is_absence() && !it.is_warning());
+        if !is_something_missing {
             findings.retain(|it| !it.is_warning());
         }
 
-        let rank = |finding| {
-            let outcome = if delays.explain(&finding) {
-                Outcome::Inconclusive
-            } else {
-                Outcome::Fail
-            };
-            Ranked { finding, outcome }
-        };
-        let mut findings: Vec<Ranked> = findings.into_iter().map(rank).collect();
-        findings.sort_by_key(|Ranked { finding, outcome }| {
-            let is_excused = *outcome == Outcome::Inconclusive;
-            (is_excused, finding.kind, finding.at.is_none(), finding.at)
-        });
+        let mut ranked: Vec<Ranked> = findings
+            .into_iter()
+            .map(|finding| Ranked::new(finding, &delays))
+            .collect();
+        ranked.sort_by_key(Ranked::order);
         Ranking {
-            findings,
+            findings: ranked,
             delays,
             has_bug,
         }

@@ -57,6 +57,18 @@ pub struct Delays {
 }
 
 impl Delays {
+    const ALL: Delays = Delays {
+        replies: true,
+        final_replies: true,
+        data: true,
+    };
+
+    const NONE: Delays = Delays {
+        replies: false,
+        final_replies: false,
+        data: false,
+    };
+
     /// Whether the stalls can explain this finding.
     pub fn explain(&self, finding: &Finding) -> bool {
         match finding.source {
@@ -71,14 +83,6 @@ impl Delays {
             FindingKind::MissingData => self.data,
             FindingKind::NoFinalReply => self.final_replies,
             _ => self.replies && kind.is_absence(),
-        }
-    }
-
-    fn all(are_explained: bool) -> Delays {
-        Delays {
-            replies: are_explained,
-            final_replies: are_explained,
-            data: are_explained,
         }
     }
 }
@@ -132,41 +136,58 @@ impl RunResult {
     pub fn delays(&self) -> Delays {
         let counts = &self.counts;
         if self.options.maelstrom {
-            let is_late = |it: &Finding| it.kind == FindingKind::LateReply;
-            let is_busy = self.is_machine_slowing_clients();
-            return Delays {
-                data: is_busy && counts.unread_nodes.iter().any(is_late),
-                ..Delays::all(is_busy)
+            return self.estimate_maelstrom_delays();
+        }
+
+        // Suspending the testbed, as with Ctrl-Z, shifts a story's scripted steps against the
+        // nodes' timers, which can change anything.
+        let is_story = !self.options.load.steps.is_empty();
+        if is_story && !suspended_time(&counts.stalls).is_zero() {
+            return Delays::ALL;
+        }
+
+        // Like Maelstrom, the testbed has ignored a node since its late reply. Whatever is missing
+        // may follow from that, so all depends on why that one reply was late.
+        if let Some(late) = &counts.late_reply {
+            let is_excused = self.is_held_up(late);
+            return if is_excused {
+                Delays::ALL
+            } else {
+                Delays::NONE
             };
         }
 
-        // A suspension shifts a story's steps against the nodes' timers, which can change anything.
-        let is_story = !self.options.load.steps.is_empty();
-        if is_story && !suspended_time(&counts.stalls).is_zero() {
-            return Delays::all(true);
-        }
-        // Once a node is ignored, whatever else is missing may follow from that.
-        if let Some(late) = &counts.late_reply {
-            return Delays::all(self.is_held_up(late));
-        }
-
-        let is_end_held_up = self.is_end_held_up();
-        let are_held_up = |is_counted: &dyn Fn(&Timeout) -> bool| {
-            let mut timeouts = counts
-                .timeouts
-                .iter()
-                .filter(|it| is_counted(it))
-                .peekable();
-            match timeouts.peek() {
-                Some(_) => timeouts.all(|timeout| self.is_held_up(timeout)),
-                None => is_end_held_up,
-            }
-        };
+        // Only trouble near the end can cost data, since a correct node catches up otherwise.
+        let is_near_end = |it: &Timeout| it.period.end + MIN_RECOVERY >= counts.final_start;
         Delays {
-            replies: are_held_up(&|_| true),
-            final_replies: are_held_up(&|it| it.is_final),
-            data: are_held_up(&|it| it.period.end + MIN_RECOVERY >= counts.final_start),
+            replies: self.are_held_up(|_| true),
+            final_replies: self.are_held_up(|timeout| timeout.is_final),
+            data: self.are_held_up(is_near_end),
         }
+    }
+
+    /// The [delays](Self::delays) of a run of the real Maelstrom, which measures no stalls. A low
+    /// rate of requests stands in for them. It explains missing data only if a late reply made
+    /// Maelstrom ignore a node.
+    fn estimate_maelstrom_delays(&self) -> Delays {
+        let is_busy = self.is_machine_slowing_clients();
+        let is_late_reply = |reason: &Finding| reason.kind == FindingKind::LateReply;
+        Delays {
+            replies: is_busy,
+            final_replies: is_busy,
+            data: is_busy && self.counts.unread_nodes.iter().any(is_late_reply),
+        }
+    }
+
+    /// Whether the machine explains all the timeouts that `is_relevant` selects. If there are none,
+    /// it is blamed only if it [held up the end](Self::is_end_held_up) of the run.
+    fn are_held_up(&self, is_relevant: impl Fn(&Timeout) -> bool) -> bool {
+        let timeouts = self.counts.timeouts.iter();
+        let relevant: Vec<&Timeout> = timeouts.filter(|timeout| is_relevant(timeout)).collect();
+        if relevant.is_empty() {
+            return self.is_end_held_up();
+        }
+        relevant.iter().all(|timeout| self.is_held_up(timeout))
     }
 
     /// Whether the machine held up a request for long enough to explain its timeout.
@@ -178,18 +199,25 @@ impl RunResult {
     /// Whether the machine kept the nodes from converging before the final reads: the testbed was
     /// still behind then, or a node got less than half of the quiet period.
     fn is_end_held_up(&self) -> bool {
-        let (counts, quiet) = (&self.counts, self.options.load.quiet);
-        let end = counts.final_start;
-        let before_end = |time| Instant::ZERO + (end - Instant::ZERO).saturating_sub(time)..end;
+        let last_moments = self.period_before_final_reads(LONG_DELAY);
+        let was_still_behind = self.time_behind(&last_moments) >= LONG_DELAY;
 
-        // The testbed postpones the final reads for its own long stalls.
-        let mut stalls = counts.stalls.clone();
-        stalls.retain(|stall| stall.node.is_some());
-        let stalled = |node| time_held_up(&stalls, &[node], &before_end(quiet));
-        let is_starved = |node| stalled(node) >= LONG_DELAY.max(quiet / 2);
+        // Only the nodes' stalls count, as the testbed postpones the reads for its own long ones.
+        let mut node_stalls = self.counts.stalls.clone();
+        node_stalls.retain(|stall| stall.node.is_some());
+        let quiet = self.options.load.quiet;
+        let quiet_period = self.period_before_final_reads(quiet);
+        let is_starved =
+            |node| time_held_up(&node_stalls, &[node], &quiet_period) >= LONG_DELAY.max(quiet / 2);
 
-        self.time_behind(&before_end(LONG_DELAY)) >= LONG_DELAY
-            || (0..self.options.nodes.count).any(is_starved)
+        was_still_behind || (0..self.options.nodes.count).any(is_starved)
+    }
+
+    /// The period of this `length` that ends when the final reads begin.
+    fn period_before_final_reads(&self, length: Duration) -> Range<Instant> {
+        let end = self.counts.final_start;
+        let start = Instant::ZERO + (end - Instant::ZERO).saturating_sub(length);
+        start..end
     }
 
     /// For how much of `period` the testbed was behind in reading the nodes' output, unless they
