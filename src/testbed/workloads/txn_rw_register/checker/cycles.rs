@@ -11,99 +11,139 @@ use crate::workloads::transactions::graph;
 use crate::workloads::transactions::models::{Cycle, Order};
 use crate::workloads::{AnomalyKind, Rule};
 
-/// Why one transaction depends on another. The first field is the key.
+/// Why a transaction depends on an earlier one, which wrote `value` to `key`.
 #[derive(Clone, Copy, Debug)]
 enum Reason {
-    /// The transaction read this value.
-    Read(i64, i64),
-    /// The transaction read the first value and overwrote it with the second.
-    Overwrote(i64, i64, i64),
-    /// The earlier transaction wrote the first value, but the final reads returned the second.
-    Final(i64, i64, i64),
+    /// It read the value.
+    Read { key: i64, value: i64 },
+    /// It read the value and overwrote it with `next`.
+    Overwrote { key: i64, value: i64, next: i64 },
+    /// It wrote `newest`, which the final reads returned.
+    Final { key: i64, value: i64, newest: i64 },
 }
 
 /// Dependencies, keyed by (earlier, later) transaction.
 type Edges = BTreeMap<(usize, usize), Reason>;
 
-impl HistoryAnalysis<'_> {
-    /// The ww and wr dependencies. `with_final` adds the ww edges inferred from the final reads.
-    fn edges(&self, with_final: bool) -> [Edges; 2] {
-        let [mut ww, mut wr] = [Edges::new(), Edges::new()];
-        for (number, reads) in self.reads.iter().enumerate() {
-            for (&key, value) in reads {
-                if let Some(value) = *value
-                    && let Some(from) = self.version(key, value)
-                    && from != number
-                {
-                    wr.entry((from, number)).or_insert(Reason::Read(key, value));
-                    if let Some(&next) = self.writes[number].get(&key) {
-                        let reason = Reason::Overwrote(key, value, next);
-                        ww.entry((from, number)).or_insert(reason);
-                    }
-                }
-            }
-        }
-        for (number, writes) in self.writes.iter().enumerate() {
-            let is_included = with_final && self.committed[number];
-            for (&key, &value) in writes.iter().filter(|_| is_included) {
-                let Some(last) = self.last.get(&key).copied().flatten() else {
-                    continue;
-                };
-                if let Some(to) = self.version(key, last).filter(|&to| to != number) {
-                    let reason = Reason::Final(key, value, last);
-                    ww.entry((number, to)).or_insert(reason);
-                }
-            }
-        }
-        [ww, wr]
-    }
+#[derive(Default)]
+struct Dependencies {
+    /// The later transaction overwrote a version of the earlier one (*ww*).
+    write_write: Edges,
+    /// The later transaction read a version of the earlier one (*wr*).
+    write_read: Edges,
+}
 
+/// What a search for cycles knows about the order of versions.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum VersionOrder {
+    /// Only what Maelstrom knows.
+    Maelstrom,
+    /// Also that the final reads returned the newest version.
+    WithFinalReads,
+}
+
+impl HistoryAnalysis<'_> {
     /// Reports the cycles that Maelstrom would find, then any that depend on the final reads.
     /// Returns `true` if Maelstrom would find one.
     pub(super) fn check_cycles(&mut self) -> bool {
         let mut reported = BTreeSet::new();
-        let mut has_cycles = false;
-        for with_final in [false, true] {
-            let [ww, wr] = self.edges(with_final);
-            let both: Edges = wr.into_iter().chain(ww.clone()).collect();
-            self.check_cycles_of(Cycle::DirtyWrite, &ww, with_final, &mut reported);
-            if self.is_read_committed {
-                self.check_cycles_of(Cycle::CircularFlow, &both, with_final, &mut reported);
-                if !with_final {
-                    self.check_early_reads(&both, &mut reported);
-                }
-            }
-            has_cycles |= !with_final && !reported.is_empty();
-        }
-        has_cycles
+        self.check_cycles_under(VersionOrder::Maelstrom, &mut reported);
+        let has_maelstrom_cycle = !reported.is_empty();
+        self.check_cycles_under(VersionOrder::WithFinalReads, &mut reported);
+        has_maelstrom_cycle
     }
 
-    /// Reports the cycles in `edges`. A ww cycle is also a ww/wr cycle, so cycles through already
-    /// `reported` transactions are skipped.
-    fn check_cycles_of(
+    /// Reports the cycles that follow from `order`, and adds their transactions to `reported`.
+    fn check_cycles_under(&mut self, order: VersionOrder, reported: &mut BTreeSet<usize>) {
+        let Dependencies {
+            mut write_write,
+            write_read,
+        } = self.read_dependencies();
+        if order == VersionOrder::WithFinalReads {
+            self.add_final_dependencies(&mut write_write);
+        }
+
+        // Dirty write (G0): for example, two transactions each overwrite a version of the other.
+        self.report_cycles(Cycle::DirtyWrite, &write_write, order, reported);
+        if !self.is_read_committed {
+            return;
+        }
+
+        // Circular information flow (G1c): for example, each reads a version of the other.
+        let mut both = write_read;
+        both.append(&mut write_write);
+        self.report_cycles(Cycle::CircularFlow, &both, order, reported);
+        if order == VersionOrder::Maelstrom {
+            self.check_early_reads(&both, reported);
+        }
+    }
+
+    /// The dependencies that reads reveal: a transaction comes after the writer of each version
+    /// that it read. If it also wrote the key, then it overwrote that version.
+    fn read_dependencies(&self) -> Dependencies {
+        let mut found = Dependencies::default();
+        for (reader, reads) in self.reads.iter().enumerate() {
+            for (&key, &value) in reads {
+                let Some(value) = value else { continue };
+                let Some(writer) = self.version_writer(key, value) else {
+                    continue;
+                };
+                if writer == reader {
+                    continue;
+                }
+
+                let reason = Reason::Read { key, value };
+                found.write_read.entry((writer, reader)).or_insert(reason);
+                if let Some(&next) = self.writes[reader].get(&key) {
+                    let reason = Reason::Overwrote { key, value, next };
+                    found.write_write.entry((writer, reader)).or_insert(reason);
+                }
+            }
+        }
+        found
+    }
+
+    /// Orders each committed write before the one that the final reads of its key returned.
+    fn add_final_dependencies(&self, write_write: &mut Edges) {
+        for (writer, writes) in self.writes.iter().enumerate() {
+            if !self.committed[writer] {
+                continue;
+            }
+            for (&key, &value) in writes {
+                if let Some(&Some(newest)) = self.newest.get(&key)
+                    && let Some(last_writer) = self.version_writer(key, newest)
+                    && last_writer != writer
+                {
+                    let reason = Reason::Final { key, value, newest };
+                    write_write.entry((writer, last_writer)).or_insert(reason);
+                }
+            }
+        }
+    }
+
+    /// Reports one cycle for each strongly connected component of `edges`. A ww cycle is also a
+    /// ww/wr cycle, so components with an already `reported` transaction are skipped.
+    fn report_cycles(
         &mut self,
-        cycle: Cycle,
+        cycle_kind: Cycle,
         edges: &Edges,
-        is_stricter: bool,
+        order: VersionOrder,
         reported: &mut BTreeSet<usize>,
     ) {
-        let kind = AnomalyKind::Cycle(cycle, Order::Any);
+        let kind = AnomalyKind::Cycle(cycle_kind, Order::Any);
         let successors = successors(self.txns.len(), edges.keys().copied());
         for component in graph::components(&successors) {
             if component.iter().any(|number| reported.contains(number)) {
                 continue;
             }
+
             let cycle = graph::cycle(&successors, &component);
-            let steps: Vec<_> = cycle
-                .iter()
-                .zip(cycle.iter().cycle().skip(1))
-                .map(|(&from, &to)| edges[&(from, to)].describe(from, to))
-                .collect();
-            let problem = format!("{}: {}", kind.label(), steps.join("; "));
-            if is_stricter {
-                self.problems.add_anomaly(Rule::Stricter, kind, problem);
-            } else {
-                self.add_contradiction(kind, &cycle, problem);
+            let text = format!("{}: {}", kind.label(), describe_cycle(&cycle, edges));
+            match order {
+                VersionOrder::Maelstrom => self.add_contradiction(kind, &cycle, text),
+                VersionOrder::WithFinalReads => {
+                    self.problems.add_anomaly(Rule::Stricter, kind, text);
+                }
             }
             reported.extend(component);
         }
@@ -113,24 +153,15 @@ impl HistoryAnalysis<'_> {
     /// classifies this as circular information flow only if the transaction is also part of a
     /// larger cycle, which may include *rw* edges.
     fn check_early_reads(&mut self, dependencies: &Edges, reported: &mut BTreeSet<usize>) {
-        let early: Vec<_> = self
-            .reads
-            .iter()
-            .zip(&self.writes)
-            .enumerate()
-            .filter_map(|(number, (reads, writes))| {
-                let (&key, &value) = writes
-                    .iter()
-                    .find(|&(key, &value)| reads.get(key) == Some(&Some(value)))?;
-                Some((number, key, value))
-            })
+        let early_reads: Vec<EarlyRead> = (0..self.txns.len())
+            .filter_map(|number| self.find_early_read(number))
             .collect();
-        if early.is_empty() {
+        if early_reads.is_empty() {
             return;
         }
 
         let on_cycles = self.txns_on_cycles(dependencies);
-        for (number, key, value) in early {
+        for EarlyRead { number, key, value } in early_reads {
             if !on_cycles.contains(&number) || reported.contains(&number) {
                 continue;
             }
@@ -145,29 +176,40 @@ impl HistoryAnalysis<'_> {
         }
     }
 
+    /// Finds an external read of a transaction that returned its own external write.
+    fn find_early_read(&self, number: usize) -> Option<EarlyRead> {
+        let reads = &self.reads[number];
+        self.writes[number]
+            .iter()
+            .find(|&(key, &written)| reads.get(key) == Some(&Some(written)))
+            .map(|(&key, &value)| EarlyRead { number, key, value })
+    }
+
     /// The transactions that lie on a cycle of `dependencies` and *rw* edges. An rw edge leads from
     /// a version's reader to a transaction that overwrote it.
     fn txns_on_cycles(&self, dependencies: &Edges) -> BTreeSet<usize> {
-        let overwriters = self.overwriters(|number| self.txns[number].done().is_some());
-        let edges = self
-            .reads
-            .iter()
-            .enumerate()
-            .flat_map(|(number, reads)| {
-                reads
-                    .iter()
-                    .filter_map(|(&key, &value)| overwriters.get(&(key, value)))
-                    .flatten()
-                    .map(move |&to| (number, to))
-            })
-            .filter(|(from, to)| from != to)
-            .chain(dependencies.keys().copied());
+        let overwriters = self.overwriters(|number| self.txns[number].is_acknowledged());
+        let mut successors = successors(self.txns.len(), dependencies.keys().copied());
+        for (reader, reads) in self.reads.iter().enumerate() {
+            for (&key, &value) in reads {
+                let later = overwriters.get(&(key, value)).into_iter().flatten();
+                successors[reader].extend(later.filter(|&&overwriter| overwriter != reader));
+            }
+        }
 
-        let components = graph::components(&successors(self.txns.len(), edges));
+        let components = graph::components(&successors);
         components.into_iter().flatten().collect()
     }
 }
 
+/// Transaction `number` read `value` from `key`, and only then wrote it.
+struct EarlyRead {
+    number: usize,
+    key: i64,
+    value: i64,
+}
+
+/// Lists the successors of each of `count` transactions.
 fn successors(count: usize, edges: impl Iterator<Item = (usize, usize)>) -> Vec<Vec<usize>> {
     let mut successors = vec![Vec::new(); count];
     for (from, to) in edges {
@@ -176,21 +218,32 @@ fn successors(count: usize, edges: impl Iterator<Item = (usize, usize)>) -> Vec<
     successors
 }
 
+/// Explains each edge of a cycle, as in "T0 wrote 1 to key 0, which T1 read; T1 wrote 1 to key 1,
+/// which T0 read".
+fn describe_cycle(cycle: &[usize], edges: &Edges) -> String {
+    let mut steps = Vec::new();
+    for (position, &from) in cycle.iter().enumerate() {
+        let to = cycle[(position + 1) % cycle.len()];
+        steps.push(edges[&(from, to)].describe(from, to));
+    }
+    steps.join("; ")
+}
+
 impl Reason {
     fn describe(self, from: usize, to: usize) -> String {
         match self {
-            Reason::Read(key, value) => {
+            Reason::Read { key, value } => {
                 format!("T{from} wrote {value} to key {key}, which T{to} read")
             }
-            Reason::Overwrote(key, value, next) => {
+            Reason::Overwrote { key, value, next } => {
                 format!(
                     "T{from} wrote {value} to key {key}, which T{to} read and overwrote with {next}"
                 )
             }
-            Reason::Final(key, value, last) => {
+            Reason::Final { key, value, newest } => {
                 format!(
                     "T{from} wrote {value} to key {key}, but the final reads returned T{to}'s \
-                     {last}"
+                     {newest}"
                 )
             }
         }

@@ -76,6 +76,9 @@
 //! measured where the version order is unknown, so this is a lower bound.
 
 mod cycles;
+mod final_reads;
+mod latency;
+mod node_states;
 mod reads;
 mod strong;
 mod versions;
@@ -90,16 +93,28 @@ use crate::workloads::transactions::{
     Consistency, NOTHING_READ, TOO_MANY_DEPENDENCIES, report_empty_graph,
 };
 use crate::workloads::{AnomalyKind, Mark, Operation, OperationId, Problems, Verdict};
+use node_states::ChangedRead;
+
+/// What a key holds: an integer, or `None` if the key is empty.
+type Value = Option<i64>;
 
 /// One step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RegisterOp {
-    /// A key and the value read from it, or `None` if the key was empty.
-    Read(i64, Option<i64>),
+    /// A key and the value read from it.
+    Read(i64, Value),
     /// A key and the value to write. `None` only occurs in incorrect replies.
-    Write(i64, Option<i64>),
-    /// A step whose value is neither an integer nor null. Only occurs in replies.
+    Write(i64, Value),
+    /// The key of a step whose value is neither an integer nor null. Only occurs in replies.
     Other(i64),
+}
+
+impl RegisterOp {
+    fn key(self) -> i64 {
+        match self {
+            RegisterOp::Read(key, _) | RegisterOp::Write(key, _) | RegisterOp::Other(key) => key,
+        }
+    }
 }
 
 /// The checker. Operations must be reported in the order they happen.
@@ -115,6 +130,7 @@ pub struct Registers {
 #[derive(Debug)]
 struct Txn {
     id: OperationId,
+    /// The reply's steps, or the request's if there was no reply.
     steps: Vec<RegisterOp>,
     outcome: TxnState,
 }
@@ -132,10 +148,12 @@ enum TxnState {
 #[derive(Debug, PartialEq)]
 struct Reply {
     node: String,
-    /// When the transaction started and ended.
-    when: [Mark; 2],
-    /// The number of transactions that had begun when it ended.
-    ended: usize,
+    /// When the transaction was sent.
+    begun: Mark,
+    /// When the reply arrived.
+    ended: Mark,
+    /// The number of transactions that had begun by then.
+    txns_begun: usize,
     /// Whether the transaction is a final read.
     is_final: bool,
 }
@@ -154,14 +172,10 @@ impl Checker for Registers {
     }
 
     fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<RegisterOp> {
-        let integer = match value {
-            Json::Null => Some(None),
-            value => value.as_int().map(Some),
-        };
-        match (kind, integer) {
-            ("r", Some(value)) => Some(RegisterOp::Read(key, value)),
-            ("w", Some(value)) => Some(RegisterOp::Write(key, value)),
-            ("r" | "w", None) => Some(RegisterOp::Other(key)),
+        match (kind, value) {
+            ("r", Json::Null | Json::Int(_)) => Some(RegisterOp::Read(key, value.as_int())),
+            ("w", Json::Null | Json::Int(_)) => Some(RegisterOp::Write(key, value.as_int())),
+            ("r" | "w", _) => Some(RegisterOp::Other(key)),
             _ => None,
         }
     }
@@ -186,29 +200,24 @@ impl Checker for Registers {
 
     fn handle_ok(&mut self, operation: &Operation, steps: Vec<RegisterOp>) {
         let (node, number) = (&operation.node, operation.id as usize);
-        let ended = self.txns.len();
+        let txns_begun = self.txns.len();
         let txn = &mut self.txns[number];
-        let is_same = |(requested, done): (&RegisterOp, &RegisterOp)| match (requested, done) {
-            (
-                RegisterOp::Read(key, _),
-                RegisterOp::Read(returned, _) | RegisterOp::Other(returned),
-            ) => key == returned,
-            (requested, done) => requested == done,
-        };
-        let steps_match =
-            steps.len() == txn.steps.len() && txn.steps.iter().zip(&steps).all(is_same);
-        if !steps_match && !self.has_other_keys {
+
+        // Steps with non-integer keys were left out, which would look like a difference.
+        if !self.has_other_keys && !are_same_steps(&txn.steps, &steps) {
             self.problems.add_stricter(format!(
                 "{node} replied to T{number}, {}, with different steps: {}",
                 format_steps(&txn.steps),
                 format_steps(&steps)
             ));
         }
+
         txn.steps = steps;
         txn.outcome = TxnState::Done(Reply {
             node: node.to_owned(),
-            when: operation.marks(),
-            ended,
+            begun: operation.begun,
+            ended: operation.ended,
+            txns_begun,
             is_final: operation.is_final,
         });
     }
@@ -219,46 +228,78 @@ impl Checker for Registers {
 
     fn verdict(&self) -> Verdict {
         let mut analysis = HistoryAnalysis::new(self);
+
+        // Values that no read may return, and lost writes. The final reads also extend the version
+        // order, so they are checked before anything that relies on it.
         analysis.check_reads();
         analysis.check_final_reads();
+
+        // Dependency cycles. One is enough to fail the run, so then don't look for more.
         let has_cycles = analysis.check_cycles();
-        // One cycle is enough to fail the run, so don't look for more.
-        if !has_cycles && !analysis.check_strong_models() {
-            analysis
-                .verdict
-                .undecided
-                .push(TOO_MANY_DEPENDENCIES.into());
+        if !has_cycles {
+            let is_complete = analysis.check_strong_models();
+            if !is_complete {
+                let reason = TOO_MANY_DEPENDENCIES.into();
+                analysis.verdict.undecided.push(reason);
+            }
         }
+
+        // Histories that Elle cannot analyse. A time order counts as a dependency, and steps with
+        // non-integer keys may hide one.
         analysis.check_writers();
         if !analysis.has_order() && !self.has_other_keys {
-            analysis.check_dependencies();
+            analysis.check_empty_graph();
         }
+
+        // Our own rules for read committed and stronger models.
         if analysis.is_read_committed {
             analysis.check_torn_reads();
             analysis.check_node_states();
         }
+
         analysis.measure_latencies();
-        analysis.problems.append(&analysis.final_problems);
-        let mut verdict = analysis.verdict;
-        verdict.problems = analysis.problems;
-        let mut steps = self.txns.iter().flat_map(|txn| &txn.steps);
-        if !steps.any(|step| matches!(step, RegisterOp::Read(_, Some(_)))) {
+        let mut verdict = analysis.finish();
+        if !self.has_read_a_value() {
             verdict.warnings.push(NOTHING_READ.into());
         }
         verdict
     }
 }
 
+impl Registers {
+    /// Whether any read returned an integer.
+    fn has_read_a_value(&self) -> bool {
+        let mut steps = self.txns.iter().flat_map(|txn| &txn.steps);
+        steps.any(|step| matches!(step, RegisterOp::Read(_, Some(_))))
+    }
+}
+
+/// Whether a reply repeats the requested steps. Only the values of reads may differ.
+fn are_same_steps(requested: &[RegisterOp], replied: &[RegisterOp]) -> bool {
+    if requested.len() != replied.len() {
+        return false;
+    }
+
+    requested.iter().zip(replied).all(|pair| match pair {
+        (RegisterOp::Read(key, _), RegisterOp::Read(returned, _) | RegisterOp::Other(returned)) => {
+            key == returned
+        }
+        (requested, replied) => requested == replied,
+    })
+}
+
 impl Txn {
-    /// The external reads, by key.
-    fn reads(&self) -> BTreeMap<i64, Option<i64>> {
-        let (mut reads, mut touched) = (BTreeMap::new(), BTreeSet::new());
+    /// The external reads, by key. There are none without a reply.
+    fn reads(&self) -> BTreeMap<i64, Value> {
+        let mut reads = BTreeMap::new();
+        if !self.is_acknowledged() {
+            return reads;
+        }
+
+        let mut touched_keys = BTreeSet::new();
         for step in &self.steps {
-            let (RegisterOp::Read(key, _) | RegisterOp::Write(key, _) | RegisterOp::Other(key)) =
-                *step;
-            if touched.insert(key)
-                && let RegisterOp::Read(_, value) = *step
-            {
+            let is_first_on_key = touched_keys.insert(step.key());
+            if is_first_on_key && let RegisterOp::Read(key, value) = *step {
                 reads.insert(key, value);
             }
         }
@@ -266,7 +307,7 @@ impl Txn {
     }
 
     /// The external writes, by key. `None` only occurs in incorrect replies.
-    fn written(&self) -> BTreeMap<i64, Option<i64>> {
+    fn written(&self) -> BTreeMap<i64, Value> {
         self.steps
             .iter()
             .filter_map(|step| match *step {
@@ -285,41 +326,43 @@ impl Txn {
     }
 
     /// The acknowledgement, if there was one.
-    fn done(&self) -> Option<&Reply> {
+    fn reply(&self) -> Option<&Reply> {
         match &self.outcome {
             TxnState::Done(reply) => Some(reply),
             _ => None,
         }
     }
+
+    fn is_acknowledged(&self) -> bool {
+        self.reply().is_some()
+    }
+
+    /// Names the node that acknowledged the transaction, for use in a sentence.
+    fn replying_node(&self) -> &str {
+        self.reply()
+            .map_or("a node that never replied", |reply| &reply.node)
+    }
 }
 
-/// An external read that differs from the value that its node held before.
-struct Change {
-    /// The transaction.
-    number: usize,
-    key: i64,
-    held: Option<i64>,
-    returned: Option<i64>,
-}
-
-/// The history, plus the indexes that the rules need.
+/// The history, plus the indexes that the rules need. The lists are indexed by transaction number.
 struct HistoryAnalysis<'a> {
     model: Consistency,
+    /// Whether the models include read committed or a stronger one.
     is_read_committed: bool,
     txns: &'a [Txn],
-    /// Each transaction's external reads. Empty if it was not acknowledged.
-    reads: Vec<BTreeMap<i64, Option<i64>>>,
-    /// Each transaction's external writes.
+    /// Each transaction's external reads, by key. Empty if it was not acknowledged.
+    reads: Vec<BTreeMap<i64, Value>>,
+    /// Each transaction's external writes, by key.
     writes: Vec<BTreeMap<i64, i64>>,
     /// Maps each (key, value) to the transaction that wrote it, including intermediate values.
-    writer: BTreeMap<(i64, i64), usize>,
+    writers: BTreeMap<(i64, i64), usize>,
     /// Whether each transaction is committed.
     committed: Vec<bool>,
-    /// Each key's value in the final reads, if they all agree.
-    last: BTreeMap<i64, Option<i64>>,
+    /// Each key's newest version: the one that all final reads returned, unless a write was lost.
+    newest: BTreeMap<i64, Value>,
     /// The value that the node held when each transaction began, by (transaction, written key).
-    previous: BTreeMap<(usize, i64), Option<i64>>,
-    changes: Vec<Change>,
+    held_at_start: BTreeMap<(usize, i64), Value>,
+    changed_reads: Vec<ChangedRead>,
     problems: Problems,
     /// Kept separately and reported last, because each node may have many.
     final_problems: Problems,
@@ -328,48 +371,32 @@ struct HistoryAnalysis<'a> {
 
 /// Maps each (key, value) to the transaction that wrote it.
 fn index_writers(txns: &[Txn]) -> BTreeMap<(i64, i64), usize> {
-    let mut writer = BTreeMap::new();
+    let mut writers = BTreeMap::new();
     for (number, txn) in txns.iter().enumerate() {
         for step in &txn.steps {
             if let RegisterOp::Write(key, Some(value)) = *step {
-                writer.insert((key, value), number);
+                writers.insert((key, value), number);
             }
         }
     }
-    writer
+    writers
 }
 
 impl<'a> HistoryAnalysis<'a> {
+    /// Builds the indexes, except for `newest`, which the check of the final reads fills.
     fn new(history: &'a Registers) -> HistoryAnalysis<'a> {
         let txns = &history.txns;
-        let writer = index_writers(txns);
-        let reads: Vec<_> = txns
-            .iter()
-            .map(|txn| txn.done().map(|_| txn.reads()).unwrap_or_default())
-            .collect();
-
-        // A transaction without a reply has committed too, if one of its values was read.
-        let mut committed: Vec<bool> = txns.iter().map(|txn| txn.done().is_some()).collect();
-        for (&key, value) in reads.iter().flatten() {
-            if let Some(value) = *value
-                && let Some(&from) = writer.get(&(key, value))
-                && txns[from].outcome == TxnState::Open
-            {
-                committed[from] = true;
-            }
-        }
-
         let mut analysis = HistoryAnalysis {
             model: history.model,
             is_read_committed: history.model.forbids_dirty_reads(),
             txns,
-            reads,
+            reads: txns.iter().map(Txn::reads).collect(),
             writes: txns.iter().map(Txn::writes).collect(),
-            writer,
-            committed,
-            last: BTreeMap::new(),
-            previous: BTreeMap::new(),
-            changes: Vec::new(),
+            writers: index_writers(txns),
+            committed: txns.iter().map(Txn::is_acknowledged).collect(),
+            newest: BTreeMap::new(),
+            held_at_start: BTreeMap::new(),
+            changed_reads: Vec::new(),
             problems: history.problems.clone(),
             final_problems: Problems::default(),
             verdict: Verdict {
@@ -377,17 +404,41 @@ impl<'a> HistoryAnalysis<'a> {
                 ..Verdict::default()
             },
         };
+
+        analysis.infer_commits();
         if analysis.is_read_committed {
             analysis.track_node_states();
         }
         analysis
     }
 
-    /// The committed transaction that wrote this value to this key, if the write is external.
-    fn version(&self, key: i64, value: i64) -> Option<usize> {
-        let number = *self.writer.get(&(key, value))?;
-        let is_version = self.committed[number] && self.writes[number].get(&key) == Some(&value);
-        is_version.then_some(number)
+    /// Marks a transaction with an unknown outcome as committed if one of its values was read.
+    fn infer_commits(&mut self) {
+        for (&key, &value) in self.reads.iter().flatten() {
+            if let Some(value) = value
+                && let Some(&writer) = self.writers.get(&(key, value))
+                && self.txns[writer].outcome == TxnState::Open
+            {
+                self.committed[writer] = true;
+            }
+        }
+    }
+
+    /// Returns the verdict, with all the problems that the checks have found.
+    fn finish(mut self) -> Verdict {
+        self.problems.append(&self.final_problems);
+        Verdict {
+            problems: self.problems,
+            ..self.verdict
+        }
+    }
+
+    /// The transaction that wrote `value` to `key`, if that made it a version: the transaction is
+    /// committed, and this was its last write to the key.
+    fn version_writer(&self, key: i64, value: i64) -> Option<usize> {
+        let writer = *self.writers.get(&(key, value))?;
+        let is_version = self.committed[writer] && self.writes[writer].get(&key) == Some(&value);
+        is_version.then_some(writer)
     }
 
     /// Maps each version to the transactions that overwrote it, meaning that they read it and then
@@ -396,12 +447,14 @@ impl<'a> HistoryAnalysis<'a> {
     fn overwriters(
         &self,
         is_included: impl Fn(usize) -> bool,
-    ) -> BTreeMap<(i64, Option<i64>), Vec<usize>> {
+    ) -> BTreeMap<(i64, Value), Vec<usize>> {
         let mut overwriters: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         for number in (0..self.txns.len()).filter(|&number| is_included(number)) {
             for &key in self.writes[number].keys() {
                 overwriters.entry((key, None)).or_default().push(number);
-                if let Some(&read @ Some(_)) = self.reads[number].get(&key) {
+                if let Some(&read) = self.reads[number].get(&key)
+                    && read.is_some()
+                {
                     overwriters.entry((key, read)).or_default().push(number);
                 }
             }
@@ -416,46 +469,53 @@ impl<'a> HistoryAnalysis<'a> {
         self.problems.add_about(found);
     }
 
-    /// Reports a history with no dependencies, which Elle cannot analyse.
-    fn check_dependencies(&mut self) {
-        let is_done = |number: &usize| self.txns[*number].done().is_some();
-        let done = (0..self.txns.len()).filter(is_done);
-        let written: BTreeSet<i64> = done
-            .clone()
+    /// Reports a history in which no acknowledged transaction depends on another, which Elle cannot
+    /// analyse.
+    fn check_empty_graph(&mut self) {
+        let acknowledged = || (0..self.txns.len()).filter(|&txn| self.txns[txn].is_acknowledged());
+        if acknowledged().next().is_none() {
+            return;
+        }
+
+        let written_keys: BTreeSet<i64> = acknowledged()
             .flat_map(|number| self.writes[number].keys().copied())
             .collect();
-        // To Elle, a value that is not an integer is a version like any other.
-        let overwrites_other = |number: usize| {
-            let steps = &self.txns[number].steps;
-            let is_overwritten = |key| self.writes[number].contains_key(key);
-            steps
-                .iter()
-                .any(|step| matches!(step, RegisterOp::Other(key) if is_overwritten(key)))
-        };
-        let has_dependency = |number: usize| {
-            overwrites_other(number)
-                || self.reads[number].iter().any(|(key, value)| match value {
-                    None => written.contains(key),
-                    Some(value) => {
-                        let writer = self.version(*key, *value).filter(is_done);
-                        writer.is_some() || self.writes[number].contains_key(key)
-                    }
-                })
-        };
-        if done.clone().next().is_some() && !done.clone().any(has_dependency) {
+        if !acknowledged().any(|number| self.has_dependency(number, &written_keys)) {
             report_empty_graph(&mut self.problems);
         }
+    }
+
+    /// Whether Elle would infer a dependency from the reads of transaction `number`.
+    /// `written_keys` are the keys that acknowledged transactions wrote.
+    fn has_dependency(&self, number: usize, written_keys: &BTreeSet<i64>) -> bool {
+        let overwrites = |key: i64| self.writes[number].contains_key(&key);
+
+        // To Elle, a value that is not an integer is a version like any other.
+        let mut steps = self.txns[number].steps.iter();
+        if steps.any(|step| matches!(*step, RegisterOp::Other(key) if overwrites(key))) {
+            return true;
+        }
+
+        self.reads[number].iter().any(|(&key, &value)| match value {
+            // A read of an empty key came before every write to it.
+            None => written_keys.contains(&key),
+            // A read of a value came after its write. Overwriting the value counts as well.
+            Some(value) => {
+                let writer = self.version_writer(key, value);
+                writer.is_some_and(|writer| self.txns[writer].is_acknowledged()) || overwrites(key)
+            }
+        })
     }
 }
 
 /// Formats a value as "5", or "nothing" for an empty key.
-fn format_value(value: Option<i64>) -> String {
+fn format_value(value: Value) -> String {
     value.map_or("nothing".into(), |value| value.to_string())
 }
 
 /// Formats steps as Maelstrom does: `[["r",1,null],["w",2,5]]`.
 fn format_steps(steps: &[RegisterOp]) -> String {
-    let json = |value: Option<i64>| value.map_or("null".into(), |value| value.to_string());
+    let json = |value: Value| value.map_or("null".into(), |value| value.to_string());
     let steps = steps.iter().map(|step| match *step {
         RegisterOp::Read(key, value) => format!("[\"r\",{key},{}]", json(value)),
         RegisterOp::Write(key, value) => format!("[\"w\",{key},{}]", json(value)),

@@ -1,28 +1,44 @@
-//! Per-read checks: each read must return a committed value, and all nodes' final reads must agree.
+//! Per-read checks: each read must return a committed value, and agree with its own transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::workloads::{AnomalyKind, FindingKind, Rule};
+use crate::workloads::AnomalyKind;
 
-use super::{HistoryAnalysis, RegisterOp, Reply, TxnState, format_value};
+use super::{HistoryAnalysis, RegisterOp, TxnState, Value, format_value};
 
 /// A key's value as a transaction's earlier steps have shown it.
 #[derive(Clone, Copy)]
 enum Known {
     /// Its last write.
-    Written(Option<i64>),
+    Written(Value),
     /// Its first read, if it has not written the key.
-    Read(Option<i64>),
+    Read(Value),
 }
 
-impl<'a> HistoryAnalysis<'a> {
-    /// Reports reads that contradict their own transaction's steps, or return a forbidden value.
-    pub(super) fn check_reads(&mut self) {
-        for (number, txn) in self.txns.iter().enumerate() {
-            let Some(Reply { node, .. }) = txn.done() else {
-                continue;
-            };
+impl Known {
+    fn value(self) -> Value {
+        match self {
+            Known::Written(value) | Known::Read(value) => value,
+        }
+    }
+}
 
+/// A read step in a reply.
+#[derive(Clone, Copy)]
+struct Read {
+    /// The number of its transaction.
+    reader: usize,
+    key: i64,
+    value: Value,
+}
+
+impl HistoryAnalysis<'_> {
+    /// Checks every read of every acknowledged transaction, and reports non-integer values.
+    pub(super) fn check_reads(&mut self) {
+        for (reader, txn) in self.txns.iter().enumerate() {
+            let Some(reply) = txn.reply() else { continue };
+
+            // What the transaction's steps so far have shown of each key.
             let mut known: BTreeMap<i64, Known> = BTreeMap::new();
             for step in &txn.steps {
                 match *step {
@@ -30,185 +46,116 @@ impl<'a> HistoryAnalysis<'a> {
                         known.insert(key, Known::Written(value));
                     }
                     RegisterOp::Read(key, value) => {
-                        let before = known.get(&key).copied();
+                        self.check_read(Read { reader, key, value }, known.get(&key).copied());
                         known.entry(key).or_insert(Known::Read(value));
-                        self.check_read(number, node, key, value, before);
                     }
-                    RegisterOp::Other(key) => {
-                        self.problems.add_stricter(format!(
-                            "T{number} at {node} has a value for key {key} that is not an integer"
-                        ));
-                    }
+                    RegisterOp::Other(key) => self.problems.add_stricter(format!(
+                        "T{reader} at {} has a value for key {key} that is not an integer",
+                        reply.node
+                    )),
                 }
             }
         }
     }
 
-    /// Checks one read by transaction `number`. `before` is what it already knew about the key.
-    fn check_read(
-        &mut self,
-        number: usize,
-        node: &str,
-        key: i64,
-        value: Option<i64>,
-        before: Option<Known>,
-    ) {
-        if let Some(Known::Written(known) | Known::Read(known)) = before
-            && known == value
-        {
+    /// Checks one read. `known` is what its transaction's earlier steps have shown of the key.
+    fn check_read(&mut self, read: Read, known: Option<Known>) {
+        // The value is the transaction's own, or was checked when it was first read.
+        if known.is_some_and(|known| known.value() == read.value) {
             return;
         }
 
-        let txn = format!("T{number} at {node}");
-        let anomaly = value.and_then(|value| self.anomaly(number, key, value));
-        if let Some((kind, writer, text)) = anomaly {
-            self.add_contradiction(kind, &[number, writer], format!("{txn} {text}"));
+        if self.is_read_committed {
+            self.check_dirty_read(read);
         }
 
         // The remaining rules are stricter than Maelstrom's.
-        let returned = format_value(value);
-        let writer = value.map(|value| self.writer.get(&(key, value)));
-        match (before, writer) {
-            (Some(Known::Written(before)), _) => self.problems.add_stricter(format!(
-                "{txn} wrote {} to key {key} and then read {returned} from it",
-                format_value(before)
+        match known {
+            Some(known) => self.report_changed_value(read, known),
+            None => self.check_origin(read),
+        }
+    }
+
+    /// Reports a read of a value that another transaction never committed: an aborted read (G1a) if
+    /// the writer failed, or an intermediate read (G1b) if it overwrote the value itself.
+    fn check_dirty_read(&mut self, Read { reader, key, value }: Read) {
+        let Some(value) = value else { return };
+        let Some(&writer) = self.writers.get(&(key, value)) else {
+            return;
+        };
+        if writer == reader {
+            return;
+        }
+
+        let last_write = self.writes[writer].get(&key).copied();
+        let (kind, fate) = if let TxnState::Rejected(code) = self.txns[writer].outcome {
+            let fate = format!("wrote, although T{writer} failed with definite error {code} (G1a)");
+            (AnomalyKind::AbortedRead, fate)
+        } else if last_write != Some(value) {
+            let last_write = format_value(last_write);
+            let fate = format!("overwrote with {last_write} before it finished (G1b)");
+            (AnomalyKind::IntermediateRead, fate)
+        } else {
+            return;
+        };
+
+        let txn = self.name_txn(reader);
+        let text = format!("{txn} read {value} from key {key}, which T{writer} {fate}");
+        self.add_contradiction(kind, &[reader, writer], text);
+    }
+
+    /// Reports a read that differs from what its own transaction wrote or read before.
+    fn report_changed_value(&mut self, Read { reader, key, value }: Read, known: Known) {
+        let txn = self.name_txn(reader);
+        let (before, returned) = (format_value(known.value()), format_value(value));
+        match known {
+            Known::Written(_) => self.problems.add_stricter(format!(
+                "{txn} wrote {before} to key {key} and then read {returned} from it"
             )),
-            (Some(Known::Read(before)), _) if self.is_read_committed => {
-                self.problems.add_stricter(format!(
-                    "{txn} read key {key} twice with no write in between, but got {} and then \
-                     {returned}",
-                    format_value(before)
-                ));
-            }
-            (None, Some(None)) => self.problems.add_stricter(format!(
-                "{txn} read {returned} from key {key}, which no transaction wrote"
+            Known::Read(_) if self.is_read_committed => self.problems.add_stricter(format!(
+                "{txn} read key {key} twice with no write in between, but got {before} and then \
+                 {returned}"
             )),
-            (None, Some(Some(&writer))) if writer == number => {
-                self.problems.add_stricter(format!(
-                    "{txn} read {returned} from key {key}, which it wrote only later"
-                ));
-            }
-            _ => {}
+            // Under read uncommitted, we do not require two reads to agree.
+            Known::Read(_) => {}
         }
     }
 
-    /// Checks a read against Maelstrom's rules. Returns the anomaly's kind, the value's writer, and
-    /// a description.
-    fn anomaly(&self, reader: usize, key: i64, value: i64) -> Option<(AnomalyKind, usize, String)> {
-        let writer = *self.writer.get(&(key, value))?;
-        if !self.is_read_committed || writer == reader {
-            return None;
-        }
-        let read = format!("read {value} from key {key}, which T{writer}");
-        if let TxnState::Rejected(code) = self.txns[writer].outcome {
-            let text =
-                format!("{read} wrote, although T{writer} failed with definite error {code} (G1a)");
-            return Some((AnomalyKind::AbortedRead, writer, text));
-        }
-        let last = self.writes[writer].get(&key).copied();
-        (last != Some(value)).then(|| {
-            let last = format_value(last);
-            let text = format!("{read} overwrote with {last} before it finished (G1b)");
-            (AnomalyKind::IntermediateRead, writer, text)
-        })
-    }
-
-    /// Reports final reads that disagree, and any lost writes they reveal.
-    pub(super) fn check_final_reads(&mut self) {
-        let agreed = self.compare_final_reads();
-        self.last = agreed
-            .iter()
-            .map(|(&key, &(_, value))| (key, value))
-            .collect();
-
-        for (number, writes) in self.writes.iter().enumerate() {
-            if !self.committed[number] {
-                continue;
-            }
-            for (&key, &value) in writes {
-                let Some(&(_, last)) = agreed.get(&key) else {
-                    continue;
-                };
-                match last {
-                    None => self.final_problems.add_finding(
-                        Rule::Stricter,
-                        FindingKind::MissingData,
-                        format!(
-                            "the final reads of key {key} returned nothing, but T{number} wrote \
-                         {value} to it"
-                        ),
-                    ),
-                    Some(last)
-                        if last != value && self.version_before(key, value) == Some(Some(last)) =>
-                    {
-                        self.final_problems.add_finding(
-                            Rule::Stricter,
-                            FindingKind::MissingData,
-                            format!(
-                                "the final reads of key {key} returned {last}, but T{number} had \
-                             overwritten it with {value}"
-                            ),
-                        );
-                    }
-                    Some(_) => continue,
-                }
-
-                // The final reads did not return the newest version.
-                self.last.remove(&key);
-            }
+    /// Reports an external read of a value that nobody wrote, or that the reader only writes later.
+    fn check_origin(&mut self, Read { reader, key, value }: Read) {
+        let Some(value) = value else { return };
+        let writer = self.writers.get(&(key, value)).copied();
+        if writer.is_none() {
+            self.problems.add_stricter(format!(
+                "{} read {value} from key {key}, which no transaction wrote",
+                self.name_txn(reader)
+            ));
+        } else if writer == Some(reader) {
+            self.problems.add_stricter(format!(
+                "{} read {value} from key {key}, which it wrote only later",
+                self.name_txn(reader)
+            ));
         }
     }
 
-    /// Reports final reads that differ from the first one of their key. Returns the keys on which
-    /// all agree, each with the first node that read it, and its value.
-    fn compare_final_reads(&mut self) -> BTreeMap<i64, (&'a str, Option<i64>)> {
-        let mut first: BTreeMap<i64, (&str, Option<i64>)> = BTreeMap::new();
-        let mut disputed = BTreeSet::new();
-        for (txn, reads) in self.txns.iter().zip(&self.reads) {
-            let Some(Reply {
-                node,
-                is_final: true,
-                ..
-            }) = txn.done()
-            else {
-                continue;
-            };
-
-            for (&key, &value) in reads {
-                let (other, first_value) = *first.entry(key).or_insert((node, value));
-                if first_value != value {
-                    disputed.insert(key);
-                    self.final_problems.add_finding(Rule::Stricter, FindingKind::MissingData, format!(
-                        "final reads of key {key} differ: {other} returned {}, {node} returned {}",
-                        format_value(first_value),
-                        format_value(value)
-                    ));
-                }
-            }
-        }
-
-        first.retain(|key, _| !disputed.contains(key));
-        first
+    /// Names an acknowledged transaction, as in "T4 at n2".
+    fn name_txn(&self, number: usize) -> String {
+        format!("T{number} at {}", self.txns[number].replying_node())
     }
 
     /// Reports a write that was read and appears in two replies, which crashes Elle. No two
     /// requests contain the same write, so one of the replies must be wrong.
     pub(super) fn check_writers(&mut self) {
-        let mut writers: BTreeMap<(i64, Option<i64>), Vec<usize>> = BTreeMap::new();
-        for (number, txn) in self.txns.iter().enumerate() {
-            for write in txn.done().map(|_| txn.written()).into_iter().flatten() {
-                writers.entry(write).or_default().push(number);
-            }
-        }
-        let returned: BTreeSet<_> = self
+        let read_versions: BTreeSet<(i64, Value)> = self
             .reads
             .iter()
             .flatten()
             .map(|(&key, &value)| (key, value))
             .collect();
-        for ((key, value), writers) in writers {
+
+        for ((key, value), writers) in self.acknowledged_writers() {
             if let [one, other, ..] = writers[..]
-                && returned.contains(&(key, value))
+                && read_versions.contains(&(key, value))
             {
                 let text = format!(
                     "the replies to T{one} and T{other} both contain a write of {} to key {key}, \
@@ -218,5 +165,19 @@ impl<'a> HistoryAnalysis<'a> {
                 self.add_contradiction(AnomalyKind::WriteInTwoReplies, &[one, other], text);
             }
         }
+    }
+
+    /// Maps each (key, value) to the transactions whose replies contain it as an external write.
+    fn acknowledged_writers(&self) -> BTreeMap<(i64, Value), Vec<usize>> {
+        let mut writers: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for (number, txn) in self.txns.iter().enumerate() {
+            if !txn.is_acknowledged() {
+                continue;
+            }
+            for write in txn.written() {
+                writers.entry(write).or_default().push(number);
+            }
+        }
+        writers
     }
 }

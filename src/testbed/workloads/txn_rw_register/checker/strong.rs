@@ -6,23 +6,23 @@
 
 use std::collections::BTreeMap;
 
-use super::{HistoryAnalysis, RegisterOp, TxnState, format_steps, format_value};
+use super::{HistoryAnalysis, RegisterOp, TxnState, Value, format_steps, format_value};
 use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Describe, Kind, Span};
 use crate::workloads::transactions::models::{Cycle, Order};
 
-/// Why one transaction depends on another, with the key and the first transaction's value.
+/// Why one transaction depends on another.
 #[derive(Clone, Copy, Debug)]
 pub enum Reason {
     /// The first transaction wrote this value, and the second one read it.
-    Read(i64, i64),
+    Read { key: i64, value: i64 },
     /// The first transaction wrote this value, and the second one read and overwrote it.
-    Overwrote(i64, i64),
+    Overwrote { key: i64, value: i64 },
     /// Both transactions read this value, and the second one overwrote it. If the key was empty,
     /// the second transaction need not have read it, because an empty key is older than every
     /// value.
-    ReadBefore(i64, Option<i64>),
+    ReadBefore { key: i64, value: Value },
 }
 
 impl HistoryAnalysis<'_> {
@@ -41,21 +41,31 @@ impl HistoryAnalysis<'_> {
             self.check_own_steps(&mut anomalies);
         }
         if models.forbids_lost_updates() {
-            self.check_updates(&mut anomalies);
+            self.check_lost_updates(&mut anomalies);
         }
-        let forbids_cycles =
+
+        // `check_cycles` has covered the cycles that need neither an rw edge nor a time order.
+        let forbids_more_cycles =
             models.forbids(Cycle::ReadSkew, Order::Any) || models.order() > Order::Any;
-        let is_complete = !forbids_cycles
-            || self
-                .dependencies()
-                .report_cycles(models, &mut anomalies, self);
+        let mut is_complete = true;
+        if forbids_more_cycles {
+            let dependencies = self.dependencies();
+            is_complete = dependencies.report_cycles(models, &mut anomalies, self);
+        }
+
         anomalies.report(&mut self.problems, |number| self.txns[number].id);
         is_complete
     }
 
     /// Whether Maelstrom would count the transaction: it was acknowledged, and is not a final read.
     fn is_counted(&self, number: usize) -> bool {
-        self.txns[number].done().is_some_and(|done| !done.is_final)
+        let reply = self.txns[number].reply();
+        reply.is_some_and(|reply| !reply.is_final)
+    }
+
+    /// The numbers of the transactions that Maelstrom would count.
+    fn counted_txns(&self) -> impl Iterator<Item = usize> {
+        (0..self.txns.len()).filter(|&number| self.is_counted(number))
     }
 
     /// The dependencies implied by timing alone.
@@ -63,8 +73,8 @@ impl HistoryAnalysis<'_> {
         let spans = self.txns.iter().map(|txn| {
             let ended = match &txn.outcome {
                 TxnState::Open => None,
-                TxnState::Done(reply) if !reply.is_final => Some(reply.ended),
-                _ => return None,
+                TxnState::Done(reply) if !reply.is_final => Some(reply.txns_begun),
+                TxnState::Done(_) | TxnState::Rejected(_) => return None,
             };
             let client = txn.id.client;
             Some(Span { client, ended })
@@ -76,44 +86,51 @@ impl HistoryAnalysis<'_> {
     fn dependencies(&self) -> Dependencies<Reason> {
         let mut dependencies = self.time_order();
         let overwriters = self.overwriters(|number| self.is_counted(number));
-        for number in (0..self.txns.len()).filter(|&number| self.is_counted(number)) {
-            for (&key, &value) in &self.reads[number] {
-                for &next in overwriters.get(&(key, value)).into_iter().flatten() {
-                    let reason = Reason::ReadBefore(key, value);
-                    dependencies.add(number, next, Kind::ReadWrite, reason);
+        for reader in self.counted_txns() {
+            for (&key, &value) in &self.reads[reader] {
+                // The reader came before whoever overwrote the version that it read.
+                for &overwriter in overwriters.get(&(key, value)).into_iter().flatten() {
+                    let reason = Reason::ReadBefore { key, value };
+                    dependencies.add(reader, overwriter, Kind::ReadWrite, reason);
                 }
+
+                // It came after the version's writer.
                 let Some(value) = value else { continue };
-                let writer = self.version(key, value);
+                let writer = self.version_writer(key, value);
                 let Some(writer) = writer.filter(|&writer| self.is_counted(writer)) else {
                     continue;
                 };
-                dependencies.add(writer, number, Kind::WriteRead, Reason::Read(key, value));
-                if self.writes[number].contains_key(&key) {
-                    let reason = Reason::Overwrote(key, value);
-                    dependencies.add(writer, number, Kind::WriteWrite, reason);
+                dependencies.add(writer, reader, Kind::WriteRead, Reason::Read { key, value });
+
+                // If it wrote the key too, then it overwrote that version.
+                if self.writes[reader].contains_key(&key) {
+                    let reason = Reason::Overwrote { key, value };
+                    dependencies.add(writer, reader, Kind::WriteWrite, reason);
                 }
             }
         }
         dependencies
     }
 
+    /// Reports internal anomalies: a read differs from the value that its own transaction last
+    /// wrote to the key or read from it. A read of an empty key requires nothing of later reads.
     fn check_own_steps(&self, anomalies: &mut Anomalies) {
-        for (number, txn) in self.txns.iter().enumerate() {
-            if !self.is_counted(number) {
-                continue;
-            }
-            let mut known: BTreeMap<i64, Option<i64>> = BTreeMap::new();
-            for step in &txn.steps {
+        for number in self.counted_txns() {
+            let mut last_values: BTreeMap<i64, Value> = BTreeMap::new();
+            for step in &self.txns[number].steps {
                 let (RegisterOp::Read(key, value) | RegisterOp::Write(key, value)) = *step else {
                     continue;
                 };
-                let before = known.insert(key, value).flatten();
-                let is_read = matches!(step, RegisterOp::Read(..));
-                if is_read && before.is_some() && before != value {
+                let previous = last_values.insert(key, value);
+
+                if let RegisterOp::Read(..) = step
+                    && let Some(required) = previous.flatten()
+                    && value != Some(required)
+                {
                     let text = format!(
-                        "T{number} read {} from key {key}, but its own earlier steps require {}",
-                        format_value(value),
-                        format_value(before)
+                        "T{number} read {} from key {key}, but its own earlier steps require \
+                         {required}",
+                        format_value(value)
                     );
                     anomalies.add(AnomalyKind::Internal, &[number], text);
                 }
@@ -122,23 +139,21 @@ impl HistoryAnalysis<'_> {
     }
 
     /// Reports lost updates: versions that two transactions both read and overwrote.
-    fn check_updates(&self, anomalies: &mut Anomalies) {
-        let mut first: BTreeMap<(i64, Option<i64>), usize> = BTreeMap::new();
-        for (number, reads) in self.reads.iter().enumerate() {
-            if !self.is_counted(number) {
-                continue;
-            }
-            for (&key, &value) in reads {
+    fn check_lost_updates(&self, anomalies: &mut Anomalies) {
+        let mut first_updaters: BTreeMap<(i64, Value), usize> = BTreeMap::new();
+        for number in self.counted_txns() {
+            for (&key, &value) in &self.reads[number] {
                 if !self.writes[number].contains_key(&key) {
                     continue;
                 }
-                let other = *first.entry((key, value)).or_insert(number);
-                if other != number {
+
+                let first = *first_updaters.entry((key, value)).or_insert(number);
+                if first != number {
                     let text = format!(
-                        "T{other} and T{number} both read {} from key {key} and overwrote it",
+                        "T{first} and T{number} both read {} from key {key} and overwrote it",
                         format_value(value)
                     );
-                    anomalies.add(AnomalyKind::LostUpdate, &[other, number], text);
+                    anomalies.add(AnomalyKind::LostUpdate, &[first, number], text);
                 }
             }
         }
@@ -148,24 +163,21 @@ impl HistoryAnalysis<'_> {
 impl Describe<Reason> for HistoryAnalysis<'_> {
     fn dependency(&self, from: usize, to: usize, reason: Reason) -> String {
         match reason {
-            Reason::Read(key, value) => format!("T{to} read T{from}'s {value} from key {key}"),
-            Reason::Overwrote(key, value) => {
+            Reason::Read { key, value } => format!("T{to} read T{from}'s {value} from key {key}"),
+            Reason::Overwrote { key, value } => {
                 format!("T{to} read and overwrote T{from}'s {value} in key {key}")
             }
-            Reason::ReadBefore(key, None) => {
-                format!("T{from} read nothing from key {key}, to which T{to} wrote")
-            }
-            Reason::ReadBefore(key, Some(value)) => {
-                format!("T{from} read {value} from key {key}, which T{to} overwrote")
-            }
+            Reason::ReadBefore { key, value } => match value {
+                None => format!("T{from} read nothing from key {key}, to which T{to} wrote"),
+                Some(value) => {
+                    format!("T{from} read {value} from key {key}, which T{to} overwrote")
+                }
+            },
         }
     }
 
     fn txn(&self, number: usize) -> String {
         let txn = &self.txns[number];
-        let node = txn
-            .done()
-            .map_or("a node that never replied", |done| &done.node);
-        format!("{} at {node}", format_steps(&txn.steps))
+        format!("{} at {}", format_steps(&txn.steps), txn.replying_node())
     }
 }

@@ -1,0 +1,92 @@
+//! The final reads, which clients send to every node after the quiet period. They must agree, and
+//! must not have lost a write. Maelstrom makes no final reads here, so these rules are our own.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{HistoryAnalysis, Value, format_value};
+use crate::workloads::{FindingKind, Rule};
+
+impl HistoryAnalysis<'_> {
+    /// Reports final reads that disagree, and any lost writes they reveal. Fills `newest` with the
+    /// versions of the remaining keys.
+    pub(super) fn check_final_reads(&mut self) {
+        let agreed = self.compare_final_reads();
+        self.newest.clone_from(&agreed);
+
+        for writer in 0..self.txns.len() {
+            if self.committed[writer] {
+                self.check_lost_writes(writer, &agreed);
+            }
+        }
+    }
+
+    /// Reports the writes of a committed transaction that are lost: the final reads `agreed` on a
+    /// version that is known to be older. That version then no longer counts as the newest.
+    fn check_lost_writes(&mut self, writer: usize, agreed: &BTreeMap<i64, Value>) {
+        for (&key, &written) in &self.writes[writer] {
+            let Some(&final_value) = agreed.get(&key) else {
+                continue;
+            };
+
+            // A key that was written cannot be empty.
+            let Some(returned) = final_value else {
+                let text = format!(
+                    "the final reads of key {key} returned nothing, but T{writer} wrote {written} \
+                     to it"
+                );
+                self.final_problems
+                    .add_finding(Rule::Stricter, FindingKind::MissingData, text);
+                self.newest.remove(&key);
+                continue;
+            };
+
+            // Another transaction's value may have won, but not the one that this write replaced.
+            let was_overwritten =
+                returned != written && self.version_before(key, written) == Some(final_value);
+            if was_overwritten {
+                let text = format!(
+                    "the final reads of key {key} returned {returned}, but T{writer} had \
+                     overwritten it with {written}"
+                );
+                self.final_problems
+                    .add_finding(Rule::Stricter, FindingKind::MissingData, text);
+                self.newest.remove(&key);
+            }
+        }
+    }
+
+    /// Reports final reads that differ from the first one of their key, which means that the nodes
+    /// have not converged. Returns the value of each key on which all agree.
+    fn compare_final_reads(&mut self) -> BTreeMap<i64, Value> {
+        // For each key, the node that read it first, and what that node returned.
+        let mut first_reads: BTreeMap<i64, (&str, Value)> = BTreeMap::new();
+        let mut disputed_keys = BTreeSet::new();
+        for (txn, reads) in self.txns.iter().zip(&self.reads) {
+            let Some(reply) = txn.reply().filter(|reply| reply.is_final) else {
+                continue;
+            };
+            let node = reply.node.as_str();
+
+            for (&key, &value) in reads {
+                let (first_node, first_value) = *first_reads.entry(key).or_insert((node, value));
+                if value == first_value {
+                    continue;
+                }
+                disputed_keys.insert(key);
+                let text = format!(
+                    "final reads of key {key} differ: {first_node} returned {}, {node} returned {}",
+                    format_value(first_value),
+                    format_value(value)
+                );
+                self.final_problems
+                    .add_finding(Rule::Stricter, FindingKind::MissingData, text);
+            }
+        }
+
+        first_reads
+            .into_iter()
+            .filter(|(key, _)| !disputed_keys.contains(key))
+            .map(|(key, (_node, value))| (key, value))
+            .collect()
+    }
+}
