@@ -13,13 +13,13 @@ use std::collections::{BTreeMap, VecDeque};
 pub fn components(edges: &[Vec<usize>]) -> Vec<Vec<usize>> {
     let mut search = Tarjan {
         edges,
-        discovered: vec![UNSEEN; edges.len()],
-        low: vec![UNSEEN; edges.len()],
+        discovered: vec![None; edges.len()],
+        low: vec![0; edges.len()],
         is_on_stack: vec![false; edges.len()],
         ..Tarjan::default()
     };
     for root in 0..edges.len() {
-        if search.discovered[root] == UNSEEN {
+        if search.discovered[root].is_none() {
             search.explore(root);
         }
     }
@@ -28,17 +28,14 @@ pub fn components(edges: &[Vec<usize>]) -> Vec<Vec<usize>> {
     search.components
 }
 
-/// The discovery index of a node that the search has not reached.
-const UNSEEN: usize = usize::MAX;
-
 /// The state of the depth-first search in [`components`].
 #[derive(Default)]
 struct Tarjan<'a> {
     edges: &'a [Vec<usize>],
-    /// Each node's discovery index: how many nodes were reached before it.
-    discovered: Vec<usize>,
+    /// Each reached node's discovery index: how many nodes were reached before it.
+    discovered: Vec<Option<usize>>,
     next_index: usize,
-    /// The lowest discovery index that each node is known to reach back to.
+    /// The lowest discovery index that each reached node is known to lead back to.
     low: Vec<usize>,
     /// The discovered nodes whose component is not complete yet.
     stack: Vec<usize>,
@@ -46,45 +43,59 @@ struct Tarjan<'a> {
     components: Vec<Vec<usize>>,
 }
 
-impl Tarjan<'_> {
-    /// Finds the components among the unseen nodes that `root` reaches.
+/// A node on the current path of the depth-first search.
+struct Visit<'a> {
+    node: usize,
+    /// The node's successors that the search has yet to try.
+    untried: std::slice::Iter<'a, usize>,
+}
+
+impl<'a> Tarjan<'a> {
+    /// Finds the components among the undiscovered nodes that `root` reaches.
     fn explore(&mut self, root: usize) {
-        // The path from the root, with the number of edges followed so far from each node.
-        let mut path = vec![(root, 0)];
-        while let Some((node, followed)) = path.pop() {
-            if followed == 0 {
-                self.discover(node);
-            }
-
-            if let Some(&next) = self.edges[node].get(followed) {
-                path.push((node, followed + 1));
-                if self.discovered[next] == UNSEEN {
-                    path.push((next, 0));
-                } else if self.is_on_stack[next] {
-                    self.low[node] = self.low[node].min(self.discovered[next]);
-                }
+        let mut path = vec![self.discover(root)];
+        while let Some(visit) = path.last_mut() {
+            let node = visit.node;
+            let Some(&next) = visit.untried.next() else {
+                path.pop();
+                self.leave(node, path.last().map(|parent| parent.node));
                 continue;
-            }
+            };
 
-            // No edge is left. Whatever the node reaches, its parent reaches too.
-            if let Some(&(parent, _)) = path.last() {
-                self.low[parent] = self.low[parent].min(self.low[node]);
-            }
-
-            // A node with no way back to an earlier one is the first of its component.
-            if self.low[node] == self.discovered[node] {
-                self.pop_component(node);
+            match self.discovered[next] {
+                None => path.push(self.discover(next)),
+                // The edge leads back into a component that is still being explored.
+                Some(index) if self.is_on_stack[next] => self.low[node] = self.low[node].min(index),
+                // The edge leads into a complete component, from which there is no way back.
+                Some(_) => {}
             }
         }
     }
 
-    fn discover(&mut self, node: usize) {
-        self.discovered[node] = self.next_index;
+    /// Gives `node` its discovery index, and begins the visit to it.
+    fn discover(&mut self, node: usize) -> Visit<'a> {
+        self.discovered[node] = Some(self.next_index);
         self.low[node] = self.next_index;
         self.next_index += 1;
 
         self.stack.push(node);
         self.is_on_stack[node] = true;
+
+        let untried = self.edges[node].iter();
+        Visit { node, untried }
+    }
+
+    /// Ends the visit to `node`, once all its edges have been tried.
+    fn leave(&mut self, node: usize, parent: Option<usize>) {
+        // Whatever the node reaches, its parent reaches too.
+        if let Some(parent) = parent {
+            self.low[parent] = self.low[parent].min(self.low[node]);
+        }
+
+        // A node with no way back to an earlier one is the first of its component.
+        if self.discovered[node] == Some(self.low[node]) {
+            self.pop_component(node);
+        }
     }
 
     /// Takes `first` and everything above it off the stack, as one component.
@@ -107,25 +118,30 @@ pub fn cycle(edges: &[Vec<usize>], component: &[usize]) -> Vec<usize> {
     let Some(&start) = component.first() else {
         return Vec::new();
     };
-    let mut from = BTreeMap::new();
+
+    // The search is breadth-first, so the first edge back to the start closes a shortest cycle.
+    let mut predecessors = BTreeMap::new();
     let mut queue = VecDeque::from([start]);
     while let Some(node) = queue.pop_front() {
         for &next in &edges[node] {
             if next == start {
-                let mut path = vec![node];
-                while let Some(&before) = path.last().and_then(|last| from.get(last)) {
-                    path.push(before);
-                }
-                path.reverse();
-                return path;
+                return path_to(node, &predecessors);
             }
-            if !from.contains_key(&next) && component.binary_search(&next).is_ok() {
-                from.insert(next, node);
+            if !predecessors.contains_key(&next) && component.binary_search(&next).is_ok() {
+                predecessors.insert(next, node);
                 queue.push_back(next);
             }
         }
     }
     Vec::new()
+}
+
+/// The path that ends at `last`, and starts at the node without a predecessor.
+fn path_to(last: usize, predecessors: &BTreeMap<usize, usize>) -> Vec<usize> {
+    let backwards = std::iter::successors(Some(last), |node| predecessors.get(node).copied());
+    let mut path: Vec<usize> = backwards.collect();
+    path.reverse();
+    path
 }
 
 #[cfg(test)]

@@ -87,7 +87,8 @@ const fn model(
     }
 }
 
-/// All models, from weakest to strongest.
+/// All models, from weakest to strongest. The last column says whether a model forbids internal
+/// anomalies, and whether it forbids lost updates.
 #[rustfmt::skip]
 const MODELS: [Model; 26] = {
     use Cycle::{CircularFlow, DirtyWrite, LongFork, ReadSkew, WriteSkew};
@@ -142,16 +143,13 @@ impl Consistency {
     pub fn parse(names: &str) -> Result<Consistency, UsageError> {
         let mut bits = 0;
         for name in names.split(',').map(str::trim) {
-            let index = MODELS
-                .iter()
-                .position(|model| model.name == name)
-                .ok_or_else(|| {
-                    let all: Vec<&str> = MODELS.iter().map(|model| model.name).collect();
-                    UsageError(format!(
-                        "--consistency-models takes a comma-separated list of {}; got '{name}'",
-                        all.join(", ")
-                    ))
-                })?;
+            let Some(index) = MODELS.iter().position(|model| model.name == name) else {
+                let all: Vec<&str> = MODELS.iter().map(|model| model.name).collect();
+                return Err(UsageError(format!(
+                    "--consistency-models takes a comma-separated list of {}; got '{name}'",
+                    all.join(", ")
+                )));
+            };
             bits |= 1 << index;
         }
         Ok(Consistency(bits))
@@ -162,11 +160,11 @@ impl Consistency {
     }
 
     fn models(self) -> impl Iterator<Item = &'static Model> {
-        let is_chosen = move |(index, _): &(usize, &Model)| self.0 & 1 << index != 0;
+        let Consistency(bits) = self;
         MODELS
             .iter()
             .enumerate()
-            .filter(is_chosen)
+            .filter(move |(index, _)| bits & (1 << index) != 0)
             .map(|(_, model)| model)
     }
 

@@ -10,13 +10,41 @@ use super::{ListOp, Lists, format_list};
 /// What a transaction must read from a key, given its own earlier steps.
 #[derive(Default)]
 struct Expected {
-    /// Whether `elements` is the whole list, or just a suffix.
+    /// Whether `elements` is the whole list. Until the transaction has read the key, it knows only
+    /// the end of the list: its own appends.
     is_whole: bool,
     elements: Vec<i64>,
 }
 
+impl Expected {
+    fn whole(elements: &[i64]) -> Expected {
+        Expected {
+            is_whole: true,
+            elements: elements.to_vec(),
+        }
+    }
+
+    fn is_met_by(&self, list: &[i64]) -> bool {
+        if self.is_whole {
+            list == self.elements
+        } else {
+            list.ends_with(&self.elements)
+        }
+    }
+
+    /// Formats the expectation as `[1, 2]`, or as `a list that ends with [2]`.
+    fn describe(&self) -> String {
+        let list = format_list(&self.elements);
+        if self.is_whole {
+            list
+        } else {
+            format!("a list that ends with {list}")
+        }
+    }
+}
+
 impl Lists {
-    /// Reports anomalies in `node`'s reply to transaction `number`.
+    /// Reports the anomalies that `node`'s reply to transaction `number` shows on its own.
     pub(super) fn check_reply<'a>(
         &mut self,
         node: &str,
@@ -24,53 +52,65 @@ impl Lists {
         steps: impl Iterator<Item = &'a ListOp>,
     ) {
         let mut expected: BTreeMap<i64, Expected> = BTreeMap::new();
-        let mut returned: BTreeSet<(i64, i64)> = BTreeSet::new();
+        // Each (key, element) that the steps so far have read.
+        let mut already_read: BTreeSet<(i64, i64)> = BTreeSet::new();
         for step in steps {
-            match step {
+            match *step {
                 ListOp::Other(key) | ListOp::OtherAppend(key) => {
-                    let text = format!(
-                        "T{number} at {node} has a value for key {key} that is not a list of \
-                         integers"
-                    );
-                    self.anomalies.add(AnomalyKind::NotAList, &[number], text);
+                    self.report_not_a_list(node, number, key);
                 }
                 ListOp::Append(key, element) => {
-                    if self.models.forbids_dirty_reads() && returned.contains(&(*key, *element)) {
-                        let text = format!(
-                            "T{number} at {node} read {element} from key {key} before it \
-                             appended {element}"
-                        );
-                        self.anomalies.add(AnomalyKind::FutureRead, &[number], text);
+                    if self.models.forbids_dirty_reads() && already_read.contains(&(key, element)) {
+                        self.report_future_read(node, number, key, element);
                     }
-                    let expected = expected.entry(*key).or_default();
-                    expected.elements.push(*element);
+                    expected.entry(key).or_default().elements.push(element);
                 }
-                ListOp::Read(key, elements) => {
-                    self.check_duplicates(node, number, *key, elements);
-                    if let Some(expected) = expected.get(key) {
-                        self.check_expected(node, number, *key, elements, expected);
+                ListOp::Read(key, ref elements) => {
+                    self.check_duplicates(node, number, key, elements);
+                    if let Some(expected) = expected.get(&key) {
+                        self.check_own_steps(node, number, key, elements, expected);
                     }
-                    returned.extend(elements.iter().map(|&element| (*key, element)));
-                    let (is_whole, elements) = (true, elements.clone());
-                    expected.insert(*key, Expected { is_whole, elements });
+                    already_read.extend(elements.iter().map(|&element| (key, element)));
+                    expected.insert(key, Expected::whole(elements));
                 }
             }
         }
     }
 
+    fn report_not_a_list(&mut self, node: &str, number: usize, key: i64) {
+        let text =
+            format!("T{number} at {node} has a value for key {key} that is not a list of integers");
+        self.anomalies.add(AnomalyKind::NotAList, &[number], text);
+    }
+
+    /// Reports a future read: a transaction read an element that it only appended later.
+    fn report_future_read(&mut self, node: &str, number: usize, key: i64, element: i64) {
+        let text = format!(
+            "T{number} at {node} read {element} from key {key} before it appended {element}"
+        );
+        self.anomalies.add(AnomalyKind::FutureRead, &[number], text);
+    }
+
+    /// Reports the first element that occurs twice in a list. Clients append each only once.
     fn check_duplicates(&mut self, node: &str, number: usize, key: i64, elements: &[i64]) {
         let mut seen = BTreeSet::new();
-        if let Some(duplicate) = elements.iter().find(|element| !seen.insert(**element)) {
-            let text = format!(
-                "T{number} at {node} read {duplicate} twice in one list of key {key}, but it was \
-                 appended once"
-            );
-            self.anomalies
-                .add(AnomalyKind::DuplicateElements, &[number], text);
+        for &element in elements {
+            let is_new = seen.insert(element);
+            if !is_new {
+                let text = format!(
+                    "T{number} at {node} read {element} twice in one list of key {key}, but it was \
+                     appended once"
+                );
+                self.anomalies
+                    .add(AnomalyKind::DuplicateElements, &[number], text);
+                return;
+            }
         }
     }
 
-    fn check_expected(
+    /// Reports an internal anomaly: a list that contradicts the transaction's own earlier steps.
+    /// For example, it appends 2 and then reads `[1]`.
+    fn check_own_steps(
         &mut self,
         node: &str,
         number: usize,
@@ -78,22 +118,16 @@ impl Lists {
         elements: &[i64],
         expected: &Expected,
     ) {
-        let (fits, end) = if expected.is_whole {
-            (elements == expected.elements, "")
-        } else {
-            (
-                elements.ends_with(&expected.elements),
-                "a list that ends with ",
-            )
-        };
-        if fits {
+        if expected.is_met_by(elements) {
             return;
         }
+
         let text = format!(
-            "T{number} at {node} read {} from key {key}, but its own earlier steps require {end}{}",
+            "T{number} at {node} read {} from key {key}, but its own earlier steps require {}",
             format_list(elements),
-            format_list(&expected.elements)
+            expected.describe()
         );
+        // Maelstrom objects only under some models. Under the others, it is a rule of our own.
         if self.models.forbids_internal_changes() {
             self.anomalies.add(AnomalyKind::Internal, &[number], text);
         } else {

@@ -31,6 +31,7 @@
 
 mod analysis;
 mod answer;
+mod dependencies;
 mod versions;
 
 use std::collections::BTreeMap;
@@ -42,7 +43,8 @@ use crate::workloads::transactions::cycles::Describe;
 use crate::workloads::transactions::load::Checker;
 use crate::workloads::transactions::{Consistency, NOTHING_READ, TOO_MANY_DEPENDENCIES};
 use crate::workloads::{Mark, Operation, OperationId, Problems, Verdict, elements};
-use analysis::{Analysis, Reason};
+use analysis::Analysis;
+use dependencies::Reason;
 use versions::{VersionId, Versions};
 
 /// One step of a transaction.
@@ -66,8 +68,7 @@ pub struct Lists {
     /// The requested steps for each transaction that is still awaiting a reply.
     requested: BTreeMap<usize, Vec<ListOp>>,
     versions: Versions,
-    /// Each final read, as (node, key, elements).
-    final_reads: Vec<(String, i64, Vec<i64>)>,
+    final_reads: Vec<FinalList>,
     /// Anomalies found within individual replies.
     anomalies: Anomalies,
     problems: Problems,
@@ -75,12 +76,27 @@ pub struct Lists {
     has_other_keys: bool,
 }
 
+/// What a node's final read returned for one key.
+#[derive(Debug)]
+struct FinalList {
+    node: String,
+    key: i64,
+    elements: Vec<i64>,
+}
+
 #[derive(Debug)]
 struct Txn {
     id: OperationId,
-    /// The reply's steps, or the request's if there was no reply.
+    /// The reply's steps, or the request's appends if there was no reply.
     steps: Vec<StoredStep>,
     outcome: ListTxnState,
+}
+
+impl Txn {
+    /// Whether a node acknowledged the transaction. Final reads do not count.
+    fn is_acknowledged(&self) -> bool {
+        matches!(self.outcome, ListTxnState::Done { .. })
+    }
 }
 
 /// A step that refers to a list's version instead of storing its elements.
@@ -116,19 +132,15 @@ impl Checker for Lists {
     }
 
     fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<ListOp> {
-        let step = match kind {
-            "r" => elements(value)?
-                .iter()
-                .map(Json::as_int)
-                .collect::<Option<Vec<i64>>>()
-                .map(|elements| ListOp::Read(key, elements)),
-            "append" => {
-                let element = value.as_int();
-                Some(element.map_or(ListOp::OtherAppend(key), |it| ListOp::Append(key, it)))
+        match (kind, value) {
+            ("r", _) => {
+                let list: Option<Vec<i64>> = elements(value)?.iter().map(Json::as_int).collect();
+                Some(list.map_or(ListOp::Other(key), |list| ListOp::Read(key, list)))
             }
-            _ => return None,
-        };
-        Some(step.unwrap_or(ListOp::Other(key)))
+            ("append", Json::Int(element)) => Some(ListOp::Append(key, *element)),
+            ("append", _) => Some(ListOp::OtherAppend(key)),
+            _ => None,
+        }
     }
 
     fn begin_txn(&mut self, client: usize, steps: Vec<ListOp>) -> usize {
@@ -177,10 +189,11 @@ impl Checker for Lists {
             analysis.check_orders();
         }
         if self.models.forbids_lost_updates() {
-            analysis.check_updates();
+            analysis.check_lost_updates();
         }
         let is_complete = analysis.check_dependencies();
         analysis.check_final_reads();
+
         let mut verdict = analysis.finish().verdict();
         if self.versions.iter().next().is_none() {
             verdict.warnings.push(NOTHING_READ.into());
@@ -196,7 +209,9 @@ impl Lists {
     /// Checks the `steps` of a reply on their own, and stores them for the final analysis.
     fn handle_txn_ok(&mut self, node: &str, number: usize, steps: &[ListOp]) {
         let requested = self.requested.remove(&number).unwrap_or_default();
-        if !are_same_steps(&requested, steps) && !self.has_other_keys {
+
+        // Steps with non-integer keys were left out, which would look like a difference.
+        if !self.has_other_keys && !are_same_steps(&requested, steps) {
             self.problems.add_stricter(format!(
                 "{node} replied to T{number}, {}, with different steps: {}",
                 format_steps(&requested),
@@ -205,30 +220,35 @@ impl Lists {
         }
 
         // If a read comes back as an append, Maelstrom has no objection, so skip such steps.
-        let is_changed = |(at, step): &(usize, &ListOp)| {
-            matches!(
-                (requested.get(*at), step),
-                (Some(ListOp::Read(..)), ListOp::OtherAppend(_))
-            )
-        };
-        let checked = steps.iter().enumerate().filter(|each| !is_changed(each));
-        self.check_reply(node, number, checked.map(|(_, step)| step));
+        let checked_steps = steps
+            .iter()
+            .enumerate()
+            .filter(|&(index, step)| !is_read_turned_append(requested.get(index), step))
+            .map(|(_, step)| step);
+        self.check_reply(node, number, checked_steps);
 
-        let mut stored = Vec::with_capacity(steps.len());
-        for step in steps {
-            stored.push(match step {
-                ListOp::Read(key, elements) => {
-                    StoredStep::Read(*key, self.versions.insert(number, *key, elements))
-                }
-                ListOp::Append(key, element) => StoredStep::Append(*key, *element),
-                ListOp::Other(_) | ListOp::OtherAppend(_) => continue,
-            });
-        }
-        self.txns[number].steps = stored;
+        self.txns[number].steps = self.store_steps(number, steps);
         self.txns[number].outcome = ListTxnState::Done {
             node: node.to_owned(),
             ended: self.txns.len(),
         };
+    }
+
+    /// Adds the lists that transaction `number` read to the known versions, and returns its
+    /// well-formed steps in terms of those.
+    fn store_steps(&mut self, number: usize, steps: &[ListOp]) -> Vec<StoredStep> {
+        let mut stored = Vec::with_capacity(steps.len());
+        for step in steps {
+            match step {
+                ListOp::Read(key, elements) => {
+                    let version = self.versions.insert(number, *key, elements);
+                    stored.push(StoredStep::Read(*key, version));
+                }
+                ListOp::Append(key, element) => stored.push(StoredStep::Append(*key, *element)),
+                ListOp::Other(_) | ListOp::OtherAppend(_) => {}
+            }
+        }
+        stored
     }
 
     fn handle_final_read(&mut self, node: &str, number: usize, steps: Vec<ListOp>) {
@@ -236,10 +256,19 @@ impl Lists {
         self.txns[number].outcome = ListTxnState::FinalRead;
         for step in steps {
             if let ListOp::Read(key, elements) = step {
-                self.final_reads.push((node.to_owned(), key, elements));
+                self.final_reads.push(FinalList {
+                    node: node.to_owned(),
+                    key,
+                    elements,
+                });
             }
         }
     }
+}
+
+/// Whether a requested read came back as an append of something other than an integer.
+fn is_read_turned_append(requested: Option<&ListOp>, replied: &ListOp) -> bool {
+    matches!(requested, Some(ListOp::Read(..))) && matches!(replied, ListOp::OtherAppend(_))
 }
 
 /// Whether a reply repeats the requested steps. Only the values of reads may differ.
@@ -259,14 +288,16 @@ fn are_same_steps(requested: &[ListOp], replied: &[ListOp]) -> bool {
 impl Describe<Reason> for Lists {
     fn dependency(&self, from: usize, to: usize, reason: Reason) -> String {
         match reason {
-            Reason::Read(key, element) => format!("T{to} read T{from}'s {element} from key {key}"),
-            Reason::Appended(key, first, second) => {
-                format!("T{to} appended {second} to key {key} after T{from}'s {first}")
+            Reason::Read { key, element } => {
+                format!("T{to} read T{from}'s {element} from key {key}")
             }
-            Reason::Unseen(key, last, element) => {
+            Reason::Appended { key, last, element } => {
+                format!("T{to} appended {element} to key {key} after T{from}'s {last}")
+            }
+            Reason::Unseen { key, last, element } => {
                 format!("no read up to T{from}'s {last} in key {key} returned T{to}'s {element}")
             }
-            Reason::ReadBefore(key, element) => {
+            Reason::ReadBefore { key, element } => {
                 format!("T{from} read key {key} without T{to}'s {element}")
             }
         }

@@ -1,0 +1,165 @@
+//! Infers which transactions must have come before which, from the lists that they read.
+//!
+//! A key's longest list gives the order of its appends. An append that is not in it is *unseen*,
+//! and came after all that are.
+
+use std::collections::BTreeMap;
+
+use super::analysis::Analysis;
+use super::{ListTxnState, Txn};
+use crate::workloads::transactions::cycles::{Dependencies, Kind, Span};
+use crate::workloads::transactions::report_empty_graph;
+
+/// Why one transaction depends on another.
+#[derive(Clone, Copy, Debug)]
+pub enum Reason {
+    /// The second transaction read a list ending in this element, which the first one appended.
+    Read { key: i64, element: i64 },
+    /// The first transaction appended `last`, and the second one appended `element` after it.
+    Appended { key: i64, last: i64, element: i64 },
+    /// The first transaction appended the `last` element of the longest list, and the second one
+    /// appended an unseen `element`.
+    Unseen { key: i64, last: i64, element: i64 },
+    /// The first transaction read the list before the second one appended this element.
+    ReadBefore { key: i64, element: i64 },
+}
+
+/// The transactions that read each list, by its key and last element (`None` if it was empty).
+type Readers = BTreeMap<(i64, Option<i64>), Vec<usize>>;
+
+/// The order of appends, according to each key's longest list.
+#[derive(Default)]
+struct AppendOrder {
+    /// The element before each (key, element), or `None` if it is the first in its list.
+    predecessors: BTreeMap<(i64, i64), Option<i64>>,
+    /// The last element of each key's list.
+    newest: BTreeMap<i64, i64>,
+}
+
+/// Where an element comes in its key's order of appends.
+struct Place {
+    /// Whether it is in the longest list.
+    is_seen: bool,
+    /// The last element that is known to precede it, if any.
+    last: Option<i64>,
+}
+
+impl AppendOrder {
+    fn place_of(&self, key: i64, element: i64) -> Place {
+        match self.predecessors.get(&(key, element)) {
+            Some(&last) => Place {
+                is_seen: true,
+                last,
+            },
+            None => Place {
+                is_seen: false,
+                last: self.newest.get(&key).copied(),
+            },
+        }
+    }
+}
+
+impl Analysis<'_> {
+    /// Reports forbidden dependency cycles. Returns `false` if there may be more.
+    pub fn check_dependencies(&mut self) -> bool {
+        let history = self.history;
+        let spans: Vec<Option<Span>> = history.txns.iter().map(span).collect();
+        let mut dependencies = Dependencies::new(&spans);
+        let readers = self.add_read_dependencies(&mut dependencies);
+        self.add_append_dependencies(&readers, &mut dependencies);
+
+        // Elle cannot analyse a history without dependencies. Steps with non-integer keys were left
+        // out, and may hide some.
+        let models = history.models;
+        let has_replies = history.txns.iter().any(Txn::is_acknowledged);
+        if has_replies && !history.has_other_keys && dependencies.is_empty(models.order()) {
+            report_empty_graph(&mut self.problems);
+        }
+
+        dependencies.report_cycles(models, &mut self.anomalies, history)
+    }
+
+    /// The transaction that appended this element, unless it was rejected.
+    fn writer(&self, key: i64, element: i64) -> Option<usize> {
+        let writer = self.appends.get(&(key, element))?.writer;
+        self.rejection(writer).is_none().then_some(writer)
+    }
+
+    /// Orders each read after the append of its last element. Returns who read what.
+    fn add_read_dependencies(&self, dependencies: &mut Dependencies<Reason>) -> Readers {
+        let mut readers = Readers::new();
+        for read in self.reads() {
+            let (reader, key) = (read.reader, read.key);
+            let last = self.history.versions.last(read.version);
+
+            // A transaction may read the same list twice.
+            let readers_of_list = readers.entry((key, last)).or_default();
+            if readers_of_list.last() != Some(&reader) {
+                readers_of_list.push(reader);
+            }
+
+            if let Some(element) = last
+                && let Some(writer) = self.writer(key, element)
+            {
+                let reason = Reason::Read { key, element };
+                dependencies.add(writer, reader, Kind::WriteRead, reason);
+            }
+        }
+        readers
+    }
+
+    /// Orders each append after the previous one, and after the reads of the list that it extended.
+    fn add_append_dependencies(&self, readers: &Readers, dependencies: &mut Dependencies<Reason>) {
+        let order = self.append_order();
+        for &(key, element) in self.appends.keys() {
+            let Some(writer) = self.writer(key, element) else {
+                continue;
+            };
+            let Place { is_seen, last } = order.place_of(key, element);
+
+            // The writer came after the transaction that appended the element before.
+            if let Some(last) = last
+                && let Some(earlier_writer) = self.writer(key, last)
+            {
+                let reason = if is_seen {
+                    Reason::Appended { key, last, element }
+                } else {
+                    Reason::Unseen { key, last, element }
+                };
+                dependencies.add(earlier_writer, writer, Kind::WriteWrite, reason);
+            }
+
+            // It also came after every transaction that saw the list end there.
+            for &reader in readers.get(&(key, last)).into_iter().flatten() {
+                let reason = Reason::ReadBefore { key, element };
+                dependencies.add(reader, writer, Kind::ReadWrite, reason);
+            }
+        }
+    }
+
+    fn append_order(&self) -> AppendOrder {
+        let mut order = AppendOrder::default();
+        for (&key, &longest) in &self.longest {
+            let mut last = None;
+            for element in self.history.versions.elements(Some(longest)) {
+                order.predecessors.entry((key, element)).or_insert(last);
+                last = Some(element);
+            }
+            if let Some(last) = last {
+                order.newest.insert(key, last);
+            }
+        }
+        order
+    }
+}
+
+/// A transaction's place in time, or `None` if it did not happen or is a final read.
+fn span(txn: &Txn) -> Option<Span> {
+    let ended = match txn.outcome {
+        ListTxnState::Done { ended, .. } => Some(ended),
+        ListTxnState::Open => None,
+        ListTxnState::Rejected(_) | ListTxnState::FinalRead => return None,
+    };
+    let client = txn.id.client;
+    Some(Span { client, ended })
+}
