@@ -74,6 +74,13 @@ impl Operation {
         [self.begun, self.ended]
     }
 
+    /// The value of a request field that the load has set.
+    pub(super) fn field(&self, name: &str) -> &Json<'static> {
+        let field = self.fields.iter().find(|(each, _)| *each == name);
+        let (_, value) = field.expect("a request should have the fields that its load gave it");
+        value
+    }
+
     /// The fields to record in the history, excluding the operation's kind.
     pub fn recorded_fields(&self) -> &[(&'static str, Json<'static>)] {
         self.recorded.as_ref().unwrap_or(&self.fields)

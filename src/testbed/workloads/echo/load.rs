@@ -48,7 +48,7 @@ impl Load for Echo {
         let Some(reply) = body.get("echo") else {
             return Err("replied to an echo without an echo field".into());
         };
-        let (node, sent) = (&operation.node, &operation.fields[0].1);
+        let (node, sent) = (&operation.node, operation.field("echo"));
         if reply != sent {
             let text = format!("{node} replied to the echo of {sent} with {reply}");
             self.report(AnomalyKind::WrongEcho, operation, text);
@@ -57,7 +57,7 @@ impl Load for Echo {
     }
 
     fn handle_rejection(&mut self, operation: &Operation, code: i64) {
-        let sent = &operation.fields[0].1;
+        let sent = operation.field("echo");
         let text = format!(
             "the echo of {sent} failed with definite error {code}, but every echo must succeed"
         );

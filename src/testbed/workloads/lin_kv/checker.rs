@@ -38,7 +38,7 @@ pub struct Registers {
     has_checked_read: bool,
     /// How many reads returned null.
     nulls: usize,
-    /// Whether searches stop after [`REPLAY_STEPS`].
+    /// Whether this is a replay of a recorded history, whose searches stop after [`REPLAY_STEPS`].
     is_limited: bool,
     problems: Problems,
 }
@@ -63,12 +63,14 @@ impl Registers {
     /// Records a success. `returned` is the value returned, if it was a read.
     pub fn handle_ok(&mut self, number: i64, at: Mark, returned: Option<i64>) {
         let record = &mut self.records[number as usize];
-        match returned {
-            Some(_) => self.has_checked_read = true,
-            None => drop(self.written.entry(record.key).or_insert(at)),
-        }
-        record.action = returned.map(Action::Read).or(record.action);
         record.ended = Some(at);
+        if let Some(value) = returned {
+            record.action = Some(Action::Read(value));
+            self.has_checked_read = true;
+            return;
+        }
+
+        self.written.entry(record.key).or_insert(at);
         if let Some(Action::Write(value) | Action::Cas(_, value)) = record.action {
             self.newest.insert(record.key, (at, value));
         }
@@ -162,11 +164,13 @@ impl Registers {
     fn search_keys(&self, verdict: &mut Verdict) {
         let mut steps = self.budget(MAX_STEPS);
         let mut explanation_steps = self.budget(MAX_EXPLANATION_STEPS);
-        // Grouped by the limit that the search reached.
+        // The keys on which the search gave up, by what it would have needed.
         let mut undecided: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
 
         for (key, records) in &self.histories() {
-            if verdict.linearizability_violations.len() == MAX_NAMED && !self.is_limited {
+            // A few violations are enough to fail the run. Only a replay tries every key.
+            let has_enough = verdict.linearizability_violations.len() == MAX_NAMED;
+            if has_enough && !self.is_limited {
                 let note =
                     format!("{MAX_NAMED} keys are not linearizable, so checking stopped early");
                 verdict.notes.push(note);
@@ -174,7 +178,8 @@ impl Registers {
             }
 
             let spans: Vec<Span> = records.iter().filter_map(|record| record.span()).collect();
-            match search(&spans, &[None], &mut steps) {
+            let initially_unset = [None];
+            match search(&spans, &initially_unset, &mut steps) {
                 SearchResult::Order => {}
                 SearchResult::NoOrder { last } => {
                     let violation = explain(*key, records, &spans, last, &mut explanation_steps);

@@ -59,15 +59,18 @@ pub fn explain(
 ) -> Violation {
     let part = shorten(spans, last, steps);
     let needed = part.clone().minimise(last, steps);
+
+    // The operations that were left out may allow more values, which the user must hear of too.
     let possible = needed.possible_values(last, steps);
     let mut others = part.possible_values(last, steps);
     others.retain(|value| !possible.contains(value));
+
     let mut shown: Vec<usize> = needed.spans.iter().map(|(index, _)| *index).collect();
     shown.sort_by_key(|&index| (index == last, spans[index].begun));
-    let newest = shown.len().saturating_sub(MAX_SHOWN);
+    let hidden = shown.len().saturating_sub(MAX_SHOWN);
     Violation {
         key,
-        operations: shown[newest..]
+        operations: shown[hidden..]
             .iter()
             .filter_map(|&index| Shown::new(records[index]))
             .collect(),
@@ -121,7 +124,8 @@ impl Part {
     fn possible_values(&self, last: usize, steps: &mut u64) -> Vec<i64> {
         let is_possible = |value: &i64| {
             let mut part = self.clone();
-            part.spans[self.position_of(last)].1.action = Action::Read(*value);
+            let (_, span) = &mut part.spans[self.position_of(last)];
+            span.action = Action::Read(*value);
             part.search(steps) == SearchResult::Order
         };
         self.values().into_iter().filter(is_possible).collect()
@@ -130,9 +134,11 @@ impl Part {
     /// Removes operations whose outcome is unknown, unless another operation depends on them.
     fn minimise(mut self, last: usize, steps: &mut u64) -> Part {
         for position in (0..self.spans.len()).rev() {
-            if self.spans[position].1.ended.is_some() {
+            let (_, span) = self.spans[position];
+            if span.ended.is_some() {
                 continue;
             }
+
             let mut rest = self.clone();
             rest.spans.remove(position);
             let last = rest.position_of(last);
@@ -147,8 +153,9 @@ impl Part {
     /// Marks an operation's outcome as unknown, so that it can still explain other replies but need
     /// not be ordered. A read explains nothing, so it is removed.
     fn make_optional(&mut self, position: usize) {
-        self.spans[position].1.ended = None;
-        if let Action::Read(_) = self.spans[position].1.action {
+        let (_, span) = &mut self.spans[position];
+        span.ended = None;
+        if let Action::Read(_) = span.action {
             self.spans.remove(position);
         }
     }
@@ -179,26 +186,26 @@ fn shortest_suffix(spans: &[Span], last: usize, steps: &mut u64) -> Part {
     let whole: Vec<usize> = (0..spans.len())
         .filter(|&index| Some(spans[index].begun) < end)
         .collect();
-    let newest = |count| suffix(spans, &whole, count, end);
+    let suffix_of = |length| suffix(spans, &whole, length, end);
 
-    // Double the length until there is no order.
-    let mut count = 1;
-    while count < whole.len() && newest(count).may_be_linearizable(steps) {
-        count *= 2;
+    // Double the length until there is no order. The whole history is known to have none.
+    let mut length = 1;
+    while length < whole.len() && suffix_of(length).may_be_linearizable(steps) {
+        length *= 2;
     }
 
-    // Then bisect. With half as many operations, the part is either empty or can be ordered.
-    let mut low = count / 2;
-    let mut high = count.min(whole.len());
-    while low + 1 < high {
-        let middle = (low + high) / 2;
-        if newest(middle).may_be_linearizable(steps) {
-            low = middle;
+    // Then bisect between the last two lengths.
+    let mut too_short = length / 2;
+    let mut long_enough = length.min(whole.len());
+    while too_short + 1 < long_enough {
+        let middle = (too_short + long_enough) / 2;
+        if suffix_of(middle).may_be_linearizable(steps) {
+            too_short = middle;
         } else {
-            high = middle;
+            long_enough = middle;
         }
     }
-    newest(high)
+    suffix_of(long_enough)
 }
 
 /// The last `count` operations of `whole`, plus those still open when the first of them starts.
@@ -221,7 +228,7 @@ fn suffix(spans: &[Span], whole: &[usize], count: usize, end: Option<u64>) -> Pa
 
     // An operation that sticks out at either end may have taken effect outside this part.
     for position in (0..part.spans.len()).rev() {
-        let span = part.spans[position].1;
+        let (_, span) = part.spans[position];
         if span.begun < start || span.ended > end {
             part.make_optional(position);
         }
@@ -269,7 +276,8 @@ fn format_values(values: &[i64]) -> String {
 }
 
 impl Violation {
-    /// Summarises the problem in one sentence.
+    /// Summarises the problem in one sentence: "key 7 is not linearizable: c3 read 4 at n3 (0.090
+    /// to 0.095 s), when its value can only have been 2".
     pub fn summary(&self) -> String {
         let last = self
             .operations

@@ -11,6 +11,7 @@
 //! concurrent operations, so it has limits.
 
 mod explain;
+mod frontier;
 mod search;
 
 use super::Mark;

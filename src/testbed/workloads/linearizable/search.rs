@@ -26,6 +26,9 @@
 
 use std::collections::VecDeque;
 
+use super::frontier::{Configuration, Flags, Frontier};
+pub use super::frontier::{MAX_FLAGS, Value};
+
 /// An operation's effect on the register, according to its reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
@@ -55,6 +58,17 @@ impl Action {
     fn is_read_only(self) -> bool {
         self.required_value() == Some(self.new_value())
     }
+
+    /// Whether this action only observes the register, and sees `value`.
+    fn is_read_of(self, value: Value) -> bool {
+        self.is_read_only() && self.required_value() == value
+    }
+
+    /// Whether this action can take effect on a register that holds `value`.
+    fn is_possible_on(self, value: Value) -> bool {
+        self.required_value()
+            .is_none_or(|required| value == Some(required))
+    }
 }
 
 /// An operation on the register. Its start and end are indices into the history.
@@ -66,9 +80,6 @@ pub struct Span {
     /// `None` if the outcome is unknown.
     pub ended: Option<u64>,
 }
-
-/// `None` if the register is unset, or holds a value that appears in no operation.
-pub type Value = Option<i64>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SearchResult {
@@ -106,62 +117,17 @@ impl Limit {
 /// The cap on live configurations, which take 48 bytes each.
 pub const MAX_CONFIGURATIONS: usize = 1 << 20;
 
-/// The cap on flags across all open operations. A read uses one, and anything else two.
-pub const MAX_FLAGS: usize = 256;
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Flags([u64; MAX_FLAGS / 64]);
-
-impl Flags {
-    fn one(flag: usize) -> Flags {
-        let mut flags = Flags::default();
-        flags.0[flag / 64] = 1 << (flag % 64);
-        flags
-    }
-
-    fn with(mut self, other: Flags) -> Flags {
-        self.0.iter_mut().zip(other.0).for_each(|(a, b)| *a |= b);
-        self
-    }
-
-    fn without(mut self, other: Flags) -> Flags {
-        self.0.iter_mut().zip(other.0).for_each(|(a, b)| *a &= !b);
-        self
-    }
-
-    fn intersects(self, other: Flags) -> bool {
-        self.0.iter().zip(other.0).any(|(a, b)| a & b != 0)
-    }
-
-    fn is_subset(self, other: Flags) -> bool {
-        self.0.iter().zip(other.0).all(|(a, b)| a & !b == 0)
-    }
-}
-
-/// One explanation of the history so far.
-#[derive(Clone, Copy, Debug, PartialEq)]
-struct Configuration {
-    value: Value,
-    /// The flags of the open operations that are pending or used.
-    flags: Flags,
-}
-
-impl Configuration {
-    fn without(mut self, flags: Flags) -> Configuration {
-        self.flags = self.flags.without(flags);
-        self
-    }
-}
-
 /// An operation that has started but not yet ended.
 #[derive(Clone, Copy, Debug)]
 struct OpenOperation {
-    operation: usize,
+    /// An index into the operations.
+    index: usize,
     action: Action,
-    ended: u64,
-    /// Set while the operation still needs a place in the order.
+    /// When it will end, or `None` if it never does.
+    ended: Option<u64>,
+    /// The flag that a configuration has while the operation still needs a place in the order.
     pending: Flags,
-    /// Set once the operation has taken effect.
+    /// The flag that a configuration has once the operation has taken effect.
     used: Flags,
 }
 
@@ -174,44 +140,33 @@ impl OpenOperation {
     fn flags(&self) -> Flags {
         self.pending.with(self.used)
     }
-}
 
-/// The non-redundant configurations, grouped by value.
-#[derive(Debug, Default)]
-struct Frontier {
-    by_value: Vec<(Value, Vec<Flags>)>,
-    count: usize,
-}
-
-impl Frontier {
-    /// Adds a configuration unless an existing one makes it redundant, and removes any that it
-    /// makes redundant in turn. Returns whether it was added.
-    fn add(&mut self, new: Configuration, steps: &mut u64) -> bool {
-        let position = self
-            .by_value
-            .iter()
-            .position(|(value, _)| *value == new.value)
-            .unwrap_or_else(|| {
-                self.by_value.push((new.value, Vec::new()));
-                self.by_value.len() - 1
-            });
-        let same_value = &mut self.by_value[position].1;
-        *steps = steps.saturating_sub(1 + same_value.len() as u64);
-        if same_value.iter().any(|old| old.is_subset(new.flags)) {
-            return false;
+    /// Whether it ends no later than `other`. An operation that never ends comes last.
+    fn ends_by(&self, other: &OpenOperation) -> bool {
+        match (self.ended, other.ended) {
+            (Some(own), Some(other)) => own <= other,
+            (None, Some(_)) => false,
+            (_, None) => true,
         }
-        self.count -= same_value.len();
-        same_value.retain(|old| !new.flags.is_subset(*old));
-        same_value.push(new.flags);
-        self.count += same_value.len();
-        true
     }
+}
 
-    fn iter(&self) -> impl Iterator<Item = Configuration> + '_ {
-        self.by_value.iter().flat_map(|(value, all)| {
-            let value = *value;
-            all.iter().map(move |&flags| Configuration { value, flags })
-        })
+/// A configuration that results from applying one more operation.
+struct Successor {
+    /// The index of that operation.
+    applied: usize,
+    configuration: Configuration,
+}
+
+impl Successor {
+    /// Whether this step has given `operation` its place in the order.
+    fn has_placed(&self, operation: &OpenOperation) -> bool {
+        if operation.action.is_read_only() {
+            // A read is never applied: it gets its place when the register takes its value.
+            !self.configuration.flags.intersects(operation.pending)
+        } else {
+            self.applied == operation.index
+        }
     }
 }
 
@@ -237,9 +192,11 @@ impl Exploration {
 
 #[derive(Debug)]
 struct Search<'a> {
+    /// Every explanation of the history so far.
     configurations: Frontier,
     /// The open operations, sorted by end time.
     open: Vec<OpenOperation>,
+    /// The flags that no open operation has.
     free_flags: Vec<usize>,
     /// The remaining budget. A step compares two configurations, or updates one for an open
     /// operation.
@@ -249,73 +206,86 @@ struct Search<'a> {
 /// Searches for an order of `operations`, starting from any value in `start`. The work is charged
 /// to `steps`, at about a hundred million steps per second.
 pub fn search(operations: &[Span], start: &[Value], steps: &mut u64) -> SearchResult {
-    let mut events: Vec<(u64, usize)> = Vec::with_capacity(operations.len() * 2);
-    for (index, operation) in operations.iter().enumerate() {
-        events.push((operation.begun, index));
-        events.extend(operation.ended.map(|ended| (ended, index)));
-    }
-    events.sort();
-    let mut search = Search {
-        configurations: Frontier::default(),
-        open: Vec::new(),
-        free_flags: (0..MAX_FLAGS).rev().collect(),
-        steps,
-    };
-    for &value in start {
-        let flags = Flags::default();
-        search
-            .configurations
-            .add(Configuration { value, flags }, search.steps);
-    }
-    for (time, index) in events {
+    let mut search = Search::new(start, steps);
+    for (time, index) in timeline(operations) {
         let operation = &operations[index];
-        let step = if operation.begun == time {
+        let progress = if time == operation.begun {
             search.handle_begin(index, operation)
         } else {
             search.handle_end(index)
         };
-        if let Err(found) = step {
-            return found;
+        if let Err(result) = progress {
+            return result;
         }
     }
     SearchResult::Order
 }
 
-impl Search<'_> {
+/// The times at which operations begin and end, in order, each with its operation's index.
+fn timeline(operations: &[Span]) -> Vec<(u64, usize)> {
+    let mut timeline = Vec::with_capacity(operations.len() * 2);
+    for (index, operation) in operations.iter().enumerate() {
+        timeline.push((operation.begun, index));
+        timeline.extend(operation.ended.map(|ended| (ended, index)));
+    }
+    timeline.sort();
+    timeline
+}
+
+impl<'a> Search<'a> {
+    fn new(start: &[Value], steps: &'a mut u64) -> Search<'a> {
+        let mut configurations = Frontier::default();
+        for &value in start {
+            let flags = Flags::NONE;
+            configurations.add(Configuration { value, flags }, steps);
+        }
+        Search {
+            configurations,
+            open: Vec::new(),
+            free_flags: (0..MAX_FLAGS).rev().collect(),
+            steps,
+        }
+    }
+
+    /// Opens an operation, and marks it as pending wherever it needs a place in the order.
     fn handle_begin(&mut self, index: usize, operation: &Span) -> Result<(), SearchResult> {
-        let action = operation.action;
-        let has_reply = operation.ended.is_some();
-        if action.is_read_only() && !has_reply {
+        let Span { action, ended, .. } = *operation;
+
+        // Only an operation with a reply must have happened, and only a change can be used up.
+        let needs_place = ended.is_some();
+        let is_change = !action.is_read_only();
+        if !needs_place && !is_change {
             return Ok(());
         }
-        let mut flag = |is_needed| {
-            if is_needed {
-                self.free_flags
-                    .pop()
-                    .map(Flags::one)
-                    .ok_or(SearchResult::GaveUp(Limit::Open))
-            } else {
-                Ok(Flags::default())
-            }
-        };
+
+        let pending = self.take_flag_if(needs_place)?;
+        let used = self.take_flag_if(is_change)?;
         let open = OpenOperation {
-            operation: index,
+            index,
             action,
-            ended: operation.ended.unwrap_or(u64::MAX),
-            pending: flag(has_reply)?,
-            used: flag(!action.is_read_only())?,
+            ended,
+            pending,
+            used,
         };
-        let position = self.open.partition_point(|other| other.ended <= open.ended);
+        let position = self.open.partition_point(|other| other.ends_by(&open));
         self.open.insert(position, open);
-        // All configurations with the same value change in the same way, so none becomes redundant.
-        for (value, all) in &mut self.configurations.by_value {
-            let is_done = action.is_read_only() && *value == action.required_value();
-            if has_reply && !is_done {
-                all.iter_mut()
-                    .for_each(|flags| *flags = flags.with(open.pending));
-            }
+
+        // Where the register already holds a read's value, the read has its place at once.
+        if needs_place {
+            self.configurations
+                .set_flag(pending, |value| !action.is_read_of(value));
         }
         Ok(())
+    }
+
+    /// Takes a free flag if one `is_needed`, and otherwise returns [`Flags::NONE`].
+    fn take_flag_if(&mut self, is_needed: bool) -> Result<Flags, SearchResult> {
+        if !is_needed {
+            return Ok(Flags::NONE);
+        }
+        let flag = self.free_flags.pop();
+        flag.map(Flags::one)
+            .ok_or(SearchResult::GaveUp(Limit::Open))
     }
 
     /// Keeps only the configurations in which the operation can be linearized by now.
@@ -323,12 +293,12 @@ impl Search<'_> {
         let position = self
             .open
             .iter()
-            .position(|open| open.operation == index)
+            .position(|open| open.index == index)
             .expect("an operation should begin before it ends");
         let ended = self.open[position];
 
         let done = self.linearize(&ended).map_err(SearchResult::GaveUp)?;
-        if done.count == 0 {
+        if done.count() == 0 {
             return Err(SearchResult::NoOrder { last: index });
         }
         self.configurations = done;
@@ -359,78 +329,77 @@ impl Search<'_> {
         exploration
     }
 
-    /// Applies open operations until `ended` has its place. Returns the resulting configurations.
+    /// Applies open operations, one at a time and in every possible order, until `ended` has its
+    /// place. Returns the resulting configurations, of which there are none if it has no place.
     fn linearize(&mut self, ended: &OpenOperation) -> Result<Frontier, Limit> {
-        let pending_others = self
+        let pending_reads_and_cas = self
             .open
             .iter()
             .filter(|open| !open.is_write())
-            .fold(Flags::default(), |flags, open| flags.with(open.pending));
+            .fold(Flags::NONE, |flags, open| flags.with(open.pending));
 
         let mut exploration = self.begin_exploration(ended);
         while let Some(configuration) = exploration.queue.pop_front() {
-            // Ordering other operations before this write only helps if one of them is pending.
-            let is_last = ended.is_write() && !configuration.flags.intersects(pending_others);
             let successors = self.successors(&configuration);
             let cost = 1 + successors.len() * self.open.len();
             *self.steps = self.steps.saturating_sub(cost as u64);
 
-            for (operation, next) in successors {
-                // A read is never applied: it gets its place when the register takes its value.
-                let is_in_order = if ended.action.is_read_only() {
-                    !next.flags.intersects(ended.pending)
-                } else {
-                    operation == ended.operation
-                };
-                if is_in_order {
-                    let placed = next.without(ended.flags());
+            // A write hides whatever came before it, so going on without it only helps if a read
+            // or a cas is still pending.
+            let is_worth_going_on =
+                !ended.is_write() || configuration.flags.intersects(pending_reads_and_cas);
+            for successor in successors {
+                if successor.has_placed(ended) {
+                    let placed = successor.configuration.without(ended.flags());
                     exploration.done.add(placed, self.steps);
-                } else if !is_last {
-                    exploration.enqueue(next, self.steps);
+                } else if is_worth_going_on {
+                    exploration.enqueue(successor.configuration, self.steps);
                 }
             }
 
             if *self.steps == 0 {
                 return Err(Limit::Steps);
             }
-            if exploration.done.count + exploration.seen.count > MAX_CONFIGURATIONS {
+            if exploration.done.count() + exploration.seen.count() > MAX_CONFIGURATIONS {
                 return Err(Limit::Configurations);
             }
         }
         Ok(exploration.done)
     }
 
-    /// The configurations reached by applying one more open operation, each with that operation's
-    /// index.
-    fn successors(&self, from: &Configuration) -> Vec<(usize, Configuration)> {
+    /// The configurations reached by applying one more open operation that changes the register.
+    fn successors(&self, from: &Configuration) -> Vec<Successor> {
         let mut tried: Vec<Action> = Vec::new();
-        let mut all = Vec::new();
+        let mut successors = Vec::new();
         for open in &self.open {
-            let OpenOperation { action, used, .. } = *open;
-            let is_possible = action
-                .required_value()
-                .is_none_or(|value| from.value == Some(value));
-            if !is_possible
-                || action.is_read_only()
-                || from.flags.intersects(used)
-                || tried.contains(&action)
-            {
-                continue;
+            let can_apply = open.action.is_possible_on(from.value)
+                && !open.action.is_read_only()
+                && !from.flags.intersects(open.used);
+
+            // Of several operations with the same effect, only try the one that ends first.
+            if can_apply && !tried.contains(&open.action) {
+                tried.push(open.action);
+                successors.push(Successor {
+                    applied: open.index,
+                    configuration: self.apply(open, from),
+                });
             }
-            tried.push(action);
-            let value = Some(action.new_value());
-            let mut flags = from.flags.without(open.pending).with(used);
-            for other in &self.open {
-                let is_settled = match other.action {
-                    Action::Write(_) => matches!(action, Action::Write(_)),
-                    _ => other.action.is_read_only() && other.action.required_value() == value,
-                };
-                if is_settled {
-                    flags = flags.without(other.pending);
-                }
-            }
-            all.push((open.operation, Configuration { value, flags }));
         }
-        all
+        successors
+    }
+
+    /// The configuration after `operation` takes effect. Other operations may get their place too.
+    fn apply(&self, operation: &OpenOperation, from: &Configuration) -> Configuration {
+        let value = Some(operation.action.new_value());
+        let mut flags = from.flags.without(operation.pending).with(operation.used);
+        for other in &self.open {
+            // A write can go directly before this write, and a read of the new value directly
+            // after this operation.
+            let is_overwritten = other.is_write() && operation.is_write();
+            if is_overwritten || other.action.is_read_of(value) {
+                flags = flags.without(other.pending);
+            }
+        }
+        Configuration { value, flags }
     }
 }

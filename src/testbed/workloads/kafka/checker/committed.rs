@@ -9,7 +9,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Offsets;
+use super::{BEFORE_FIRST_OFFSET, Offsets};
 use crate::workloads::{AnomalyKind, Operation, Peak, Problems, Rule};
 
 #[derive(Debug, Default)]
@@ -45,7 +45,8 @@ impl Committed {
         }
     }
 
-    /// Checks the offset that a node listed for `key`.
+    /// Checks the `offset` that a node listed as committed for `key`. `None` means that it listed
+    /// none, which compares as lower than any offset.
     pub fn handle_list_ok(
         &mut self,
         list: &Operation,
@@ -55,27 +56,36 @@ impl Committed {
     ) {
         let node = &list.node;
         let commits = self.keys.entry(key).or_default();
-        let prefix = match offset {
+        let listed = match offset {
             Some(offset) => format!("{node} listed offset {offset} of key {key} as committed"),
             None => format!("{node} listed no committed offset for key {key}"),
         };
+
+        // An invented commit: the offset is higher than any that a client tried to commit.
         if offset > commits.requested {
             let highest = match commits.requested {
                 Some(requested) => format!("the highest commit was {requested}"),
                 None => "no client had committed one".into(),
             };
-            problems.add_stricter(format!("{prefix}, but {highest}"));
+            problems.add_stricter(format!("{listed}, but {highest}"));
         }
+
+        // A forgotten commit: the offset is lower than one that this node had before.
         let peak = commits.listed.entry(node.to_owned()).or_default();
-        // Offsets are never negative, so -1 means none.
-        if let Some(before) = Peak::update(peak, list.marks(), offset.unwrap_or(-1)) {
-            let text = format!("{prefix}, but had already acknowledged or listed offset {before}");
+        let higher = Peak::update(peak, list.marks(), offset.unwrap_or(BEFORE_FIRST_OFFSET));
+        if let Some(higher) = higher {
+            let text = format!("{listed}, but had already acknowledged or listed offset {higher}");
             problems.add_anomaly(Rule::Stricter, AnomalyKind::ForgottenCommit, text);
-        } else if let Some(highest) = commits.acknowledged.filter(|_| list.is_final)
+            return;
+        }
+
+        // A commit that never spread: a node may lag behind the others, but not at the end.
+        if list.is_final
+            && let Some(highest) = commits.acknowledged
             && offset < Some(highest)
         {
             problems.add_stricter(format!(
-                "{prefix} at the end of the run, but a node had acknowledged offset {highest}"
+                "{listed} at the end of the run, but a node had acknowledged offset {highest}"
             ));
         }
     }

@@ -20,6 +20,15 @@ pub struct FinalPolls {
     interrupted: BTreeSet<String>,
 }
 
+/// The known messages that a node's final polls did not return.
+#[derive(Default)]
+struct Shortfall {
+    /// Those that the polls should have returned, each named as in "12 of key 1".
+    missing: Vec<String>,
+    /// How many the polls had not got to when they ran out of time. The node may well have these.
+    unreached: usize,
+}
+
 impl FinalPolls {
     pub fn add(&mut self, node: &str, returned: &Entries) {
         let polls = self.returned.entry(node.to_owned()).or_default();
@@ -40,45 +49,51 @@ impl FinalPolls {
         self.returned.keys().cloned().collect()
     }
 
-    /// Reports messages that are missing from a node's final polls.
+    /// Reports each node whose final polls lack a known message, or else ran out of time.
     pub fn check(&self, keys: &BTreeMap<i64, KeyLog>, problems: &mut Problems) {
         for (node, returned) in &self.returned {
+            // Its client stopped asking, so the node may have more than it returned.
             if self.interrupted.contains(node) {
                 continue;
             }
 
-            let (mut missing, mut unreached) = (Vec::new(), 0);
-            for (key, log) in keys {
-                let is_returned =
-                    |message| returned.get(key).is_some_and(|it| it.contains(message));
-                for message in log.required_messages().filter(|it| !is_returned(*it)) {
-                    if log.is_unreached(message, Some(node)) {
-                        unreached += 1;
-                    } else {
-                        missing.push(format!("{message} of key {key}"));
-                    }
-                }
-            }
-
+            let Shortfall { missing, unreached } = find_shortfall(node, returned, keys);
             if !missing.is_empty() {
-                problems.add_finding(
-                    Rule::Stricter,
-                    FindingKind::MissingData,
-                    format!(
-                        "{node} is missing {} that {} acknowledged or seen: {}",
-                        plural(missing.len(), "message"),
-                        was_or_were(missing.len()),
-                        name_some(&missing)
-                    ),
+                let text = format!(
+                    "{node} is missing {} that {} acknowledged or seen: {}",
+                    plural(missing.len(), "message"),
+                    was_or_were(missing.len()),
+                    name_some(&missing)
                 );
+                problems.add_finding(Rule::Stricter, FindingKind::MissingData, text);
             } else if unreached > 0 {
                 let messages = plural(unreached, "message");
-                problems.add_finding(
-                    Rule::Stricter,
-                    FindingKind::NoFinalReply,
-                    format!("{node}'s final polls ran out of time with {messages} to go"),
-                );
+                let text = format!("{node}'s final polls ran out of time with {messages} to go");
+                problems.add_finding(Rule::Stricter, FindingKind::NoFinalReply, text);
             }
         }
     }
+}
+
+/// Compares the messages that `node` has `returned`, by key, with the logs of all `keys`.
+fn find_shortfall(
+    node: &str,
+    returned: &BTreeMap<i64, IntervalSet>,
+    keys: &BTreeMap<i64, KeyLog>,
+) -> Shortfall {
+    let mut shortfall = Shortfall::default();
+    for (key, log) in keys {
+        let returned = returned.get(key);
+        for message in log.required_messages() {
+            if returned.is_some_and(|messages| messages.contains(message)) {
+                continue;
+            }
+            if log.is_unreached(message, Some(node)) {
+                shortfall.unreached += 1;
+            } else {
+                shortfall.missing.push(format!("{message} of key {key}"));
+            }
+        }
+    }
+    shortfall
 }

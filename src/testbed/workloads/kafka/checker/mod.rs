@@ -59,11 +59,25 @@ use order::{LastMessages, Order};
 /// From this offset on, Maelstrom's checker needs over 4 GB for the slots of a single key.
 const MAX_OFFSET: i64 = 1_000_000_000;
 
+/// The position just before a log's first offset, 0. It is where an empty log ends.
+pub const BEFORE_FIRST_OFFSET: i64 = -1;
+
 /// An offset for each key: the first offset to poll, or the offset to commit.
 pub type Offsets = BTreeMap<i64, i64>;
 
 /// The (offset, message) pairs that a poll returned for each key.
 pub type Entries = BTreeMap<i64, Vec<(i64, i64)>>;
+
+/// The entries that a poll returned for `key`. There are none if the reply left the key out.
+fn entries_of(returned: &Entries, key: i64) -> &[(i64, i64)] {
+    returned.get(&key).map_or(&[], Vec::as_slice)
+}
+
+/// The offsets that a poll returned for `key`, except for any below the requested offset `from`.
+fn offsets_from(returned: &Entries, key: i64, from: i64) -> impl Iterator<Item = i64> {
+    let offsets = entries_of(returned, key).iter().map(|&(offset, _)| offset);
+    offsets.filter(move |&offset| offset >= from)
+}
 
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
@@ -90,7 +104,8 @@ impl KafkaChecker {
 
     pub fn handle_send_ok(&mut self, send: &Operation, key: i64, message: i64, offset: i64) {
         let (log, entry) = (self.keys.entry(key).or_default(), Entry { offset, message });
-        if log.handle_send_ok(send.ended, key, entry, &mut self.problems) {
+        let was_sent = log.handle_send_ok(send.ended, key, entry, &mut self.problems);
+        if was_sent {
             let last = self.clients.entry(send.client).or_default();
             last.sent.insert(key, message);
         }
@@ -135,63 +150,75 @@ impl KafkaChecker {
 
     /// Records that a poll from the `requested` offsets returned the entries in `returned`.
     pub fn handle_poll_ok(&mut self, poll: &Operation, requested: &Offsets, returned: &Entries) {
-        let (id, node) = (poll.operation_id(), &poll.node);
         for (&key, entries) in returned {
-            let log = self.keys.entry(key).or_default();
-            if !requested.contains_key(&key) {
-                log.was_unrequested = true;
-                self.problems.add_stricter(format!(
-                    "a poll at {node} returned key {key}, which was not requested"
-                ));
-            }
-            log.was_empty |= entries.is_empty();
-            for &(offset, message) in entries {
-                let entry = Entry { offset, message };
-                log.handle_poll(poll, key, entry, &mut self.problems);
-            }
-            let last = self.clients.entry(poll.client).or_default();
-            let order = self.orders.entry(key).or_default();
-            let from = requested.get(&key).copied();
-            order.add_poll(last, (id, node), key, from, entries);
+            self.record_entries(poll, key, requested.get(&key).copied(), entries);
         }
         for (&key, &from) in requested {
-            let log = self.keys.entry(key).or_default();
-            log.add_request(from, id);
-            let entries = returned.get(&key).map_or(&[][..], Vec::as_slice);
-            let highest = entries.iter().map(|(offset, _)| *offset).max();
-            if entries.is_empty() || entries.len() < self.longest {
-                let end = highest.map_or(from, |offset| offset.saturating_add(1));
-                log.add_end(end, poll.begun);
-            }
-            self.longest = self.longest.max(entries.len());
+            self.record_request(poll, key, from, entries_of(returned, key));
         }
         self.record_progress(poll, requested, returned);
     }
 
+    /// Adds the (offset, message) `entries` that a poll returned for `key` to its log and its
+    /// order. `from` is the requested offset, or `None` if the key was not requested.
+    fn record_entries(
+        &mut self,
+        poll: &Operation,
+        key: i64,
+        from: Option<i64>,
+        entries: &[(i64, i64)],
+    ) {
+        let log = self.keys.entry(key).or_default();
+        if from.is_none() {
+            log.was_unrequested = true;
+            self.problems.add_stricter(format!(
+                "a poll at {} returned key {key}, which was not requested",
+                poll.node
+            ));
+        }
+
+        log.was_empty |= entries.is_empty();
+        for &(offset, message) in entries {
+            log.handle_poll(poll, key, Entry { offset, message }, &mut self.problems);
+        }
+
+        let last = self.clients.entry(poll.client).or_default();
+        let order = self.orders.entry(key).or_default();
+        order.add_poll(last, poll, key, from, entries);
+    }
+
+    /// Records that a poll asked for `key` from offset `from`, and where the node's log ended.
+    fn record_request(&mut self, poll: &Operation, key: i64, from: i64, entries: &[(i64, i64)]) {
+        let log = self.keys.entry(key).or_default();
+        log.add_request(from, poll.operation_id());
+
+        // A reply that is as long as any before may be full, and then does not show the log's end.
+        let shows_end = entries.is_empty() || entries.len() < self.longest;
+        self.longest = self.longest.max(entries.len());
+        if shows_end {
+            let highest = entries.iter().map(|&(offset, _)| offset).max();
+            let end = highest.map_or(from, |offset| offset.saturating_add(1));
+            log.add_end(end, poll.begun);
+        }
+    }
+
     /// Records for each requested key whether another poll might have returned more.
     fn record_progress(&mut self, poll: &Operation, requested: &Offsets, returned: &Entries) {
-        let new_offsets = |key: &i64| {
-            let from = requested[key];
-            let entries = returned.get(key).into_iter().flatten();
-            entries
-                .map(|(offset, _)| *offset)
-                .filter(move |offset| *offset >= from)
-        };
-
         // A node that limits the size of its replies may have had no room for a key.
-        let size = requested.keys().flat_map(new_offsets).count();
+        let size: usize = requested
+            .iter()
+            .map(|(&key, &from)| offsets_from(returned, key, from).count())
+            .sum();
         let may_be_full = size > 0 && size == self.largest_reply;
         self.largest_reply = self.largest_reply.max(size);
 
-        for (key, &from) in requested {
-            let next = match new_offsets(key).max() {
+        for (&key, &from) in requested {
+            let next = match offsets_from(returned, key, from).max() {
                 Some(highest) => Some(highest.saturating_add(1)),
                 None => may_be_full.then_some(from),
             };
-            self.keys
-                .entry(*key)
-                .or_default()
-                .set_progress(poll, from, next);
+            let log = self.keys.entry(key).or_default();
+            log.set_progress(poll, from, next);
         }
     }
 
@@ -237,6 +264,7 @@ impl KafkaChecker {
         }
         problems.append(&self.problems);
 
+        // Wrong orders, skips and aborted reads, and then what each node lacks at the end.
         let mut gaps = 0;
         for (&key, log) in &self.keys {
             if let Some(order) = self.orders.get(&key) {
@@ -248,18 +276,19 @@ impl KafkaChecker {
         }
         self.final_polls.check(&self.keys, &mut problems);
 
+        // Histories that would crash Maelstrom's checker.
         self.check_empty_keys(&mut problems, &mut verdict);
         self.check_highest_offset(&mut verdict);
 
+        // Gaps are allowed, so they only get a note.
+        if gaps > 0 {
+            let offsets = plural(gaps, "offset");
+            let note = format!("{offsets} skipped, leaving gaps in the log");
+            verdict.notes.push(note);
+        }
+
         verdict.lost.sort();
         verdict.stable.sort();
-        if gaps > 0 {
-            let text = format!(
-                "{} skipped, leaving gaps in the log",
-                plural(gaps, "offset")
-            );
-            verdict.notes.push(text);
-        }
         verdict.problems = problems;
         verdict
     }

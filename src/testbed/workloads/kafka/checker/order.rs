@@ -20,25 +20,62 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::key::{Entry, KeyLog, item};
-use crate::workloads::{AnomalyKind, Contradiction, OperationId, Pair, Problems};
+use crate::workloads::{AnomalyKind, Contradiction, Operation, OperationId, Pair, Problems};
 
 /// A client's last messages, by key.
 #[derive(Debug, Default)]
 pub struct LastMessages {
-    /// The last message polled per key and the poll that returned it. `None` after an empty poll.
-    pub polled: BTreeMap<i64, Option<(i64, OperationId)>>,
+    /// The last message polled. `None` after an empty poll.
+    pub polled: BTreeMap<i64, Option<Polled>>,
     /// The last acknowledged message.
     pub sent: BTreeMap<i64, i64>,
+}
+
+/// A message, and the poll that returned it.
+#[derive(Debug)]
+pub struct Polled {
+    message: i64,
+    poll: OperationId,
 }
 
 /// The order in which clients sent and polled one key's messages. It is checked at the end, because
 /// some entries are not known until then.
 #[derive(Debug, Default)]
 pub struct Order {
-    /// The pairs of messages to compare, and where each was first seen.
-    pairs: BTreeMap<(Pair, i64, i64), Sighting>,
-    /// Replies that started at the wrong offset, as (requested offset, first offset, node).
-    starts: BTreeSet<(i64, i64, String)>,
+    /// The messages to compare, and where each pair was first seen.
+    pairs: BTreeMap<MessagePair, Sighting>,
+    starts: BTreeSet<Start>,
+}
+
+/// Two messages that a client sent or polled one after the other.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct MessagePair {
+    kind: Pair,
+    first: i64,
+    second: i64,
+}
+
+/// A reply that did not start at the requested offset. That is fine if it only skipped a gap.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Start {
+    requested: i64,
+    returned: i64,
+    node: String,
+}
+
+/// An entry's place in the log.
+#[derive(Clone, Copy)]
+struct Place {
+    /// The number of occupied offsets below the entry's own.
+    position: usize,
+    entry: Entry,
+}
+
+/// A message that a poll left out.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Skip {
+    message: i64,
+    text: String,
 }
 
 /// Where two messages were seen in a particular order.
@@ -46,6 +83,7 @@ pub struct Order {
 struct Sighting {
     /// The node that was polled, or "one client" for two sends.
     name: String,
+    /// The send or poll of the second message.
     operation: OperationId,
     /// The client's previous poll, if it returned the first message.
     previous: Option<OperationId>,
@@ -63,7 +101,8 @@ impl Sighting {
         }
     }
 
-    /// Says that `first` was seen before `second`, which does not come after it in the log.
+    /// Says that `first` was seen before `second`, which does not come after it in the log. For
+    /// example: "a poll at n1 returned offset 2 of key 1 before offset 1".
     fn describe_wrong_order(&self, key: i64, pair: Pair, first: Entry, second: Entry) -> String {
         let name = &self.name;
         match pair {
@@ -81,6 +120,7 @@ impl Sighting {
                 first.offset, second.offset
             ),
             Pair::BetweenPolls => match self.from {
+                // The node ignored the requested offset, which is the simpler thing to say.
                 Some(from) if from > second.offset => {
                     describe_early_start(name, key, from, second.offset)
                 }
@@ -95,50 +135,76 @@ impl Sighting {
 }
 
 impl Order {
+    /// Records that a client sent `message`, which must come after its last acknowledged one.
     pub fn add_send(&mut self, last: &LastMessages, send: OperationId, key: i64, message: i64) {
-        if let Some(&before) = last.sent.get(&key) {
-            self.add_pair((Pair::Sends, before, message), || {
-                Sighting::new("one client", send)
-            });
+        if let Some(&previous) = last.sent.get(&key) {
+            let sighting = || Sighting::new("one client", send);
+            self.add_pair(Pair::Sends, previous, message, sighting);
         }
     }
 
-    /// Records the entries that a poll returned for `key`. `from` is the requested offset, or
-    /// `None` if the key was not requested.
+    /// Records the (offset, message) `entries` that a poll returned for `key`, and updates its
+    /// client's `last` messages. `from` is the requested offset, or `None` if the key was not
+    /// requested.
     pub fn add_poll(
         &mut self,
         last: &mut LastMessages,
-        (poll, node): (OperationId, &str),
+        operation: &Operation,
         key: i64,
         from: Option<i64>,
         entries: &[(i64, i64)],
     ) {
-        let newest = entries.last().map(|(_, message)| (*message, poll));
-        let before = last.polled.insert(key, newest).flatten();
-        let Some(&(offset, first)) = entries.first() else {
+        let (poll, node) = (operation.operation_id(), &operation.node);
+        let newest = entries.last().map(|&(_, message)| Polled { message, poll });
+        let previous = last.polled.insert(key, newest).flatten();
+        let Some(&(first_offset, first_message)) = entries.first() else {
             return;
         };
-        match (before, from) {
-            (Some((before, previous)), _) => {
-                self.add_pair((Pair::BetweenPolls, before, first), || Sighting {
-                    previous: Some(previous),
-                    from,
-                    ..Sighting::new(node, poll)
-                });
-            }
-            (None, Some(from)) if from != offset => {
-                self.starts.insert((from, offset, node.to_owned()));
-            }
-            _ => {}
+
+        // The reply must continue the client's previous one, or else start where it was asked to.
+        if let Some(previous) = previous {
+            let sighting = || Sighting {
+                previous: Some(previous.poll),
+                from,
+                ..Sighting::new(node, poll)
+            };
+            self.add_pair(
+                Pair::BetweenPolls,
+                previous.message,
+                first_message,
+                sighting,
+            );
+        } else if let Some(requested) = from
+            && requested != first_offset
+        {
+            self.starts.insert(Start {
+                requested,
+                returned: first_offset,
+                node: node.clone(),
+            });
         }
-        for window in entries.windows(2) {
-            self.add_pair((Pair::WithinPoll, window[0].1, window[1].1), || {
+
+        // Within the reply, each message must follow the one before it.
+        for (&(_, first), &(_, second)) in entries.iter().zip(&entries[1..]) {
+            self.add_pair(Pair::WithinPoll, first, second, || {
                 Sighting::new(node, poll)
             });
         }
     }
 
-    fn add_pair(&mut self, pair: (Pair, i64, i64), sighting: impl FnOnce() -> Sighting) {
+    /// Records a pair of messages. `sighting` is only called if the pair is new.
+    fn add_pair(
+        &mut self,
+        kind: Pair,
+        first: i64,
+        second: i64,
+        sighting: impl FnOnce() -> Sighting,
+    ) {
+        let pair = MessagePair {
+            kind,
+            first,
+            second,
+        };
         self.pairs.entry(pair).or_insert_with(sighting);
     }
 
@@ -150,57 +216,69 @@ impl Order {
 
     /// Reports the pairs of messages that are out of order, or that skip an entry.
     fn check_pairs(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
-        // Offsets may have gaps, so only positions show whether two messages are adjacent.
-        let mut positions = BTreeMap::new();
-        for (position, (&offset, messages)) in log.entries().iter().enumerate() {
-            let message = messages[0];
-            positions.insert(message, (position, Entry { offset, message }));
-        }
+        let places = find_places(log);
+        // Keyed by skip and poll, so that a poll is reported only once for each skip.
+        let mut skips: BTreeMap<(Skip, OperationId), Pair> = BTreeMap::new();
 
-        // A node may skip the same entry both within a reply and between replies.
-        let mut skips = BTreeMap::new();
-        for (&(pair, first, second), sighting) in &self.pairs {
-            let Some(&(first_position, first)) = positions.get(&first) else {
+        for (pair, sighting) in &self.pairs {
+            let (Some(first), Some(second)) = (places.get(&pair.first), places.get(&pair.second))
+            else {
                 continue;
             };
-            let Some(&(second_position, second)) = positions.get(&second) else {
-                continue;
-            };
-            let operation = sighting.operation;
 
-            if second_position <= first_position {
-                let text = sighting.describe_wrong_order(key, pair, first, second);
-                let first_send = (pair == Pair::Sends).then(|| log.send_of(first.message));
-                let earlier = sighting.previous.or(first_send);
-                let item = item(key, second.message);
-                let kind = AnomalyKind::WrongOrder(pair);
-                problems.add_about(Contradiction::new(item, kind, earlier, operation, text));
-            } else if second_position > first_position + 1 && pair != Pair::Sends {
-                let from = first.offset + 1;
-                if let Some(skip) = find_skip(key, log, &sighting.name, from, second.offset) {
-                    skips.insert((skip, operation), pair);
+            // Nonmonotonic: the second message does not come after the first.
+            if second.position <= first.position {
+                let text = sighting.describe_wrong_order(key, pair.kind, first.entry, second.entry);
+                let earlier = match pair.kind {
+                    Pair::Sends => Some(log.send_of(pair.first)),
+                    Pair::WithinPoll | Pair::BetweenPolls => sighting.previous,
+                };
+                let (item, kind) = (item(key, pair.second), AnomalyKind::WrongOrder(pair.kind));
+                let found = Contradiction::new(item, kind, earlier, sighting.operation, text);
+                problems.add_about(found);
+                continue;
+            }
+
+            // Skip: an entry lies between them. That is fine for sends, since others send too.
+            let is_adjacent = second.position == first.position + 1;
+            if !is_adjacent && pair.kind != Pair::Sends {
+                let (from, returned) = (first.entry.offset + 1, second.entry.offset);
+                if let Some(skip) = find_skip(key, log, &sighting.name, from, returned) {
+                    skips.insert((skip, sighting.operation), pair.kind);
                 }
             }
         }
 
-        for (((message, text), poll), pair) in skips {
-            let item = item(key, message);
-            let kind = AnomalyKind::SkippedOffset(pair);
-            let send = [log.send_of(message)];
-            problems.add_about(Contradiction::new(item, kind, send, poll, text));
+        for ((Skip { message, text }, poll), pair) in skips {
+            let (item, kind) = (item(key, message), AnomalyKind::SkippedOffset(pair));
+            let send = log.send_of(message);
+            problems.add_about(Contradiction::new(item, kind, [send], poll, text));
         }
     }
 
     /// Reports the replies that start before the requested offset, or after an entry that was due.
     fn check_starts(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
-        for (from, offset, node) in &self.starts {
-            if offset < from {
-                problems.add_stricter(describe_early_start(node, key, *from, *offset));
-            } else if let Some((_, text)) = find_skip(key, log, node, *from, *offset) {
-                problems.add_stricter(text);
+        for start in &self.starts {
+            let (node, from, returned) = (&start.node, start.requested, start.returned);
+            if returned < from {
+                problems.add_stricter(describe_early_start(node, key, from, returned));
+            } else if let Some(skip) = find_skip(key, log, node, from, returned) {
+                problems.add_stricter(skip.text);
             }
         }
     }
+}
+
+/// Maps each message to its place in the log. Offsets may have gaps, so only positions show whether
+/// two messages are adjacent. If several messages share an offset, only the first has a place.
+fn find_places(log: &KeyLog) -> BTreeMap<i64, Place> {
+    let mut places = BTreeMap::new();
+    for (position, (&offset, messages)) in log.entries().iter().enumerate() {
+        let message = messages[0];
+        let entry = Entry { offset, message };
+        places.insert(message, Place { position, entry });
+    }
+    places
 }
 
 fn describe_early_start(node: &str, key: i64, from: i64, first: i64) -> String {
@@ -208,19 +286,12 @@ fn describe_early_start(node: &str, key: i64, from: i64, first: i64) -> String {
 }
 
 /// Finds the first message skipped by a reply that jumps from offset `from` to `returned`.
-/// Returns it with a description.
-fn find_skip(
-    key: i64,
-    log: &KeyLog,
-    node: &str,
-    from: i64,
-    returned: i64,
-) -> Option<(i64, String)> {
+fn find_skip(key: i64, log: &KeyLog, node: &str, from: i64, returned: i64) -> Option<Skip> {
     let (offset, messages) = log.entries().range(from..returned).next()?;
     let message = messages[0];
     let text = format!(
         "a poll at {node} skipped offset {offset} of key {key} (message {message}) and returned \
          offset {returned}"
     );
-    Some((message, text))
+    Some(Skip { message, text })
 }

@@ -43,6 +43,11 @@ pub fn encode_offsets(offsets: &Offsets) -> Json<'static> {
     )
 }
 
+/// Returns `None` unless `key` is a string that holds an integer.
+pub fn read_key(key: &Json<'_>) -> Option<i64> {
+    key.as_str()?.parse().ok()
+}
+
 /// Reads an object's members, skipping non-integer keys. Returns `None` if `json` is not an object
 /// or `read` fails.
 fn read_members<T>(

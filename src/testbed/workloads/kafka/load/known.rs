@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::raise;
-use crate::workloads::kafka::checker::Offsets;
+use crate::workloads::kafka::checker::{BEFORE_FIRST_OFFSET, Offsets};
 
 /// Shared by all clients.
 #[derive(Debug, Default)]
@@ -13,7 +13,7 @@ pub struct KnownOffsets {
     unseen: BTreeMap<i64, Progress>,
 }
 
-/// A key's highest sent and polled offsets, or -1 for none.
+/// A key's highest sent and polled offsets.
 #[derive(Clone, Copy, Debug)]
 struct Progress {
     sent: i64,
@@ -21,7 +21,8 @@ struct Progress {
 }
 
 impl KnownOffsets {
-    /// Each key's highest known offset, or -1 if polls have only ever returned it empty.
+    /// Each key's highest known offset. That is [`BEFORE_FIRST_OFFSET`] if polls have only ever
+    /// returned the key empty.
     pub fn highest(&self) -> &Offsets {
         &self.highest
     }
@@ -40,11 +41,14 @@ impl KnownOffsets {
         self.update(key, offset, |progress| &mut progress.polled);
     }
 
+    /// Raises one `field` of a key's progress to `offset`. The key stays unseen only while its
+    /// polls are behind its sends.
     fn update(&mut self, key: i64, offset: i64, field: impl Fn(&mut Progress) -> &mut i64) {
         raise(&mut self.highest, key, offset);
+
         let progress = self.unseen.entry(key).or_insert(Progress {
-            sent: -1,
-            polled: -1,
+            sent: BEFORE_FIRST_OFFSET,
+            polled: BEFORE_FIRST_OFFSET,
         });
         let last = field(progress);
         *last = offset.max(*last);

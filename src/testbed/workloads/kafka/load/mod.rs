@@ -36,14 +36,14 @@ use hubcast::json::{Json, Object};
 use hubcast::message::clip;
 
 use crate::support::rng::Rng;
-use crate::workloads::kafka::checker::{Entries, KafkaChecker, Offsets};
+use crate::workloads::kafka::checker::{BEFORE_FIRST_OFFSET, Entries, KafkaChecker, Offsets};
 use crate::workloads::keys::Pool;
 use crate::workloads::{
     AnomalyKind, Fields, KeyDistribution, Kind, Load, LocalEnd, Operation, Profile, Recovery,
     Repetition, Rule, Verdict,
 };
 use bodies::{
-    encode_offsets, find_malformed_entry, list_request, read_entries, read_offsets,
+    encode_offsets, find_malformed_entry, list_request, read_entries, read_key, read_offsets,
     request_with_offsets, send_request, unknown_items,
 };
 use known::KnownOffsets;
@@ -89,12 +89,12 @@ struct Client {
     targets: Offsets,
 }
 
-/// The highest offset for each key, or -1 if it has no entries.
+/// The highest offset for each key, or [`BEFORE_FIRST_OFFSET`] if it has no entries.
 fn highest_offsets(returned: &Entries) -> Offsets {
-    let highest = |entries: &Vec<(i64, i64)>| entries.iter().map(|entry| entry.0).max();
+    let highest = |entries: &[(i64, i64)]| entries.iter().map(|&(offset, _)| offset).max();
     returned
         .iter()
-        .map(|(&key, entries)| (key, highest(entries).unwrap_or(-1)))
+        .map(|(&key, entries)| (key, highest(entries).unwrap_or(BEFORE_FIRST_OFFSET)))
         .collect()
 }
 
@@ -105,14 +105,28 @@ fn offsets_to_commit(returned: &Entries) -> Offsets {
     offsets
 }
 
+/// The key and the message of a send.
 fn sent_entry(send: &Operation) -> (i64, i64) {
-    (send.id, send.fields[1].1.as_int().unwrap_or_default())
+    (send.id, send.field("msg").as_int().unwrap_or_default())
 }
 
+/// The offsets of a poll or a commit.
 fn requested_offsets(operation: &Operation) -> Offsets {
-    read_offsets(&operation.fields[0].1).unwrap_or_default()
+    read_offsets(operation.field("offsets")).unwrap_or_default()
 }
 
+/// Says why a `poll_ok` cannot be read, phrased to follow the node's name.
+fn describe_malformed_poll(body: &Json<'_>) -> String {
+    match find_malformed_entry(body) {
+        Some(entry) => format!(
+            "returned {} in a poll instead of an [offset, message] pair",
+            clip(&entry.to_string())
+        ),
+        None => "replied to a poll without valid msgs (a list of pairs for each key)".into(),
+    }
+}
+
+/// Sets a key's offset, unless it already has a higher one.
 fn raise(offsets: &mut Offsets, key: i64, offset: i64) {
     let last = offsets.entry(key).or_insert(offset);
     *last = offset.max(*last);
@@ -146,39 +160,73 @@ impl Kafka {
         Ok(())
     }
 
-    fn handle_poll_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
-        let Some(returned) = read_entries(body) else {
-            return Err(match find_malformed_entry(body) {
-                Some(entry) => format!(
-                    "returned {} in a poll instead of an [offset, message] pair",
-                    clip(&entry.to_string())
-                ),
-                None => {
-                    "replied to a poll without valid msgs (a list of pairs for each key)".into()
-                }
-            });
-        };
-        let from = requested_offsets(operation);
+    /// Handles a poll that succeeded, which means that the commit of its entries did too. `body` is
+    /// the `poll_ok`.
+    fn handle_poll_ok(&mut self, poll: &Operation, body: &Json<'_>) -> Result<(), String> {
+        let returned = read_entries(body).ok_or_else(|| describe_malformed_poll(body))?;
+        let requested = requested_offsets(poll);
+
         for item in unknown_items(body) {
-            self.checker.handle_unknown_item(&operation.node, &item);
+            self.checker.handle_unknown_item(&poll.node, &item);
         }
-        self.checker.handle_poll_ok(operation, &from, &returned);
+        self.checker.handle_poll_ok(poll, &requested, &returned);
         let committed = offsets_to_commit(&returned);
-        self.checker.handle_commit_ok(operation, &committed);
+        self.checker.handle_commit_ok(poll, &committed);
+
+        // The client's final polls go on until they have reached the target offset of every key.
         let highest = highest_offsets(&returned);
-        let targets = &mut self.clients.entry(operation.client).or_default().targets;
+        let targets = &mut self.clients.entry(poll.client).or_default().targets;
         targets.retain(|key, target| highest.get(key).is_none_or(|offset| offset < target));
-        if operation.is_final {
-            self.checker.handle_final_poll(&operation.node, &returned);
-            if from.is_empty() {
-                self.checker.interrupt_final_polls(&operation.node);
+
+        if poll.is_final {
+            self.checker.handle_final_poll(&poll.node, &returned);
+            // A client that asks for no keys has lost them, because an earlier final poll failed.
+            if requested.is_empty() {
+                self.checker.interrupt_final_polls(&poll.node);
             }
-            return Ok(());
-        }
-        for (key, offset) in highest {
-            self.known.handle_poll(key, offset);
+        } else {
+            for (key, offset) in highest {
+                self.known.handle_poll(key, offset);
+            }
         }
         Ok(())
+    }
+
+    /// A client's first final operation: it crashes, and takes the highest known offsets as the
+    /// targets for its final polls. Returns `None` if there is nothing to poll.
+    fn begin_final_crash(&mut self, client: usize) -> Option<Operation> {
+        let known = self.known.highest();
+        if known.is_empty() {
+            return None;
+        }
+
+        let targets = &mut self.clients.entry(client).or_default().targets;
+        targets.clone_from(known);
+        Some(Operation {
+            local_end: Some(LocalEnd::Crash),
+            ..Operation::new(Kind::Crash)
+        })
+    }
+
+    /// A client's second final operation: it assigns itself all known keys, from offset 0. This
+    /// assign is recorded like any other, but sends no request.
+    fn begin_final_assign(&mut self, client: usize) -> Operation {
+        let known = self.known.highest();
+        let positions = &mut self.clients.entry(client).or_default().positions;
+        *positions = known.keys().map(|&key| (key, 0)).collect();
+        self.checker.handle_assign(client, positions);
+
+        Operation {
+            recorded: Some(list_request(known.keys().copied()).fields),
+            local_end: Some(LocalEnd::Done),
+            ..Operation::new(Kind::ListCommittedOffsets)
+        }
+    }
+
+    /// A client's next final poll, or `None` once it has reached all its targets.
+    fn next_final_poll(&mut self, client: usize) -> Option<Operation> {
+        let Client { positions, targets } = self.clients.entry(client).or_default();
+        (!targets.is_empty()).then(|| request_with_offsets(Kind::Poll, positions))
     }
 
     fn handle_assign_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
@@ -189,14 +237,11 @@ impl Kafka {
                     .into(),
             );
         };
-        let keys: Vec<i64> = operation.fields[0]
-            .1
-            .as_array()
-            .unwrap_or(&[])
-            .iter()
-            .filter_map(|key| key.as_str()?.parse().ok())
-            .collect();
+        let names = operation.field("keys").as_array().unwrap_or_default();
+        let keys: Vec<i64> = names.iter().filter_map(read_key).collect();
         self.checker.handle_list_ok(operation, &keys, &listed);
+
+        // Like Maelstrom's, the client ignores the listed offsets, and polls new keys from 0.
         let positions = &mut self.clients.entry(operation.client).or_default().positions;
         *positions = keys
             .iter()
@@ -245,10 +290,9 @@ impl Load for Kafka {
     }
 
     fn replay(&mut self, client: usize, kind: Kind, request: &Json<'_>) -> Option<Operation> {
-        let int = |text: &Json<'_>| text.as_str()?.parse().ok();
         match kind {
             Kind::Send => Some(send_request(
-                request.get("key").and_then(int)?,
+                read_key(request.get("key")?)?,
                 request.get("msg")?.as_int()?,
             )),
             Kind::Poll => {
@@ -264,7 +308,7 @@ impl Load for Kafka {
                 &read_offsets(request.get("offsets")?)?,
             )),
             Kind::ListCommittedOffsets => Some(list_request(
-                request.get("keys")?.as_array()?.iter().filter_map(int),
+                request.get("keys")?.as_array()?.iter().filter_map(read_key),
             )),
             _ => None,
         }
@@ -285,31 +329,10 @@ impl Load for Kafka {
     }
 
     fn final_operation(&mut self, client: usize, count: usize) -> Option<Operation> {
-        let known = self.known.highest();
-        let state = self.clients.entry(client).or_default();
-        let without_request = |kind, end, recorded| Operation {
-            recorded,
-            local_end: Some(end),
-            ..Operation::new(kind)
-        };
         match count {
-            0 if known.is_empty() => None,
-            0 => {
-                state.targets.clone_from(known);
-                Some(without_request(Kind::Crash, LocalEnd::Crash, None))
-            }
-            1 => {
-                state.positions = known.keys().map(|&key| (key, 0)).collect();
-                self.checker.handle_assign(client, &state.positions);
-                let recorded = list_request(known.keys().copied()).fields;
-                Some(without_request(
-                    Kind::ListCommittedOffsets,
-                    LocalEnd::Done,
-                    Some(recorded),
-                ))
-            }
-            _ if state.targets.is_empty() => None,
-            _ => Some(request_with_offsets(Kind::Poll, &state.positions)),
+            0 => self.begin_final_crash(client),
+            1 => Some(self.begin_final_assign(client)),
+            _ => self.next_final_poll(client),
         }
     }
 

@@ -69,6 +69,8 @@ impl LinKv {
         }
     }
 
+    /// Returns the key of a client's group. First creates the group if it is new, or moves it to a
+    /// new key if too many clients have used the old one.
     fn key(&mut self, client: usize) -> i64 {
         let size = group_size(self.nodes);
         while self.groups.len() <= client / size {
@@ -115,6 +117,26 @@ impl LinKv {
                 .collect(),
             ..Operation::new(kind)
         }
+    }
+
+    /// Passes a read's value to the checker, or reports it if no client can have written it. Fails
+    /// if the reply has no value.
+    fn handle_read_ok(&mut self, read: &Operation, body: &Json<'_>) -> Result<(), String> {
+        match body.get("value") {
+            None => return Err("replied to a read without a value field".into()),
+            Some(Json::Int(value)) => self.checker.handle_ok(read.id, read.ended, Some(*value)),
+            Some(Json::Null) => self.checker.handle_null(read.id),
+            Some(other) => {
+                let (node, key) = (&read.node, read.field("key"));
+                let text = format!(
+                    "{node} returned {other} for key {key}, but clients only write integers"
+                );
+                let id = read.operation_id();
+                let found = Contradiction::new(key, AnomalyKind::NotAnInteger, [], id, text);
+                self.problems.add_about(found);
+            }
+        }
+        Ok(())
     }
 }
 
@@ -190,30 +212,14 @@ impl Load for LinKv {
     }
 
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
-        if operation.kind != Kind::Read {
-            self.checker.handle_ok(operation.id, operation.ended, None);
-            let group = &mut self.groups[operation.client / group_size(self.nodes)];
-            group.written = group.written.max(operation.fields[0].1.as_int());
-            return Ok(());
+        if operation.kind == Kind::Read {
+            return self.handle_read_ok(operation, body);
         }
-        let Some(value) = body.get("value") else {
-            return Err("replied to a read without a value field".into());
-        };
-        match value {
-            Json::Int(value) => self
-                .checker
-                .handle_ok(operation.id, operation.ended, Some(*value)),
-            Json::Null => self.checker.handle_null(operation.id),
-            other => {
-                let (node, key) = (&operation.node, &operation.fields[0].1);
-                let text = format!(
-                    "{node} returned {other} for key {key}, but clients only write integers"
-                );
-                let read = operation.operation_id();
-                let found = Contradiction::new(key, AnomalyKind::NotAnInteger, [], read, text);
-                self.problems.add_about(found);
-            }
-        }
+        self.checker.handle_ok(operation.id, operation.ended, None);
+
+        // Keys are numbered in order of use, so the highest is the group's last.
+        let group = &mut self.groups[operation.client / group_size(self.nodes)];
+        group.written = group.written.max(operation.field("key").as_int());
         Ok(())
     }
 
