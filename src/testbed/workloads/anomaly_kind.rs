@@ -77,7 +77,8 @@ pub enum Pair {
 impl AnomalyKind {
     /// The name used in reports.
     pub fn term(self) -> &'static str {
-        self.names().0
+        let (term, _) = self.names();
+        term
     }
 
     /// Elle's name, as in `:anomaly-types`; `None` if Elle has no such anomaly.
@@ -87,7 +88,8 @@ impl AnomalyKind {
             Self::Cycle(_, Order::RealTime) => "-realtime",
             _ => "",
         };
-        self.names().1.map(|name| format!("{name}{suffix}"))
+        let (_, elle_name) = self.names();
+        elle_name.map(|name| format!("{name}{suffix}"))
     }
 
     /// The term, followed by Elle's name in parentheses.
@@ -108,12 +110,14 @@ impl AnomalyKind {
         }
     }
 
+    /// The term that reports use, and the name in Elle (Maelstrom's transaction checker), if any.
     fn names(self) -> (&'static str, Option<&'static str>) {
         match self {
             Self::Cycle(cycle, order) => {
-                let (term, name) = cycle.names();
+                let (term, elle_name) = cycle.names();
+                // A read skew that needs a time order is a read that missed an earlier write.
                 let is_stale = cycle == Cycle::ReadSkew && order != Order::Any;
-                (if is_stale { "stale read" } else { term }, Some(name))
+                (if is_stale { "stale read" } else { term }, Some(elle_name))
             }
             Self::AbortedRead => ("aborted read", Some("G1a")),
             Self::IntermediateRead => ("intermediate read", Some("G1b")),

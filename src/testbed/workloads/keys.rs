@@ -34,11 +34,23 @@ impl Default for KeyDistribution {
     }
 }
 
+#[derive(Debug)]
+struct ActiveKey {
+    key: i64,
+    /// How many times it has been written.
+    writes: i64,
+}
+
+impl ActiveKey {
+    fn new(key: i64) -> ActiveKey {
+        ActiveKey { key, writes: 0 }
+    }
+}
+
 /// The active keys. Keys are numbered from 0 in order of creation.
 #[derive(Debug)]
 pub struct Pool {
-    /// Each active key with its write count.
-    active: Vec<(i64, i64)>,
+    active: Vec<ActiveKey>,
     /// The next unused key.
     next: i64,
     max_writes: i64,
@@ -54,7 +66,7 @@ impl Pool {
     pub fn new(distribution: KeyDistribution) -> Pool {
         let next = distribution.keys as i64;
         Pool {
-            active: (0..next).map(|key| (key, 0)).collect(),
+            active: (0..next).map(ActiveKey::new).collect(),
             next,
             max_writes: distribution.max_writes as i64,
         }
@@ -80,13 +92,13 @@ impl Pool {
             let index = self.draw_index(rng);
             let slot = &mut self.active[index];
             if !is_write {
-                return (slot.0, None);
+                return (slot.key, None);
             }
-            if slot.1 < self.max_writes {
-                slot.1 += 1;
-                return (slot.0, Some(slot.1));
+            if slot.writes < self.max_writes {
+                slot.writes += 1;
+                return (slot.key, Some(slot.writes));
             }
-            *slot = (self.next, 0);
+            *slot = ActiveKey::new(self.next);
             self.next += 1;
         }
     }
@@ -105,19 +117,19 @@ impl Pool {
     }
 
     fn draw_read(&self, rng: &mut Rng) -> i64 {
-        self.active[self.draw_index(rng)].0
+        self.active[self.draw_index(rng)].key
     }
 
     /// Returns a key and the write's 1-based sequence number on it.
     fn draw_write(&mut self, rng: &mut Rng) -> (i64, i64) {
         let index = self.draw_index(rng);
         let slot = &mut self.active[index];
-        if slot.1 == self.max_writes {
-            *slot = (self.next, 0);
+        if slot.writes == self.max_writes {
+            *slot = ActiveKey::new(self.next);
             self.next += 1;
         }
-        slot.1 += 1;
-        *slot
+        slot.writes += 1;
+        (slot.key, slot.writes)
     }
 }
 

@@ -140,13 +140,15 @@ impl Problems {
     /// Adds a problem of any kind.
     #[track_caller]
     pub fn add_finding(&mut self, rule: Rule, kind: FindingKind, text: String) {
-        self.insert(CheckId::here(rule, kind), text, None, false);
+        let check = CheckId::here(rule, kind);
+        self.find_or_add(Group::new(check)).add(text, None);
     }
 
     /// Adds an anomaly that is not tied to specific operations.
     #[track_caller]
     pub fn add_anomaly(&mut self, rule: Rule, kind: AnomalyKind, text: String) {
-        self.insert(CheckId::of_anomaly(rule, kind), text, None, false);
+        let check = CheckId::of_anomaly(rule, kind);
+        self.find_or_add(Group::new(check)).add(text, None);
     }
 
     /// Gives this time to the problems that have none yet.
@@ -167,12 +169,12 @@ impl Problems {
     pub fn add_with_details(&mut self, found: Contradiction, details: &str) {
         let check = CheckId::of_anomaly(Rule::Maelstrom, found.kind);
         let operation = found.operations.last().copied();
-        self.insert(
-            check,
-            format!("{}{details}", found.text),
-            operation,
-            found.item.is_some(),
-        );
+        let group = self.find_or_add(Group {
+            at: operation.map(|id| id.begun.time),
+            is_about_items: found.item.is_some(),
+            ..Group::new(check)
+        });
+        group.add(format!("{}{details}", found.text), operation);
         self.contradictions.push(found);
     }
 
@@ -181,48 +183,28 @@ impl Problems {
         self.contradictions.extend(found);
     }
 
-    fn insert(
-        &mut self,
-        check: CheckId,
-        mut text: String,
-        operation: Option<OperationId>,
-        is_about_items: bool,
-    ) -> &mut Group {
-        if let Some((end, _)) = text.char_indices().nth(MAX_LENGTH) {
-            text.replace_range(end.., "...");
+    /// Returns the group with the same check as `empty`. If there is none yet, `empty` becomes it.
+    fn find_or_add(&mut self, empty: Group) -> &mut Group {
+        let found = self.groups.iter().position(|own| own.check == empty.check);
+        let index = found.unwrap_or(self.groups.len());
+        if found.is_none() {
+            self.groups.push(empty);
         }
-        let found = self.groups.iter().position(|group| group.check == check);
-        let index = found.unwrap_or_else(|| {
-            self.groups.push(Group {
-                check,
-                at: operation.map(|id| id.begun.time),
-                is_about_items,
-                stored: Vec::new(),
-                more: 0,
-            });
-            self.groups.len() - 1
-        });
-        let group = &mut self.groups[index];
-        // A transaction may have the same anomaly twice.
-        if group.stored.iter().all(|each| each.text != text) {
-            if group.stored.len() < MAX_PROBLEMS {
-                group.stored.push(Problem { text, operation });
-            } else {
-                group.more += 1;
-            }
-        }
-        group
+        &mut self.groups[index]
     }
 
     /// Appends the problems in `other`.
     pub fn append(&mut self, other: &Problems) {
         for group in &other.groups {
-            let mut more = group.more;
+            let own = self.find_or_add(Group {
+                is_about_items: group.is_about_items,
+                ..Group::new(group.check)
+            });
             for Problem { text, operation } in &group.stored {
-                let own = self.insert(group.check, text.clone(), *operation, group.is_about_items);
-                own.more += std::mem::take(&mut more);
-                own.at = own.at.or(group.at);
+                own.add(text.clone(), *operation);
             }
+            own.more += group.more;
+            own.at = own.at.or(group.at);
         }
         self.contradictions.extend_from_slice(&other.contradictions);
     }
@@ -321,6 +303,34 @@ impl Problems {
 }
 
 impl Group {
+    fn new(check: CheckId) -> Group {
+        Group {
+            check,
+            at: None,
+            is_about_items: false,
+            stored: Vec::new(),
+            more: 0,
+        }
+    }
+
+    /// Stores a problem, or only counts it once the group is full. A long `text` is shortened.
+    fn add(&mut self, mut text: String, operation: Option<OperationId>) {
+        if let Some((end, _)) = text.char_indices().nth(MAX_LENGTH) {
+            text.replace_range(end.., "...");
+        }
+
+        // A transaction may have the same anomaly twice.
+        if self.stored.iter().any(|problem| problem.text == text) {
+            return;
+        }
+
+        if self.stored.len() < MAX_PROBLEMS {
+            self.stored.push(Problem { text, operation });
+        } else {
+            self.more += 1;
+        }
+    }
+
     /// The first problem.
     pub fn first(&self) -> &str {
         &self.stored[0].text

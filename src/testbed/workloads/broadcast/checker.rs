@@ -60,7 +60,6 @@ use crate::workloads::{
 pub struct Set {
     /// The history of each value that a client has sent.
     elements: BTreeMap<i64, Element>,
-    /// The final reads, as (operation, node, values).
     final_reads: Vec<FinalRead<IntervalSet>>,
     /// The format errors already reported, as (node, description).
     wrong_formats: BTreeSet<(String, &'static str)>,
@@ -125,7 +124,8 @@ impl Set {
         }
     }
 
-    /// Records, for every value sent so far, whether this read returned it.
+    /// Records, for every value sent so far, whether this read returned it. Reports the `values`
+    /// that it returned twice, or that no client sent.
     pub fn handle_read(
         &mut self,
         [begun, replied]: [Mark; 2],
@@ -137,15 +137,15 @@ impl Set {
         self.report_duplicates(node, &values);
         values.dedup();
 
-        // Both sides are sorted, so one pass finds every value.
-        let mut values = values.into_iter().peekable();
-        for (&value, element) in self.elements.iter_mut() {
-            while let Some(other) = values.next_if(|&returned| returned < value) {
-                add_unknown(&mut self.problems, node, other);
+        // The sent and the returned values are both sorted, so walk through them side by side.
+        let mut returned = values.into_iter().peekable();
+        for (&sent, element) in &mut self.elements {
+            while let Some(unknown) = returned.next_if(|&value| value < sent) {
+                add_unknown(&mut self.problems, node, unknown);
             }
 
             // Replies can overtake each other, so `max` keeps the read that started last.
-            let is_present = values.next_if_eq(&value).is_some();
+            let is_present = returned.next_if_eq(&sent).is_some();
             if is_present {
                 element.known.get_or_insert((replied, read));
                 element.last_present = element.last_present.max(Some(begun));
@@ -155,8 +155,8 @@ impl Set {
         }
 
         // What remains is above every value that was sent.
-        for other in values {
-            add_unknown(&mut self.problems, node, other);
+        for unknown in returned {
+            add_unknown(&mut self.problems, node, unknown);
         }
     }
 
@@ -185,13 +185,16 @@ impl Set {
             ..Verdict::default()
         };
 
+        // By our own rule, a known value is lost if any node's final read lacks it.
         let mut problems = Problems::default();
         let mut lost = BTreeSet::new();
         for read in &self.final_reads {
-            lost.extend(self.check_final_read(read, &mut problems));
+            let missing = self.check_final_read(read, &mut problems);
+            lost.extend(missing);
         }
         self.check_rejected_values(&mut problems);
 
+        // By Jepsen's rules, the very last read decides each value's fate.
         for (&value, element) in &self.elements {
             match (element.fate(), element.known) {
                 (Fate::Stable, Some((known, _))) => verdict.stable.push(StableItem {
@@ -228,36 +231,32 @@ impl Set {
 
     /// Adds the lost values to the verdict: a summary, and then each one in ascending order.
     fn report_lost(&self, lost: BTreeSet<i64>, verdict: &mut Verdict) {
-        // A value missing from any final read never reached all nodes.
+        // The very last read may have returned a value that another node's final read lacks.
         verdict.stable.retain(|item| !lost.contains(&item.value));
 
         // Maelstrom looks only at the very last read, which may be one that has them all.
-        verdict.may_pass_maelstrom = !lost.is_empty()
-            && self
-                .final_reads
-                .iter()
-                .any(|read| lost.iter().all(|&value| read.returned.contains(value)));
+        let has_all_lost =
+            |read: &FinalRead<IntervalSet>| lost.iter().all(|&value| read.returned.contains(value));
+        verdict.may_pass_maelstrom = !lost.is_empty() && self.final_reads.iter().any(has_all_lost);
 
-        verdict.lost = lost.into_iter().collect();
-        let known = verdict
-            .lost
-            .iter()
-            .filter_map(|value| self.elements[value].known);
-        if let Some(first) = known.map(|(at, _)| at.time).min() {
-            let text = self.describe_loss(&verdict.lost);
-            verdict
-                .problems
-                .add_finding(Rule::Maelstrom, FindingKind::MissingData, text);
-            verdict.problems.set_time(first);
+        // The summary is dated to when the first lost value became known.
+        let lost: Vec<i64> = lost.into_iter().collect();
+        let problems = &mut verdict.problems;
+        let known = lost.iter().filter_map(|value| self.elements[value].known);
+        if let Some(first_known) = known.map(|(at, _)| at.time).min() {
+            let summary = self.describe_loss(&lost);
+            problems.add_finding(Rule::Maelstrom, FindingKind::MissingData, summary);
+            problems.set_time(first_known);
         }
-        let lost = verdict
-            .lost
-            .iter()
-            .map(|value| self.build_contradiction(*value, None, format!("value {value} was lost")));
-        verdict.problems.add_contradictions(lost);
+
+        let explain =
+            |&value: &i64| self.build_contradiction(value, None, format!("value {value} was lost"));
+        problems.add_contradictions(lost.iter().map(explain));
+        verdict.lost = lost;
     }
 
-    /// Summarises the lost values in one sentence.
+    /// Summarises the lost values, as in "8 of 9 acknowledged values were lost: 1, 2, 3, 4, 5 and 3
+    /// more".
     fn describe_loss(&self, lost: &[i64]) -> String {
         let count = lost.len();
         let are_all_acknowledged = lost

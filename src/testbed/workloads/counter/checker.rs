@@ -46,7 +46,6 @@ pub struct Counter {
     rejected: Additions,
     /// The highest sum that each node has returned.
     highest: BTreeMap<String, Option<Peak>>,
-    /// The final reads, as (operation, node, sum).
     final_reads: Vec<FinalRead<i64>>,
     problems: Problems,
 }
@@ -77,6 +76,7 @@ impl Counter {
         }
     }
 
+    /// Reports a read that is out of bounds, or that decreases although nothing was subtracted.
     pub fn handle_read(&mut self, [begun, replied]: [Mark; 2], node: &str, value: i64) {
         let (min, max) = (self.min, self.max);
         if !(min..=max).contains(&value) {
@@ -85,9 +85,11 @@ impl Counter {
                  {min} to {max}"
             ));
         }
+
         let peak = self.highest.entry(node.to_owned()).or_default();
-        if let Some(before) = Peak::update(peak, [begun, replied], value)
-            && min == 0
+        let higher = Peak::update(peak, [begun, replied], value);
+        if let Some(before) = higher
+            && self.only_grows()
         {
             self.problems.add_stricter(format!(
                 "reads at {node} decreased from {before} to {value}, but nothing was subtracted"
@@ -113,40 +115,22 @@ impl Counter {
         ranges
     }
 
-    /// A sum does not reveal which additions it includes, so the verdict lists no lost values.
+    /// Checks the final reads, and adds the problems found along the way. A sum does not reveal
+    /// which additions it includes, so the verdict lists no lost values.
     pub fn verdict(&self) -> Verdict {
-        let mut problems = Problems::default();
+        // Maelstrom ignores error codes, so to it even a rejected addition may have happened.
         let maelstrom = self.possible_sums(&[&self.open, &self.rejected]);
         let strict = self.possible_sums(&[&self.open]);
 
-        // Sort by node, because reply order can vary between runs with the same seed.
+        // Sort by node (n2 before n10), because reply order can vary between runs with one seed.
         let mut reads: Vec<_> = self.final_reads.iter().collect();
         reads.sort_by_key(|read| (read.node.len(), &read.node));
+
+        let mut problems = Problems::default();
         for read in &reads {
             self.check_final_read(read, &maelstrom, &strict, &mut problems);
         }
-
-        for pair in reads.windows(2) {
-            if let [one, other] = pair
-                && one.returned != other.returned
-            {
-                problems.add_finding(
-                    Rule::Stricter,
-                    FindingKind::MissingData,
-                    format!(
-                        "final reads differ: {} returned {}, {} returned {}",
-                        one.node, one.returned, other.node, other.returned
-                    ),
-                );
-            }
-        }
-        if self.final_reads.is_empty() {
-            problems.add_finding(
-                Rule::Stricter,
-                FindingKind::NoFinalReply,
-                "no node replied to its final read".into(),
-            );
-        }
+        check_convergence(&reads, &mut problems);
         problems.append(&self.problems);
 
         let readers = self.final_reads.iter().map(|read| read.node.clone());
@@ -170,50 +154,80 @@ impl Counter {
         strict: &[(i64, i64)],
         problems: &mut Problems,
     ) {
-        let FinalRead {
-            id,
-            node,
-            returned: value,
-        } = read;
-        let has_value = |&(first, last): &(i64, i64)| (first..=last).contains(value);
-        let returned = format!("{node}'s final read returned {value}, but");
+        let (node, sum) = (&read.node, read.returned);
+        let has_sum = |&(first, last): &(i64, i64)| (first..=last).contains(&sum);
 
-        if !maelstrom.iter().any(has_value) {
-            let sums = format_sums(self.sum, maelstrom);
-            let is_too_high = maelstrom.last().is_some_and(|(_, highest)| value > highest);
+        // A wrong sum: an addition is missing or duplicated. The sum does not reveal which one.
+        if !maelstrom.iter().any(has_sum) {
             // If anything was subtracted, a missing addition can raise the sum too.
-            let kind = if is_too_high && self.min == 0 {
+            let is_too_high = maelstrom.last().is_some_and(|&(_, highest)| sum > highest);
+            let kind = if is_too_high && self.only_grows() {
                 AnomalyKind::ExcessSum
             } else {
                 AnomalyKind::WrongSum
             };
-
-            // The sum does not reveal which addition is missing or duplicated.
             problems.add_about(Contradiction {
                 item: None,
                 kind,
-                operations: vec![*id],
-                text: format!("{returned} the acknowledged increments add up to {sums}"),
+                operations: vec![read.id],
+                text: format!(
+                    "{node}'s final read returned {sum}, but the acknowledged increments add up \
+                     to {}",
+                    format_sums(self.sum, maelstrom)
+                ),
             });
-        } else if !strict.iter().any(has_value) {
-            let sums = format_sums(self.sum, strict);
+            return;
+        }
+
+        // A sum that is only possible if a rejected addition counted.
+        if !strict.iter().any(has_sum) {
             problems.add_stricter(format!(
-                "{returned} without the increments that failed with a definite error, the sum \
-                 is {sums}"
+                "{node}'s final read returned {sum}, but without the increments that failed with a \
+                 definite error, the sum is {}",
+                format_sums(self.sum, strict)
             ));
         }
+    }
+
+    /// Whether no negative addition has begun, other than rejected ones.
+    fn only_grows(&self) -> bool {
+        self.min == 0
+    }
+}
+
+/// Reports final reads that do not show that the nodes converged: they differ, or there are none.
+fn check_convergence(reads: &[&FinalRead<i64>], problems: &mut Problems) {
+    for pair in reads.windows(2) {
+        if let [one, other] = pair
+            && one.returned != other.returned
+        {
+            let text = format!(
+                "final reads differ: {} returned {}, {} returned {}",
+                one.node, one.returned, other.node, other.returned
+            );
+            problems.add_finding(Rule::Stricter, FindingKind::MissingData, text);
+        }
+    }
+
+    if reads.is_empty() {
+        let text = "no node replied to its final read".into();
+        problems.add_finding(Rule::Stricter, FindingKind::NoFinalReply, text);
     }
 }
 
 /// The union of `ranges` and `ranges` shifted by `delta`.
 fn add_optional(ranges: &[(i64, i64)], delta: i64) -> Vec<(i64, i64)> {
-    let shifted = ranges.iter().map(|(a, b)| (a + delta, b + delta));
+    let shifted = ranges
+        .iter()
+        .map(|(first, last)| (first + delta, last + delta));
     let mut all: Vec<_> = ranges.iter().copied().chain(shifted).collect();
     all.sort();
+
+    // Merge the ranges that overlap or touch.
     let mut merged: Vec<(i64, i64)> = Vec::new();
     for (first, last) in all {
         match merged.last_mut() {
-            Some(before) if first <= before.1 + 1 => before.1 = before.1.max(last),
+            Some((_, end)) if first <= *end + 1 => *end = last.max(*end),
             _ => merged.push((first, last)),
         }
     }

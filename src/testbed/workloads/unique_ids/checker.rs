@@ -23,12 +23,14 @@ pub struct Ids {
 }
 
 impl Ids {
+    /// Records an id. Reports it if it is a duplicate, or would crash Maelstrom's checker.
     pub fn handle_id(&mut self, operation: OperationId, node: &str, id: &Json<'_>) {
         if let Some(other) = self.extend_range(id) {
             self.problems.add(format!(
                 "{node} returned the id {id}, which Maelstrom cannot compare with {other}"
             ));
         }
+
         if let Some((other, first)) = self.issuers.get(&canonical(id)) {
             *self.duplicated.entry(canonical(id)).or_insert(1) += 1;
             // Users type string ids without the quotes.
