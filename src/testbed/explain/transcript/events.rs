@@ -1,10 +1,13 @@
 //! Describes the nodes' log events.
+//!
+//! A *suspect* is a neighbour that has failed to reply in time. A node *probes* its suspects, to
+//! find out when the link works again.
 
-use hubcast::event::{Direction, Event, SyncCause};
+use hubcast::event::{Awaited, Direction, Event, SyncCause};
 use hubcast::link::ResendCause;
 
 use super::packet::has_items;
-use super::{Style, Tracer, cluster};
+use super::{HUB, LaneMark, Style, Tracer, cluster};
 use crate::support::words::plural;
 
 impl Tracer<'_> {
@@ -13,15 +16,19 @@ impl Tracer<'_> {
         if self.story.is_log() {
             return self.describe_log_events(node, &events);
         }
+
         for event in &events {
             if matches!(event, Event::Departs(Direction::Leaves)) {
                 self.describe_flush(node);
             }
             if let Some(words) = self.describe_event(node, event, &events) {
-                self.line(Style::Plain, &[(node, '!')], &words);
+                self.line(Style::Plain, &[(node, LaneMark::Event)], &words);
             }
         }
-        self.describe_earlier_probes(node, &events);
+
+        for peer in (0..self.story.nodes).filter(|peer| *peer != node) {
+            self.describe_earlier_probe(node, peer, &events);
+        }
     }
 
     /// Describes the flush of a batch, unless it sends nothing.
@@ -30,12 +37,14 @@ impl Tracer<'_> {
         let is_sent = |line| has_items(node, line);
         if self.simulation.cluster.outgoing(node).any(is_sent) {
             let words = format!("n{node}'s batch departs: one delta to each leaf that is behind");
-            self.line(Style::Plain, &[(node, '!')], &words);
+            self.line(Style::Plain, &[(node, LaneMark::Event)], &words);
         }
     }
 
-    /// Describes a log event; `turn` holds every event from the same turn. Returns `None` for
-    /// events that cannot happen here or that the node's messages already show.
+    /// Describes a log event, such as "n0 marks n3 as suspect: no ack for 1.61 s". Returns `None`
+    /// for events that cannot happen here or that the node's messages already show.
+    ///
+    /// `turn` holds every event from the same turn, because a node logs some reasons separately.
     pub(super) fn describe_event(
         &self,
         node: usize,
@@ -44,13 +53,10 @@ impl Tracer<'_> {
     ) -> Option<String> {
         let name = cluster::name(node);
         Some(match event {
+            // Neighbours that stop replying, and start again.
             Event::Suspect(peer, _) => {
-                // The reason is a separate event in the same turn.
-                let (awaited, ms) = turn.iter().find_map(|event| match event {
-                    Event::NoAnswer(to, awaited, ms) if to == peer => Some((*awaited, *ms)),
-                    _ => None,
-                })?;
-                let seconds = ms as f64 / 1e3;
+                let (awaited, waited_ms) = find_missing_reply(turn, peer)?;
+                let seconds = waited_ms as f64 / 1e3;
                 format!("{name} marks {peer} as suspect: no {awaited} for {seconds:.2} s")
             }
             Event::Healthy(peer) => {
@@ -66,7 +72,8 @@ impl Tracer<'_> {
             }
             Event::StandIn(peer) => describe_backup_link(node, peer),
 
-            // Restarts and catching up.
+            // Restarts and catching up. An incarnation is one run of a node's process, and its
+            // epoch is that run's number. A digest summarises the values that a node has.
             Event::Restarted(peer) => {
                 format!("{name} detects a restart of {peer}: its epoch is higher than before")
             }
@@ -84,25 +91,30 @@ impl Tracer<'_> {
                     "{name} ignores a segment from {peer}'s earlier incarnation and sends one ack"
                 )
             }
-            Event::Raised(peer, named, epoch) => format!(
-                "{name} begins incarnation {epoch}, because {peer} has seen {named}: {name}'s clock \
-                 was set back"
+            Event::Raised(peer, seen_epoch, epoch) => format!(
+                "{name} begins incarnation {epoch}, because {peer} has seen {seen_epoch}: {name}'s \
+                 clock was set back"
             ),
 
             // The latency target.
-            Event::PromiseBroken(within, network) => format!(
-                "{name} cannot meet its target: a round trip takes {network} ms and the latency \
-                 target is {within} ms"
+            Event::PromiseBroken(target, round_trip) => format!(
+                "{name} cannot meet its target: a round trip takes {round_trip} ms and the latency \
+                 target is {target} ms"
             ),
-            Event::PromiseKept(within, network) => format!(
-                "{name} can meet its target again: a round trip takes {network} ms and the \
-                 latency target is {within} ms"
+            Event::PromiseKept(target, round_trip) => format!(
+                "{name} can meet its target again: a round trip takes {round_trip} ms and the \
+                 latency target is {target} ms"
             ),
             _ => return None,
         })
     }
 
-    /// Describes a retransmission: its contents, its cause, and when the next probe is due.
+    /// Describes a retransmission and its cause. One to a suspect serves as a probe.
+    ///
+    /// ```text
+    /// n0 retransmits 1 item to n4, from offset 0 (n4 reported a gap)
+    /// n3 probes n0 from offset 1 (timeout); next probe in 3.00 s
+    /// ```
     fn describe_resend(
         &self,
         node: usize,
@@ -113,72 +125,101 @@ impl Tracer<'_> {
     ) -> String {
         let name = cluster::name(node);
         let peer_index = cluster::index(peer).unwrap_or_default();
-        let cause = turn
-            .iter()
-            .find_map(|event| match event {
-                Event::ResendCause(to, cause) if to == peer => Some(*cause),
-                _ => None,
-            })
-            .unwrap_or_default();
+        let cause = find_resend_cause(turn, peer).unwrap_or_default();
 
-        if !self.is_suspect(node, peer_index) {
-            let has_recovered = turn
-                .iter()
-                .any(|event| matches!(event, Event::Healthy(to) if to == peer));
-            let cause = match cause {
-                _ if has_recovered => format!("probably lost while {peer} was suspect"),
-                // A probe to a healthy neighbour is just a ping, so there is no cause to report.
-                ResendCause::Backoff => format!("to ping {peer}"),
-                cause => describe_cause(cause, peer),
-            };
-            let items = plural(items, "item");
-            return format!("{name} retransmits {items} to {peer}, from offset {offset} ({cause})");
+        if self.is_suspect(node, peer_index) {
+            let reason = describe_cause(cause, peer);
+            let next = self.describe_next_probe(node, peer, cause);
+            return format!("{name} probes {peer} from offset {offset} ({reason}){next}");
         }
 
-        // A retransmission to a suspect is a probe: it tests whether the link works again.
-        let is_resend = |event: &Event| matches!(event, Event::Resent(to, ..) if to == peer);
-        // A leaf that received nothing would start round-robin probes, but it usually gets a reply.
-        let next = if node == 0 || cause == ResendCause::RoundRobin {
-            self.forecast_event(node, is_resend).map(|(at, _)| at)
+        let is_recovery = |event: &Event| matches!(event, Event::Healthy(to) if to == peer);
+        let reason = if turn.iter().any(is_recovery) {
+            format!("probably lost while {peer} was suspect")
+        } else if cause == ResendCause::Backoff {
+            // A probe to a healthy neighbour is just a ping, so there is no cause to report.
+            format!("to ping {peer}")
         } else {
-            self.forecast_probe(node, peer_index)
+            describe_cause(cause, peer)
         };
-        let next = next.map_or(String::new(), |at| {
-            let seconds = (at - self.simulation.cluster.now()).as_secs_f64();
-            format!("; next probe in {seconds:.2} s")
-        });
-
-        let cause = describe_cause(cause, peer);
-        format!("{name} probes {peer} from offset {offset} ({cause}){next}")
+        let items = plural(items, "item");
+        format!("{name} retransmits {items} to {peer}, from offset {offset} ({reason})")
     }
 
-    /// Adds a sentence for each suspect whose next probe has been brought forward.
-    fn describe_earlier_probes(&mut self, node: usize, events: &[Event]) {
-        for peer in (0..self.story.nodes).filter(|peer| *peer != node) {
-            if !self.is_suspect(node, peer) {
-                self.next_probes.remove(&(node, peer));
-                continue;
-            }
-            let peer_name = cluster::name(peer);
-            let next = self.forecast_probe(node, peer);
-            let before = self.next_probes.insert((node, peer), next);
-            let was_sent =
-                |event: &Event| matches!(event, Event::Resent(to, ..) if *to == peer_name);
-            if let Some(next) = next
-                && let Some(before) = before.filter(|_| !events.iter().any(was_sent))
-                && before.is_none_or(|before| next < before)
-            {
-                let cause = self.link(node, peer).map(|link| link.probe_cause());
-                let words = format!(
-                    "{} will probe {peer_name} at {:.3} s, a round trip after the last probe ({})",
-                    cluster::name(node),
-                    self.clock(next),
-                    describe_cause(cause.unwrap_or_default(), &peer_name),
-                );
-                self.line(Style::Plain, &[(node, '!')], &words);
-            }
+    /// Returns a clause such as "; next probe in 0.25 s", to follow a probe with this `cause`. It
+    /// is empty if no further probe is planned.
+    fn describe_next_probe(&self, node: usize, peer: &str, cause: ResendCause) -> String {
+        // The node as a whole schedules round-robin probes, so a link alone cannot predict them. A
+        // leaf that received nothing would start them too, but it usually gets a reply.
+        let next = if node == HUB || cause == ResendCause::RoundRobin {
+            let forecast = self.forecast_event(node, |event| is_resend_to(event, peer));
+            forecast.map(|(at, _)| at)
+        } else {
+            self.forecast_probe(node, cluster::index(peer).unwrap_or_default())
+        };
+
+        let Some(at) = next else {
+            return String::new();
+        };
+        let seconds = (at - self.simulation.cluster.now()).as_secs_f64();
+        format!("; next probe in {seconds:.2} s")
+    }
+
+    /// Adds a sentence if `peer` is a suspect and this `turn` has brought its next probe forward.
+    ///
+    /// ```text
+    /// n3 will probe n0 at 4.520 s, a round trip after the last probe (n0 can send)
+    /// ```
+    fn describe_earlier_probe(&mut self, node: usize, peer: usize, turn: &[Event]) {
+        if !self.is_suspect(node, peer) {
+            self.next_probes.remove(&(node, peer));
+            return;
         }
+
+        let forecast = self.forecast_probe(node, peer);
+        let previous_entry = self.next_probes.insert((node, peer), forecast);
+        // A new suspect has no entry, and so nothing to compare with.
+        let (Some(next), Some(previous_forecast)) = (forecast, previous_entry) else {
+            return;
+        };
+
+        // The sentence about a probe in this turn already says when the next one is due.
+        let peer_name = cluster::name(peer);
+        let has_just_probed = turn.iter().any(|event| is_resend_to(event, &peer_name));
+        let is_earlier = previous_forecast.is_none_or(|previous| next < previous);
+        if has_just_probed || !is_earlier {
+            return;
+        }
+
+        let cause = self.link(node, peer).map(|link| link.probe_cause());
+        let words = format!(
+            "{} will probe {peer_name} at {:.3} s, a round trip after the last probe ({})",
+            cluster::name(node),
+            self.clock(next),
+            describe_cause(cause.unwrap_or_default(), &peer_name),
+        );
+        self.line(Style::Plain, &[(node, LaneMark::Event)], &words);
     }
+}
+
+/// The reply that `peer` failed to send, and how many milliseconds the node waited for it.
+fn find_missing_reply(turn: &[Event], peer: &str) -> Option<(Awaited, u64)> {
+    turn.iter().find_map(|event| match event {
+        Event::NoAnswer(to, awaited, waited_ms) if to == peer => Some((*awaited, *waited_ms)),
+        _ => None,
+    })
+}
+
+/// Why the node retransmitted to `peer` in this turn.
+fn find_resend_cause(turn: &[Event], peer: &str) -> Option<ResendCause> {
+    turn.iter().find_map(|event| match event {
+        Event::ResendCause(to, cause) if to == peer => Some(*cause),
+        _ => None,
+    })
+}
+
+fn is_resend_to(event: &Event, peer: &str) -> bool {
+    matches!(event, Event::Resent(to, ..) if to == peer)
 }
 
 /// Announces a backup hub, which is an earlier node, or a bridge.

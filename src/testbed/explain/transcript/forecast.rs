@@ -24,13 +24,17 @@ impl Tracer<'_> {
         is_wanted: impl Fn(&Event) -> bool,
     ) -> Option<(Instant, Vec<u8>)> {
         let mut copy = self.simulation.cluster.nodes()[node].copy();
+        // The events that are already waiting belong to the past.
         while copy.poll_event().is_some() {}
+
         let end = self.forecast_end();
         while let Some(at) = copy.poll_timeout().filter(|at| *at <= end) {
+            // Take a whole turn, but discard what the copy would write to its journal.
             copy.end_turn(at);
             let _ = copy.poll_persist(&mut Vec::new());
             let mut lines = Vec::new();
             while copy.poll_transmit(&mut lines) {}
+
             while let Some(event) = copy.poll_event() {
                 if is_wanted(&event) {
                     return Some((at, lines));
@@ -51,9 +55,10 @@ impl Tracer<'_> {
     pub(super) fn forecast_probe(&self, node: usize, peer: usize) -> Option<Instant> {
         let mut copy = self.link(node, peer)?.clone();
         let end = self.forecast_end();
+        let may_send_digest = true;
         while let Some(at) = copy.poll_timeout().filter(|at| *at <= end) {
             copy.handle_timeout(at);
-            while let Some(segment) = copy.poll_transmit(at, true) {
+            while let Some(segment) = copy.poll_transmit(at, may_send_digest) {
                 if segment.probe && !segment.digest {
                     return Some(at);
                 }

@@ -5,7 +5,7 @@ use hubcast::message::Message;
 use hubcast::time::Instant;
 
 use super::packet::Packet;
-use super::{Cause, Style, Tracer};
+use super::{Cause, LaneMark, Style, Tracer};
 use crate::sim::nodes::Host;
 use crate::sim::nodes::cluster::{self, Next};
 use crate::sim::story::Action;
@@ -33,7 +33,7 @@ impl Host for Tracer<'_> {
                     return Ok(Some((node, line)));
                 }
                 Some(Next::Timer(node)) => {
-                    (self.cause, self.last_event) = (Cause::Timer, self.now());
+                    self.begin_event(Cause::Timer);
                     let events = self.simulation.take_events(node)?;
                     self.describe_events(node, events);
                 }
@@ -54,16 +54,21 @@ impl Host for Tracer<'_> {
     fn handle_drop(&mut self, id: u64, why: DropReason) {
         self.last_event = self.now();
         // A message dropped at send time has already been removed.
-        if let Some(packet) = self.packets.remove(&id) {
-            let reason = match why {
-                DropReason::Partition => "the link is cut",
-                _ if self.full_queues.insert(packet.dest) => {
-                    "it is down and already has ten messages queued"
-                }
-                _ => "it is down",
-            };
-            self.describe_drop(&packet, reason);
+        let Some(packet) = self.packets.remove(&id) else {
+            return;
+        };
+        if why == DropReason::Partition {
+            return self.describe_drop(&packet, "the link is cut");
         }
+
+        // The full queue is explained once per outage.
+        let is_first_overflow = self.full_queues.insert(packet.dest);
+        let reason = if is_first_overflow {
+            "it is down and already has ten messages queued"
+        } else {
+            "it is down"
+        };
+        self.describe_drop(&packet, reason);
     }
 
     fn handle_delay(&mut self, id: u64) {
@@ -72,19 +77,20 @@ impl Host for Tracer<'_> {
     }
 
     fn handle_step(&mut self, step: &Action) {
-        (self.cause, self.last_event) = (Cause::Story, self.now());
+        self.begin_event(Cause::Story);
         self.describe_step(step);
     }
 
     fn held_values(&self, node: usize) -> Option<Vec<i64>> {
-        Some(match (self.is_down(node), self.story.is_log()) {
-            (true, _) => Vec::new(),
-            (_, true) => self
-                .log(node)
-                .filter_map(|text| text.parse().ok())
-                .collect(),
-            (_, false) => self.values(node).iter().collect(),
-        })
+        let values = if self.is_down(node) {
+            Vec::new()
+        } else if self.story.is_log() {
+            let messages = self.log(node);
+            messages.filter_map(|text| text.parse().ok()).collect()
+        } else {
+            self.values(node).iter().collect()
+        };
+        Some(values)
     }
 
     fn is_idle(&self) -> bool {
@@ -104,68 +110,96 @@ impl Host for Tracer<'_> {
 }
 
 impl Tracer<'_> {
-    /// Delivers a line to a node. Client requests have been described already, unless they were
-    /// queued. The testbed's own requests are not part of the story.
+    /// Attributes the sentences that follow to `cause`, and dates them to the current time.
+    fn begin_event(&mut self, cause: Cause) {
+        self.cause = cause;
+        self.last_event = self.now();
+    }
+
+    /// Delivers a line to a node. It comes from another node, from one of the story's clients, or
+    /// from the testbed itself.
     fn receive_line(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
         let json = Json::parse(line).unwrap_or(Json::Null);
         let Ok(message) = Message::read(&json) else {
             return Ok(());
         };
+
         if let Some(src) = cluster::index(message.src) {
-            // Each link delivers in order.
-            let is_same = |packet: &Packet| (packet.src, packet.dest) == (src, node);
-            let first = self.packets.iter().find(|(_, packet)| is_same(packet));
-            let id = first.map(|(id, _)| *id);
-            return match id.and_then(|id| self.packets.remove(&id)) {
+            return match self.take_oldest_packet(src, node) {
                 Some(packet) => self.receive(packet, line),
                 None => Ok(()),
             };
         }
-        let int = |name| message.body.get(name).and_then(Json::as_int);
-        let id = int("msg_id").unwrap_or_default();
-        if let Some(value) = int("message").or(int("msg")) {
-            (self.cause, self.last_event) = (Cause::Story, self.now());
-            self.requests.insert((message.src.into(), id), value);
-            if self.queued_values.remove(&value) {
-                let item = self.item();
-                let words = format!("n{node} receives the queued {item} {value} from its client");
-                self.line(Style::Plain, &[(node, '@')], &words);
-            }
-            return self.take_turn(node, line, None);
+
+        // A `broadcast` has its value in `message`, and the log's `send` in `msg`.
+        let integer = |name| message.body.get(name).and_then(Json::as_int);
+        if let Some(value) = integer("message").or(integer("msg")) {
+            let msg_id = integer("msg_id").unwrap_or_default();
+            self.requests.insert((message.src.into(), msg_id), value);
+            return self.receive_request(node, line, value);
         }
+
+        // The testbed's own requests are not part of the story, except for the `init` that follows
+        // a restart.
         let events = self.simulation.deliver(node, line)?;
-        // The first startup is not described.
-        if message.kind() == Ok("init") && !self.initialised.insert(node) {
-            self.describe_events(node, events);
+        if message.kind() == Ok("init") {
+            let is_first_start = self.initialised.insert(node);
+            if !is_first_start {
+                self.describe_events(node, events);
+            }
         }
         Ok(())
     }
 
-    /// Handles a node's reply to a client. In a log story, it contains an offset or an error.
+    /// Removes and returns the next message due from `src` to `dest`. Each link delivers in order.
+    fn take_oldest_packet(&mut self, src: usize, dest: usize) -> Option<Packet> {
+        let mut packets = self.packets.iter();
+        let (&id, _) = packets.find(|(_, packet)| (packet.src, packet.dest) == (src, dest))?;
+        self.packets.remove(&id)
+    }
+
+    /// Delivers a client's request to store `value`. The story's step has already described it, so
+    /// it gets another sentence only if it was queued while the node was down.
+    fn receive_request(&mut self, node: usize, line: &[u8], value: i64) -> Result<(), Failure> {
+        self.begin_event(Cause::Story);
+
+        let was_queued = self.queued_values.remove(&value);
+        if was_queued {
+            let item = self.item();
+            let words = format!("n{node} receives the queued {item} {value} from its client");
+            self.line(Style::Plain, &[(node, LaneMark::Client)], &words);
+        }
+        self.take_turn(node, line, None)
+    }
+
+    /// Handles a line that a node writes, if it is the reply to a request of the story. Only a log
+    /// story describes the reply, which there contains an offset or an error.
     fn describe_reply(&mut self, node: usize, line: &[u8]) {
         let json = Json::parse(line).unwrap_or(Json::Null);
         let Ok(Message { dest, body, .. }) = Message::read(&json) else {
             return;
         };
-        let request = body
-            .get("in_reply_to")
-            .and_then(Json::as_int)
-            .map(|request| (dest.to_owned(), request));
-        let Some(value) = request.and_then(|request| self.requests.remove(&request)) else {
+        let Some(msg_id) = body.get("in_reply_to").and_then(Json::as_int) else {
             return;
         };
-        let offset = body.get("offset").and_then(Json::as_int);
-        if !self.story.is_log() || offset.is_some() {
+        let Some(value) = self.requests.remove(&(dest.to_owned(), msg_id)) else {
+            return;
+        };
+
+        if !self.story.is_log() {
             self.accepted.insert(value);
+            return;
         }
-        if self.story.is_log() {
-            let reply = match offset {
-                Some(offset) => format!("{value} has offset {offset}"),
-                None => body.text("text").unwrap_or("an error").into(),
-            };
-            let words = format!("n{node} replies to its client: {reply}");
-            self.line(Style::Bold, &[(node, '@')], &words);
-        }
+
+        let reply = match body.get("offset").and_then(Json::as_int) {
+            Some(offset) => {
+                self.accepted.insert(value);
+                format!("{value} has offset {offset}")
+            }
+            None => body.text("text").unwrap_or("an error").into(),
+        };
+        let words = format!("n{node} replies to its client: {reply}");
+        self.line(Style::Bold, &[(node, LaneMark::Client)], &words);
     }
 
     /// The noun for what clients send: values or log messages.

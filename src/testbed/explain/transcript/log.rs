@@ -6,7 +6,7 @@ use hubcast::event::Event;
 use hubcast::json::Json;
 use hubcast::workload::log::Log;
 
-use super::{Style, Tracer, join, spaced};
+use super::{LaneMark, Style, Tracer, join, spaced};
 use crate::sim::story::KEY;
 
 impl Tracer<'_> {
@@ -23,7 +23,7 @@ impl Tracer<'_> {
                 _ => None,
             };
             if let Some(words) = words {
-                self.line(Style::Plain, &[(node, '!')], &words);
+                self.line(Style::Plain, &[(node, LaneMark::Event)], &words);
             }
         }
     }
@@ -74,50 +74,68 @@ const FIXED_DESCRIPTIONS: [(&str, &str); 9] = [
     ("receipt", "a receipt"),
 ];
 
-/// Describes one item, which is recognised by the fields that it has.
+/// Describes one item, such as `result 3:[11]` for the message 11 at offset 3. An item has no type
+/// field, so it is recognised by the fields that it has.
 fn describe_item(item: &Json<'_>) -> String {
-    let int = |name: &str| item.get(name).and_then(Json::as_int).unwrap_or_default();
-    let term = int("term");
-    let commit = int("commit");
-
     if item.get("entry").is_some() {
-        return format!("result {}:[{}]", int("offset"), int("msg"));
+        let (offset, message) = (integer(item, "offset"), integer(item, "msg"));
+        return format!("result {offset}:[{message}]");
     }
 
-    if let Some((_, words)) = FIXED_DESCRIPTIONS
-        .iter()
-        .find(|(field, _)| item.get(field).is_some())
-    {
-        return (*words).into();
+    for (field, words) in FIXED_DESCRIPTIONS {
+        if item.get(field).is_some() {
+            return words.into();
+        }
     }
+
+    describe_consensus(item).unwrap_or_else(|| "committed offset".into())
+}
+
+/// Describes an item with which the voters agree on the log; `None` for any other item. A *term*
+/// is one leader's time in office, and `commit` says how much of the log is final.
+///
+/// ```text
+/// append 4:[11], commit 5, term 0
+/// vote with log 3:[2], term 1
+/// ```
+fn describe_consensus(item: &Json<'_>) -> Option<String> {
+    let term = integer(item, "term");
 
     if let Some(command) = item.get("propose") {
-        return format!("command {}", values(std::slice::from_ref(command)));
-    }
-    if let Some(part) = item.get("append") {
-        return match entries(part) {
-            (_, entries) if entries.is_empty() => format!("commit {commit}, term {term}"),
-            (start, entries) => format!("append {start}:[{entries}], commit {commit}, term {term}"),
-        };
-    }
-    if let Some(part) = item.get("vote") {
-        let (start, entries) = entries(part);
-        return format!("vote with log {start}:[{entries}], term {term}");
-    }
-    if item.get("ack").is_some() {
-        let commands = item.get("commands").and_then(Json::as_array);
-        let ack = format!("ack {}, term {term}", int("ack"));
-        return match commands.unwrap_or_default() {
-            [] => ack,
-            commands => format!("command {}, {ack}", values(commands)),
-        };
+        return Some(format!("command {}", values(std::slice::from_ref(command))));
     }
 
-    match item.get("term") {
-        // Either a vote request from the term's leader or a log request from another voter.
-        Some(_) => format!("question, term {term}"),
-        None => "committed offset".into(),
+    if let Some(fragment) = item.get("append") {
+        let (start, entries) = entries(fragment);
+        let progress = format!("commit {}, term {term}", integer(item, "commit"));
+        if entries.is_empty() {
+            return Some(progress);
+        }
+        return Some(format!("append {start}:[{entries}], {progress}"));
     }
+
+    if let Some(fragment) = item.get("vote") {
+        let (start, entries) = entries(fragment);
+        return Some(format!("vote with log {start}:[{entries}], term {term}"));
+    }
+
+    if item.get("ack").is_some() {
+        let ack = format!("ack {}, term {term}", integer(item, "ack"));
+        let commands = item.get("commands").and_then(Json::as_array);
+        return Some(match commands.unwrap_or_default() {
+            [] => ack,
+            commands => format!("command {}, {ack}", values(commands)),
+        });
+    }
+
+    // Either a vote request from the term's leader or a log request from another voter.
+    let is_question = item.get("term").is_some();
+    is_question.then(|| format!("question, term {term}"))
+}
+
+/// An integer field of an item, or 0 if it is missing.
+fn integer(item: &Json<'_>, name: &str) -> i64 {
+    item.get(name).and_then(Json::as_int).unwrap_or_default()
 }
 
 /// Returns a log fragment's first index and its messages.

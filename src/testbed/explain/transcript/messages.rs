@@ -1,14 +1,10 @@
 //! Describes inter-node messages and their effects.
 
-use std::time::Duration;
-
-use hubcast::event::{Direction, Event};
-use hubcast::link::{self, Link};
-use hubcast::time::Instant;
+use hubcast::link::Link;
 use hubcast::workload::json_set::{JsonBroadcast, Value};
 
 use super::packet::{Packet, read_packet};
-use super::{Cause, Kind, Style, Tracer, Transfer, cluster};
+use super::{Cause, Fate, Kind, LaneMark, Style, Tracer, Transfer, TransferEnd, cluster};
 use crate::sim::nodes::Host;
 use crate::support::failure::Failure;
 
@@ -17,8 +13,9 @@ impl Tracer<'_> {
     pub(super) fn receive(&mut self, packet: Packet, line: &[u8]) -> Result<(), Failure> {
         let (src, dest) = (packet.src, packet.dest);
         self.last_event = self.now();
-        self.end_transfer(&packet, true);
-        if !packet.description.is_empty() {
+        self.end_transfer(&packet, Fate::Arrived);
+
+        if packet.is_narrated() {
             let known = self.describe_known_items(&packet);
             let delay = if packet.is_queued {
                 " (queued while it was down)"
@@ -26,8 +23,9 @@ impl Tracer<'_> {
                 ""
             };
             let words = format!("n{dest} receives {}{delay}{known}", packet.description);
-            self.describe_arrival(&packet, packet.style, '*', &words);
+            self.describe_arrival(&packet, packet.style, LaneMark::Received, &words);
         }
+
         self.cause = Cause::Message {
             from: src,
             is_probe: packet.is_probe,
@@ -36,28 +34,28 @@ impl Tracer<'_> {
     }
 
     pub(super) fn describe_drop(&mut self, packet: &Packet, reason: &str) {
-        self.end_transfer(packet, false);
+        self.end_transfer(packet, Fate::Undelivered);
         let (dest, message) = (packet.dest, &packet.description);
         let words = format!("n{dest} does not receive {message}: {reason}");
-        self.describe_arrival(packet, Style::Dropped, 'x', &words);
+        self.describe_arrival(packet, Style::Dropped, LaneMark::Dropped, &words);
     }
 
     /// Describes a message that is queued until its node is back up.
     pub(super) fn describe_delay(&mut self, id: u64) {
         if let Some(mut packet) = self.packets.remove(&id) {
             packet.is_queued = true;
-            self.end_transfer(&packet, false);
+            self.end_transfer(&packet, Fate::Undelivered);
             let (dest, message) = (packet.dest, &packet.description);
             let words = format!("n{dest} is down, so this is queued: {message}");
-            self.describe_arrival(&packet, packet.style, '~', &words);
+            self.describe_arrival(&packet, packet.style, LaneMark::Queued, &words);
             self.packets.insert(id, packet);
         }
     }
 
-    /// Adds a sentence about a message's arrival. Messages with no description are skipped.
-    fn describe_arrival(&mut self, packet: &Packet, style: Style, mark: char, words: &str) {
-        if !packet.description.is_empty() {
-            let marks = [(packet.src, '|'), (packet.dest, mark)];
+    /// Adds a sentence about a message's arrival, with an arrow from its sender to `mark`.
+    fn describe_arrival(&mut self, packet: &Packet, style: Style, mark: LaneMark, words: &str) {
+        if packet.is_narrated() {
+            let marks = [(packet.src, LaneMark::Sender), (packet.dest, mark)];
             self.line_for_message(Some(packet.index), style, &marks, words);
         }
     }
@@ -68,11 +66,13 @@ impl Tracer<'_> {
         links.find(|(name, _)| *name == peer).map(|(_, link)| link)
     }
 
-    fn is_measured(&self, node: usize, peer: usize) -> bool {
+    /// Whether `node` has measured its round trip to `peer`.
+    pub(super) fn is_measured(&self, node: usize, peer: usize) -> bool {
         let link = self.link(node, peer);
         link.is_some_and(|link| link.round_trip().is_measured())
     }
 
+    /// Whether `node` suspects `peer`, which means that `peer` has failed to reply in time.
     pub(super) fn is_suspect(&self, node: usize, peer: usize) -> bool {
         self.link(node, peer).is_some_and(Link::is_suspect)
     }
@@ -88,7 +88,8 @@ impl Tracer<'_> {
         }
     }
 
-    /// Delivers a line from node `src` or from a client, and describes the effects.
+    /// Delivers a line to `node` and describes the effects. The line comes from the node `src`, or
+    /// from a client if that is `None`.
     pub(super) fn take_turn(
         &mut self,
         node: usize,
@@ -102,144 +103,80 @@ impl Tracer<'_> {
         }
 
         // Some effects are not logged, and only show by comparing the node before and after.
-        let towards = if node == 0 {
-            Direction::Leaves
-        } else {
-            Direction::Hub
-        };
-        let previous_flush = self.forecast_flush(node, towards);
-        let was_measured = src.is_none_or(|src| self.is_measured(node, src));
-        let suspect = src.filter(|src| self.is_suspect(node, *src));
+        let schedule_before = self.forecast_schedule(node, src);
+        let was_suspect = src.is_some_and(|src| self.is_suspect(node, src));
 
         let events = self.simulation.deliver(node, line)?;
-        if let Some(src) = suspect.filter(|src| self.is_suspect(node, *src)) {
+
+        if let Some(src) = src
+            && was_suspect
+            && self.is_suspect(node, src)
+        {
             let words = format!(
                 "n{node} still suspects n{src}: the message proves only that n{src} can send"
             );
-            self.line(Style::Bold, &[(node, '!')], &words);
+            self.line(Style::Bold, &[(node, LaneMark::Event)], &words);
         }
-
-        let next_flush = self.forecast_flush(node, towards);
-        let has_departed = events.contains(&Event::Departs(towards));
-        if node == 0 && previous_flush.is_none() {
-            self.announcements.clear();
-        } else if node == 0 && next_flush.is_none() && !has_departed {
-            // The batch will send nothing after all.
-            self.retract_announcements();
-        }
-
-        if let Some(at) = next_flush
-            && previous_flush.is_none_or(|before| differ_visibly(before, at))
-        {
-            let words = match previous_flush {
-                None => self.describe_new_batch(node, at),
-                Some(_) => self.describe_moved_batch(node, at, src, was_measured),
-            };
-            self.announce_batch(node, &words);
-        }
-
+        self.describe_batch_change(node, src, schedule_before, &events);
         self.describe_events(node, events);
         Ok(())
     }
 
-    /// Says that a node has begun to hold values, which it will send `at` that time.
-    fn describe_new_batch(&self, node: usize, at: Instant) -> String {
-        let wait = self.printed_wait(at);
-        let at = self.clock(at);
-        if node == 0 {
-            format!("n{node} starts a batch, which departs at {at:.3} s (in {wait} ms)")
-        } else {
-            format!("n{node} holds the value until {at:.3} s, in time for n0's next batch")
-        }
-    }
-
-    /// Says why a message from `src` moved a batch's departure. `was_measured` is whether the node
-    /// knew the round trip to `src` before that message.
-    fn describe_moved_batch(
-        &self,
-        node: usize,
-        at: Instant,
-        src: Option<usize>,
-        was_measured: bool,
-    ) -> String {
-        let sender = src.map_or("the client".into(), cluster::name);
-        let is_sample = !was_measured && src.is_some_and(|src| self.is_measured(node, src));
-        let reason = if is_sample {
-            format!("{sender}'s ack gave a round-trip sample")
-        } else {
-            format!("{sender}'s message changes the schedule")
-        };
-
-        let wait = self.printed_wait(at);
-        let at = self.clock(at);
-        format!("n{node}'s batch now departs at {at:.3} s (in {wait} ms): {reason}")
-    }
-
-    /// The milliseconds until `at`. Both times are rounded first, so the printed figures add up.
-    fn printed_wait(&self, at: Instant) -> f64 {
-        let now = self.simulation.cluster.now();
-        (self.clock(at) * 1e3).round() - (self.clock(now) * 1e3).round()
-    }
-
-    /// Adds a sentence about a pending batch. The hub's sentences can be retracted later.
-    fn announce_batch(&mut self, node: usize, words: &str) {
-        let sentence = self.transcript.sentences.len();
-        let start = self.transcript.text.len();
-        self.line(Style::Plain, &[(node, '[')], words);
-        if node == 0 {
-            self.announcements
-                .push((sentence, start..self.transcript.text.len()));
-        }
-    }
-
-    /// Removes the sentences about the hub's batch, last first so that the positions stay valid.
-    fn retract_announcements(&mut self) {
-        for (sentence, text) in self.announcements.drain(..).rev() {
-            self.transcript.sentences.remove(sentence);
-            self.transcript.text.drain(text);
-        }
-    }
-
-    /// Describes a message as `src` sends it. The network may drop it right away.
+    /// Describes a message as `src` sends it, and keeps it under its `id` until it arrives.
+    /// `is_lost` means that the network drops it right away.
+    ///
+    /// ```text
+    /// n0 sends n2 delta 0:[11], ack 0, probe (samples the round trip)
+    /// ```
     pub(super) fn describe_sending(&mut self, id: u64, src: usize, line: &[u8], is_lost: bool) {
-        let Ok(mut packet) = read_packet(src, line, self.story.is_log()) else {
+        let Ok(mut packet) = read_packet(src, line, self.story.workload) else {
             let words = format!("n{src} sends an invalid message");
-            return self.line(Style::Dropped, &[(src, 'x')], &words);
+            return self.line(Style::Dropped, &[(src, LaneMark::Dropped)], &words);
         };
 
-        let dest = packet.dest;
         packet.index = self.transcript.messages.len();
-        if packet.kind == Kind::Delta && packet.end.is_some() && !self.has_new_items(&packet) {
+        let has_only_old_items = packet.end.is_some() && !self.has_new_items(&packet);
+        if packet.kind == Kind::Delta && has_only_old_items {
             packet.kind = Kind::Retransmission;
         }
         self.begin_transfer(&packet);
 
-        let watched = self.watching.contains(&(src, dest));
-        if packet.asks_to_watch {
-            self.watching.insert((src, dest));
-        } else {
-            self.watching.remove(&(src, dest));
+        // The reason depends on what was sent on this link before, so it is found first.
+        let mut words = format!("n{src} sends n{} {}", packet.dest, packet.description);
+        if let Some(reason) = self.find_reason(&packet) {
+            words += &format!(" ({reason})");
         }
-
-        // The reason depends on which items are new, so the stream's end advances after it.
-        let reason = self.describe_reason(&packet, watched);
-        let mut words = format!("n{src} sends n{dest} {}{reason}", packet.description);
-        if let Some(end) = packet.end {
-            let stream_end = self.stream_ends.entry((src, dest)).or_default();
-            *stream_end = end.max(*stream_end);
-        }
+        self.remember_sending(&packet);
 
         let mut style = packet.style;
         if is_lost {
             words += "; the network drops it";
             style = Style::Dropped;
-            self.end_transfer(&packet, false);
         }
-        if !packet.description.is_empty() {
-            self.line_for_message(Some(packet.index), style, &[(src, 'o')], &words);
+        if packet.is_narrated() {
+            self.line_for_message(Some(packet.index), style, &[(src, LaneMark::Sent)], &words);
         }
-        if !is_lost {
+
+        if is_lost {
+            self.end_transfer(&packet, Fate::Undelivered);
+        } else {
             self.packets.insert(id, packet);
+        }
+    }
+
+    /// Notes what the next message on the same link is compared with: whether this one asks to be
+    /// watched, and how far the stream has got.
+    fn remember_sending(&mut self, packet: &Packet) {
+        let link = (packet.src, packet.dest);
+        if packet.asks_to_watch {
+            self.watching.insert(link);
+        } else {
+            self.watching.remove(&link);
+        }
+
+        if let Some(end) = packet.end {
+            let stream_end = self.stream_ends.entry(link).or_default();
+            *stream_end = end.max(*stream_end);
         }
     }
 
@@ -259,69 +196,15 @@ impl Tracer<'_> {
         });
     }
 
-    /// Records that a message arrived or was dropped.
-    fn end_transfer(&mut self, packet: &Packet, has_arrived: bool) {
-        self.transcript.messages[packet.index].end = Some((self.last_event, has_arrived));
+    /// Records what has become of a message.
+    fn end_transfer(&mut self, packet: &Packet, fate: Fate) {
+        let at = self.last_event;
+        self.transcript.messages[packet.index].end = Some(TransferEnd { at, fate });
     }
 
-    fn has_new_items(&self, packet: &Packet) -> bool {
+    /// Whether a message carries an item that has not been sent on its link before.
+    pub(super) fn has_new_items(&self, packet: &Packet) -> bool {
         let stream_end = self.stream_ends.get(&(packet.src, packet.dest));
         packet.end > stream_end.copied()
     }
-
-    /// Explains why a node sent a message with no items, or returns an empty string if it has some.
-    /// `watched` is true if the receiver was watching the sender.
-    fn describe_reason(&self, packet: &Packet, watched: bool) -> String {
-        let Packet { src, dest, .. } = *packet;
-        let is_sample =
-            packet.is_probe && self.has_new_items(packet) && !self.is_suspect(src, dest);
-        let is_probed =
-            matches!(self.cause, Cause::Message { from, is_probe: true } if from == dest);
-
-        // A message does not say why it was sent, so the first reason that fits is taken.
-        match self.cause {
-            _ if !packet.is_bare_ack && is_sample => " (samples the round trip)".into(),
-            _ if !packet.is_bare_ack => String::new(),
-
-            // Leaves only talk to each other while some node cannot reach the hub.
-            _ if packet.is_probe && 0 < dest && dest < src && packet.is_cut_off => {
-                " (looks for a backup hub)".into()
-            }
-            _ if packet.is_probe && 0 < src && src < dest && packet.is_cut_off => {
-                format!(" (alerts n{dest}: n0 may be unreachable)")
-            }
-            _ if packet.is_probe && is_probed => {
-                format!(" (answers the probe, and checks that n{dest} can hear)")
-            }
-            _ if packet.is_probe && 0 < src && 0 < dest && !self.is_measured(src, dest) => {
-                format!(" (checks whether n{src} can reach n{dest})")
-            }
-            Cause::Timer if packet.is_probe && !self.is_measured(src, dest) => {
-                " (delayed ack; the reply will measure the round trip)".into()
-            }
-            _ if packet.is_probe => format!(" (checks that n{dest} is alive)"),
-
-            // The rest are acks that ask for no reply.
-            _ if is_probed => " (answers the probe)".into(),
-            Cause::Message { from, .. } if from == dest => " (immediate ack)".into(),
-            Cause::Message { .. } if src > 0 && dest > 0 && !packet.needs_link => {
-                " (no longer needs the backup link)".into()
-            }
-            _ if packet.needs_link => " (needs the backup link)".into(),
-            _ if watched && !packet.asks_to_watch => {
-                format!(" (n{dest}'s watch ends: all nodes are up to date)")
-            }
-            _ if packet.names_unreached => format!(" (names the nodes that n{src} cannot reach)"),
-            _ if packet.is_cut_off => format!(" (says that n{src} is outside n0's group)"),
-            _ => format!(
-                " (delayed ack: no message to n{dest} for {} s)",
-                link::ack_delay(self.story.within).as_secs_f64()
-            ),
-        }
-    }
-}
-
-/// Whether two times are far enough apart to show in a transcript, which prints milliseconds.
-fn differ_visibly(one: Instant, other: Instant) -> bool {
-    one.max(other) - one.min(other) >= Duration::from_millis(1)
 }

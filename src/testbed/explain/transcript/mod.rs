@@ -18,13 +18,16 @@
 //! **The star** has no log events and is not inspected. [`star`] writes its transcript afterwards,
 //! from the recording.
 
+mod batches;
 mod events;
 mod forecast;
 mod host;
+mod lane_mark;
 mod log;
 mod messages;
 mod packet;
 pub mod picture;
+mod reasons;
 pub mod star;
 mod steps;
 mod text;
@@ -54,7 +57,12 @@ use crate::support::failure::Failure;
 use crate::support::terminal::{self, Style};
 use crate::support::words::join;
 use crate::workloads::Operation;
+use batches::Announcement;
+use lane_mark::LaneMark;
 use packet::Packet;
+
+/// The hub is the first node.
+const HUB: usize = 0;
 
 /// The story to run if the user doesn't specify one.
 pub const DEFAULT_STORY: &str = include_str!("../../sim/story/default.story");
@@ -64,6 +72,9 @@ pub const DEFAULT_STORY: &str = include_str!("../../sim/story/default.story");
 ///
 /// It leaves enough time for a leaf to probe three times, or for a node to recover from a restart.
 pub const MAX_REST: Duration = Duration::from_secs(10);
+
+/// The time limit for the warm-up. It is only a safeguard: the run ends once the nodes are idle.
+const MAX_WARM_UP: Duration = MAX_REST.saturating_mul(100);
 
 const LEGEND: &str = "\
 @ client request   o sent   *<--- received   x--- dropped
@@ -105,9 +116,23 @@ pub struct Transfer {
     pub kind: Kind,
     pub values: Vec<i64>,
     pub sent: Instant,
-    /// When the transfer ended and whether the message arrived, or `None` if it was still in flight
-    /// at the end. Being queued does not count as arriving.
-    pub end: Option<(Instant, bool)>,
+    /// `None` if the message was still in flight at the end.
+    pub end: Option<TransferEnd>,
+}
+
+/// When and how a [`Transfer`] ended.
+#[derive(Clone, Copy, Debug)]
+pub struct TransferEnd {
+    pub at: Instant,
+    pub fate: Fate,
+}
+
+/// What became of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    Arrived,
+    /// It was dropped, or is still queued for a node that is down.
+    Undelivered,
 }
 
 /// The kinds of messages between nodes.
@@ -137,10 +162,10 @@ struct Tracer<'a> {
     cause: Cause,
     /// The (node, neighbour) pairs where the node has asked the neighbour to watch it.
     watching: BTreeSet<(usize, usize)>,
-    /// When each node will next probe each of its suspects.
+    /// When each node will next probe each of its suspects; `None` if no probe is planned.
     next_probes: BTreeMap<(usize, usize), Option<Instant>>,
-    /// Where the hub's pending batch is announced: the sentence's index, and its bytes in the text.
-    announcements: Vec<(usize, std::ops::Range<usize>)>,
+    /// The sentences about the hub's pending batch.
+    announcements: Vec<Announcement>,
     /// One past the last offset that a node has sent to a neighbour.
     stream_ends: BTreeMap<(usize, usize), u64>,
     /// Undelivered messages, by their `id` in the recording.
@@ -155,6 +180,7 @@ struct Tracer<'a> {
     requests: BTreeMap<(String, i64), i64>,
     /// The values that nodes have accepted.
     accepted: BTreeSet<i64>,
+    /// The time of the event being described, which new sentences carry.
     last_event: Instant,
     transcript: Transcript,
 }
@@ -193,6 +219,33 @@ pub fn can_describe(story: &Story) -> bool {
 
 /// Runs a story and returns its transcript. Records the run, with each node's values, in `dir`.
 pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
+    let mut simulation = start_nodes(story)?;
+
+    // The warm-up is a run of its own on the same nodes. It is not narrated, and the story's
+    // recording replaces its files.
+    let warm_up_steps = warm_up(story);
+    if story.is_warm {
+        let mut options = options(story, warm_up_steps.clone());
+        options.load.time_limit = MAX_WARM_UP;
+        run(&options, &[], &mut simulation, Recording::create(dir)?)?;
+    }
+
+    let mut recording = Recording::create(dir)?;
+    recording.has_values = true;
+    simulation.begin_run(Some(dir))?;
+
+    let options = narrated_options(story);
+    let mut tracer = Tracer::new(story, simulation);
+    tracer.describe_start();
+    let result = run(&options, &warm_up_steps, &mut tracer, recording)?;
+    tracer.transcript.findings = Findings::of(&result);
+    tracer.describe_end(&options);
+    Ok(tracer.transcript)
+}
+
+/// Creates the story's nodes in memory. They log at the debug level, because many sentences come
+/// from their log events.
+fn start_nodes(story: &Story) -> Result<Simulation, Failure> {
     let config = Config {
         log: Level::Debug,
         within: story.within,
@@ -202,36 +255,22 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
         ..Config::default()
     };
     let names = (0..story.nodes).map(cluster::name).collect();
-    let mut simulation = Simulation::new(names, &config, None)?;
+    Simulation::new(names, &config, None)
+}
 
-    // The warm-up is a run of its own on the same nodes. It is not narrated, and the story's
-    // recording replaces its files.
-    let earlier = warm_up(story);
-    if story.is_warm {
-        let mut options = options(story, earlier.clone());
-        options.load.time_limit = MAX_REST * 100;
-        run(&options, &[], &mut simulation, Recording::create(dir)?)?;
-    }
-
-    let mut recording = Recording::create(dir)?;
-    recording.has_values = true;
-    simulation.begin_run(Some(dir))?;
-
+/// The options for the story's own steps. Without an `end` step, the nodes get time to settle.
+fn narrated_options(story: &Story) -> Options {
     let steps = story
         .actions
         .iter()
         .map(|(at, action)| (*at - Instant::ZERO, action.clone()));
     let mut options = options(story, steps.collect());
-    if !matches!(story.actions.last(), Some((_, Action::End))) {
+
+    let has_end = matches!(story.actions.last(), Some((_, Action::End)));
+    if !has_end {
         options.load.time_limit += MAX_REST;
     }
-
-    let mut tracer = Tracer::new(story, simulation);
-    tracer.describe_start();
-    let result = run(&options, &earlier, &mut tracer, recording)?;
-    tracer.transcript.findings = Findings::of(&result);
-    tracer.describe_end(&options);
-    Ok(tracer.transcript)
+    options
 }
 
 /// Runs a story's steps in the engine, one event at a time. The nodes have already handled the
@@ -253,6 +292,7 @@ fn run(
             });
         }
     }
+
     let mut engine = Engine::new(options, load, nodes, recording, false);
     engine.has_transcript = true;
     engine.run().map(|(result, _)| result)
@@ -312,11 +352,14 @@ impl Tracer<'_> {
     /// Adds the closing summary: why the run ended and which values each node has.
     fn describe_end(&mut self, options: &Options) {
         let is_idle = self.is_idle() && self.packets.values().all(|packet| packet.is_queued);
-        let reason = match options.load.steps.last() {
-            Some((_, Action::End)) => "the story ends",
-            _ if is_idle => "the nodes are idle",
-            _ => "the nodes are still active",
+        let reason = if matches!(options.load.steps.last(), Some((_, Action::End))) {
+            "the story ends"
+        } else if is_idle {
+            "the nodes are idle"
+        } else {
+            "the nodes are still active"
         };
+
         let messages = self.transcript.messages.len();
         let result = if self.story.is_log() {
             self.logs()
@@ -342,7 +385,8 @@ impl Tracer<'_> {
         (at - self.simulation.began).as_micros() as f64 / 1e6
     }
 
-    fn line(&mut self, style: Style, marks: &[(usize, char)], words: &str) {
+    /// Adds a sentence, with a mark on the lane of each node in `marks`.
+    fn line(&mut self, style: Style, marks: &[(usize, LaneMark)], words: &str) {
         self.line_for_message(None, style, marks, words);
     }
 
@@ -351,12 +395,12 @@ impl Tracer<'_> {
         &mut self,
         message: Option<usize>,
         style: Style,
-        marks: &[(usize, char)],
+        marks: &[(usize, LaneMark)],
         words: &str,
     ) {
         let sentence = Sentence {
             at: self.last_event,
-            marks: marks.to_vec(),
+            marks: LaneMark::to_symbols(marks),
             message,
             is_fault: false,
             words: words.into(),

@@ -5,6 +5,7 @@ use std::fmt::Write;
 use hubcast::json::Json;
 use hubcast::link::Segment;
 use hubcast::message::{Fields, Message};
+use hubcast::workload::Name;
 
 use super::log::describe;
 use super::text::describe_delta;
@@ -40,54 +41,67 @@ pub struct Packet {
     pub names_unreached: bool,
 }
 
-/// Whether a line that `src` sends carries values.
-pub(super) fn has_items(src: usize, line: &[u8]) -> bool {
-    read_packet(src, line, false).is_ok_and(|packet| !packet.items.is_empty())
+impl Packet {
+    /// Whether the transcript mentions this message. A log story leaves out those without items.
+    pub fn is_narrated(&self) -> bool {
+        !self.description.is_empty()
+    }
 }
 
-/// Parses a line that `src` sent to another node. It must be a segment or a digest. In a log story,
-/// only the packet's description is filled in.
-pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, String> {
+/// Whether a line that `src` sends in a `broadcast` story carries values.
+pub(super) fn has_items(src: usize, line: &[u8]) -> bool {
+    read_packet(src, line, Name::Broadcast).is_ok_and(|packet| !packet.items.is_empty())
+}
+
+/// Parses a line that `src` sent to another node, and describes it, as in `delta 1:[11], ack 4`.
+/// For the log workload, the packet's items and flags are not filled in.
+pub fn read_packet(src: usize, line: &[u8], workload: Name) -> Result<Packet, String> {
     let json = Json::parse(line).map_err(|error| error.to_string())?;
     let message = Message::read(&json)?;
-    let kind = message.kind()?;
+    let wire_type = message.kind()?;
     let dest = cluster::index(message.dest).ok_or("its destination is not a node")?;
 
-    let values = message
-        .body
-        .get("values")
-        .and_then(Json::as_array)
-        .unwrap_or_default();
-    let items = values.len() as u64;
+    let values = message.body.get("values").and_then(Json::as_array);
+    let values = values.unwrap_or_default();
+    let has_values = !values.is_empty();
     let mut packet = Packet {
         src,
         dest,
-        style: if items == 0 { Style::Ack } else { Style::Delta },
-        kind: match kind {
-            "sync" => Kind::Digest,
-            _ if items > 0 => Kind::Delta,
-            _ if message.body.get("missing").is_some() => Kind::GapReport,
-            _ => Kind::Ack,
-        },
-        end: match items {
-            _ if kind == "direct" => None,
-            0 => None,
-            items => Some(message.body.count("offset")? + items),
-        },
+        style: if has_values { Style::Delta } else { Style::Ack },
+        kind: classify(wire_type, &message, values),
         ..Packet::default()
     };
 
-    if kind == "census" {
+    // A `direct` message bypasses the link's stream, so its items have no offsets.
+    if has_values && wire_type != "direct" {
+        packet.end = Some(message.body.count("offset")? + values.len() as u64);
+    }
+
+    // With a `census`, nodes check that they belong to the same cluster.
+    if wire_type == "census" {
         packet.description = format!("cluster {}", message.body.text("cluster")?);
-    } else if is_log {
+    } else if workload == Name::Kafka {
         packet.description = describe(values, dest);
-    } else if kind == "sync" {
+    } else if packet.kind == Kind::Digest {
         read_digest(&mut packet, &message)?;
     } else {
-        read_segment(&mut packet, kind, &message)?;
+        read_segment(&mut packet, wire_type, &message)?;
     }
     describe_flags(&mut packet);
     Ok(packet)
+}
+
+/// The kind of a message that carries `values`. On its own, a retransmission looks like a delta.
+fn classify(wire_type: &str, message: &Message<'_>, values: &[Json<'_>]) -> Kind {
+    if wire_type == "sync" {
+        Kind::Digest
+    } else if !values.is_empty() {
+        Kind::Delta
+    } else if message.body.get("missing").is_some() {
+        Kind::GapReport
+    } else {
+        Kind::Ack
+    }
 }
 
 /// Fills in `packet` from a digest, which lists the ranges of values that its sender has.

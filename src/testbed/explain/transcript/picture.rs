@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
+use super::{Fate, HUB, Kind, LaneMark, Transcript, Transfer, TransferEnd, spaced};
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::transcript::{Transcript, Transfer, spaced};
 use crate::sim::story::{Action, Story};
 use crate::support::html::escape_html;
 use crate::support::terminal::wrap;
@@ -17,6 +17,15 @@ use hubcast::time::Instant;
 
 /// The widest image that a README displays without scaling. All sizes here are in pixels.
 const WIDTH: usize = 900;
+
+/// The space on either side of the title, and to the left of the legend.
+const MARGIN: usize = 20;
+
+/// The x position of the rows' times.
+const CLOCK_X: usize = 12;
+
+/// The x position of the dots that mark a pause, between two times.
+const PAUSE_X: usize = 40;
 
 /// The first lane's x position. The times and the hub's value labels go to its left.
 const FIRST_LANE: usize = 150;
@@ -27,8 +36,26 @@ const PITCH: usize = 56;
 /// The maximum combined width of the lanes.
 const LANES_WIDTH: usize = 300;
 
+/// The space between the last lane and the sentences, which holds that lane's value labels.
+const LABELS_WIDTH: usize = 72;
+
+/// The space to the right of the sentences.
+const TEXT_MARGIN: usize = 8;
+
 /// The line height for a 14-pixel font, and the minimum row height.
 const LINE_HEIGHT: u64 = 20;
+
+/// How far below a row its text's baseline goes, to centre the letters on the row.
+const BASELINE: u64 = 5;
+
+/// The distance from the nodes' names to the first row, and between the legend's two lines.
+const SPACED_LINE_HEIGHT: u64 = LINE_HEIGHT + 4;
+
+/// The space between the nodes' names and their lanes.
+const GAP_ABOVE_LANES: u64 = 8;
+
+/// The space between the lanes and the legend.
+const GAP_BELOW_LANES: u64 = 16;
 
 /// The height that represents one network delay. Rows grow beyond this only to fit text.
 const LATENCY_HEIGHT: u64 = 56;
@@ -39,76 +66,125 @@ const MIN_LATENCY_MICROS: u64 = 20_000;
 /// An upper bound on the average character width, even in a wide font.
 const CHAR_WIDTH: usize = 8;
 
-/// The name, colour and dash pattern of each [kind](crate::explain::transcript::Kind) of message,
-/// in variant order.
-const KINDS: [(&str, &str, &str); 5] = [
-    ("delta", "#0072b2", "none"),
-    ("ack alone", "#008565", "6 3"),
-    ("retransmission", "#9c5c00", "none"),
-    ("hole report", "#806600", "2 3"),
-    ("digest (sync)", "#6b4fc8", "9 3 2 3"),
-];
+/// The same for the title's larger font.
+const TITLE_CHAR_WIDTH: usize = 9;
 
 /// The colour used for faults and dropped messages.
 const FAULT_COLOUR: &str = "#bb3a06";
 
+/// The colour of the band across all lanes while any link is cut.
+const PARTITION_COLOUR: &str = "#f8e9e3";
+
+/// The colour and width of the bar on a lane while its node is down.
+const DOWNTIME_COLOUR: &str = "#e0a58e";
+const DOWNTIME_WIDTH: usize = 8;
+
+/// The colour and width of the bar on a lane while its node holds a batch.
+const BATCH_COLOUR: &str = "#a9d0ec";
+const BATCH_WIDTH: usize = 16;
+
+/// The radius of the dot where a message arrives.
+const ARRIVAL_RADIUS: u64 = 4;
+
+/// The radius of the disc behind a [`LaneMark`].
+const MARK_RADIUS: u64 = 9;
+
+/// The style of the times and of the dots between them.
+const CLOCK_STYLE: &str = "fill=\"#58616b\"";
+
 /// The CSS filter for dark mode. The rotation restores each colour's hue.
 const DARK_FILTER: &str = "invert(.93) hue-rotate(180deg)";
+
+/// The kinds of messages, in the order of the legend.
+const KINDS: [Kind; 5] = [
+    Kind::Delta,
+    Kind::Ack,
+    Kind::Retransmission,
+    Kind::GapReport,
+    Kind::Digest,
+];
+
+/// How one kind of message is drawn, and its name in the legend.
+struct Pen {
+    name: &'static str,
+    colour: &'static str,
+    dashes: &'static str,
+}
+
+impl Pen {
+    fn of(kind: Kind) -> Pen {
+        let (name, colour, dashes) = match kind {
+            Kind::Delta => ("delta", "#0072b2", "none"),
+            Kind::Ack => ("ack alone", "#008565", "6 3"),
+            Kind::Retransmission => ("retransmission", "#9c5c00", "none"),
+            Kind::GapReport => ("hole report", "#806600", "2 3"),
+            Kind::Digest => ("digest (sync)", "#6b4fc8", "9 3 2 3"),
+        };
+        Pen {
+            name,
+            colour,
+            dashes,
+        }
+    }
+
+    /// The attributes for a line.
+    fn stroke(&self) -> String {
+        let Pen { colour, dashes, .. } = self;
+        format!("stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"")
+    }
+}
 
 struct Picture {
     out: String,
     /// Maps each timestamp to its y position.
     rows: BTreeMap<Instant, u64>,
+    /// The distance between two lanes.
     pitch: usize,
+    /// The x position of the sentences.
+    text_x: usize,
+    /// The time that [`LATENCY_HEIGHT`] stands for.
+    latency_micros: u64,
 }
 
 /// Renders a trace as SVG.
 pub fn picture(story: &Story, transcript: &Transcript) -> String {
-    let messages = &transcript.messages;
-    let pitch = PITCH.min(LANES_WIDTH / (story.nodes - 1).max(1));
-    let text_x = FIRST_LANE + pitch * (story.nodes - 1) + 72;
-    let rows = collect_rows(transcript, (WIDTH - text_x - 8) / CHAR_WIDTH);
-    let latency = (story.latency.as_micros() as u64).max(MIN_LATENCY_MICROS);
+    let mut picture = Picture::new(story);
+    let title = read_title(story);
+    let text_columns = (WIDTH - picture.text_x - TEXT_MARGIN) / CHAR_WIDTH;
+    let rows = collect_rows(transcript, text_columns);
 
-    // The story's opening comment is the title.
-    let comments = story.text.lines().map_while(|line| line.strip_prefix('#'));
-    let title: Vec<&str> = comments.map(str::trim).collect();
-    let title = wrap(&title.join(" "), (WIDTH - 40) / 9);
-
-    let mut picture = Picture {
-        out: String::new(),
-        rows: BTreeMap::new(),
-        pitch,
-    };
+    // The rows come first, because they decide the y position of each time.
     let top = picture.draw_heading(&title, story.nodes);
-    let bottom = picture.draw_rows(&rows, top, text_x, latency);
-    picture.draw_lanes(story, top + 8, bottom);
+    let bottom = picture.draw_rows(&rows, top);
+
+    // Each of these layers covers the ones before it.
+    picture.draw_faults(story, bottom);
+    picture.draw_lanes(story.nodes, top + GAP_ABOVE_LANES, bottom);
     picture.draw_batch_waits(transcript);
-    let labels = picture.draw_messages(messages, latency);
+    let delivered = picture.draw_messages(&transcript.messages);
     picture.draw_marks(&transcript.sentences);
-    for ((node, y), values) in labels {
+    for ((node, y), values) in delivered {
         picture.draw_values(node, y, &values);
     }
-    let height = picture.draw_legend(messages, bottom + 16);
 
-    let label = escape_html(&title.join(" "));
-    format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{WIDTH}\" height=\"{height}\" \
-         viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" aria-label=\"{label}\" \
-         font-family=\"Helvetica, Arial, sans-serif\" font-size=\"14\" fill=\"#1b2026\">\n\
-         <style>@media (prefers-color-scheme: dark) {{ svg {{ filter: {DARK_FILTER} }} }}</style>\n\
-         <rect width=\"{WIDTH}\" height=\"{height}\" rx=\"8\" fill=\"#fff\"/>\n{}</svg>\n",
-        picture.out
-    )
+    let height = picture.draw_legend(&transcript.messages, bottom + GAP_BELOW_LANES);
+    picture.into_svg(&title, height)
+}
+
+/// The lines of the title, which is the story's opening comment.
+fn read_title(story: &Story) -> Vec<String> {
+    let comments = story.text.lines().map_while(|line| line.strip_prefix('#'));
+    let comments: Vec<&str> = comments.map(str::trim).collect();
+    wrap(&comments.join(" "), (WIDTH - 2 * MARGIN) / TITLE_CHAR_WIDTH)
 }
 
 /// The lines of text at each time, in microseconds. A message gets rows for its arrow, but no text.
 fn collect_rows(transcript: &Transcript, columns: usize) -> BTreeMap<u64, Vec<String>> {
     let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
     for message in &transcript.messages {
-        let end = message.end.map(|(at, _)| at);
-        for at in [Some(message.sent), end].into_iter().flatten() {
-            rows.entry(at.as_micros()).or_default();
+        rows.entry(message.sent.as_micros()).or_default();
+        if let Some(end) = message.end {
+            rows.entry(end.at.as_micros()).or_default();
         }
     }
 
@@ -121,20 +197,45 @@ fn collect_rows(transcript: &Transcript, columns: usize) -> BTreeMap<u64, Vec<St
     rows
 }
 
-/// The style of a message's line.
-fn stroke(colour: &str, dashes: &str) -> String {
-    format!("stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"")
-}
-
 impl Picture {
+    /// An empty picture, laid out for the story's cluster.
+    fn new(story: &Story) -> Picture {
+        let gaps = story.nodes - 1;
+        let pitch = PITCH.min(LANES_WIDTH / gaps.max(1));
+        Picture {
+            out: String::new(),
+            rows: BTreeMap::new(),
+            pitch,
+            text_x: FIRST_LANE + pitch * gaps + LABELS_WIDTH,
+            latency_micros: (story.latency.as_micros() as u64).max(MIN_LATENCY_MICROS),
+        }
+    }
+
+    /// Puts what has been drawn on a background, in a complete document.
+    fn into_svg(self, title: &[String], height: u64) -> String {
+        let label = escape_html(&title.join(" "));
+        format!(
+            "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{WIDTH}\" height=\"{height}\" \
+             viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" aria-label=\"{label}\" \
+             font-family=\"Helvetica, Arial, sans-serif\" font-size=\"14\" fill=\"#1b2026\">\n\
+             <style>@media (prefers-color-scheme: dark) \
+             {{ svg {{ filter: {DARK_FILTER} }} }}</style>\n\
+             <rect width=\"{WIDTH}\" height=\"{height}\" rx=\"8\" fill=\"#fff\"/>\n{}</svg>\n",
+            self.out
+        )
+    }
+
     /// Draws the title and the nodes' names. Returns the names' y position.
     fn draw_heading(&mut self, title: &[String], nodes: usize) -> u64 {
-        let y = 40 + LINE_HEIGHT * title.len() as u64;
-        for (index, line) in title.iter().enumerate() {
-            let style = "font-weight=\"600\" font-size=\"17\"";
-            self.text(20, 30 + LINE_HEIGHT * index as u64, style, line);
+        const TITLE_Y: u64 = 30;
+
+        let mut y = TITLE_Y;
+        for line in title {
+            self.text(MARGIN, y, "font-weight=\"600\" font-size=\"17\"", line);
+            y += LINE_HEIGHT;
         }
 
+        y += LINE_HEIGHT / 2;
         for node in 0..nodes {
             let style = "text-anchor=\"middle\" font-weight=\"600\"";
             self.text(self.lane(node), y, style, &format!("n{node}"));
@@ -142,55 +243,67 @@ impl Picture {
         y
     }
 
-    /// Places the rows below `top`, and draws their times and text. Returns the y position of
-    /// their end. `latency` is in microseconds.
-    fn draw_rows(
-        &mut self,
-        rows: &BTreeMap<u64, Vec<String>>,
-        top: u64,
-        text_x: usize,
-        latency: u64,
-    ) -> u64 {
-        let mut y = top + LINE_HEIGHT + 4;
-        let mut previous: Option<(u64, u64)> = None;
-        for (&at, words) in rows {
-            if let Some((previous_at, lines)) = previous {
-                // Time is to scale up to one latency. Dots mark a much longer pause.
-                let drawn = (at - previous_at).saturating_mul(LATENCY_HEIGHT) / latency;
-                y += drawn.min(LATENCY_HEIGHT).max(LINE_HEIGHT * lines.max(1));
-                if at - previous_at > latency * 3 / 2 {
-                    self.text(40, y - 12, "fill=\"#58616b\"", "\u{22EE}");
-                    y += LINE_HEIGHT / 2;
-                }
-            }
-            previous = Some((at, words.len() as u64));
-            self.rows.insert(Instant::from_micros(at), y);
+    /// Places the rows below `top`, and draws their times and text. `rows` holds the lines of text
+    /// at each time, in microseconds. Returns the y position of their end.
+    fn draw_rows(&mut self, rows: &BTreeMap<u64, Vec<String>>, top: u64) -> u64 {
+        let mut y = top + SPACED_LINE_HEIGHT;
+        let mut previous_micros = None;
+        let mut previous_height = LINE_HEIGHT;
 
-            let clock = format!("{:.3} s", at as f64 / 1e6);
-            self.text(12, y + 5, "fill=\"#58616b\"", &clock);
-            for (index, line) in words.iter().enumerate() {
-                self.text(text_x, y + 5 + LINE_HEIGHT * index as u64, "", line);
+        for (&micros, lines) in rows {
+            if let Some(previous) = previous_micros {
+                y = self.draw_interval(y, micros - previous, previous_height);
             }
+            self.rows.insert(Instant::from_micros(micros), y);
+
+            let clock = format!("{:.3} s", micros as f64 / 1e6);
+            self.text(CLOCK_X, y + BASELINE, CLOCK_STYLE, &clock);
+            for (index, line) in (0..).zip(lines) {
+                self.text(self.text_x, y + BASELINE + LINE_HEIGHT * index, "", line);
+            }
+
+            previous_micros = Some(micros);
+            previous_height = LINE_HEIGHT * lines.len().max(1) as u64;
         }
-        y + LINE_HEIGHT * previous.map_or(1, |(_, lines)| lines.max(1))
+        y + previous_height
+    }
+
+    /// Returns the y position of the row that comes `elapsed_micros` after the one at `y`, whose
+    /// text needs `text_height`. Time is to scale up to one latency. Dots mark a much longer pause.
+    fn draw_interval(&mut self, y: u64, elapsed_micros: u64, text_height: u64) -> u64 {
+        const DOTS_RAISED_BY: u64 = 12;
+
+        let to_scale = elapsed_micros.saturating_mul(LATENCY_HEIGHT) / self.latency_micros;
+        let next_y = y + to_scale.min(LATENCY_HEIGHT).max(text_height);
+
+        let is_long_pause = elapsed_micros > self.latency_micros * 3 / 2;
+        if !is_long_pause {
+            return next_y;
+        }
+        self.text(PAUSE_X, next_y - DOTS_RAISED_BY, CLOCK_STYLE, "\u{22EE}");
+        next_y + LINE_HEIGHT / 2
     }
 
     /// Labels a lane with values, or with their number if they do not fit.
     fn draw_values(&mut self, node: usize, y: u64, values: &[i64]) {
+        const MAX_CHARS: usize = 8;
+        const DISTANCE_FROM_LANE: usize = 13;
+
         let mut text = spaced(values);
-        if text.len() > 8 {
+        if text.len() > MAX_CHARS {
             text = format!("{} values", values.len());
         }
 
-        let (x, anchor) = match node {
-            0 => (self.lane(0) - 13, "end"),
-            _ => (self.lane(node) + 13, "start"),
+        let (x, anchor) = if node == HUB {
+            (self.lane(node) - DISTANCE_FROM_LANE, "end")
+        } else {
+            (self.lane(node) + DISTANCE_FROM_LANE, "start")
         };
         let style = format!(
             "text-anchor=\"{anchor}\" fill=\"#0072b2\" stroke=\"#fff\" stroke-width=\"4\" \
              paint-order=\"stroke\" font-weight=\"600\""
         );
-        self.text(x, y + 5, &style, &text);
+        self.text(x, y + BASELINE, &style, &text);
     }
 
     fn text(&mut self, x: usize, y: u64, style: &str, words: &str) {
@@ -214,99 +327,132 @@ impl Picture {
         self.out += &format!("<circle cx=\"{x}\" cy=\"{y}\" r=\"{radius}\" fill=\"{colour}\"/>\n");
     }
 
+    /// The x position of a node's lane.
     fn lane(&self, node: usize) -> usize {
         FIRST_LANE + self.pitch * node
     }
 
+    /// The y position of a time.
     fn row(&self, at: Instant) -> u64 {
         self.rows.get(&at).copied().unwrap_or_default()
     }
 
-    /// Draws the lanes, with bars behind them for partitions and downtime.
-    fn draw_lanes(&mut self, story: &Story, top: u64, bottom: u64) {
+    /// Draws a band across all lanes while any link is cut, and a bar on a node's lane while it is
+    /// down. A fault that never ends reaches down to `bottom`.
+    fn draw_faults(&mut self, story: &Story, bottom: u64) {
+        let changes_links = |action: &Action| !action.directions(story.nodes).is_empty();
+
         let mut cut = BTreeSet::new();
         for (index, (at, action)) in story.actions.iter().enumerate() {
             action.change_cuts(story.nodes, &mut cut);
             let start = self.row(*at);
-            let mut later = story.actions[index + 1..].iter();
-            let mut end = |is_end: &dyn Fn(&Action) -> bool| {
-                let end = later.find(|(_, action)| is_end(action));
-                end.map_or(bottom, |(at, _)| self.row(*at))
-            };
-            match action {
-                action if !action.directions(story.nodes).is_empty() && !cut.is_empty() => {
-                    // Stop at the next link change, which draws its own bar.
-                    let end = end(&|action| !action.directions(story.nodes).is_empty());
-                    (0..story.nodes)
-                        .for_each(|node| self.bar(node, start..end, self.pitch, "#f8e9e3"));
+            let later_steps = &story.actions[index + 1..];
+
+            if changes_links(action) && !cut.is_empty() {
+                // Stop at the next link change, which draws its own band.
+                let end = self.find_row(later_steps, changes_links).unwrap_or(bottom);
+                for node in 0..story.nodes {
+                    self.bar(node, start..end, self.pitch, PARTITION_COLOUR);
                 }
-                Action::Kill(node) => {
-                    let end = end(&|action| *action == Action::Start(*node));
-                    self.bar(*node, start..end, 8, "#e0a58e");
-                }
-                _ => {}
+            } else if let Action::Kill(node) = *action {
+                let is_restart = |action: &Action| *action == Action::Start(node);
+                let end = self.find_row(later_steps, is_restart).unwrap_or(bottom);
+                self.bar(node, start..end, DOWNTIME_WIDTH, DOWNTIME_COLOUR);
             }
         }
-        for node in 0..story.nodes {
+    }
+
+    /// The y position of the first of these steps that `is_wanted`.
+    fn find_row(
+        &self,
+        steps: &[(Instant, Action)],
+        is_wanted: impl Fn(&Action) -> bool,
+    ) -> Option<u64> {
+        let (at, _) = steps.iter().find(|(_, action)| is_wanted(action))?;
+        Some(self.row(*at))
+    }
+
+    fn draw_lanes(&mut self, nodes: usize, top: u64, bottom: u64) {
+        for node in 0..nodes {
             let x = self.lane(node);
             self.line((x, top), (x, bottom), "stroke=\"#aab2ba\"");
         }
     }
 
-    /// Draws a bar for each period in which a batch waits for more items.
+    /// Draws a bar for each period in which a batch waits for more items. It ends when the node
+    /// flushes, or when a step of the story, such as a kill, marks the node's lane.
     fn draw_batch_waits(&mut self, transcript: &Transcript) {
         let sentences = &transcript.sentences;
         for (index, start) in sentences.iter().enumerate() {
-            let (Some(node), '[') = (start.node(), start.mark()) else {
+            let (Some(node), Some(LaneMark::Batch)) = (start.node(), LaneMark::of(start)) else {
                 continue;
             };
-            let mut later = sentences[index..].iter().filter(|each| {
-                let flushes = transcript.flushes.contains(&(node, each.at));
-                each.node() == start.node() && each.at > start.at && (flushes || each.mark() == '#')
-            });
-            if let Some(end) = later.next() {
-                self.bar(node, self.row(start.at)..self.row(end.at), 16, "#a9d0ec");
+
+            let ends_wait = |sentence: &Sentence| {
+                let is_flush = transcript.flushes.contains(&(node, sentence.at));
+                is_flush || LaneMark::of(sentence) == Some(LaneMark::Step)
+            };
+            let end = sentences[index..]
+                .iter()
+                .filter(|later| later.node() == Some(node) && later.at > start.at)
+                .find(|later| ends_wait(later));
+            if let Some(end) = end {
+                let rows = self.row(start.at)..self.row(end.at);
+                self.bar(node, rows, BATCH_WIDTH, BATCH_COLOUR);
             }
         }
     }
 
-    /// Draws the messages. Returns the delivered values by node and y position.
-    fn draw_messages(
-        &mut self,
-        messages: &[Transfer],
-        latency: u64,
-    ) -> BTreeMap<(usize, u64), Vec<i64>> {
-        let mut labels: BTreeMap<(usize, u64), Vec<i64>> = BTreeMap::new();
-        let mut ended: Vec<(&Transfer, (Instant, bool))> = messages
+    /// Draws the messages in the order in which they ended, leaving out those still in flight.
+    /// Returns the delivered values by node and y position.
+    fn draw_messages(&mut self, messages: &[Transfer]) -> BTreeMap<(usize, u64), Vec<i64>> {
+        let mut ended: Vec<(&Transfer, TransferEnd)> = messages
             .iter()
-            .filter_map(|each| Some((each, each.end?)))
+            .filter_map(|message| Some((message, message.end?)))
             .collect();
-        ended.sort_by_key(|(_, (at, _))| *at);
-        for (message, (at, has_arrived)) in ended {
-            let (x1, y1) = (self.lane(message.src), self.row(message.sent));
-            let (x2, y2) = (self.lane(message.dest), self.row(at));
-            let (_, colour, dashes) = KINDS[message.kind as usize];
-            let style = stroke(colour, dashes);
-            if has_arrived {
-                self.line((x1, y1), (x2, y2), &style);
-                self.dot(x2, y2, 4, colour);
-                let values = labels.entry((message.dest, y2)).or_default();
-                values.extend(&message.values);
-                continue;
+        ended.sort_by_key(|(_, end)| end.at);
+
+        let mut delivered: BTreeMap<(usize, u64), Vec<i64>> = BTreeMap::new();
+        for (message, end) in ended {
+            match end.fate {
+                Fate::Arrived => {
+                    self.draw_delivery(message, end.at);
+                    let place = (message.dest, self.row(end.at));
+                    delivered.entry(place).or_default().extend(&message.values);
+                }
+                Fate::Undelivered => self.draw_drop(message, end.at),
             }
-            // Random drops happen at send time. Drops caused by a partition or a down node happen
-            // on delivery.
-            let (part, y2) = if at < message.sent + Duration::from_micros(latency) {
-                (3, y1 + LATENCY_HEIGHT / 3)
-            } else {
-                (8, y1 + (y2 - y1) * 8 / 10)
-            };
-            let x2 = (x1 * (10 - part) + x2 * part) / 10;
-            self.line((x1, y1), (x2, y2), &style);
-            self.cross(x2, y2);
         }
-        labels.retain(|_, values| !values.is_empty());
-        labels
+
+        delivered.retain(|_, values| !values.is_empty());
+        delivered
+    }
+
+    /// Draws a message that arrived `at` that time: a line that ends in a dot.
+    fn draw_delivery(&mut self, message: &Transfer, at: Instant) {
+        let pen = Pen::of(message.kind);
+        let start = (self.lane(message.src), self.row(message.sent));
+        let (x, y) = (self.lane(message.dest), self.row(at));
+        self.line(start, (x, y), &pen.stroke());
+        self.dot(x, y, ARRIVAL_RADIUS, pen.colour);
+    }
+
+    /// Draws a message that was dropped `at` that time: a line that stops short, at a cross.
+    fn draw_drop(&mut self, message: &Transfer, at: Instant) {
+        let (start_x, start_y) = (self.lane(message.src), self.row(message.sent));
+
+        // Random drops happen at send time, so the cross is near the sender. Drops caused by a
+        // partition or a down node happen on delivery, so it is near the receiver.
+        let is_early = at < message.sent + Duration::from_micros(self.latency_micros);
+        let (tenths_of_way, y) = if is_early {
+            (3, start_y + LATENCY_HEIGHT / 3)
+        } else {
+            (8, start_y + (self.row(at) - start_y) * 8 / 10)
+        };
+        let x = (start_x * (10 - tenths_of_way) + self.lane(message.dest) * tenths_of_way) / 10;
+
+        self.line((start_x, start_y), (x, y), &Pen::of(message.kind).stroke());
+        self.cross(x, y);
     }
 
     fn cross(&mut self, x: usize, y: u64) {
@@ -315,45 +461,60 @@ impl Picture {
         self.line((x - 5, y + 5), (x + 5, y - 5), &style);
     }
 
+    /// Draws the mark of each sentence that is about a node, but not about a message.
     fn draw_marks(&mut self, sentences: &[Sentence]) {
         for sentence in sentences.iter().filter(|each| each.message.is_none()) {
-            let Some(node) = sentence.node() else {
+            let (Some(node), Some(mark)) = (sentence.node(), LaneMark::of(sentence)) else {
                 continue;
             };
+
             let (x, y) = (self.lane(node), self.row(sentence.at));
-            let colour = match sentence.mark() {
-                '@' => "#a2478a",
-                '#' => FAULT_COLOUR,
+            let colour = match mark {
+                LaneMark::Client => "#a2478a",
+                LaneMark::Step => FAULT_COLOUR,
                 _ => "#1b2026",
             };
-            self.dot(x, y, 9, colour);
+            self.dot(x, y, MARK_RADIUS, colour);
             let style = "text-anchor=\"middle\" font-weight=\"700\" fill=\"#fff\"";
-            self.text(x, y + 5, style, &sentence.mark().to_string());
+            self.text(x, y + BASELINE, style, &mark.to_string());
         }
     }
 
     /// Draws the legend at `y`, and returns the picture's height.
-    fn draw_legend(&mut self, messages: &[Transfer], mut y: u64) -> u64 {
-        let mut x = 20;
-        for (index, (name, colour, dashes)) in KINDS.iter().enumerate() {
-            if messages.iter().all(|each| each.kind as usize != index) {
-                continue;
-            }
-            self.line((x, y), (x + 30, y), &stroke(colour, dashes));
-            self.text(x + 38, y + 5, "", name);
-            x += 54 + name.len() * CHAR_WIDTH;
-        }
-        let was_dropped = |message: &Transfer| matches!(message.end, Some((_, false)));
-        if messages.iter().any(was_dropped) {
-            self.cross(x + 8, y);
-            self.text(x + 22, y + 5, "", "dropped");
-        }
-        y += LINE_HEIGHT + 4;
+    fn draw_legend(&mut self, messages: &[Transfer], y: u64) -> u64 {
+        self.draw_message_legend(messages, y);
+
         // Same legend as in the printed trace.
         let words = "@ client request   [ batch that waits for more values   \
                      ! event or decision of a node   # step of the story";
-        self.text(20, y + 5, "xml:space=\"preserve\"", words);
+        let y = y + SPACED_LINE_HEIGHT;
+        self.text(MARGIN, y + BASELINE, "xml:space=\"preserve\"", words);
         y + LINE_HEIGHT
+    }
+
+    /// Draws a sample and a name for each kind of message that occurs, and a cross if any message
+    /// was dropped.
+    fn draw_message_legend(&mut self, messages: &[Transfer], y: u64) {
+        const SAMPLE_WIDTH: usize = 30;
+        const CROSS_WIDTH: usize = 14;
+        const GAP: usize = 8;
+
+        let mut x = MARGIN;
+        for kind in KINDS {
+            if messages.iter().any(|message| message.kind == kind) {
+                let pen = Pen::of(kind);
+                self.line((x, y), (x + SAMPLE_WIDTH, y), &pen.stroke());
+                x += SAMPLE_WIDTH + GAP;
+                self.text(x, y + BASELINE, "", pen.name);
+                x += pen.name.len() * CHAR_WIDTH + 2 * GAP;
+            }
+        }
+
+        let mut ends = messages.iter().filter_map(|message| message.end);
+        if ends.any(|end| end.fate == Fate::Undelivered) {
+            self.cross(x + GAP, y);
+            self.text(x + GAP + CROSS_WIDTH, y + BASELINE, "", "dropped");
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Style, Tracer};
+use super::{LaneMark, Style, Tracer};
 use crate::sim::story::Action;
 
 impl Tracer<'_> {
@@ -15,9 +15,9 @@ impl Tracer<'_> {
             Action::Say(text) => self.line(Style::Bold, &[], text),
             _ => {
                 let (nodes, has_journal) = (self.story.nodes, self.story.has_journals);
-                if let Some((node, words)) = describe_fault(step, nodes, has_journal, &mut self.cut)
-                {
-                    self.line(Style::Bold, &[(node, '#')], &words);
+                if let Some((node, words)) = describe_fault(step, nodes, has_journal, &self.cut) {
+                    self.line(Style::Bold, &[(node, LaneMark::Step)], &words);
+                    step.change_cuts(nodes, &mut self.cut);
                 }
             }
         }
@@ -35,20 +35,21 @@ impl Tracer<'_> {
             self.queued_values.insert(value);
         }
         let words = format!("a client sends n{node} the {item} {value}{reply}");
-        self.line(Style::Plain, &[(node, '@')], &words);
+        self.line(Style::Plain, &[(node, LaneMark::Client)], &words);
     }
 }
 
-/// Describes a step that begins or ends a fault, and applies it to the `cut` links. Returns the node
-/// whose lane it marks, and the sentence. `None` for other steps, and for `lose`, which shows only
-/// once it drops a message.
+/// Describes a step that begins or ends a fault. Returns the node whose lane it marks, and the
+/// sentence. `None` for other steps, and for `lose`, which shows only once it drops a message.
+///
+/// `cut` holds the (source, destination) pairs that are cut before the step.
 pub(super) fn describe_fault(
     step: &Action,
     nodes: usize,
     has_journal: bool,
-    cut: &mut BTreeSet<(usize, usize)>,
+    cut: &BTreeSet<(usize, usize)>,
 ) -> Option<(usize, String)> {
-    let described = match step {
+    Some(match step {
         Action::Isolate(node) => {
             let words = format!("PARTITION: n{node} is cut off from all other nodes");
             (*node, words)
@@ -72,8 +73,8 @@ pub(super) fn describe_fault(
         }
         Action::Heal => {
             // The step names no node, so its mark goes to the one with the most cut links.
-            let count = |node: usize| cut.iter().filter(|(src, _)| *src == node).count();
-            let node = (0..nodes).max_by_key(|node| count(*node));
+            let count_cuts = |node: &usize| cut.iter().filter(|(src, _)| src == node).count();
+            let node = (0..nodes).max_by_key(count_cuts);
             let words = "HEAL: all links are restored; the nodes are not notified";
             (node.unwrap_or_default(), words.into())
         }
@@ -89,8 +90,5 @@ pub(super) fn describe_fault(
         }
         Action::Start(node) => (*node, format!("START: n{node} restarts")),
         _ => return None,
-    };
-
-    step.change_cuts(nodes, cut);
-    Some(described)
+    })
 }

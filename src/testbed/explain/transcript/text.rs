@@ -53,13 +53,24 @@ pub(super) fn describe_delta(offset: u64, values: &[i64], ack: u64) -> String {
     }
 }
 
-/// Says which of the `accepted` values the nodes have at the end of a story.
+/// Says which of the `accepted` values the nodes have at the end of a story. A value counts as lost
+/// if no running node has it, and a loss is reported in place of anything else.
+///
+/// ```text
+/// all nodes have 11 12 13
+/// of the values 11 12, n1 is missing 12; n2 is down
+/// the acknowledged value 11 was lost
+/// ```
 pub(super) fn describe_values(
     story: &Story,
     accepted: &BTreeSet<i64>,
     is_down: impl Fn(usize) -> bool,
     has_value: impl Fn(usize, i64) -> bool,
 ) -> String {
+    if accepted.is_empty() {
+        return "no node has accepted a value".into();
+    }
+
     let mut incomplete = Vec::new();
     let mut down = String::new();
     let mut lost = accepted.clone();
@@ -78,14 +89,15 @@ pub(super) fn describe_values(
     }
 
     let accepted = spaced(accepted);
-    match lost.len() {
-        _ if accepted.is_empty() => "no node has accepted a value".into(),
-        0 if !incomplete.is_empty() => {
-            format!("of the values {accepted}, {}{down}", incomplete.join(", "))
-        }
-        0 if down.is_empty() => format!("all nodes have {accepted}"),
-        0 => format!("all running nodes have {accepted}{down}"),
-        1 => format!("the acknowledged value {} was lost", spaced(lost)),
-        _ => format!("the acknowledged values {} were lost", spaced(lost)),
+    if lost.len() > 1 {
+        format!("the acknowledged values {} were lost", spaced(lost))
+    } else if let Some(value) = lost.first() {
+        format!("the acknowledged value {value} was lost")
+    } else if !incomplete.is_empty() {
+        format!("of the values {accepted}, {}{down}", incomplete.join(", "))
+    } else if down.is_empty() {
+        format!("all nodes have {accepted}")
+    } else {
+        format!("all running nodes have {accepted}{down}")
     }
 }

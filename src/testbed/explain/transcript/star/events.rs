@@ -44,7 +44,9 @@ impl Delta {
         let (src, dest) = message.link()?;
         let body = message.body.load();
         let is_spoke = (src == HUB) != (dest == HUB);
-        if !is_spoke || message.kind() != "delta" || content(&body).count() != 3 {
+        // The three fields are `offset`, `values` and `ack`.
+        let is_delta = message.kind() == "delta" && content(&body).count() == 3;
+        if !is_spoke || !is_delta {
             return None;
         }
 
@@ -103,34 +105,37 @@ fn order(at: Mark) -> (Instant, u64) {
 }
 
 /// The steps of the warm-up and the story, each at its place in the recording.
+///
+/// Each request is one operation, so the two are paired in order. The operations that are left
+/// over are the final reads.
 fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'a>)> {
-    // Each request is one operation. Those that are left over are the final reads.
     let mut operations = run.operations.iter();
     let mut events = Vec::new();
-    for (node, operation) in operations.by_ref().take(warm_up(story).len()).enumerate() {
+
+    // The warm-up sends one request to each node in turn.
+    let warm_up_operations = operations.by_ref().take(warm_up(story).len());
+    for (node, operation) in warm_up_operations.enumerate() {
         events.push((operation.begun, Event::Request(node, operation)));
     }
 
     let mut previous = run.began;
     for (time, action) in &story.actions {
-        // A step that left no trace in the recording directly follows the step before it.
+        if let Some(node) = action.target_node()
+            && let Some(operation) = operations.next()
+        {
+            events.push((operation.begun, Event::Request(node, operation)));
+            events.extend(find_late_reply(run, node, operation));
+            previous = operation.begun;
+            continue;
+        }
+
+        // Kills and starts are looked up. Any other step directly follows the step before it.
         let earliest = Mark {
             index: previous.index,
             time: previous.time.max(*time),
         };
-
-        let request = action
-            .target_node()
-            .and_then(|node| Some((node, operations.next()?)));
-        let (at, event) = match request {
-            Some((node, operation)) => (operation.begun, Event::Request(node, operation)),
-            None => (
-                find_outage(run, action, earliest).unwrap_or(earliest),
-                Event::Step(action),
-            ),
-        };
-        events.push((at, event));
-        events.extend(request.and_then(|(node, operation)| find_late_reply(run, node, operation)));
+        let at = find_outage(run, action, earliest).unwrap_or(earliest);
+        events.push((at, Event::Step(action)));
         previous = at;
     }
     events
@@ -149,6 +154,7 @@ fn find_outage(run: &Recorded<'_>, action: &Action, earliest: Mark) -> Option<Ma
     }
 }
 
+/// The ok for a request that was sent while `node` was down, if there was one.
 fn find_late_reply<'a>(
     run: &Recorded<'_>,
     node: usize,

@@ -6,9 +6,9 @@ use hubcast::time::Instant;
 
 use super::events::Delta;
 use super::stream::Stream;
-use super::{HUB, Narrator};
+use super::{Flush, HUB, Narrator};
 use crate::explain::transcript::text::describe_delta;
-use crate::explain::transcript::{Kind, Transfer};
+use crate::explain::transcript::{Fate, Kind, LaneMark, Transfer, TransferEnd};
 use crate::sim::world::network::DropReason;
 use crate::support::terminal::Style;
 use crate::support::words::{duration, list};
@@ -18,27 +18,24 @@ use crate::support::words::{duration, list};
 const ONE_FLUSH: Duration = Duration::from_millis(5);
 
 impl Narrator<'_> {
+    /// Describes the delta at `index` as it is sent, preceded by the hub's flush if it shows one.
     pub(super) fn describe_sending(&mut self, index: usize) {
         let delta = &self.deltas[index];
         let Delta { src, dest, .. } = *delta;
+
+        // Both the reason and the batch are read from the stream before the delta changes it.
         let stream = self.streams.entry((src, dest)).or_default();
         let (kind, mut words) = explain_sending(delta, stream);
-        let flushed = stream.batch_start.filter(|_| kind == Kind::Delta);
+        let batch_start = stream.batch_start;
         stream.send(delta);
 
-        if let Some(start) = flushed {
+        // Only new values end a batch. It keeps waiting through an ack or a retransmission.
+        if let Some(start) = batch_start
+            && kind == Kind::Delta
+        {
             self.describe_flush(start);
         }
-        if self.has_begun() {
-            self.transcript.messages.push(Transfer {
-                src,
-                dest,
-                kind,
-                values: delta.values.clone(),
-                sent: self.now.time,
-                end: None,
-            });
-        }
+        self.begin_transfer(delta, kind);
 
         // A `lose` step drops a message as it leaves, so that needs no row of its own.
         let mut style = style_of(delta);
@@ -46,40 +43,51 @@ impl Narrator<'_> {
             words += "; it is dropped";
             style = Style::Dropped;
         }
-        self.add(style, &[(src, 'o')], Some(index), words);
+        self.add(style, &[(src, LaneMark::Sent)], Some(index), words);
     }
 
-    /// Says that the hub flushes the batch that began at `start`, unless its delta to another leaf
-    /// has just shown that.
-    fn describe_flush(&mut self, start: Instant) {
+    /// Says that the hub flushes the batch that began at `batch_start`, unless its delta to another
+    /// leaf has just shown that.
+    fn describe_flush(&mut self, batch_start: Instant) {
         let now = self.now.time;
         let is_described = self
             .last_flush
-            .is_some_and(|(last_start, at)| last_start == start && now - at < ONE_FLUSH);
-        self.last_flush = Some((start, now));
+            .is_some_and(|last| last.batch_start == batch_start && now - last.at < ONE_FLUSH);
+        self.last_flush = Some(Flush {
+            batch_start,
+            at: now,
+        });
         if is_described || !self.has_begun() {
             return;
         }
 
         self.transcript.flushes.insert((HUB, now));
-        let words = format!("n{HUB} flushes the batch after {}", duration(now - start));
-        self.add(Style::Plain, &[(HUB, '!')], None, words);
+        let wait = duration(now - batch_start);
+        let words = format!("n{HUB} flushes the batch after {wait}");
+        self.add(Style::Plain, &[(HUB, LaneMark::Event)], None, words);
     }
 
+    /// Describes the delta at `index` as it arrives, with notes on what it means to its receiver.
+    ///
+    /// ```text
+    /// n0 receives delta 1:[11 12], ack 2 (only 12 is new)
+    /// n1 receives ack 3 (acknowledges 11 and 12)
+    /// ```
     pub(super) fn describe_arrival(&mut self, index: usize) {
         let delta = &self.deltas[index];
         let Delta { src, dest, .. } = *delta;
-        self.end_transfer(index, true);
+        self.end_transfer(index, Fate::Arrived);
 
+        // These notes compare the delta with what the receiver knew before it.
         let mut notes = Vec::new();
-        let has_waited = self.now.time - delta.sent.time > self.story.latency;
-        if has_waited && self.has_restarted_since(dest, delta.sent.time) {
+        if self.was_queued(delta) {
             notes.push("queued while it was down".into());
         }
         notes.extend(self.describe_duplicates(delta));
-        let stream = self.streams.entry((dest, src)).or_default();
-        notes.extend(describe_restart(delta, stream));
-        let acked = stream.receive(self.now.time, delta);
+        let receiver_view = self.streams.entry((dest, src)).or_default();
+        notes.extend(describe_restart(delta, receiver_view));
+
+        let acked = receiver_view.receive(self.now.time, delta);
         if !acked.is_empty() {
             notes.push(format!("acknowledges {}", list(acked)));
         }
@@ -88,44 +96,48 @@ impl Narrator<'_> {
         if !notes.is_empty() {
             words += &format!(" ({})", notes.join("; "));
         }
-        self.add(
-            style_of(delta),
-            &[(src, '|'), (dest, '*')],
-            Some(index),
-            words,
-        );
+        let marks = [(src, LaneMark::Sender), (dest, LaneMark::Received)];
+        self.add(style_of(delta), &marks, Some(index), words);
+
         self.add_values(dest, &delta.values, Some(src));
     }
 
     pub(super) fn describe_drop(&mut self, index: usize, reason: DropReason) {
         let delta = &self.deltas[index];
         let Delta { src, dest, .. } = *delta;
-        self.end_transfer(index, false);
+        self.end_transfer(index, Fate::Undelivered);
 
         let reason = match reason {
+            // The sentence about its sending has said so.
             DropReason::Loss => return,
             DropReason::Partition => "the link is cut",
             DropReason::Down => "it is down",
         };
         let words = format!("n{dest} does not receive {}: {reason}", notation(delta));
-        self.add(
-            Style::Dropped,
-            &[(src, '|'), (dest, 'x')],
-            Some(index),
-            words,
-        );
+        let marks = [(src, LaneMark::Sender), (dest, LaneMark::Dropped)];
+        self.add(Style::Dropped, &marks, Some(index), words);
     }
 
     /// Says which of a delta's values are new to its receiver, unless they all are.
     fn describe_duplicates(&self, delta: &Delta) -> Option<String> {
         let is_new = |value: &&i64| !self.values[delta.dest].contains(value);
         let new: Vec<&i64> = delta.values.iter().filter(is_new).collect();
-        match new[..] {
-            _ if new.len() == delta.values.len() => None,
-            [] => Some("no new values".into()),
-            [only] => Some(format!("only {only} is new")),
-            _ => Some(format!("only {} are new", list(new))),
+        if new.len() == delta.values.len() {
+            return None;
         }
+
+        Some(match new[..] {
+            [] => "no new values".into(),
+            [only] => format!("only {only} is new"),
+            _ => format!("only {} are new", list(new)),
+        })
+    }
+
+    /// Whether a delta that arrives now had to wait for its receiver to restart. A restart alone
+    /// does not show that, since it may have happened while the delta was still in flight.
+    fn was_queued(&self, delta: &Delta) -> bool {
+        let is_late = self.now.time - delta.sent.time > self.story.latency;
+        is_late && self.has_restarted_since(delta.dest, delta.sent.time)
     }
 
     fn has_restarted_since(&self, node: usize, time: Instant) -> bool {
@@ -135,48 +147,67 @@ impl Narrator<'_> {
         starts.any(|start| time < start.time && start <= self.now)
     }
 
-    /// Records that a delta arrived or was dropped.
-    fn end_transfer(&mut self, index: usize, has_arrived: bool) {
+    /// Records that a delta was sent, unless it belongs to the warm-up.
+    fn begin_transfer(&mut self, delta: &Delta, kind: Kind) {
+        if self.has_begun() {
+            self.transcript.messages.push(Transfer {
+                src: delta.src,
+                dest: delta.dest,
+                kind,
+                values: delta.values.clone(),
+                sent: self.now.time,
+                end: None,
+            });
+        }
+    }
+
+    /// Records what has become of a delta, unless it belongs to the warm-up.
+    fn end_transfer(&mut self, index: usize, fate: Fate) {
         if let Some(index) = index.checked_sub(self.warm_up_deltas) {
-            self.transcript.messages[index].end = Some((self.now.time, has_arrived));
+            let at = self.now.time;
+            self.transcript.messages[index].end = Some(TransferEnd { at, fate });
         }
     }
 }
 
 /// Classifies a delta, and says why it is sent. `stream` is its sender's, just before.
+///
+/// ```text
+/// n1 sends n0 delta 1:[11 12], ack 2 (11 awaits an ack)
+/// n0 retransmits delta 0:[71 72 73], ack 0 to n2 (still unacknowledged after 1400 ms)
+/// n0 sends n1 ack 3 (alone, after waiting 1000 ms)
+/// ```
 fn explain_sending(delta: &Delta, stream: &Stream) -> (Kind, String) {
     let Delta { src, dest, .. } = *delta;
     let now = delta.sent.time;
-    let sends = format!("n{src} sends n{dest} {}", notation(delta));
+    let contents = notation(delta);
+    let mut words = format!("n{src} sends n{dest} {contents}");
+    let (resent, new) = stream.split_resent(delta);
 
-    match stream.split_resent(delta) {
-        ([], []) => match stream.owes_ack_since {
-            Some(since) => {
-                let wait = duration(now - since);
-                (Kind::Ack, format!("{sends} (alone, after waiting {wait})"))
-            }
-            None => (Kind::Ack, sends),
-        },
-        ([], _) => (Kind::Delta, sends),
-        (_, []) => {
-            let wait = duration(now - stream.last_sent);
-            let mut reason = format!("still unacknowledged after {wait}");
-            // Every delta has all unacknowledged values, so an ack that is due takes them along.
-            if stream.owes_ack_since.is_some() {
-                reason += &format!(", and n{src} owes n{dest} an ack");
-            }
-            let words = format!(
-                "n{src} retransmits {} to n{dest} ({reason})",
-                notation(delta)
-            );
-            (Kind::Retransmission, words)
+    if !new.is_empty() {
+        match resent {
+            [] => {}
+            [only] => words += &format!(" ({only} awaits an ack)"),
+            _ => words += &format!(" ({} await an ack)", list(resent)),
         }
-        ([resent], _) => (Kind::Delta, format!("{sends} ({resent} awaits an ack)")),
-        (resent, _) => (
-            Kind::Delta,
-            format!("{sends} ({} await an ack)", list(resent)),
-        ),
+        return (Kind::Delta, words);
     }
+
+    if !resent.is_empty() {
+        let wait = duration(now - stream.last_sent);
+        let mut reason = format!("still unacknowledged after {wait}");
+        // Every delta has all unacknowledged values, so an ack that is due takes them along.
+        if stream.owes_ack_since.is_some() {
+            reason += &format!(", and n{src} owes n{dest} an ack");
+        }
+        let words = format!("n{src} retransmits {contents} to n{dest} ({reason})");
+        return (Kind::Retransmission, words);
+    }
+
+    if let Some(since) = stream.owes_ack_since {
+        words += &format!(" (alone, after waiting {})", duration(now - since));
+    }
+    (Kind::Ack, words)
 }
 
 /// Notes the numbers in a delta that make no sense to its receiver, whose view is `stream`. They

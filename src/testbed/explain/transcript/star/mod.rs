@@ -21,7 +21,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use super::{Transcript, steps, text};
+use super::{HUB, LaneMark, Transcript, steps, text};
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::ending::{describe_failure, describe_read};
 use crate::recording::reader::{Completion, Operation, Recorded};
@@ -37,19 +37,19 @@ use stream::Stream;
 /// The star's built-in story. Its transcript fits one screen.
 pub const STORY: &str = include_str!("../../../sim/story/star.story");
 
-/// The hub is the first node.
-const HUB: usize = 0;
-
-/// What each mark means. The legend has only those that the transcript uses.
-const MARKS: [(char, &str); 7] = [
-    ('@', "@ client request"),
-    ('o', "o sent"),
-    ('*', "*<--- received"),
-    ('x', "x--- dropped"),
-    ('#', "# story step"),
-    ('[', "[ batch starts"),
-    ('!', "! batch flushed"),
+/// What follows each mark in the legend, which has only those that the transcript uses.
+const MEANINGS: [(LaneMark, &str); 7] = [
+    (LaneMark::Client, " client request"),
+    (LaneMark::Sent, " sent"),
+    (LaneMark::Received, "<--- received"),
+    (LaneMark::Dropped, "--- dropped"),
+    (LaneMark::Step, " story step"),
+    (LaneMark::Batch, " batch starts"),
+    (LaneMark::Event, " batch flushed"),
 ];
+
+/// The space between two entries of the legend.
+const LEGEND_GAP: &str = "   ";
 
 const NOTATION: &str =
     "delta 1:[11 12], ack 2 says \"my values from offset 1 on; I have your first 2\"";
@@ -71,13 +71,19 @@ struct Narrator<'a> {
     cut: BTreeSet<(usize, usize)>,
     /// The story's values whose `broadcast` was acknowledged.
     accepted: BTreeSet<i64>,
-    /// When the last batch to be flushed had started, and when it was flushed.
-    last_flush: Option<(Instant, Instant)>,
+    last_flush: Option<Flush>,
     transcript: Transcript,
 }
 
+/// The moment when the hub sent a batch to a leaf.
+#[derive(Clone, Copy)]
+struct Flush {
+    batch_start: Instant,
+    at: Instant,
+}
+
 /// The transcript of a story that `program` has run. `None` unless it is the star, or has shown that
-/// it speaks the star's protocol.
+/// it speaks the star's protocol by sending deltas and nothing else to other nodes.
 pub fn narrate(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<Transcript> {
     let deltas = events::read_deltas(run)?;
     let is_star = program.kind == Kind::Star || !deltas.is_empty();
@@ -85,19 +91,7 @@ pub fn narrate(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<T
         return None;
     }
 
-    let mut narrator = Narrator {
-        story,
-        run,
-        deltas: &deltas,
-        warm_up_deltas: deltas.partition_point(|delta| delta.sent < run.began),
-        now: run.began,
-        values: vec![BTreeSet::new(); story.nodes],
-        streams: BTreeMap::new(),
-        cut: BTreeSet::new(),
-        accepted: BTreeSet::new(),
-        last_flush: None,
-        transcript: Transcript::default(),
-    };
+    let mut narrator = Narrator::new(story, run, &deltas);
     for (at, event) in events::list_events(story, run, &deltas) {
         narrator.now = at;
         match event {
@@ -113,7 +107,23 @@ pub fn narrate(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<T
     Some(narrator.finish())
 }
 
-impl Narrator<'_> {
+impl<'a> Narrator<'a> {
+    fn new(story: &'a Story, run: &'a Recorded<'a>, deltas: &'a [Delta]) -> Narrator<'a> {
+        Narrator {
+            story,
+            run,
+            deltas,
+            warm_up_deltas: deltas.partition_point(|delta| delta.sent < run.began),
+            now: run.began,
+            values: vec![BTreeSet::new(); story.nodes],
+            streams: BTreeMap::new(),
+            cut: BTreeSet::new(),
+            accepted: BTreeSet::new(),
+            last_flush: None,
+            transcript: Transcript::default(),
+        }
+    }
+
     fn describe_step(&mut self, step: &Action) {
         if let Action::Say(caption) = step {
             return self.add(Style::Bold, &[], None, caption.clone());
@@ -124,10 +134,11 @@ impl Narrator<'_> {
         }
 
         // The star has no journal, whatever the story says.
-        if let Some((node, words)) =
-            steps::describe_fault(step, self.story.nodes, false, &mut self.cut)
-        {
-            self.add(Style::Bold, &[(node, '#')], None, words);
+        let has_journal = false;
+        let nodes = self.story.nodes;
+        if let Some((node, words)) = steps::describe_fault(step, nodes, has_journal, &self.cut) {
+            self.add(Style::Bold, &[(node, LaneMark::Step)], None, words);
+            step.change_cuts(nodes, &mut self.cut);
         }
     }
 
@@ -140,7 +151,7 @@ impl Narrator<'_> {
 
         if self.run.is_down_at(node, self.now) {
             let words = format!("{request}; n{node} is down and does not reply");
-            return self.add(Style::Plain, &[(node, '@')], None, words);
+            return self.add(Style::Plain, &[(node, LaneMark::Client)], None, words);
         }
         self.describe_reply(node, operation, &request);
     }
@@ -165,7 +176,7 @@ impl Narrator<'_> {
         } else {
             format!("{request}; n{node} replies ok")
         };
-        self.add(Style::Plain, &[(node, '@')], None, words);
+        self.add(Style::Plain, &[(node, LaneMark::Client)], None, words);
 
         if let Some(value) = find_value(operation) {
             if operation.outcome == Completion::Ok && self.has_begun() {
@@ -178,9 +189,10 @@ impl Narrator<'_> {
     /// Gives a node values, from the neighbour `src` or else from a client. At the hub, a new one
     /// starts a batch for each other leaf that has none.
     fn add_values(&mut self, node: usize, values: &[i64], src: Option<usize>) {
-        let count = self.values[node].len();
+        let count_before = self.values[node].len();
         self.values[node].extend(values);
-        if node != HUB || self.values[node].len() == count {
+        let has_new_value = self.values[node].len() > count_before;
+        if node != HUB || !has_new_value {
             return;
         }
 
@@ -194,22 +206,16 @@ impl Narrator<'_> {
         }
         if !leaves.is_empty() {
             let words = format!("n{HUB} starts a batch for {}", list(leaves));
-            self.add(Style::Plain, &[(HUB, '[')], None, words);
+            self.add(Style::Plain, &[(HUB, LaneMark::Batch)], None, words);
         }
     }
 
     /// Adds the closing summary, and puts the legend and the heading in front.
     fn finish(mut self) -> Transcript {
-        let is_in_flight = |delta: &Delta| delta.arrived.is_none() && delta.dropped.is_none();
-        let is_silent =
-            self.streams.values().all(Stream::is_idle) && !self.deltas.iter().any(is_in_flight);
-        let reason = match self.story.actions.last() {
-            Some((_, Action::End)) => "the story ends",
-            _ if is_silent => "silence",
-            _ => "the nodes are still active",
-        };
+        let reason = self.describe_ending();
         let messages = plural(self.transcript.messages.len(), "message");
         let words = format!("{reason} after {messages}: {}", self.describe_values());
+        // The summary must appear even if the last event belongs to the warm-up.
         self.now = self.now.max(self.run.began);
         self.add(Style::Bold, &[], None, words);
 
@@ -221,6 +227,21 @@ impl Narrator<'_> {
         let top = self.legend() + &text::heading(self.story, warm_up);
         self.transcript.text.insert_str(0, &top);
         self.transcript
+    }
+
+    /// Says why the transcript stops.
+    fn describe_ending(&self) -> &'static str {
+        let is_in_flight = |delta: &Delta| delta.arrived.is_none() && delta.dropped.is_none();
+        let is_silent =
+            self.streams.values().all(Stream::is_idle) && !self.deltas.iter().any(is_in_flight);
+
+        if matches!(self.story.actions.last(), Some((_, Action::End))) {
+            "the story ends"
+        } else if is_silent {
+            "silence"
+        } else {
+            "the nodes are still active"
+        }
     }
 
     /// Says what the nodes have in the end. Only a node's final read proves that.
@@ -239,21 +260,24 @@ impl Narrator<'_> {
         text::describe_values(self.story, &self.accepted, is_down, has_value)
     }
 
+    /// Explains the marks that the transcript shows, and its notation for deltas.
     fn legend(&self) -> String {
         let sentences = self.transcript.sentences.iter();
-        let used: BTreeSet<char> = sentences.map(Sentence::mark).collect();
-        let marks = MARKS.iter().filter(|(mark, _)| used.contains(mark));
+        let used: BTreeSet<LaneMark> = sentences.filter_map(LaneMark::of).collect();
+        let is_shown = |mark: &LaneMark| text::has_lanes(self.story) && used.contains(mark);
 
         // Lines break between the entries.
         let mut lines: Vec<String> = Vec::new();
-        for (_, meaning) in marks.filter(|_| text::has_lanes(self.story)) {
+        for (mark, meaning) in MEANINGS.iter().filter(|(mark, _)| is_shown(mark)) {
+            let entry = format!("{mark}{meaning}");
             match lines.last_mut() {
-                Some(line) if line.len() + 3 + meaning.len() <= terminal::width() => {
-                    *line += &format!("   {meaning}");
+                Some(line) if line.len() + LEGEND_GAP.len() + entry.len() <= terminal::width() => {
+                    *line += &format!("{LEGEND_GAP}{entry}");
                 }
-                _ => lines.push(meaning.to_string()),
+                _ => lines.push(entry),
             }
         }
+
         lines.push(terminal::fill(NOTATION));
         lines.join("\n")
     }
@@ -264,14 +288,20 @@ impl Narrator<'_> {
     }
 
     /// Adds a sentence about the current event. `delta` is the index of the one that it describes.
-    fn add(&mut self, style: Style, marks: &[(usize, char)], delta: Option<usize>, words: String) {
+    fn add(
+        &mut self,
+        style: Style,
+        marks: &[(usize, LaneMark)],
+        delta: Option<usize>,
+        words: String,
+    ) {
         if !self.has_begun() {
             return;
         }
 
         let sentence = Sentence {
             at: self.now.time,
-            marks: marks.to_vec(),
+            marks: LaneMark::to_symbols(marks),
             message: delta.and_then(|index| index.checked_sub(self.warm_up_deltas)),
             is_fault: false,
             words,

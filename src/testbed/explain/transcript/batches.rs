@@ -1,0 +1,142 @@
+//! Announces batches: the values that a node holds back, to *flush* (send) them together later.
+//!
+//! Nodes do not log when they start a batch or move its flush. Both show by comparing forecasts
+//! from before and after a turn.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use hubcast::event::{Direction, Event};
+use hubcast::time::Instant;
+
+use super::{HUB, LaneMark, Style, Tracer, cluster};
+
+/// A node's plan for its batch, before or after it handles a message.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Schedule {
+    /// When the node will flush; `None` if it has nothing to send.
+    flush_at: Option<Instant>,
+    /// Whether the node has measured its round trip to the message's sender. The first
+    /// measurement can move the flush.
+    knows_round_trip: bool,
+}
+
+/// Where the transcript mentions the hub's pending batch, so that the mention can be removed.
+#[derive(Debug)]
+pub(super) struct Announcement {
+    /// The index in [`Transcript::sentences`](super::Transcript::sentences).
+    sentence: usize,
+    /// The bytes in [`Transcript::text`](super::Transcript::text).
+    text: Range<usize>,
+}
+
+impl Tracer<'_> {
+    /// Predicts the schedule of a node that handles a message from `src`, or else from a client.
+    pub(super) fn forecast_schedule(&self, node: usize, src: Option<usize>) -> Schedule {
+        Schedule {
+            flush_at: self.forecast_flush(node, batch_direction(node)),
+            knows_round_trip: src.is_some_and(|src| self.is_measured(node, src)),
+        }
+    }
+
+    /// Adds a sentence if the turn that `node` has just taken started a batch or moved its flush.
+    /// The turn handled a message from `src`, or else from a client, and logged `events`.
+    pub(super) fn describe_batch_change(
+        &mut self,
+        node: usize,
+        src: Option<usize>,
+        before: Schedule,
+        events: &[Event],
+    ) {
+        let after = self.forecast_schedule(node, src);
+
+        if node == HUB {
+            let has_flushed = events.contains(&Event::Departs(Direction::Leaves));
+            if before.flush_at.is_none() {
+                // Earlier announcements are about a batch that is gone, so they are final.
+                self.announcements.clear();
+            } else if after.flush_at.is_none() && !has_flushed {
+                // The batch will send nothing after all.
+                self.retract_announcements();
+            }
+        }
+
+        let words = match (before.flush_at, after.flush_at) {
+            (None, Some(at)) => self.describe_new_batch(node, at),
+            (Some(planned), Some(at)) if differ_visibly(planned, at) => {
+                let reason = explain_move(src, before, after);
+                self.describe_moved_batch(node, at, &reason)
+            }
+            _ => return,
+        };
+        self.announce_batch(node, &words);
+    }
+
+    /// Says that a node has begun to hold values, which it will send `at` that time.
+    fn describe_new_batch(&self, node: usize, at: Instant) -> String {
+        let wait = self.printed_wait(at);
+        let at = self.clock(at);
+        if node == HUB {
+            format!("n{node} starts a batch, which departs at {at:.3} s (in {wait} ms)")
+        } else {
+            format!("n{node} holds the value until {at:.3} s, in time for n0's next batch")
+        }
+    }
+
+    /// Says that a node will now flush its batch `at` that time.
+    fn describe_moved_batch(&self, node: usize, at: Instant, reason: &str) -> String {
+        let wait = self.printed_wait(at);
+        let at = self.clock(at);
+        format!("n{node}'s batch now departs at {at:.3} s (in {wait} ms): {reason}")
+    }
+
+    /// The milliseconds until `at`. Both times are rounded first, so the printed figures add up.
+    fn printed_wait(&self, at: Instant) -> f64 {
+        let now = self.simulation.cluster.now();
+        (self.clock(at) * 1e3).round() - (self.clock(now) * 1e3).round()
+    }
+
+    /// Adds a sentence about a pending batch. The hub's sentences can be retracted later.
+    fn announce_batch(&mut self, node: usize, words: &str) {
+        let sentence = self.transcript.sentences.len();
+        let start = self.transcript.text.len();
+        self.line(Style::Plain, &[(node, LaneMark::Batch)], words);
+
+        if node == HUB {
+            let text = start..self.transcript.text.len();
+            self.announcements.push(Announcement { sentence, text });
+        }
+    }
+
+    /// Removes the sentences about the hub's batch, last first so that the positions stay valid.
+    fn retract_announcements(&mut self) {
+        for Announcement { sentence, text } in self.announcements.drain(..).rev() {
+            self.transcript.sentences.remove(sentence);
+            self.transcript.text.drain(text);
+        }
+    }
+}
+
+/// Where a node's batches go.
+fn batch_direction(node: usize) -> Direction {
+    if node == HUB {
+        Direction::Leaves
+    } else {
+        Direction::Hub
+    }
+}
+
+/// Says why a message from `src`, or else from a client, moved a flush.
+fn explain_move(src: Option<usize>, before: Schedule, after: Schedule) -> String {
+    let sender = src.map_or("the client".into(), cluster::name);
+    if after.knows_round_trip && !before.knows_round_trip {
+        format!("{sender}'s ack gave a round-trip sample")
+    } else {
+        format!("{sender}'s message changes the schedule")
+    }
+}
+
+/// Whether two times are far enough apart to show in a transcript, which prints milliseconds.
+fn differ_visibly(one: Instant, other: Instant) -> bool {
+    one.max(other) - one.min(other) >= Duration::from_millis(1)
+}
