@@ -88,35 +88,51 @@ pub fn delete(directory: &Path, parts: &[PathBuf]) {
 ///
 /// If one of the testbed's files cannot be deleted.
 pub fn clear(directory: &Path) -> io::Result<()> {
-    let list = directory.join(NODE_FILES);
-    let modified = |path: &Path| path.symlink_metadata()?.modified();
-    if let (Some(names), Ok(listed_at)) = (read_list(&list), modified(&list)) {
-        // In reverse order, a directory comes after its contents.
-        for name in list_paths(directory).iter().rev() {
-            let path = directory.join(name);
-            // A file modified since then no longer belongs to the node.
-            if names.contains(name.as_path())
-                && fs::remove_dir(&path).is_err()
-                && modified(&path).is_ok_and(|time| time <= listed_at)
-            {
-                let _ = fs::remove_file(path);
-            }
-        }
-    }
-    let data = directory.join("data");
+    delete_node_files(directory);
+
+    // A symlink called `data` is in the way only if new nodes would find old journals behind it.
     let is_journal = |entry: fs::DirEntry| entry.path().extension() == Some("journal".as_ref());
-    let journals = entries(&data).any(is_journal).then_some("data");
+    let has_journals = entries(&directory.join("data")).any(is_journal);
+
     for path in own_paths(directory) {
         delete_path(&path)?;
     }
-    let names = OWN_FILES
-        .into_iter()
-        .chain(["node-logs", COMPARISON])
-        .chain(journals);
-    names
-        .map(|name| directory.join(name))
-        .filter(|path| path.is_symlink())
-        .try_for_each(|link| move_aside(&link).map(drop))
+
+    let mut needed_names = Vec::from(OWN_FILES);
+    needed_names.extend(["node-logs", COMPARISON]);
+    if has_journals {
+        needed_names.push("data");
+    }
+    for name in needed_names {
+        let path = directory.join(name);
+        if path.is_symlink() {
+            move_aside(&path)?;
+        }
+    }
+    Ok(())
+}
+
+/// Deletes what the previous nodes created, as listed in [`NODE_FILES`]. Failures are ignored.
+fn delete_node_files(directory: &Path) {
+    let list = directory.join(NODE_FILES);
+    let modified = |path: &Path| path.symlink_metadata()?.modified();
+    let (Some(names), Ok(listed_at)) = (read_list(&list), modified(&list)) else {
+        return;
+    };
+
+    // In reverse order, a directory comes after its contents.
+    for name in list_paths(directory).iter().rev() {
+        if !names.contains(name) {
+            continue;
+        }
+
+        let path = directory.join(name);
+        let was_empty_directory = fs::remove_dir(&path).is_ok();
+        // A file that was modified after the list was written no longer belongs to the node.
+        if !was_empty_directory && modified(&path).is_ok_and(|time| time <= listed_at) {
+            let _ = fs::remove_file(path);
+        }
+    }
 }
 
 /// Moves the testbed's files out of the way of a repeat, from `NAME` to `NAME-attempt-1` for the

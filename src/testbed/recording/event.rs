@@ -215,6 +215,7 @@ impl RunEvent<'_, &[u8]> {
         out.push(b'\n');
     }
 
+    /// Writes the fields that follow the event's name. The module's documentation has examples.
     fn encode_fields(&self, object: &mut Object<'_>) {
         match self {
             // Messages.
@@ -350,6 +351,7 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
             "invoke" => Self::decode_operation(line, Stage::Invoke)?,
             "ok" => Self::decode_operation(line, Stage::Ok)?,
             "fail" => Self::decode_operation(line, Stage::Fail)?,
+            // Maelstrom calls the replacement of a client a `crash`.
             "info" if text("op") == Some("crash") => Self::decode_operation(line, Stage::Replaced)?,
             "info" => Self::decode_operation(line, Stage::Info)?,
             "timeout" => Self::decode_operation(line, Stage::Timeout)?,

@@ -23,8 +23,20 @@ use super::event::read_pair;
 /// Reads with up to this many ranges are always recorded in full.
 const MAX_FULL_RANGES: usize = 64;
 
-/// A (count, value) pair, where the count is how often the value occurred earlier in the read.
-type Occurrence = (usize, i64);
+/// One appearance of a value in a read. Sorting puts all first appearances before any duplicates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Occurrence {
+    /// How often the value occurred earlier in the read.
+    repeats: usize,
+    value: i64,
+}
+
+impl Occurrence {
+    /// Whether `next` extends a range that ends here.
+    fn is_followed_by(&self, next: &Occurrence) -> bool {
+        self.repeats == next.repeats && self.value.checked_add(1) == Some(next.value)
+    }
+}
 
 /// Encodes a run's reads.
 #[derive(Debug, Default)]
@@ -35,14 +47,10 @@ pub struct ReadEncoder {
 
 impl ReadEncoder {
     /// Adds the values a client read to its history line.
-    pub fn encode(&mut self, client: usize, mut values: Vec<i64>, line: &mut Object<'_>) {
-        values.sort();
-        let mut read: Vec<Occurrence> = values
-            .chunk_by(|a, b| a == b)
-            .flat_map(|same| same.iter().copied().enumerate())
-            .collect();
-        read.sort_unstable();
+    pub fn encode(&mut self, client: usize, values: Vec<i64>, line: &mut Object<'_>) {
+        let read = sort_occurrences(values);
         let (mut name, mut listed) = ("ranges", ranges(&read));
+
         let previous = self.previous.remove(&client);
         if listed.len() > MAX_FULL_RANGES {
             if let Some(added) = previous.and_then(|previous| find_added(&previous, &read)) {
@@ -50,10 +58,23 @@ impl ReadEncoder {
             }
             self.previous.insert(client, read);
         }
+
         line.list(name, listed, |ends, out| {
             json::list(out, ends, json::encode_int)
         });
     }
+}
+
+/// Sorts a read's values, with the duplicates last: 2 1 0 1 becomes 0 1 2 1.
+fn sort_occurrences(mut values: Vec<i64>) -> Vec<Occurrence> {
+    values.sort();
+    let mut read: Vec<Occurrence> = values
+        .chunk_by(|one, next| one == next)
+        .flat_map(|same| same.iter().enumerate())
+        .map(|(repeats, &value)| Occurrence { repeats, value })
+        .collect();
+    read.sort_unstable();
+    read
 }
 
 /// The entries added between `old` and `new`, both sorted; `None` if any were removed.
@@ -67,10 +88,11 @@ fn find_added(old: &[Occurrence], new: &[Occurrence]) -> Option<Vec<Occurrence>>
     old.peek().is_none().then_some(added)
 }
 
+/// The first and last value of each run of consecutive values.
 fn ranges(sorted: &[Occurrence]) -> Vec<[i64; 2]> {
     sorted
-        .chunk_by(|a, b| a.0 == b.0 && a.1.checked_add(1) == Some(b.1))
-        .map(|run| [run[0].1, run[run.len() - 1].1])
+        .chunk_by(Occurrence::is_followed_by)
+        .map(|run| [run[0].value, run[run.len() - 1].value])
         .collect()
 }
 
@@ -94,7 +116,39 @@ impl Series {
     /// The position of the first range containing `value`.
     fn find(&self, value: i64) -> Option<usize> {
         let (_, &position) = self.positions.range(..=value).next_back()?;
-        (value <= self.ranges[position].1).then_some(position)
+        let (_, last) = self.ranges[position];
+        (value <= last).then_some(position)
+    }
+
+    /// Appends the range from `first` to `last`, in pieces that are each wholly new or wholly
+    /// duplicates. After 4-5, for example, 0-9 becomes 0-3, 4-5 and 6-9.
+    ///
+    /// Only older recordings have such partial overlaps, because they keep the node's order.
+    fn push(&mut self, mut first: i64, last: i64) {
+        while first <= last {
+            // The piece stops where the values change from duplicates to new ones, or back.
+            let duplicated = self.find(first);
+            let boundary = match duplicated {
+                Some(position) => {
+                    let (_, known_last) = self.ranges[position];
+                    known_last
+                }
+                None => {
+                    let next_known = self.positions.range(first..).next();
+                    next_known.map_or(last, |(known_first, _)| known_first - 1)
+                }
+            };
+
+            if duplicated.is_none() {
+                self.positions.insert(first, self.ranges.len());
+            }
+            self.ranges.push((first, boundary.min(last)));
+
+            let Some(next) = boundary.checked_add(1) else {
+                return;
+            };
+            first = next;
+        }
     }
 }
 
@@ -126,31 +180,16 @@ pub struct ReadDecoder {
 impl ReadDecoder {
     /// Decodes the values on a client's history line; `None` if it is not a set read.
     pub fn decode(&mut self, client: usize, line: &Json<'_>) -> Option<Shown> {
+        // An incremental read extends the client's previous series, and a full one starts anew.
         let (series, listed) = match line.get("added") {
             Some(added) => (Rc::clone(&self.previous.get(&client)?.series), added),
             None => (Rc::default(), line.get("ranges")?),
         };
-        let mut all = series.borrow_mut();
         for (first, last) in listed.as_array()?.iter().filter_map(read_pair) {
-            // Older recordings keep the node's order, so their ranges may partly overlap.
-            let mut from = Some(first);
-            while let Some(first) = from.filter(|first| *first <= last) {
-                let position = all.ranges.len();
-                let end = match all.find(first) {
-                    Some(repeated) => all.ranges[repeated].1,
-                    None => {
-                        let next = all.positions.range(first..).next();
-                        let end = next.map_or(last, |(next, _)| next - 1);
-                        all.positions.insert(first, position);
-                        end
-                    }
-                };
-                all.ranges.push((first, end.min(last)));
-                from = end.checked_add(1);
-            }
+            series.borrow_mut().push(first, last);
         }
-        let length = all.ranges.len();
-        drop(all);
+
+        let length = series.borrow().ranges.len();
         let shown = Shown { series, length };
         self.previous.insert(client, shown.clone());
         Some(shown)

@@ -76,7 +76,7 @@ impl<'a> Body<'a> {
             && let Json::Object(members) = &mut body
         {
             for (name, value) in members {
-                if ["value", "from", "to"].contains(&&**name)
+                if ["value", "from", "to"].contains(&name.as_ref())
                     && let Some(decoded) = encoded::decode(value)
                 {
                     *value = decoded;

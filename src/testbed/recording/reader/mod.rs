@@ -5,6 +5,8 @@
 
 mod body;
 mod files;
+mod history;
+mod messages;
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
@@ -205,7 +207,7 @@ pub fn content<'a, 'b>(body: &'a Json<'b>) -> impl Iterator<Item = &'a (Cow<'b, 
     body.as_object()
         .unwrap_or_default()
         .iter()
-        .filter(|(name, _)| !["type", "msg_id", "in_reply_to"].contains(&&**name))
+        .filter(|(name, _)| !["type", "msg_id", "in_reply_to"].contains(&name.as_ref()))
 }
 
 impl<'a> Recorded<'a> {

@@ -1,0 +1,222 @@
+//! Indexes `messages.jsonl`: the messages, the faults, and what the testbed observed.
+
+use std::borrow::Cow;
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::rc::Rc;
+
+use hubcast::json::Json;
+
+use super::body::Body;
+use super::{Message, Outage, Partition, Party, Recorded, Unread};
+use crate::recording::event::{NodeChange, RunEvent, text_of};
+use crate::recording::stream::{Span, Stream};
+use crate::sim::nodes::stalls::Stall;
+use crate::workloads::Mark;
+
+/// Creates the bodies of one file's messages. There are only a few message types, so the bodies
+/// share one copy of each type's name.
+struct Bodies<'a> {
+    stream: &'a Stream,
+    kinds: BTreeSet<Rc<str>>,
+}
+
+impl<'a> Bodies<'a> {
+    /// Creates a handle to `body`, which is on the line at `span`.
+    fn create(&mut self, body: &Json<'_>, is_for_service: bool, span: Span) -> Body<'a> {
+        let kind = self.share_kind(&printable_type(body));
+        Body::new(body, kind, is_for_service, self.stream, span)
+    }
+
+    fn share_kind(&mut self, name: &str) -> Rc<str> {
+        if let Some(known) = self.kinds.get(name) {
+            return Rc::clone(known);
+        }
+        let kind = Rc::from(name);
+        self.kinds.insert(Rc::clone(&kind));
+        kind
+    }
+}
+
+/// A message's type. If that would not show up in a sentence, a description of it.
+fn printable_type<'a>(body: &'a Json<'_>) -> Cow<'a, str> {
+    match body.get("type") {
+        Some(Json::String(name)) if name.contains(char::is_alphanumeric) => Cow::Borrowed(name),
+        Some(other) => format!("(type {other})").into(),
+        None => "(no type)".into(),
+    }
+}
+
+impl<'a> Recorded<'a> {
+    /// Indexes `messages.jsonl`. A `send` event adds a message, and later events with the same `id`
+    /// say what became of it.
+    pub(super) fn read_messages(&mut self, stream: &'a Stream) -> io::Result<()> {
+        let mut bodies = Bodies {
+            stream,
+            kinds: BTreeSet::new(),
+        };
+        let mut index_by_id: BTreeMap<u64, usize> = BTreeMap::new();
+
+        stream.for_each(|entry| {
+            let now = Mark {
+                index: entry.index,
+                time: self.since_begin(entry.time),
+            };
+
+            match entry.event {
+                RunEvent::Send { id, message } => {
+                    let message = self.read_message(id, now, message, entry.span, &mut bodies);
+                    if let Some(message) = message {
+                        index_by_id.insert(id, self.messages.len());
+                        self.messages.push(message);
+                    }
+                }
+                RunEvent::Receive { id } => {
+                    if let Some(&index) = index_by_id.get(&id) {
+                        // A duplicated message arrives twice, and the first time counts.
+                        self.messages[index].arrived.get_or_insert(now);
+                    }
+                }
+                RunEvent::Stale { id } => {
+                    if let Some(&index) = index_by_id.get(&id) {
+                        self.messages[index].is_stale = true;
+                    }
+                }
+                RunEvent::Drop { id, why } => {
+                    if let Some(&index) = index_by_id.get(&id) {
+                        self.messages[index].dropped = Some((now, why));
+                    }
+                }
+                event => self.add_incident(now, event),
+            }
+            Ok(())
+        })
+    }
+
+    /// Reads a message that is sent `now`. `envelope` holds its `src`, `dest` and `body`, and is on
+    /// the line at `span`. Returns `None` if its sender or receiver is unknown.
+    fn read_message(
+        &mut self,
+        id: u64,
+        now: Mark,
+        envelope: &Json<'_>,
+        span: Span,
+        bodies: &mut Bodies<'a>,
+    ) -> Option<Message<'a>> {
+        let body = envelope.get("body").unwrap_or(&Json::Null);
+        // The recording has no list of nodes, so their names come from the first `init`.
+        if self.nodes.is_empty() && text_of(body, "type") == "init" {
+            self.set_nodes(body.get("node_ids")?.as_array()?);
+        }
+
+        let src = self.find_party(text_of(envelope, "src"))?;
+        let dest = self.find_party(text_of(envelope, "dest"))?;
+        let is_for_service = matches!(src, Party::Service(_)) || matches!(dest, Party::Service(_));
+        let mut message = Message {
+            id,
+            src,
+            dest,
+            body: bodies.create(body, is_for_service, span),
+            sent: now,
+            arrived: None,
+            dropped: None,
+            is_stale: false,
+        };
+
+        // A message from or to a client arrives instantly, and has no event for that.
+        if !message.is_between_servers() {
+            message.arrived = Some(now);
+        }
+        Some(message)
+    }
+
+    fn set_nodes(&mut self, node_ids: &[Json<'_>]) {
+        let names = node_ids.iter().filter_map(Json::as_str);
+        self.nodes = names.map(String::from).collect();
+        self.outages = vec![Vec::new(); self.nodes.len()];
+        self.logs = vec![OnceCell::new(); self.nodes.len()];
+    }
+
+    /// Indexes an event that is not about one message: a fault, or something the testbed observed.
+    fn add_incident(&mut self, now: Mark, event: RunEvent<'_, &Json<'_>>) {
+        match event {
+            // Faults.
+            RunEvent::Cut { .. } => self.partitions.push(Partition {
+                start: now.time,
+                end: None,
+            }),
+            RunEvent::Heal => {
+                if let Some(partition) = self.partitions.last_mut() {
+                    partition.end = Some(now.time);
+                }
+            }
+            RunEvent::Nodes { change, nodes, .. } => {
+                for node in nodes {
+                    self.change_node(now, node, change);
+                }
+            }
+
+            // Observations. The times inside them count from the start of the run, and are
+            // converted to count from the start of the story, as `now` does.
+            RunEvent::StopReading { node, trigger } if node < self.nodes.len() => {
+                self.unread.push(Unread {
+                    node,
+                    start: now,
+                    end: None,
+                    trigger,
+                });
+            }
+            RunEvent::Stall(stall) => self.stalls.push(Stall {
+                end: self.since_begin(stall.end),
+                ..stall
+            }),
+            RunEvent::UnreadInput(mut reader) if reader.node < self.nodes.len() => {
+                reader.read_until = self.since_begin(reader.read_until);
+                self.stopped_readers.push(reader);
+            }
+            RunEvent::Busy { node } => self.busy_nodes.push(node),
+            RunEvent::Flood(mut flood) => {
+                flood.period.start = self.since_begin(flood.period.start);
+                flood.period.end = self.since_begin(flood.period.end);
+                self.flood = Some(flood);
+            }
+
+            // The bounds of the run.
+            RunEvent::Begin => self.began = now,
+            RunEvent::InputEnd => self.input_ended = Some(now),
+            RunEvent::Truncated => self.is_truncated = true,
+            _ => {}
+        }
+    }
+
+    /// Begins or ends an outage. A kill ends a pause, but a resume does not undo a kill.
+    fn change_node(&mut self, now: Mark, node: usize, change: NodeChange) {
+        let Some(outages) = self.outages.get_mut(node) else {
+            return;
+        };
+
+        let ongoing = outages.last_mut().filter(|outage| outage.end.is_none());
+        match (change, ongoing) {
+            (NodeChange::Kill | NodeChange::Pause, None) => outages.push(Outage {
+                start: now,
+                end: None,
+                is_kill: change == NodeChange::Kill,
+            }),
+            (NodeChange::Kill, Some(pause)) if !pause.is_kill => {
+                pause.end = Some(now);
+                // With the pause over, the kill begins an outage of its own.
+                self.change_node(now, node, change);
+            }
+            (NodeChange::Resume, Some(pause)) if !pause.is_kill => pause.end = Some(now),
+            (NodeChange::Start, Some(kill)) if kill.is_kill => {
+                kill.end = Some(now);
+                // If the testbed was ignoring the node's output, it reads the new process again.
+                if let Some(unread) = self.unread.iter_mut().rfind(|unread| unread.node == node) {
+                    unread.end.get_or_insert(now);
+                }
+            }
+            _ => {}
+        }
+    }
+}
