@@ -112,6 +112,7 @@ impl Action {
             Action::Add(_, delta) => ("add", object("delta", Json::Int(*delta))),
             Action::Txn(_, operations) => ("txn", object("txn", txn_to_json(operations))),
 
+            // The log workload (`kafka`). A story has only one log, under `KEY`.
             Action::Send(_, message) => {
                 let key = ("key".into(), Json::String(KEY.into()));
                 let message = ("msg".into(), Json::Int(*message));
@@ -126,6 +127,7 @@ impl Action {
                 ("list_committed_offsets", object("keys", keys))
             }
 
+            // To read the whole log, a client polls from offset 0.
             Action::Read(_) if workload == Name::Kafka => {
                 ("poll", object("offsets", object(KEY, Json::Int(0))))
             }

@@ -18,10 +18,38 @@ use crate::support::terminal::strip_controls;
 /// minutes would be useless.
 const MAX_TIME: u64 = 600_000;
 
-/// The words that begin a setting.
-const SETTINGS: [&str; 7] = [
-    "workload", "nodes", "latency", "within", "seed", "journal", "warm",
-];
+/// The highest `latency` that a story may set, in milliseconds.
+const MAX_LATENCY: u64 = 2_000;
+
+/// The highest latency target that a story may set, in milliseconds.
+const MAX_WITHIN: u64 = 10_000;
+
+/// A line that configures the whole story. [`Story`]'s fields say what each one means.
+#[derive(Clone, Copy, Debug)]
+enum Setting {
+    Workload,
+    Nodes,
+    Latency,
+    Within,
+    Seed,
+    Journal,
+    Warm,
+}
+
+impl Setting {
+    fn from_name(name: &str) -> Option<Setting> {
+        Some(match name {
+            "workload" => Setting::Workload,
+            "nodes" => Setting::Nodes,
+            "latency" => Setting::Latency,
+            "within" => Setting::Within,
+            "seed" => Setting::Seed,
+            "journal" => Setting::Journal,
+            "warm" => Setting::Warm,
+            _ => return None,
+        })
+    }
+}
 
 /// An error in a line of a story.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,6 +65,8 @@ impl fmt::Display for BadLine {
         write!(f, "line {}: {}", self.line, self.reason)
     }
 }
+
+impl std::error::Error for BadLine {}
 
 impl FromStr for Story {
     type Err = BadLine;
@@ -151,32 +181,36 @@ impl Story {
         Ok(())
     }
 
+    /// Reads a setting such as `nodes 3`, whose first word is `name`.
     fn read_setting(
         &mut self,
         name: &str,
         words: &mut Words<'_>,
         state: &mut State,
     ) -> Result<(), String> {
-        if !SETTINGS.contains(&name) {
+        let Some(setting) = Setting::from_name(name) else {
             return Err(format!(
                 "'{name}' is neither a time in ms nor a setting (workload, nodes, latency, \
                  within, seed, journal or warm). An event begins with its time, such as: \
                  0 broadcast n1 11"
             ));
-        }
+        };
         if !self.actions.is_empty() {
             return Err(format!("'{name}' must come before the first event"));
         }
 
         let ms = Duration::from_millis;
-        match name {
-            "workload" => state.workloads = vec![words.workload()?],
-            "nodes" => self.nodes = words.number("nodes", 1, MAX_NODES as u64)? as usize,
-            "seed" => self.seed = Some(words.number("seed", 0, u64::MAX)?),
-            "latency" => self.latency = ms(words.number("latency (in ms)", 0, 2_000)?),
-            "within" => self.within = ms(words.number("within (in ms)", 0, 10_000)?),
-            "journal" => self.has_journals = true,
-            _ => self.is_warm = true,
+        match setting {
+            // Without this setting, the story's requests narrow down the possible workloads.
+            Setting::Workload => state.workloads = vec![words.workload()?],
+            Setting::Nodes => self.nodes = words.number("nodes", 1, MAX_NODES as u64)? as usize,
+            Setting::Seed => self.seed = Some(words.number("seed", 0, u64::MAX)?),
+            Setting::Latency => {
+                self.latency = ms(words.number("latency (in ms)", 0, MAX_LATENCY)?)
+            }
+            Setting::Within => self.within = ms(words.number("within (in ms)", 0, MAX_WITHIN)?),
+            Setting::Journal => self.has_journals = true,
+            Setting::Warm => self.is_warm = true,
         }
         state.has_settings = true;
         words.end()

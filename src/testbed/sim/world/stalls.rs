@@ -4,6 +4,7 @@
 //! depend only on the seed and the node's start times, so two versions of a node see the same
 //! stalls.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use crate::support::rng::Rng;
@@ -15,8 +16,8 @@ pub struct Processor {
     max_stall: Duration,
     mean_gap: Duration,
     rng: Rng,
-    /// The start and end of the current or next stall.
-    stall: [Instant; 2],
+    /// The current or next stall.
+    stall: Range<Instant>,
 }
 
 impl Processor {
@@ -27,7 +28,7 @@ impl Processor {
             max_stall,
             mean_gap,
             rng: Rng::new(seed, &format!("stalls of n{node}")),
-            stall: [Instant::ZERO; 2],
+            stall: Instant::ZERO..Instant::ZERO,
         };
         processor.draw_next_stall(Instant::ZERO);
         processor
@@ -37,15 +38,16 @@ impl Processor {
     pub fn draw_next_stall(&mut self, now: Instant) {
         // 1 - fraction is never 0.
         let start = now + self.mean_gap.mul_f64(2.0 * (1.0 - self.rng.fraction()));
-        self.stall = [start, start + self.max_stall.mul_f64(self.rng.fraction())];
+        let length = self.max_stall.mul_f64(self.rng.fraction());
+        self.stall = start..start + length;
     }
 
     /// When the current stall ends, or `None` if the node is running. `now` must never decrease.
     pub fn stall_end(&mut self, now: Instant) -> Option<Instant> {
-        while self.stall[1] <= now {
-            self.draw_next_stall(self.stall[1]);
+        while self.stall.end <= now {
+            self.draw_next_stall(self.stall.end);
         }
-        (self.stall[0] <= now).then_some(self.stall[1])
+        self.stall.contains(&now).then_some(self.stall.end)
     }
 }
 

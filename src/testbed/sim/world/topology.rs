@@ -45,12 +45,11 @@ impl Topology {
             Topology::Line => vec![previous, Some(index + 1)],
             Topology::Grid => {
                 let side = (n as f64).sqrt().ceil() as usize;
-                vec![
-                    Some(index + side),
-                    index.checked_sub(side),
-                    Some(index + 1).filter(|other| !other.is_multiple_of(side)),
-                    previous.filter(|_| !index.is_multiple_of(side)),
-                ]
+                let below = Some(index + side);
+                let above = index.checked_sub(side);
+                let right = Some(index + 1).filter(|other| !other.is_multiple_of(side));
+                let left = previous.filter(|_| !index.is_multiple_of(side));
+                vec![below, above, right, left]
             }
             Topology::Tree(fan_out) => {
                 let parent = previous.map(|previous| previous / fan_out);

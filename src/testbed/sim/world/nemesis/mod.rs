@@ -224,31 +224,39 @@ impl Nemesis {
         nodes: usize,
         load: Duration,
     ) -> impl Iterator<Item = Range<Duration>> {
-        let mut now = Duration::ZERO;
-        // When the current partition began, if it separates nodes.
-        let mut start = None;
+        let mut clock = Duration::ZERO;
+        std::iter::from_fn(move || self.next_separation(nodes, load, &mut clock))
+    }
 
-        std::iter::from_fn(move || {
-            while now < load {
-                // Draw in the same order as a real run.
-                let due = now;
-                now += self.draw_pause();
-                match self.next_step(nodes) {
-                    FaultStep::Begin(FaultStart::Partition(_, cut)) => {
-                        start = separates_nodes(nodes, &cut).then_some(due);
-                    }
-                    FaultStep::End(FaultType::Partition) => {
-                        if let Some(start) = start.take() {
-                            return Some(start..due);
-                        }
-                    }
-                    _ => {}
+    /// Draws steps until a partition that separates nodes has ended, and returns its time span.
+    /// `clock` is when the next step is due, and advances with each step.
+    fn next_separation(
+        &mut self,
+        nodes: usize,
+        load: Duration,
+        clock: &mut Duration,
+    ) -> Option<Range<Duration>> {
+        let mut separated_since = None;
+        while *clock < load {
+            // A real run draws the pause before the step, and the same order gives the same faults.
+            let now = *clock;
+            *clock += self.draw_pause();
+
+            match self.next_step(nodes) {
+                FaultStep::Begin(FaultStart::Partition(_, cut)) => {
+                    separated_since = separates_nodes(nodes, &cut).then_some(now);
                 }
+                FaultStep::End(FaultType::Partition) => {
+                    if let Some(start) = separated_since {
+                        return Some(start..now);
+                    }
+                }
+                _ => {}
             }
+        }
 
-            // A partition that is still active ends with the load.
-            start.take().map(|start| start..load)
-        })
+        // A partition that is still active ends with the load.
+        separated_since.map(|start| start..load)
     }
 
     /// Draws the time until the next step.

@@ -19,36 +19,57 @@ impl Shape {
     /// The shape of these (source, destination) pairs, in a cluster of `nodes`.
     pub fn of(nodes: usize, cut: &[(usize, usize)]) -> Shape {
         let cut: BTreeSet<(usize, usize)> = cut.iter().copied().collect();
-        let Some(&(first, _)) = cut.first() else {
+        if cut.is_empty() {
             return Shape::Links(0);
-        };
+        }
 
-        // If there are two sides, the far one consists of those that `first` cannot reach.
+        Shape::find_sides(nodes, &cut)
+            .or_else(|| Shape::find_ring(nodes, &cut))
+            .unwrap_or(Shape::Links(cut.len()))
+    }
+
+    /// Recognises a cut of all links between two sides, in one or both directions, and no others.
+    fn find_sides(nodes: usize, cut: &BTreeSet<(usize, usize)>) -> Option<Shape> {
+        // If there are two sides, the source of any cut link is on one, and the nodes that it
+        // cannot reach make up the other.
+        let &(source, _) = cut.first()?;
         let (far, near): (Vec<usize>, Vec<usize>) =
-            (0..nodes).partition(|&node| cut.contains(&(first, node)));
-        let is_cut = |from: &[usize], to: &[usize]| {
-            let is_cut_from = |&src: &usize| to.iter().all(|&dest| cut.contains(&(src, dest)));
-            from.iter().all(is_cut_from)
-        };
+            (0..nodes).partition(|&node| cut.contains(&(source, node)));
+        if !cuts_all_links(cut, &near, &far) {
+            return None;
+        }
+
         let links_each_way = near.len() * far.len();
         let smaller = if far.len() < near.len() { &far } else { &near };
-        if is_cut(&near, &far) && cut.len() == links_each_way {
-            return Shape::OneWay(smaller.clone());
-        }
-        if is_cut(&near, &far) && is_cut(&far, &near) && cut.len() == 2 * links_each_way {
-            return Shape::Split(smaller.clone());
-        }
-
-        let mut unheard = vec![0; nodes];
-        for &(_, dest) in &cut {
-            unheard[dest] += 1;
-        }
-        if unheard.iter().all(|&count| count == unheard[0]) {
-            Shape::Ring(unheard[0])
+        if cut.len() == links_each_way {
+            Some(Shape::OneWay(smaller.clone()))
+        } else if cut.len() == 2 * links_each_way && cuts_all_links(cut, &far, &near) {
+            Some(Shape::Split(smaller.clone()))
         } else {
-            Shape::Links(cut.len())
+            None
         }
     }
+
+    /// Recognises a cut in which every node stops hearing from the same number of others.
+    fn find_ring(nodes: usize, cut: &BTreeSet<(usize, usize)>) -> Option<Shape> {
+        let mut unheard = vec![0; nodes];
+        for &(_, dest) in cut {
+            unheard[dest] += 1;
+        }
+
+        let is_uniform = unheard.iter().all(|&count| count == unheard[0]);
+        is_uniform.then_some(Shape::Ring(unheard[0]))
+    }
+}
+
+/// Whether `cut` has the link from each of the `sources` to each of the `destinations`.
+fn cuts_all_links(
+    cut: &BTreeSet<(usize, usize)>,
+    sources: &[usize],
+    destinations: &[usize],
+) -> bool {
+    let reaches_none = |&src: &usize| destinations.iter().all(|&dest| cut.contains(&(src, dest)));
+    sources.iter().all(reaches_none)
 }
 
 #[cfg(test)]

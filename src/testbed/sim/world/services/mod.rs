@@ -58,9 +58,7 @@ pub struct StaleRead {
 pub struct Services {
     lin: Versions,
     seq: Versions,
-    /// The last state each `seq-kv` client has seen. Each client has its own RNG, so stories are
-    /// reproducible even when requests race.
-    seen: BTreeMap<String, (u64, Rng)>,
+    seq_clients: BTreeMap<String, SeqClient>,
     seed: u64,
     /// Whether `seq-kv` reads never go backwards.
     has_monotonic_reads: bool,
@@ -88,7 +86,7 @@ impl Services {
         Services {
             lin: Versions::default(),
             seq: Versions::default(),
-            seen: BTreeMap::new(),
+            seq_clients: BTreeMap::new(),
             seed,
             has_monotonic_reads: true,
             stale_reads: BTreeMap::new(),
@@ -152,44 +150,64 @@ impl Services {
         }
     }
 
+    /// Tries a request on a random old state. If it changes nothing there, that reply stands, even
+    /// if it is stale. Otherwise the request runs on the newest state.
     fn handle_seq_kv(&mut self, client: &str, body: &Json<'_>) -> Reply {
-        let newest = self.seq.newest;
-        let oldest = newest.saturating_sub(STATES - 1);
-        let create = || (0, Rng::new(self.seed, client));
-        let (seen, rng) = self.seen.entry(client.to_owned()).or_insert_with(create);
-        let first = if self.has_monotonic_reads {
-            (*seen).max(oldest)
-        } else {
-            *seen
-        };
-        let drawn = first + rng.below(newest - first + 1);
-        // An index that is too old wraps around the ring.
-        let state = newest - (newest - drawn) % STATES;
+        let state = self.draw_seq_state(client);
         let key = text_of(body, "key");
-        let current = self.seq.value_at(&key, state);
-        let (value, reply) = evaluate(body, current, true);
-        let slot = (client.to_owned(), key);
-        if value.is_none() || value.as_ref() == current {
-            *seen = drawn;
-            let latest = self.seq.value_at(&slot.1, newest);
-            if current == latest {
-                self.stale_reads.remove(&slot);
-            } else {
-                let read = StaleRead {
-                    request: field(body, "msg_id"),
-                    shown: current.cloned(),
-                    newest: latest.cloned(),
-                };
-                self.stale_reads.insert(slot, read);
-            }
+        let old_value = self.seq.value_at(&key, state);
+        let (written, reply) = evaluate(body, old_value, Creation::OnRequest);
+
+        let is_change = written.is_some() && written.as_ref() != old_value;
+        if is_change {
+            let reply = self.seq.change(body);
+            self.seq_client(client).last_state = self.seq.newest;
+            self.stale_reads.remove(&(client.to_owned(), key));
             return reply;
         }
-        let reply = self.seq.change(body);
-        *seen = self.seq.newest;
-        self.stale_reads.remove(&slot);
+
+        // Remember a stale reply, so that the testbed can point to it later.
+        let newest_value = self.seq.value_at(&key, self.seq.newest);
+        if old_value == newest_value {
+            self.stale_reads.remove(&(client.to_owned(), key));
+        } else {
+            let read = StaleRead {
+                request: field(body, "msg_id"),
+                shown: old_value.cloned(),
+                newest: newest_value.cloned(),
+            };
+            self.stale_reads.insert((client.to_owned(), key), read);
+        }
         reply
     }
 
+    /// Moves a `seq-kv` client to a random state between its last one and the newest. Returns the
+    /// state that it reads, which differs only if the drawn one is no longer kept.
+    fn draw_seq_state(&mut self, client: &str) -> u64 {
+        let newest = self.seq.newest;
+        let oldest_allowed = if self.has_monotonic_reads {
+            self.seq.oldest()
+        } else {
+            0
+        };
+
+        let client = self.seq_client(client);
+        let first = client.last_state.max(oldest_allowed);
+        client.last_state = first + client.rng.below(newest - first + 1);
+
+        // Maelstrom keeps its states in a ring, so a number that is too old wraps around.
+        newest - (newest - client.last_state) % STATES
+    }
+
+    fn seq_client(&mut self, name: &str) -> &mut SeqClient {
+        let client = self.seq_clients.entry(name.to_owned());
+        client.or_insert_with(|| SeqClient {
+            last_state: 0,
+            rng: Rng::new(self.seed, name),
+        })
+    }
+
+    /// Merges one random replica into another, and then applies the request to a random replica.
     fn handle_lww_kv(&mut self, body: &Json<'_>) -> Reply {
         let mut any = || self.rng.below(REPLICAS as u64) as usize;
         let [from, to, replica] = [any(), any(), any()];
@@ -199,6 +217,15 @@ impl Services {
         }
         self.replicas[replica].change(body)
     }
+}
+
+/// What `seq-kv` remembers about a client.
+#[derive(Debug)]
+struct SeqClient {
+    /// The number of the last state that it has seen.
+    last_state: u64,
+    /// Each client has its own, so stories are reproducible even when requests race.
+    rng: Rng,
 }
 
 /// A store that keeps its last [`STATES`] states.
@@ -219,16 +246,23 @@ impl Versions {
             .map(|(_, value)| value)
     }
 
+    /// The number of the oldest state that is kept.
+    fn oldest(&self) -> u64 {
+        self.newest.saturating_sub(STATES - 1)
+    }
+
     /// Applies a request to the newest state, which creates the next state.
     fn change(&mut self, body: &Json<'_>) -> Reply {
         let key = text_of(body, "key");
-        let (value, reply) = evaluate(body, self.value_at(&key, self.newest), true);
+        let current = self.value_at(&key, self.newest);
+        let (value, reply) = evaluate(body, current, Creation::OnRequest);
         self.newest += 1;
+
+        let oldest = self.oldest();
         if let Some(value) = value {
             let values = self.keys.entry(key).or_default();
             values.push((self.newest, value));
             // Keep the value that was current in the oldest state.
-            let oldest = self.newest.saturating_sub(STATES - 1);
             let old = values.iter().filter(|(first, _)| *first <= oldest).count();
             values.drain(..old.saturating_sub(1));
         }
@@ -240,16 +274,18 @@ impl Versions {
 #[derive(Clone, Debug, Default)]
 struct Replica {
     clock: u64,
+    /// Each key's timestamp and value.
     keys: BTreeMap<String, (u64, Json<'static>)>,
 }
 
 impl Replica {
     fn merge(&mut self, other: Replica) {
         self.clock = self.clock.max(other.clock);
-        for (key, theirs) in other.keys {
+        for (key, (time, value)) in other.keys {
             // On a tie, the other replica wins, as in Maelstrom.
-            if self.keys.get(&key).is_none_or(|own| own.0 <= theirs.0) {
-                self.keys.insert(key, theirs);
+            let own = self.keys.get(&key);
+            if own.is_none_or(|(own_time, _)| *own_time <= time) {
+                self.keys.insert(key, (time, value));
             }
         }
     }
@@ -257,7 +293,7 @@ impl Replica {
     fn change(&mut self, body: &Json<'_>) -> Reply {
         let key = text_of(body, "key");
         let current = self.keys.get(&key).map(|(_, value)| value);
-        let (value, reply) = evaluate(body, current, false);
+        let (value, reply) = evaluate(body, current, Creation::Never);
         if let Some(value) = value {
             self.keys.insert(key, (self.clock, value));
             self.clock += 1;
@@ -266,12 +302,20 @@ impl Replica {
     }
 }
 
-/// Evaluates a request against a key's `current` value. Returns the value to write, if any, and the
-/// reply.
+/// Whether a `cas` (compare-and-set) creates a key that does not exist.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Creation {
+    /// Only if the request has `create_if_not_exists`.
+    OnRequest,
+    Never,
+}
+
+/// Evaluates a `read`, `write` or `cas` against a key's `current` value. Returns the value to
+/// write, if any, and the reply.
 fn evaluate(
     body: &Json<'_>,
     current: Option<&Json<'static>>,
-    can_create: bool,
+    creation: Creation,
 ) -> (Option<Json<'static>>, Reply) {
     let missing = || (None, error(KeyDoesNotExist, "key does not exist".into()));
     match (body.get("type").and_then(Json::as_str), current) {
@@ -283,12 +327,14 @@ fn evaluate(
         (Some("cas"), current) => {
             let create = field(body, "create_if_not_exists");
             // As in Clojure, every value except null and false is truthy.
-            let is_creating = can_create && !matches!(create, Json::Null | Json::Bool(false));
-            if current.is_none() && !is_creating {
+            let asks_to_create = !matches!(create, Json::Null | Json::Bool(false));
+            let may_create = asks_to_create && creation == Creation::OnRequest;
+            if current.is_none() && !may_create {
                 return missing();
             }
             (Some(field(body, "to")), vec![("type", word("cas_ok"))])
         }
+        // Callers pass on no other type, so the rest are reads.
         (_, Some(value)) => (
             None,
             vec![("type", word("read_ok")), ("value", value.clone())],
