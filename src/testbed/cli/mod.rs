@@ -66,14 +66,14 @@ fn accepted_options(command: &str) -> Vec<Spec> {
 }
 
 /// Replaces lookalike characters in option names, such as a dash pasted from a web page. Also
-/// returns a note about what was replaced, or an empty string.
-pub fn fix_lookalikes(args: &[String]) -> (Vec<String>, String) {
+/// returns a note about what was replaced, if anything was.
+pub fn fix_lookalikes(args: &[String]) -> (Vec<String>, Option<String>) {
     let Some((command, rest)) = args.split_first() else {
-        return Default::default();
+        return (Vec::new(), None);
     };
-    let (mut args, change) = lookalikes::fix_lookalikes(&accepted_options(command), rest);
+    let (mut args, note) = lookalikes::fix_lookalikes(&accepted_options(command), rest);
     args.insert(0, command.clone());
-    (args, change)
+    (args, note)
 }
 
 /// Parses the arguments after the program's name.
@@ -88,23 +88,30 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
     };
 
     // A `--help` after `--` is meant for the node.
-    let mut own_args = args.iter().take_while(|arg| *arg != "--");
-    if !command.starts_with('-') && own_args.any(|arg| arg == "--help" || arg == "-h") {
+    let (own_args, _) = args::split_node_args(args);
+    let asks_for_help = own_args.iter().any(|arg| arg == "--help" || arg == "-h");
+    if asks_for_help && !command.starts_with('-') {
         return show_help(command);
     }
 
     match command.as_str() {
+        // Tests.
         "efficient" => parse_run(Options::new(Job::Efficient), args),
         "partition" => parse_run(Options::new(Job::Partition), args),
         "crash" => parse_run(Options::new(Job::Crash), args),
         "workload" => parse_workload(args),
         "test" => parse_test(args),
         "challenges" => parse_challenges(args),
-        "torture" => {
-            parse_with_shorthand(command, args, Torture::set, |_| "-w").map(Command::Torture)
-        }
-        "trace" => parse_trace(args),
+        "torture" => parse_torture(args),
 
+        // Ways to watch the nodes, and to learn from them.
+        "trace" => parse_trace(args),
+        "play" => parse_play(args),
+        "serve" => parse_serve(args),
+        "picture" => parse_picture(args),
+        "examples" => parse_examples(args),
+
+        // Measurements, which take no options.
         "frontier" | "scale" | "agreement" | "bench" if !args.is_empty() => reject(format!(
             "unexpected argument '{}': {command} takes no options",
             args[0]
@@ -119,11 +126,6 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
             show_help(topic.map_or("help", String::as_str))
         }
         "--version" | "-V" | "version" => Ok(Command::Help(VERSION.into())),
-
-        "picture" => parse_picture(args),
-        "examples" => parse_examples(args),
-        "play" => parse_with_shorthand(command, args, Play::set, play_option).map(Command::Play),
-        "serve" => parse_with_shorthand(command, args, Serve::set, |_| "-p").map(Command::Serve),
         other => reject_command(other),
     }
 }
@@ -228,6 +230,21 @@ fn parse_with_shorthand<T: Default>(
         set(&mut options, Arg { name, value })?;
     }
     Ok(options)
+}
+
+/// Parses `torture [WORKLOAD]` and its options.
+fn parse_torture(args: &[String]) -> Result<Command, UsageError> {
+    parse_with_shorthand("torture", args, Torture::set, |_| "-w").map(Command::Torture)
+}
+
+/// Parses `play [FILE | WORKLOAD]` and its options.
+fn parse_play(args: &[String]) -> Result<Command, UsageError> {
+    parse_with_shorthand("play", args, Play::set, play_option).map(Command::Play)
+}
+
+/// Parses `serve [PORT]` and its options.
+fn parse_serve(args: &[String]) -> Result<Command, UsageError> {
+    parse_with_shorthand("serve", args, Serve::set, |_| "-p").map(Command::Serve)
 }
 
 /// Parses `picture RUN [RUN]` and its options.

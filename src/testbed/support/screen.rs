@@ -77,33 +77,41 @@ pub fn height(text: &str) -> usize {
 }
 
 /// Joins the parts, in order, so that they fit below the `used` lines that are already on the
-/// screen. `is_verbose` keeps everything.
+/// screen. The most important parts get their room first. `is_verbose` keeps everything.
 pub fn fit(parts: &[Part], used: usize, is_verbose: bool) -> String {
-    let mut shown: Vec<String> = parts.iter().map(|part| part.text.clone()).collect();
-    let mut room = LINES.saturating_sub(used);
-    let rows = parts.iter().filter(|part| part.rank == Rank::Rows);
-    let reserved = MIN_ROWS.min(rows.map(|part| height(&part.text)).sum());
+    if is_verbose {
+        return parts.iter().map(|part| part.text.as_str()).collect();
+    }
 
-    for rank in Rank::ALL.into_iter().filter(|_| !is_verbose) {
-        for (text, _) in shown
-            .iter_mut()
-            .zip(parts)
-            .filter(|(_, part)| part.rank == rank)
-        {
-            *text = match rank {
-                Rank::Verdict => shorten(text, MAX_SENTENCE),
-                Rank::Cause => shorten(text, room.min(MAX_SENTENCE)),
-                Rank::ErrorQuote if height(text) <= room => std::mem::take(text),
-                Rank::Quote if height(text) + reserved <= room => std::mem::take(text),
-                Rank::ErrorQuote | Rank::Quote => shorten(&remove_quotation(text), room),
-                Rank::Rows => shorten(text, room),
-                Rank::Detail | Rank::Aside if height(text) <= room => std::mem::take(text),
-                Rank::Detail | Rank::Aside | Rank::Verbose => String::new(),
-            };
-            room = room.saturating_sub(height(text));
+    let rows = parts.iter().filter(|part| part.rank == Rank::Rows);
+    let reserved_for_rows = MIN_ROWS.min(rows.map(|part| height(&part.text)).sum());
+
+    let mut room = LINES.saturating_sub(used);
+    let mut shown = vec![String::new(); parts.len()];
+    for rank in Rank::ALL {
+        for (part, text) in parts.iter().zip(&mut shown) {
+            if part.rank == rank {
+                *text = fit_part(part, room, reserved_for_rows);
+                room = room.saturating_sub(height(text));
+            }
         }
     }
     shown.concat()
+}
+
+/// What to show of a part when `room` lines are left. Each [`Rank`] has its own rule.
+fn fit_part(part: &Part, room: usize, reserved_for_rows: usize) -> String {
+    let text = &part.text;
+    match part.rank {
+        Rank::Verdict => shorten(text, MAX_SENTENCE),
+        Rank::Cause => shorten(text, room.min(MAX_SENTENCE)),
+        Rank::ErrorQuote if height(text) <= room => text.clone(),
+        Rank::Quote if height(text) + reserved_for_rows <= room => text.clone(),
+        Rank::ErrorQuote | Rank::Quote => shorten(&remove_quotation(text), room),
+        Rank::Rows => shorten(text, room),
+        Rank::Detail | Rank::Aside if height(text) <= room => text.clone(),
+        Rank::Detail | Rank::Aside | Rank::Verbose => String::new(),
+    }
 }
 
 fn remove_quotation(text: &str) -> String {
@@ -118,6 +126,8 @@ fn shorten(text: &str, max: usize) -> String {
     if height(text) <= max {
         return text.into();
     }
+
+    // A row stays together with its continuation lines, unless it is the only one.
     let lines: Vec<&str> = text.split_inclusive('\n').collect();
     let mut rows: Vec<String> = lines
         .chunk_by(|_, next| next.starts_with(CONTINUATION))
@@ -126,6 +136,8 @@ fn shorten(text: &str, max: usize) -> String {
     if rows.len() == 1 {
         rows = lines.into_iter().map(String::from).collect();
     }
+
+    // The rows must stay below `max`, because the dots take a line too.
     let mut gap = 0;
     while !rows.is_empty() && height(&rows.concat()) >= max {
         gap = rows.len() / 2;

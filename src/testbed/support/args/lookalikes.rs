@@ -91,59 +91,91 @@ pub fn describe_words(specs: &[Spec], words: &[String]) -> String {
 }
 
 /// Replaces lookalikes in the names of known options. Also returns a note about what was replaced,
-/// or an empty string.
+/// if anything was:
+///
+/// ```text
+/// interpreting '–w' as -w; – is an en dash (U+2013), not -
+/// ```
 ///
 /// With `--bin`, a word that does not begin with `-` belongs to the node, as in Maelstrom, and is
 /// left alone.
-pub fn fix_lookalikes(specs: &[Spec], args: &[String]) -> (Vec<String>, String) {
-    let (own, for_nodes) = split_node_args(args);
-    let has_program = own
-        .iter()
-        .any(|arg| arg == "--bin" || arg.starts_with("--bin="));
-    let (mut names, mut typed, mut read) = (Vec::new(), Vec::new(), Vec::new());
-    let mut own = own.iter();
-    while let Some(arg) = own.next() {
+pub fn fix_lookalikes(specs: &[Spec], args: &[String]) -> (Vec<String>, Option<String>) {
+    let (own_args, node_args) = split_node_args(args);
+    let is_bin = |arg: &String| arg == "--bin" || arg.starts_with("--bin=");
+    let has_program = own_args.iter().any(is_bin);
+
+    let mut fixed = Vec::new();
+    let mut replacements = Replacements::default();
+    let mut rest = own_args.iter();
+    while let Some(arg) = rest.next() {
+        // One argument becomes two words if a lookalike space joins an option to its value.
         let may_be_option = arg.starts_with('-') || !has_program;
-        let words = plain_option(specs, arg)
-            .filter(|_| may_be_option)
-            .unwrap_or_else(|| vec![arg.clone()]);
-        if words[0] == "--" {
-            names.push(words[0].clone());
-            names.extend(own.by_ref().cloned());
+        let words = match plain_option(specs, arg) {
+            Some(words) if may_be_option => words,
+            _ => vec![arg.clone()],
+        };
+        fixed.extend_from_slice(&words);
+
+        // A typographic dash on its own stands for `--`, so what follows belongs to the nodes.
+        if words == ["--"] {
             break;
         }
         if words != [arg.as_str()] {
-            typed.push(format!("'{arg}'"));
-            read.extend(words.clone());
+            replacements.add(arg, &words);
         }
-        let needs_value = words.len() == 1 && takes_value(specs, &words[0]);
-        names.extend(words);
-        if needs_value {
+        if let [option] = &words[..]
+            && takes_value(specs, option)
+        {
             // Leave the value alone: a file may have any name.
-            names.extend(own.next().cloned());
+            fixed.extend(rest.next().cloned());
         }
     }
-    names.extend_from_slice(for_nodes);
-    let (typed, read) = (typed.join(" "), read.join(" "));
-    let change = if typed.is_empty() {
-        typed
-    } else {
-        format!("interpreting {typed} as {read}{}", explain(&typed))
-    };
-    (names, change)
+
+    fixed.extend(rest.cloned());
+    fixed.extend_from_slice(node_args);
+    (fixed, replacements.describe())
+}
+
+/// The arguments in which lookalikes were replaced.
+#[derive(Default)]
+struct Replacements {
+    /// The arguments as typed, in quotes.
+    typed: Vec<String>,
+    /// The words that they became.
+    plain: Vec<String>,
+}
+
+impl Replacements {
+    fn add(&mut self, typed: &str, plain: &[String]) {
+        self.typed.push(format!("'{typed}'"));
+        self.plain.extend_from_slice(plain);
+    }
+
+    /// The note for the user; `None` if nothing was replaced.
+    fn describe(&self) -> Option<String> {
+        if self.typed.is_empty() {
+            return None;
+        }
+        let (typed, plain) = (self.typed.join(" "), self.plain.join(" "));
+        let reason = explain(&typed);
+        Some(format!("interpreting {typed} as {plain}{reason}"))
+    }
 }
 
 /// The ASCII option that `arg` resembles, followed by any attached value. `None` if `arg` is not an
 /// option or needs no fixing.
 fn plain_option(specs: &[Spec], arg: &str) -> Option<Vec<String>> {
     let text = plain(arg);
-    let letters = text.trim_start_matches('-');
-    if letters.len() == text.len() || (find(arg).is_none() && !arg.contains(' ')) {
+    let needs_fixing = find(arg).is_some() || arg.contains(' ');
+    if !text.starts_with('-') || !needs_fixing {
         return None;
     }
+
+    let letters = text.trim_start_matches('-');
     if letters.trim().is_empty() {
         return Some(vec!["--".into()]);
     }
+
     let end = letters.find(['=', ' ']).unwrap_or(letters.len());
     let (name, after) = letters.split_at(end);
     // Some websites turn two hyphens into one dash.
@@ -169,7 +201,7 @@ mod tests {
     /// Fixes a command line. Returns its words, and whether the user is told about a change.
     fn fix(line: &str) -> (Vec<String>, bool) {
         let (words, change) = fix_lookalikes(OPTIONS, &split(line));
-        (words, !change.is_empty())
+        (words, change.is_some())
     }
 
     fn split(line: &str) -> Vec<String> {
@@ -197,7 +229,7 @@ mod tests {
             assert_eq!(fix(typed), (split(plain), true), "for the input {typed:?}");
         }
         let (words, change) = fix_lookalikes(OPTIONS, &["--rate 10".into()]);
-        assert_eq!((words, change.is_empty()), (split("--rate 10"), false));
+        assert_eq!((words, change.is_none()), (split("--rate 10"), false));
         assert_eq!(fix("–"), (split("--"), false));
     }
 

@@ -46,28 +46,34 @@ pub fn parse_with_words<'a>(
             continue;
         }
 
-        let (name, attached) = split_option(specs, arg);
-        let Some(spec) = find_option(specs, name) else {
-            return Err(unknown_option(specs, name));
-        };
-
-        let value = match attached {
-            Some(value) if spec.takes_value => value,
-            None if spec.takes_value => {
-                let value = next_value(specs, name, rest)?;
-                rest = &rest[1..];
-                value
-            }
-            // Maelstrom accepts `--flag=true` too.
-            None | Some("true") => "",
-            Some(value) => return Err(UsageError(format!("{name} takes no value, not '{value}'"))),
-        };
-        set(Arg {
-            name: spec.short.unwrap_or(spec.long),
-            value,
-        })?;
+        let (option, after_option) = read_option(specs, arg, rest)?;
+        rest = after_option;
+        set(option)?;
     }
     Ok((words, rest))
+}
+
+/// Reads the option `arg`. Its value is attached, as in `--rate=5`, or is the first of the `rest`
+/// of the arguments. Also returns the arguments that remain.
+fn read_option<'a>(
+    specs: &[Spec],
+    arg: &'a str,
+    rest: &'a [String],
+) -> Result<(Arg<'a>, &'a [String]), UsageError> {
+    let (name, attached) = split_option(specs, arg);
+    let Some(spec) = find_option(specs, name) else {
+        return Err(unknown_option(specs, name));
+    };
+
+    let (value, rest) = match attached {
+        Some(value) if spec.takes_value => (value, rest),
+        None if spec.takes_value => (next_value(specs, name, rest)?, &rest[1..]),
+        // A flag has no value, but Maelstrom accepts `--flag=true` too.
+        None | Some("true") => ("", rest),
+        Some(value) => return Err(UsageError(format!("{name} takes no value, not '{value}'"))),
+    };
+    let name = spec.short.unwrap_or(spec.long);
+    Ok((Arg { name, value }, rest))
 }
 
 /// The error for an option that is not in `specs`, with a hint at what was meant.
