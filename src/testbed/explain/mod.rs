@@ -92,51 +92,84 @@ impl ExplainedRun {
             this.trace_command = Some(command.clone());
         }
 
-        // A timeout is worth explaining even if the run is valid.
-        let needs_causes = this.validity == Validity::NotValid
-            || !this.counts.timeouts.is_empty()
-            || !this.is_available();
-        let needs_breakdown =
-            this.options.nodes.bin.is_some() && entry(this.options.workload).has_integer_items;
-        let needs_retransmissions = this.may_owe_messages_to_stalls();
-        if !(needs_causes || needs_breakdown || needs_retransmissions) {
-            return this;
+        this.analyse_recording(dir, &command);
+        this
+    }
+
+    /// Runs the analyses that this result calls for. Reading a recording can take seconds, so it
+    /// is skipped if there are none. `command` is the one that traces this run.
+    fn analyse_recording(&mut self, dir: &Path, command: &str) {
+        let needs_stall_count = self.may_owe_messages_to_stalls();
+        let needs_causes = self.has_something_to_explain();
+        let needs_breakdown = self.can_break_down_messages();
+        if !(needs_stall_count || needs_causes || needs_breakdown) {
+            return;
         }
 
         let Ok(files) = Files::read(dir) else {
-            return this;
+            return;
         };
         if files.size() > MAX_EXPLAINED {
-            this.causes = Vec::from_iter(causes::unanalysed_flood(&this.counts, &command));
-            this.result.verdict.notes.push(format!(
-                "the messages were not analysed, because the recording has {} MB and the limit is \
-                 {} MB; use a shorter --time-limit, or {command}",
-                files.size() / 1_000_000,
-                MAX_EXPLAINED / 1_000_000,
-            ));
-            return this;
+            return self.note_oversized_recording(files.size(), command);
         }
 
-        let mut run = files.parse();
-        run.consistency = this.options.consistency();
-        let is_brief =
-            matches!(this.options.job, Job::Challenge(_)) || !this.options.output.verbose;
-        run.timeline_lines = is_brief.then_some(screen::TIMELINE_LINES);
-        if needs_retransmissions {
-            let ignored = run.unread.first().filter(|_| this.delays().replies);
-            let since = ignored.map(|unread| unread.start.time);
-            let round_trip = this.options.network.latency * 2;
-            this.result.counts.messages_from_stalls =
-                count_caused_by_stalls(&run, round_trip, since);
+        let run = self.index_recording(&files);
+        if needs_stall_count {
+            self.result.counts.messages_from_stalls = self.count_messages_from_stalls(&run);
         }
         if needs_causes {
-            this.find_causes(&run, &command);
-            this.find_messages_before_crashes(&run);
+            self.find_causes(&run, command);
+            self.find_messages_before_crashes(&run);
         }
         if needs_breakdown {
-            this.breakdown = MessageBreakdown::new(&run);
+            self.breakdown = MessageBreakdown::new(&run);
         }
-        this
+    }
+
+    /// Whether anything went wrong. A timeout is worth explaining even if the run is valid.
+    fn has_something_to_explain(&self) -> bool {
+        self.validity == Validity::NotValid
+            || !self.counts.timeouts.is_empty()
+            || !self.is_available()
+    }
+
+    /// Whether the run tests a user's program, on a workload whose items are integers that can be
+    /// recognised in its messages.
+    fn can_break_down_messages(&self) -> bool {
+        self.options.nodes.bin.is_some() && entry(self.options.workload).has_integer_items
+    }
+
+    /// Says that a recording of `size` bytes was not analysed. Timeouts in a flood of messages
+    /// still get their cause, since the run's counts are enough to show it.
+    fn note_oversized_recording(&mut self, size: u64, command: &str) {
+        self.causes = Vec::from_iter(causes::unanalysed_flood(&self.counts, command));
+        self.result.verdict.notes.push(format!(
+            "the messages were not analysed, because the recording has {} MB and the limit is \
+             {} MB; use a shorter --time-limit, or {command}",
+            size / 1_000_000,
+            MAX_EXPLAINED / 1_000_000,
+        ));
+    }
+
+    /// Indexes the recording, and adds the options that the analyses need.
+    fn index_recording<'a>(&self, files: &'a Files) -> Recorded<'a> {
+        let mut run = files.parse();
+        run.consistency = self.options.consistency();
+        let is_brief =
+            matches!(self.options.job, Job::Challenge(_)) || !self.options.output.verbose;
+        run.timeline_lines = is_brief.then_some(screen::TIMELINE_LINES);
+        run
+    }
+
+    /// How many of the run's messages can be retransmissions that stalls caused. A *stall* is a
+    /// period in which the machine gave a node no CPU time.
+    fn count_messages_from_stalls(&self, run: &Recorded<'_>) -> u64 {
+        // The testbed may ignore a node after a late reply, and its peers then keep retransmitting.
+        // That counts only if stalls can have made replies late.
+        let ignored = run.unread.first().filter(|_| self.delays().replies);
+        let ignored_since = ignored.map(|unread| unread.start.time);
+        let round_trip = self.options.network.latency * 2;
+        count_caused_by_stalls(run, round_trip, ignored_since)
     }
 
     /// Whether the run is over a message limit, enforced or not, and stalls may have added to that.
@@ -176,7 +209,10 @@ impl ExplainedRun {
         } else {
             !self.has_cause(kind)
         };
-        is_needed.then(|| causes::broken_rule(run, first.check, first.first(), command))?
+        if !is_needed {
+            return None;
+        }
+        causes::broken_rule(run, first.check, first.first(), command)
     }
 
     /// Whether a cause is evidence for this kind of finding.

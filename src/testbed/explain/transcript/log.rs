@@ -74,8 +74,8 @@ const FIXED_DESCRIPTIONS: [(&str, &str); 9] = [
     ("receipt", "a receipt"),
 ];
 
-/// Describes one item, such as `result 3:[11]` for the message 11 at offset 3. An item has no type
-/// field, so it is recognised by the fields that it has.
+/// Describes one item, such as `result 3:[11]` for the message 11 at offset 3. An item is
+/// recognised by the fields that it has.
 fn describe_item(item: &Json<'_>) -> String {
     if item.get("entry").is_some() {
         let (offset, message) = (integer(item, "offset"), integer(item, "msg"));

@@ -42,7 +42,7 @@ pub struct Packet {
 }
 
 impl Packet {
-    /// Whether the transcript mentions this message. A log story leaves out those without items.
+    /// Whether the transcript mentions this message. A log story leaves out bare acks and digests.
     pub fn is_narrated(&self) -> bool {
         !self.description.is_empty()
     }
