@@ -1,0 +1,359 @@
+//! Narrows a run's fields down to those that carry items, by [the four rules](super). A field that
+//! has passed the rules so far is a *candidate*.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{ANY_ELEMENT, Field, ItemEvent, POSITIONS, Search};
+use crate::recording::reader::Party;
+use crate::sim::world::services;
+
+/// The fraction of a field's numbers that may break a rule, since nodes have bugs.
+const MAX_CONTRADICTIONS: f64 = 0.002;
+
+/// A looser limit for when no field passes, which suggests that items are also sent in an
+/// unrecognised encoding.
+const MAX_FALLBACK_CONTRADICTIONS: f64 = 0.3;
+
+/// A field with at most this many distinct items may be a constant, such as a node's index.
+const MAX_CONSTANT_ITEMS: usize = 2;
+
+/// In a run with fewer items than this, a real carrier may look constant too.
+const MIN_ITEMS_TO_VARY: usize = 6;
+
+/// A field that held this many numbers had the chance to vary.
+const MIN_NUMBERS_TO_VARY: usize = 21;
+
+/// A field with this many distinct items shows that items do vary in the run's messages.
+const MIN_VARIED_ITEMS: usize = 11;
+
+/// A field must count up by one this often before it is taken for a counter.
+const MIN_COUNTER_STEPS: usize = 3;
+
+/// Rule 3 needs a field whose [hit rate](Effect) is above this, to compare the others with.
+const POOR_HIT_RATE: f64 = 0.5;
+
+/// A field with this many hits certainly carries items.
+const CERTAIN_HITS: usize = 30;
+
+/// A field that had a hit is only removed after this many hits and misses.
+const MIN_TRIALS: usize = 3;
+
+/// With more items than this, a field is unlikely to pass the first three rules by coincidence.
+const FEW_ITEMS: usize = 12;
+
+/// Whether the new items in one field showed up in the receiver's next read (rule 3).
+#[derive(Clone, Copy, Default)]
+struct Effect {
+    /// The items that the read returned, and that only this field had delivered.
+    hits: usize,
+    /// The items that the read omitted, or that another field of the same message held too.
+    misses: usize,
+}
+
+impl Effect {
+    fn hit_rate(self) -> f64 {
+        self.hits as f64 / (self.misses + self.hits).max(1) as f64
+    }
+}
+
+/// How an item first reached a node.
+struct Delivery {
+    message: usize,
+    /// The candidate fields of that message that held the item.
+    fields: Vec<usize>,
+}
+
+/// The items that one node has had, as far as the candidates tell.
+struct Inbox {
+    is_known: Vec<bool>,
+    /// The items that first arrived since the node's last read.
+    new: BTreeMap<usize, Delivery>,
+}
+
+impl Inbox {
+    fn new(items: usize) -> Inbox {
+        Inbox {
+            is_known: vec![false; items],
+            new: BTreeMap::new(),
+        }
+    }
+
+    /// Notes that a `field` of a `message` delivered an `item`.
+    fn receive(&mut self, message: usize, field: usize, item: usize) {
+        if !self.is_known[item] {
+            self.is_known[item] = true;
+            let fields = vec![field];
+            self.new.insert(item, Delivery { message, fields });
+        } else if let Some(first) = self.new.get_mut(&item)
+            && !first.fields.contains(&field)
+        {
+            if first.message == message {
+                first.fields.push(field);
+            } else {
+                // The next read cannot show which of the two messages had an effect.
+                self.new.remove(&item);
+            }
+        }
+    }
+}
+
+impl Search<'_> {
+    /// Rule 1: a field is a candidate if clients had already sent its numbers. A nearly constant
+    /// field, such as a node's index, passes that test by coincidence, so it is left out.
+    pub(super) fn remove_unknown_numbers(&mut self) {
+        let has_enough_items = self.items.len() >= MIN_ITEMS_TO_VARY;
+        let is_varied = |field: &Field| field.distinct.len() >= MIN_VARIED_ITEMS;
+        let has_varied_field = self.fields.iter().any(is_varied);
+
+        for field in &mut self.fields {
+            let could_vary =
+                has_enough_items && (field.numbers >= MIN_NUMBERS_TO_VARY || has_varied_field);
+            let is_constant = could_vary && field.distinct.len() <= MAX_CONSTANT_ITEMS;
+            let allowed = field.numbers as f64 * MAX_CONTRADICTIONS;
+            let holds_items = field.numbers > 0 && field.unknown as f64 <= allowed;
+            field.is_candidate = holds_items && !is_constant;
+        }
+    }
+
+    /// Rule 2: removes the fields that hold items which their sender could not have known.
+    pub(super) fn remove_impossible_senders(&mut self) {
+        let initial_candidates = self.candidates();
+        let initial_fractions = self.find_impossible();
+
+        // Without a removed field, its receivers know less, which may contradict further fields.
+        let mut fractions = initial_fractions.clone();
+        loop {
+            let mut contradicted = self.candidates();
+            contradicted.retain(|field| fractions[*field] > MAX_CONTRADICTIONS);
+            if contradicted.is_empty() {
+                break;
+            }
+            self.remove(&contradicted);
+            fractions = self.find_impossible();
+        }
+
+        if self.candidates().is_empty() {
+            for field in initial_candidates {
+                self.fields[field].is_candidate =
+                    initial_fractions[field] < MAX_FALLBACK_CONTRADICTIONS;
+            }
+        }
+    }
+
+    fn remove(&mut self, fields: &[usize]) {
+        for field in fields {
+            self.fields[*field].is_candidate = false;
+        }
+    }
+
+    /// A party's index in per-party tables: nodes, then services, then one entry for all clients.
+    fn party_index(&self, party: Party) -> usize {
+        match party {
+            Party::Node(node) => node,
+            Party::Service(service) => self.run.nodes.len() + service,
+            Party::Client(_) => self.run.nodes.len() + services::NAMES.len(),
+        }
+    }
+
+    /// For each field, the fraction of its numbers that the sender could not have known if only the
+    /// candidates carry items. For example, n1 may send `"seq":5` before anyone has sent it item 5.
+    fn find_impossible(&self) -> Vec<f64> {
+        let mut impossible = vec![0; self.fields.len()];
+        // Replay the run, tracking whether each party knows each item.
+        let parties = self.run.nodes.len() + services::NAMES.len() + 1;
+        let mut knows = vec![vec![false; self.items.len()]; parties];
+
+        for &(_, event) in &self.events {
+            match event {
+                ItemEvent::Given { item, node } => knows[node][item] = true,
+                ItemEvent::Arrived { message } => {
+                    let receiver = self.party_index(self.run.messages[message].dest);
+                    for (_, item) in self.candidate_items(message) {
+                        knows[receiver][item] = true;
+                    }
+                }
+                ItemEvent::Sent { message } => {
+                    let sender = self.party_index(self.run.messages[message].src);
+                    for range in &self.found[message] {
+                        let unknown = range.items().filter(|&item| !knows[sender][item]).count();
+                        impossible[range.field()] += unknown * range.times as usize;
+                    }
+                }
+                ItemEvent::Read { .. } => {}
+            }
+        }
+
+        self.fields
+            .iter()
+            .zip(impossible)
+            .map(|(field, count)| count as f64 / field.numbers.max(1) as f64)
+            .collect()
+    }
+
+    /// If a whole list is a candidate, its individual positions are not.
+    pub(super) fn remove_positions(&mut self) {
+        for list in 0..self.fields.len() {
+            let children = &self.fields[list].children;
+            let any_element = children.get(ANY_ELEMENT);
+            if any_element.is_some_and(|field| self.is_candidate(*field)) {
+                let positions = POSITIONS.iter().filter_map(|name| children.get(*name));
+                self.remove(&Vec::from_iter(positions.copied()));
+            }
+        }
+    }
+
+    /// Finds the fields that could carry items even if receivers ignore them. A count or a clock
+    /// can stay within the items' range too, so a field must either hold lists longer than a vector
+    /// clock, or have a suggestive name and not simply count up.
+    pub(super) fn find_mentions(&mut self) {
+        let clock_length = self.run.nodes.len().max(POSITIONS.len());
+        for index in self.candidates() {
+            let field = &self.fields[index];
+            let is_long_list = field.longest > clock_length;
+            let is_counter =
+                field.longest == 1 && field.increments >= MIN_COUNTER_STEPS && field.jumps == 0;
+            self.fields[index].is_mention =
+                is_long_list || (self.has_suggestive_name(index) && !is_counter);
+        }
+    }
+
+    /// Rule 3: removes the fields whose new items do not show up in the receiver's next read. A
+    /// faulty node misses items whichever field brings them, so each field is compared with the
+    /// best one rather than with perfection.
+    pub(super) fn remove_ineffective(&mut self) {
+        let candidates = self.candidates();
+        if candidates.len() < 2 || self.reads.is_empty() {
+            return;
+        }
+
+        let effects = self.count_effects();
+        let best_rate = candidates
+            .iter()
+            .map(|field| effects[*field].hit_rate())
+            .fold(0.0, f64::max);
+        if best_rate <= POOR_HIT_RATE {
+            return;
+        }
+
+        let has_certain_field = candidates
+            .iter()
+            .any(|field| effects[*field].hits >= CERTAIN_HITS);
+        for field in candidates {
+            let effect = effects[field];
+            let trials = effect.hits + effect.misses;
+            let is_ineffective = if trials == 0 {
+                // If another field certainly carries items, assume that a field without evidence
+                // does not, unless none of its messages ever arrived.
+                has_certain_field && self.fields[field].has_arrived
+            } else {
+                let is_conclusive = trials >= MIN_TRIALS || effect.hits == 0;
+                is_conclusive && effect.hit_rate() < best_rate / 2.0
+            };
+            self.fields[field].is_candidate = !is_ineffective;
+        }
+    }
+
+    /// Replays the run to find each field's [`Effect`]. A field that really carries items makes
+    /// them show up in the receiver's next read.
+    fn count_effects(&self) -> Vec<Effect> {
+        let mut effects = vec![Effect::default(); self.fields.len()];
+        let new_inbox = |_| Inbox::new(self.items.len());
+        let mut inboxes: Vec<Inbox> = (0..self.run.nodes.len()).map(new_inbox).collect();
+
+        for &(_, event) in &self.events {
+            match event {
+                ItemEvent::Given { item, node } => inboxes[node].is_known[item] = true,
+                ItemEvent::Sent { .. } => {}
+                ItemEvent::Arrived { message } => {
+                    if let Party::Node(node) = self.run.messages[message].dest {
+                        for (field, item) in self.candidate_items(message) {
+                            inboxes[node].receive(message, field, item);
+                        }
+                    }
+                }
+                ItemEvent::Read { read } => {
+                    let read = &self.reads[read];
+                    let new_items = std::mem::take(&mut inboxes[read.node].new);
+                    for (item, Delivery { fields, .. }) in new_items {
+                        // If several fields carried the item, none gets the credit.
+                        let is_returned = read.shown.contains(self.items[item].number);
+                        if is_returned && let [only] = fields[..] {
+                            effects[only].hits += 1;
+                        } else {
+                            for field in fields {
+                                effects[field].misses += 1;
+                            }
+                        }
+                    }
+                }
+            }
+        }
+        effects
+    }
+
+    /// Rule 4: removes the candidates that are not needed to explain the final reads.
+    pub(super) fn keep_fewest(&mut self) {
+        let received = self.received_items();
+        let candidates = self.candidates();
+        if received.is_empty() || candidates.len() < 2 {
+            return;
+        }
+        let Some(chosen) = self.choose_fewest(&candidates, received) else {
+            // The fields do not explain everything, so keep them all.
+            return;
+        };
+
+        // A message type without a chosen field may still carry items, for example in
+        // retransmissions that nobody needed. It keeps the candidates that are plausible.
+        let chosen_kinds: BTreeSet<usize> = chosen.iter().map(|&it| self.fields[it].kind).collect();
+        let has_many_items = self.items.len() > FEW_ITEMS;
+        for index in candidates {
+            let field = &mut self.fields[index];
+            let is_plausible = has_many_items || field.is_mention;
+            let is_spared = is_plausible && !chosen_kinds.contains(&field.kind);
+            field.is_candidate = chosen.contains(&index) || is_spared;
+        }
+    }
+
+    /// Chooses a few `candidates` that together delivered all the `unexplained` (node, item) pairs,
+    /// or returns `None` if some pair was never delivered. This is the greedy algorithm for set
+    /// cover: it keeps taking the field that explains the most remaining pairs.
+    fn choose_fewest(
+        &self,
+        candidates: &[usize],
+        mut unexplained: BTreeSet<(usize, usize)>,
+    ) -> Option<BTreeSet<usize>> {
+        let mut delivered: BTreeMap<usize, BTreeSet<(usize, usize)>> = BTreeMap::new();
+        for (field, node, item) in self.deliveries() {
+            if unexplained.contains(&(node, item)) {
+                delivered.entry(field).or_default().insert((node, item));
+            }
+        }
+
+        let mut chosen = BTreeSet::new();
+        while !unexplained.is_empty() {
+            let count_explained = |field: usize| {
+                let pairs = delivered.get(&field).into_iter().flatten();
+                pairs.filter(|pair| unexplained.contains(pair)).count()
+            };
+            // Ties go to a field with a suggestive name, and then to the first field.
+            let rank = |&field: &usize| (count_explained(field), self.has_suggestive_name(field));
+            let best = candidates.iter().copied().rev().max_by_key(rank)?;
+            if count_explained(best) == 0 {
+                return None;
+            }
+
+            chosen.insert(best);
+            unexplained.retain(|pair| !delivered[&best].contains(pair));
+        }
+        Some(chosen)
+    }
+
+    /// Whether a field's name, without the message type, suggests that it holds values.
+    fn has_suggestive_name(&self, field: usize) -> bool {
+        let name = &self.fields[field].name;
+        let (_, name) = name.split_once('.').unwrap_or_default();
+        let words = ["val", "mes", "msg", "data", "elem", "item"];
+        words.iter().any(|word| name.contains(word))
+    }
+}
