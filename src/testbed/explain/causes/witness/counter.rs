@@ -4,6 +4,9 @@
 //! A wrong sum does not say which increment is missing, so the checker names only the read. The
 //! witness follows the keys that the sum came from. Unless stale replies account for all of the
 //! error, it adds the increments at which the sum first diverged.
+//!
+//! A *call* is a node's request to a key-value service. Calls and other messages are identified by
+//! their indices in [`Recorded::messages`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,6 +25,9 @@ const MAX_NODES: usize = 6;
 
 /// For each wrong read, show the last message from at most this many peers.
 const MAX_PEERS: usize = 2;
+
+/// This many requests are enough to show that increments overlap.
+const MAX_OVERLAPPING: usize = 2;
 
 pub struct Increments<'a> {
     run: &'a Recorded<'a>,
@@ -58,77 +64,94 @@ enum Suspects {
     AllWrites,
 }
 
-/// Like [`Increments::find_bad_update`], for one key's `calls` in the order they were served.
+/// A `write` or `cas` call that may have made the sum wrong.
+struct BadUpdate<'a> {
+    call: usize,
+    /// The increment that the call was made for, if that is unambiguous.
+    add: Option<&'a Operation<'a>>,
+    /// The call that stored the key's previous number.
+    previous_write: Option<usize>,
+    /// The node's last read of the key before the call, on which the update was based.
+    last_read: Option<usize>,
+}
+
+/// The stale replies that went into a sum.
+#[derive(Default)]
+struct StaleReads {
+    /// For each of them, the write that it missed, the read call and the reply.
+    messages: Vec<usize>,
+    /// How far behind their numbers were in total.
+    lag: i64,
+}
+
+/// Finds the first bad update among one key's `calls`, which are in the order they were served. An
+/// update is bad if it failed although its increment was acknowledged, changed the number by the
+/// wrong amount, or overwrote a value that the node had not seen.
 fn find_bad_call<'a>(
     exchanges: &Exchanges<'a>,
     owners: &Owners<'a>,
     calls: &[usize],
     suspects: Suspects,
-) -> Option<(Option<&'a Operation<'a>>, Vec<usize>)> {
+) -> Option<BadUpdate<'a>> {
     let messages = &exchanges.run.messages;
     let positions: BTreeMap<usize, usize> = calls.iter().copied().zip(0..).collect();
-    // The key's number, and the call that wrote it.
+    // The key's current number, and the call that wrote it.
     let mut stored: Option<(i64, usize)> = None;
 
     for (position, &call) in calls.iter().enumerate() {
         if messages[call].kind() == "read" {
             continue;
         }
-        // A call can only be attributed to an increment if no other was open.
-        let add = match owners.get(&call).map(Vec::as_slice) {
-            Some(&[add]) if add.outcome == Completion::Ok && delta(add) != 0 => Some(add),
-            _ => None,
+        let add = find_sole_owner(owners, call);
+        let (old, previous_write) = stored.unzip();
+        let blame = || BadUpdate {
+            call,
+            add,
+            previous_write,
+            last_read: find_last_read(messages, &calls[..position], messages[call].src),
         };
 
-        let before = stored;
-        let has_failed = exchanges.error(call).is_some();
-        let is_bad = if has_failed {
-            // A failure is harmless if the node tried again.
+        // A failed update loses its increment, unless the node went on to call this key again.
+        if exchanges.error(call).is_some() {
             let is_retry = |later: &usize| *later > call && positions.get(later) > Some(&position);
-            let sent = add.map(|add| exchanges.sent_during(add, Duration::ZERO));
-            sent.is_some_and(|sent| !sent.iter().any(is_retry))
-        } else {
-            let new = number_in(&messages[call]);
-            let step = before.zip(new).map(|((old, _), new)| new.wrapping_sub(old));
-            if step == Some(0) && suspects == Suspects::Changes {
-                continue;
+            if let Some(add) = add
+                && !exchanges
+                    .sent_during(add, Duration::ZERO)
+                    .iter()
+                    .any(is_retry)
+            {
+                return Some(blame());
             }
-
-            stored = new.map(|new| (new, call));
-            match (add, step) {
-                (Some(add), Some(step)) => step != delta(add),
-                _ => exchanges.ledger().overwrites.contains_key(&call),
-            }
-        };
-        if !is_bad {
             continue;
         }
 
-        let writes = [Some(call), before.map(|(_, write)| write)];
-        let mut rows: Vec<usize> = writes.into_iter().flatten().collect();
-        if let Some(read) = find_last_read(messages, &calls[..position], messages[call].src) {
-            // The update was based on this read.
-            rows.push(read);
-            rows.extend(exchanges.reply(read));
-        }
-        if has_failed {
-            rows.extend(exchanges.reply(call));
+        let new = number_in(&messages[call]);
+        let change = old.zip(new).map(|(old, new)| new.wrapping_sub(old));
+        if change == Some(0) && suspects == Suspects::Changes {
+            continue;
         }
 
-        // If several increments were open, their requests show that they overlap.
-        if add.is_none() {
-            let requests: BTreeSet<usize> = writes
-                .iter()
-                .flatten()
-                .filter_map(|write| owners.get(write))
-                .flatten()
-                .filter_map(|add| exchanges.of_operation(add)[0])
-                .collect();
-            rows.extend(requests.into_iter().take(2));
+        // Compare the change with the increment if both are known. Otherwise, ask the ledger
+        // whether the write was blind.
+        let is_bad = match (add, change) {
+            (Some(add), Some(change)) => change != delta(add),
+            _ => exchanges.ledger().overwrites.contains_key(&call),
+        };
+        if is_bad {
+            return Some(blame());
         }
-        return Some((add, rows));
+        stored = new.map(|new| (new, call));
     }
     None
+}
+
+/// The acknowledged, nonzero increment that `call` was made for. A call can only be attributed to
+/// an increment if no other was open.
+fn find_sole_owner<'a>(owners: &Owners<'a>, call: usize) -> Option<&'a Operation<'a>> {
+    let &[add] = owners.get(&call)?.as_slice() else {
+        return None;
+    };
+    (add.outcome == Completion::Ok && delta(add) != 0).then_some(add)
 }
 
 /// The last of `calls` that is a read by `node`.
@@ -137,6 +160,34 @@ fn find_last_read(messages: &[Message<'_>], calls: &[usize], node: Party) -> Opt
         .iter()
         .copied()
         .rfind(|&call| messages[call].kind() == "read" && messages[call].src == node)
+}
+
+impl BadUpdate<'_> {
+    /// The messages that show what was wrong with the update, most important first.
+    fn evidence(&self, exchanges: &Exchanges<'_>, owners: &Owners<'_>) -> Vec<usize> {
+        let mut writes = vec![self.call];
+        writes.extend(self.previous_write);
+
+        let mut rows = writes.clone();
+        if let Some(read) = self.last_read {
+            rows.push(read);
+            rows.extend(exchanges.reply(read));
+        }
+        if exchanges.error(self.call).is_some() {
+            rows.extend(exchanges.reply(self.call));
+        }
+
+        // If several increments were open, their requests show that they overlap.
+        if self.add.is_none() {
+            let mut requests = BTreeSet::new();
+            for add in writes.iter().filter_map(|it| owners.get(it)).flatten() {
+                let [request, _] = exchanges.of_operation(add);
+                requests.extend(request);
+            }
+            rows.extend(requests.into_iter().take(MAX_OVERLAPPING));
+        }
+        rows
+    }
 }
 
 impl<'a> Increments<'a> {
@@ -188,6 +239,7 @@ impl<'a> Increments<'a> {
         if !keys.is_empty() {
             return keys.into_iter().collect();
         }
+
         let is_own = |call: &usize| Some(messages[*call].src) == read.node.map(Party::Node);
         let calls = exchanges.ledger().calls.iter();
         calls
@@ -196,41 +248,43 @@ impl<'a> Increments<'a> {
             .collect()
     }
 
-    /// Finds the followed keys whose last read before the node replied was stale. Returns those
-    /// messages and how far behind their values were in total.
-    fn find_stale_reads(&self, exchanges: &Exchanges<'a>, focus: &Focus<'a>) -> (Vec<usize>, i64) {
-        let (messages, ledger, read) =
-            (&self.run.messages, exchanges.ledger(), focus.operations[0]);
+    /// Finds the `keys` whose number was stale when the node last read them for the client's
+    /// `read`.
+    fn find_stale_reads(
+        &self,
+        exchanges: &Exchanges<'a>,
+        read: &Operation<'_>,
+        keys: &[Key],
+    ) -> StaleReads {
+        let messages = &self.run.messages;
+        let ledger = exchanges.ledger();
         let number = |index: usize| number_in(&messages[index]).unwrap_or(0);
-        let (mut rows, mut lag) = (Vec::new(), 0_i64);
-        for calls in focus
-            .followed
-            .iter()
-            .filter_map(|key| ledger.calls.get(key))
-        {
-            let last = calls
+        // A reply can only have gone into the sum if it reached the node before the read ended.
+        let is_in_time = |reply: usize| {
+            let delivery = messages[reply].delivery();
+            delivery.is_some_and(|(node, at)| Some(node) == read.node && Some(at) < read.ended)
+        };
+
+        let mut stale = StaleReads::default();
+        for calls in keys.iter().filter_map(|key| ledger.calls.get(key)) {
+            let last_read = calls
                 .iter()
-                .rev()
+                .filter(|&&call| messages[call].kind() == "read")
                 .filter_map(|&call| Some((call, exchanges.reply(call)?)))
-                .find(|&(call, reply)| {
-                    messages[call].kind() == "read"
-                        && messages[reply].delivery().is_some_and(|(node, at)| {
-                            Some(node) == read.node && Some(at) < read.ended
-                        })
-                });
-            if let Some((call, reply)) = last
-                && let Some(write) = ledger.stale.get(&reply).and_then(|note| note.write)
+                .rfind(|&(_, reply)| is_in_time(reply));
+            if let Some((call, reply)) = last_read
+                && let Some(missed_write) = ledger.stale.get(&reply).and_then(|note| note.write)
             {
-                rows.extend([write, call, reply]);
-                lag = lag.saturating_add(number(write).saturating_sub(number(reply)));
+                stale.messages.extend([missed_write, call, reply]);
+                let lag = number(missed_write).saturating_sub(number(reply));
+                stale.lag = stale.lag.saturating_add(lag);
             }
         }
-        (rows, lag)
+        stale
     }
 
-    /// Finds the first bad update to a followed key, and the write it replaced. An update is bad if
-    /// it overwrote an unseen value, changed the number by the wrong amount, or failed even though
-    /// the increment was acknowledged. Returns the increment (if unambiguous) and the calls.
+    /// Finds the first [bad update](find_bad_call) to any of the `keys`. Returns its increment (if
+    /// unambiguous) and the messages to show.
     fn find_bad_update(
         &self,
         exchanges: &Exchanges<'a>,
@@ -248,9 +302,10 @@ impl<'a> Increments<'a> {
             keys.iter()
                 .filter_map(|key| ledger.calls.get(key))
                 .filter_map(|calls| find_bad_call(exchanges, &owners, calls, suspects))
-                .min_by_key(|(_, rows)| rows[0])
+                .min_by_key(|update| update.call)
         };
-        find_first(Suspects::Changes).or_else(|| find_first(Suspects::AllWrites))
+        let update = find_first(Suspects::Changes).or_else(|| find_first(Suspects::AllWrites))?;
+        Some((update.add, update.evidence(exchanges, &owners)))
     }
 
     /// Finds an increment made just after the node's last correct read, preferring one that
@@ -258,44 +313,71 @@ impl<'a> Increments<'a> {
     fn find_divergence(&self, node: usize) -> Option<&'a Operation<'a>> {
         let mut adds: Vec<&Operation<'_>> = self.acknowledged().collect();
         adds.sort_by_key(|add| add.ended);
+
+        // Each read should return the sum of the increments that ended before it began, which are
+        // the first `counted`.
         let (mut counted, mut expected) = (0, 0);
-        let (mut last_correct, mut first_wrong) = (0, None);
+        let mut counted_when_correct = 0;
+        let mut first_wrong = None;
         for read in self.reads(node) {
             while let Some(add) = adds.get(counted).filter(|add| add.ended < Some(read.begun)) {
-                (counted, expected) = (counted + 1, expected + delta(add));
+                counted += 1;
+                expected += delta(add);
             }
-            match sum(read) {
-                Some(sum) if sum == expected => (last_correct, first_wrong) = (counted, None),
-                Some(sum) => first_wrong = first_wrong.or(Some((counted, expected.abs_diff(sum)))),
-                None => {}
+            let Some(sum) = sum(read) else { continue };
+            if sum == expected {
+                counted_when_correct = counted;
+                first_wrong = None;
+            } else if first_wrong.is_none() {
+                first_wrong = Some((counted, expected.abs_diff(sum)));
             }
         }
-        let (end, error) = first_wrong?;
-        let suspects = &adds[last_correct.min(end.saturating_sub(1))..end];
+
+        // If no increment ended between the two reads, suspect the one before them.
+        let (counted_when_wrong, error) = first_wrong?;
+        let start = counted_when_correct.min(counted_when_wrong.saturating_sub(1));
+        let suspects = &adds[start..counted_when_wrong];
         let matching = suspects
             .iter()
             .find(|add| delta(add).unsigned_abs() == error);
         matching.or(suspects.first()).copied()
     }
 
+    /// The last message with any content that each peer delivered to a read's node before the read,
+    /// newest first, for up to [`MAX_PEERS`] peers.
+    fn find_last_deliveries(&self, read: &Operation<'_>) -> Vec<usize> {
+        let mut deliveries = Vec::new();
+        let mut peers = BTreeSet::new();
+        for (index, message) in self.run.messages.iter().enumerate().rev() {
+            let Some((peer, dest)) = message.link() else {
+                continue;
+            };
+            let has_arrived =
+                Some(dest) == read.node && message.arrived.is_some_and(|at| at < read.begun);
+            let has_content = || content(&message.body.load()).next().is_some();
+            if has_arrived && !peers.contains(&peer) && has_content() {
+                peers.insert(peer);
+                deliveries.push(index);
+            }
+            if deliveries.len() == MAX_PEERS {
+                break;
+            }
+        }
+        deliveries
+    }
+
     /// Adds the last messages that the node got from peers before its wrong read, with round trips.
-    fn add_last_deliveries(&self, witness: &mut Witness<'a>, exchanges: &Exchanges<'a>) {
-        let Some(&read) = witness.focus.operations.last() else {
+    fn add_last_deliveries(&self, focus: &mut Focus<'a>, exchanges: &Exchanges<'a>) {
+        let Some(&read) = focus.operations.last() else {
             return;
         };
-        let (messages, mut peers) = (&self.run.messages, BTreeSet::new());
-        let deliveries = messages.iter().enumerate().rev().filter(|(_, each)| {
-            each.link().is_some_and(|(_, dest)| Some(dest) == read.node)
-                && each.arrived.is_some_and(|at| at < read.begun)
-                && !peers.contains(&each.src)
-                && content(&each.body.load()).next().is_some()
-                && peers.insert(each.src)
-        });
-        for (index, message) in deliveries.take(MAX_PEERS) {
-            witness.focus.messages.push(index);
+        let messages = &self.run.messages;
+        for index in self.find_last_deliveries(read) {
+            let message = &messages[index];
+            focus.messages.push(index);
             if let (Some(request), Some(arrived)) = (exchanges.request(index), message.arrived) {
-                witness.focus.messages.push(request);
-                witness.focus.facts.push(format!(
+                focus.messages.push(request);
+                focus.facts.push(format!(
                     "{}'s last reply reached {} {} after the request.",
                     self.run.name(message.src),
                     self.run.name(message.dest),
@@ -319,7 +401,8 @@ impl<'a> Increments<'a> {
         Ok(Witness::new(title, outcome(self.run, add), vec![add]))
     }
 
-    /// Adds the messages and increments that best explain the node's wrong read.
+    /// Adds the messages and increments that best explain the node's wrong read, which is the
+    /// witness's first operation.
     fn add_cause(&self, witness: &mut Witness<'a>, node: usize, exchanges: &Exchanges<'a>) {
         let focus = &mut witness.focus;
         let Some(&read) = focus.operations.first() else {
@@ -328,26 +411,31 @@ impl<'a> Increments<'a> {
         focus.followed = self.find_keys(exchanges, read);
 
         // Stale replies are the cause only if they account for the whole error.
-        let (stale, lag) = self.find_stale_reads(exchanges, focus);
+        let stale = self.find_stale_reads(exchanges, read, &focus.followed);
         let expected: i64 = self.acknowledged().map(delta).sum();
-        let is_explained =
-            lag != 0 && sum(read).and_then(|sum| sum.checked_add(lag)) == Some(expected);
+        let sum_without_lag = sum(read).and_then(|sum| sum.checked_add(stale.lag));
+        if stale.lag != 0 && sum_without_lag == Some(expected) {
+            focus.messages = stale.messages;
+            return;
+        }
 
-        if is_explained {
-            focus.messages = stale;
-        } else if let Some((add, rows)) = self.find_bad_update(exchanges, &focus.followed) {
-            focus.messages = rows;
+        // Otherwise, the stored number itself may be wrong.
+        if let Some((add, evidence)) = self.find_bad_update(exchanges, &focus.followed) {
+            focus.messages = evidence;
             witness.add_context(add);
-        } else {
-            focus.messages = stale;
-            self.add_last_deliveries(witness, exchanges);
-            if let Some(add) = self.find_divergence(node) {
-                witness.add_context(Some(add));
-                witness.focus.values.push(delta(add).to_string());
-            }
+            return;
+        }
+
+        // No call is to blame, so show what the node last heard and where its sums went wrong.
+        focus.messages = stale.messages;
+        self.add_last_deliveries(focus, exchanges);
+        if let Some(add) = self.find_divergence(node) {
+            witness.add_context(Some(add));
+            witness.focus.values.push(delta(add).to_string());
         }
     }
 
+    /// Lists what the first few nodes, and this one, acknowledged and finally returned.
     fn describe_sums(&self, node: usize) -> Vec<String> {
         let count = self.run.nodes.len();
         let nodes: BTreeSet<usize> = (0..count.min(MAX_NODES)).chain([node]).collect();

@@ -11,11 +11,21 @@ use crate::workloads::Problems;
 /// Above this, a 64-bit float cannot represent every integer.
 const MAX_EXACT_FLOAT: f64 = (1_u64 << 53) as f64;
 
+/// How many of a run's first messages are examined to tell whether its nodes coordinate.
+const SAMPLE_MESSAGES: usize = 1000;
+
 pub struct Ids<'a> {
     run: &'a Recorded<'a>,
     problems: Problems,
-    /// For each duplicate, the index of its first contradiction and how many times it was returned.
-    duplicates: BTreeMap<String, (usize, usize)>,
+    duplicates: BTreeMap<String, Duplicate>,
+}
+
+/// An id that was returned more than once.
+struct Duplicate {
+    /// The index of its first contradiction.
+    contradiction: usize,
+    /// How many times it was returned.
+    count: usize,
 }
 
 fn id_of(operation: &Operation<'_>) -> Option<String> {
@@ -23,12 +33,25 @@ fn id_of(operation: &Operation<'_>) -> Option<String> {
     (operation.outcome == Completion::Ok).then(|| unquoted(id))
 }
 
+/// Whether `operation` returned `id` as a JSON number that a float may have rounded. Different ids
+/// can then become equal.
+fn may_be_rounded(operation: &Operation<'_>, id: &str) -> bool {
+    let returned = operation.answer.get("id");
+    let is_unquoted = returned.is_some_and(|id| id.as_str().is_none());
+    is_unquoted && id.parse().is_ok_and(|id: f64| id.abs() > MAX_EXACT_FLOAT)
+}
+
 impl<'a> Ids<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Ids<'a> {
         let mut duplicates = BTreeMap::new();
-        for (at, found) in problems.contradictions().iter().enumerate() {
+        for (contradiction, found) in problems.contradictions().iter().enumerate() {
             if let Some(id) = &found.item {
-                duplicates.entry(id.clone()).or_insert((at, 1)).1 += 1;
+                // Each contradiction is one repetition, on top of the id's first use.
+                let duplicate = duplicates.entry(id.clone()).or_insert(Duplicate {
+                    contradiction,
+                    count: 1,
+                });
+                duplicate.count += 1;
             }
         }
         Ids {
@@ -36,6 +59,21 @@ impl<'a> Ids<'a> {
             duplicates,
             problems,
         }
+    }
+
+    /// Adds the requests to the same node just before and after `operation`, whose ids show the
+    /// node's pattern. If the nodes coordinate, their messages need the timeline's rows instead.
+    fn add_neighbours(&self, witness: &mut Witness<'a>, operation: &Operation<'_>) {
+        let mut sample = self.run.messages.iter().take(SAMPLE_MESSAGES);
+        if sample.any(Message::is_between_servers) {
+            return;
+        }
+
+        let operations = &self.run.operations;
+        let at = operations.partition_point(|each| each.begun < operation.begun);
+        let is_on_same_node = |each: &&Operation<'_>| each.node == operation.node;
+        witness.add_context(operations[..at].iter().rfind(is_on_same_node));
+        witness.add_context(operations[at..].iter().skip(1).find(is_on_same_node));
     }
 }
 
@@ -48,38 +86,30 @@ impl<'a> Items<'a> for Ids<'a> {
         self.run.operations.iter().find_map(id_of)
     }
 
+    /// The requests that returned the same id, or the only one if the id is unique.
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
-        let (id, operations) = (item.trim_matches('"'), &self.run.operations);
+        let id = item.trim_matches('"');
         let title = format!("id {id}");
-        let Some(&(at, count)) = self.duplicates.get(id) else {
+        let Some(duplicate) = self.duplicates.get(id) else {
             let has_id = |each: &&Operation<'_>| id_of(each).as_deref() == Some(id);
-            let only = operations
-                .iter()
-                .find(has_id)
-                .ok_or_else(|| format!("no node returned the id {item}"))?;
+            let Some(only) = self.run.operations.iter().find(has_id) else {
+                return Err(format!("no node returned the id {item}"));
+            };
             let summary = "it was returned once".into();
             return Ok(Witness::new(title, summary, vec![only]));
         };
-        let mut witness =
-            Witness::from_contradiction(self.run, title, &self.problems.contradictions()[at]);
-        witness.focus.facts = vec![format!("This id was returned {}.", times(count))];
+
+        let found = &self.problems.contradictions()[duplicate.contradiction];
+        let mut witness = Witness::from_contradiction(self.run, title, found);
+        witness.focus.facts = vec![format!("This id was returned {}.", times(duplicate.count))];
         witness.focus.values.push(id.into());
-        let Some(&last) = witness.focus.operations.last() else {
-            return Ok(witness);
-        };
-        // The node's neighbouring ids show the pattern, but service calls take priority.
-        let mut early = self.run.messages.iter().take(1000);
-        if !early.any(Message::is_between_servers) {
-            let at = operations.partition_point(|each| each.begun < last.begun);
-            let is_own = |each: &&Operation<'_>| each.node == last.node;
-            witness.add_context(operations[..at].iter().rfind(is_own));
-            witness.add_context(operations[at..].iter().skip(1).find(is_own));
-        }
-        let is_number = matches!(last.answer.get("id"), Some(id) if id.as_str().is_none());
-        if is_number && id.parse().is_ok_and(|id: f64| id.abs() > MAX_EXACT_FLOAT) {
-            witness.focus.facts.push(
-                "This id is above 2^53, where a 64-bit float cannot hold every integer.".into(),
-            );
+
+        if let Some(&repetition) = witness.focus.operations.last() {
+            self.add_neighbours(&mut witness, repetition);
+            if may_be_rounded(repetition, id) {
+                let fact = "This id is above 2^53, where a 64-bit float cannot hold every integer.";
+                witness.focus.facts.push(fact.into());
+            }
         }
         Ok(witness)
     }

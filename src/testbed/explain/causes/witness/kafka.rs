@@ -73,6 +73,26 @@ fn offset_of(send: &Operation<'_>) -> Option<i64> {
     send.answer.get("offset")?.as_int()
 }
 
+/// Whether a poll returned the message of a `send` to `key`.
+fn has_returned(poll: &Operation<'_>, key: &str, send: &Operation<'_>) -> bool {
+    let entries = read_entries(poll).remove(key).unwrap_or_default();
+    entries
+        .into_iter()
+        .any(|(_, message)| Some(message) == message_of(send))
+}
+
+/// Whether a poll began after a `send` to `key` was acknowledged, and asked for its offset, but
+/// returned nothing that high.
+fn has_missed(poll: &Operation<'_>, key: &str, send: &Operation<'_>) -> bool {
+    let requested = poll.request.get("offsets").and_then(|all| all.get(key));
+    let (Some(from), Some(offset)) = (requested.and_then(Json::as_int), offset_of(send)) else {
+        return false;
+    };
+    let entries = read_entries(poll).remove(key).unwrap_or_default();
+    let stops_short = entries.iter().all(|(returned, _)| *returned < offset);
+    send.ended < Some(poll.begun) && from <= offset && stops_short
+}
+
 /// Ranks anomalies so that likely causes come before their consequences.
 fn rank(found: &Contradiction) -> usize {
     match found.kind {
@@ -130,34 +150,73 @@ impl<'a> Logs<'a> {
     /// Builds the witness for a send with no anomaly of its own. It includes the first poll that
     /// returned the message, and a node's last poll if it asked for the message but missed it.
     fn follow(&self, title: String, key: &str, send: &'a Operation<'a>) -> Witness<'a> {
-        let polls = successes(self.run, "poll");
-        let entries = |poll| read_entries(poll).remove(key).unwrap_or_default();
-        let first = polls.clone().find(|poll| {
-            let mut entries = entries(poll).into_iter();
-            entries.any(|(_, message)| Some(message) == message_of(send))
-        });
+        let polls = || successes(self.run, "poll");
+        let mut operations = vec![send];
         let mut summary = outcome(self.run, send);
-        summary += &match first.and_then(|poll| poll.ended) {
-            Some(at) => {
-                let delay = duration(at.time - send.begun.time);
-                format!(", and a poll returned it {delay} after it was sent")
-            }
-            None => ", and no poll returned it".into(),
-        };
-        let last_polls: BTreeMap<usize, _> =
-            polls.filter_map(|poll| Some((poll.node?, poll))).collect();
-        let lacking = last_polls.into_iter().find(|(_, poll)| {
-            let offsets = poll.request.get("offsets");
-            let from = offsets.and_then(|all| all.get(key)?.as_int());
-            let highest = entries(poll).into_iter().map(|(offset, _)| offset).max();
-            let offset = offset_of(send);
-            send.ended < Some(poll.begun) && from.is_some() && from <= offset && highest < offset
-        });
-        if let Some((node, _)) = lacking {
+
+        let first_poll = polls().find(|poll| has_returned(poll, key, send));
+        operations.extend(first_poll);
+        if let Some(returned) = first_poll.and_then(|poll| poll.ended) {
+            let delay = duration(returned.time - send.begun.time);
+            summary += &format!(", and a poll returned it {delay} after it was sent");
+        } else {
+            summary += ", and no poll returned it";
+        }
+
+        // A later poll replaces an earlier one, which leaves each node's last.
+        let last_polls: BTreeMap<usize, _> = polls()
+            .filter_map(|poll| Some((poll.node?, poll)))
+            .collect();
+        let mut last_polls = last_polls.into_iter();
+        if let Some((node, poll)) = last_polls.find(|(_, poll)| has_missed(poll, key, send)) {
+            operations.push(poll);
             summary += &format!(". It is missing from {}'s last poll", self.run.nodes[node]);
         }
-        let operations = [Some(send), first, lacking.map(|(_, poll)| poll)];
-        Witness::new(title, summary, operations.into_iter().flatten().collect())
+        Witness::new(title, summary, operations)
+    }
+
+    /// The witness for a node that acknowledged a commit and then did not list it, if any did.
+    fn witness_forgotten_commit(&self) -> Option<Witness<'a>> {
+        let (offset, operations) = find_missed_commit(self.run, |a, b| a == b)?;
+        let summary = format!("the node acknowledged offset {offset}, but did not list it");
+        let title = format!("the commit of key {KEY}");
+        Some(Witness {
+            anomaly: Some(AnomalyKind::ForgottenCommit),
+            ..Witness::new(title, summary, operations.into())
+        })
+    }
+
+    /// The witness for a message that a client sent, or `None` if none sent `item`.
+    fn witness_sent_message(&self, item: &str) -> Option<Witness<'a>> {
+        let (key, message) = item.split_once('/')?;
+        let message: i64 = message.parse().ok()?;
+        let sends = self.sends.get(key)?;
+        let has_message = |send: &&Operation<'_>| message_of(send) == Some(message);
+        let position = sends.iter().position(has_message)?;
+
+        let title = format!("message {message} of key {key}");
+        let mut witness = match self.anomalies.get(item) {
+            Some(found) => Witness::from_contradiction(self.run, title, found),
+            None => self.follow(title, key, sends[position]),
+        };
+
+        // An adjacent send often explains a loss.
+        if let Some(AnomalyKind::LostMessage | AnomalyKind::UnseenMessage) = witness.anomaly {
+            let (previous, next) = (sends[..position].last(), sends.get(position + 1));
+            witness.add_context(previous.or(next).copied());
+        }
+        let has_offsets = || sends.iter().any(|send| offset_of(send).is_some());
+        if witness.anomaly.is_some() && has_offsets() {
+            witness.focus.facts.push(describe_offsets(key, sends));
+        }
+
+        // The timeline should prefer traffic about this key and the messages of the shown sends.
+        let focus = &mut witness.focus;
+        let others = focus.operations.iter().filter_map(|each| message_of(each));
+        let messages = [message].into_iter().chain(others);
+        focus.values = messages.map(|message| message.to_string()).collect();
+        focus.keys.push(key.into());
+        Some(witness)
     }
 
     /// The witness for a message that a poll returned, but that no client sent to this key.
@@ -210,12 +269,8 @@ impl<'a> Items<'a> for Logs<'a> {
 
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         if item == COMMITTED
-            && let Some((offset, operations)) = find_missed_commit(self.run, |a, b| a == b)
+            && let Some(witness) = self.witness_forgotten_commit()
         {
-            let summary = format!("the node acknowledged offset {offset}, but did not list it");
-            let title = format!("the commit of key {KEY}");
-            let mut witness = Witness::new(title, summary, operations.into());
-            witness.anomaly = Some(AnomalyKind::ForgottenCommit);
             return Ok(witness);
         }
 
@@ -226,39 +281,9 @@ impl<'a> Items<'a> for Logs<'a> {
             return Ok(self.witness_unknown_message(key, message, found));
         }
 
-        // Any other item must be a message that a client sent.
-        let find = || {
-            let (key, message) = item.split_once('/')?;
-            let sends = self.sends.get(key)?;
-            let message = message.parse().ok()?;
-            let has_message = |send: &&Operation<'_>| message_of(send) == Some(message);
-            Some((key, message, sends, sends.iter().position(has_message)?))
-        };
-        let Some((key, message, sends, at)) = find() else {
+        self.witness_sent_message(item).ok_or_else(|| {
             let example = self.example().unwrap_or_else(|| "7/1".into());
-            return Err(format!(
-                "no client sent {item}; a message is called KEY/MESSAGE, such as {example}"
-            ));
-        };
-
-        let title = format!("message {message} of key {key}");
-        let mut witness = match self.anomalies.get(item) {
-            Some(found) => Witness::from_contradiction(self.run, title, found),
-            None => self.follow(title, key, sends[at]),
-        };
-        if let Some(AnomalyKind::LostMessage | AnomalyKind::UnseenMessage) = witness.anomaly {
-            // An adjacent send often explains a loss.
-            witness.add_context(sends[..at].last().or(sends.get(at + 1)).copied());
-        }
-        if witness.anomaly.is_some() && sends.iter().any(|send| offset_of(send).is_some()) {
-            witness.focus.facts.push(describe_offsets(key, sends));
-        }
-
-        let focus = &mut witness.focus;
-        let others = focus.operations.iter().filter_map(|each| message_of(each));
-        let messages = [message].into_iter().chain(others);
-        focus.values = messages.map(|message| message.to_string()).collect();
-        focus.keys.push(key.into());
-        Ok(witness)
+            format!("no client sent {item}; a message is called KEY/MESSAGE, such as {example}")
+        })
     }
 }

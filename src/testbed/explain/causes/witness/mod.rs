@@ -143,39 +143,42 @@ impl Explainer for Witnesses<'_> {
         Ok(self.describe(item, witness))
     }
 
-    /// One cause for each kind of anomaly. Only the first has a timeline, as the others often follow
-    /// from it.
+    /// One cause for each kind of anomaly. Only the first has a timeline, as the others often
+    /// follow from it.
     fn find_causes(&self, _: &[String], command: &str) -> Vec<Cause> {
         let wrong = self.items.wrong();
-        let at_least = if wrong.len() > MAX_ITEMS {
-            "at least "
-        } else {
-            ""
-        };
-        let witness = |item| Some((item, self.items.witness(item, &self.exchanges).ok()?));
-        let mut witnesses: Vec<_> = wrong
-            .iter()
-            .take(MAX_ITEMS)
-            .map(String::as_str)
-            .filter_map(witness)
-            .collect();
+        let mut witnesses = Vec::new();
+        for item in wrong.iter().take(MAX_ITEMS) {
+            if let Ok(witness) = self.items.witness(item, &self.exchanges) {
+                witnesses.push((item, witness));
+            }
+        }
+        // Anomalies that a slow machine cannot explain come first.
         witnesses.sort_by_key(|(_, witness)| witness.kind().may_be_slowness());
 
+        // The first witness of each kind becomes its cause, and the others are only counted.
         let mut causes: Vec<Cause> = Vec::new();
         for (item, witness) in witnesses {
             let Some(failure) = witness.anomaly.map(AnomalyKind::term) else {
                 continue;
             };
             if let Some(cause) = causes.iter_mut().find(|cause| cause.failure == failure) {
-                cause.others = format!(" (and {at_least}{} more like this)", cause.count);
                 cause.count += 1;
             } else if causes.len() < MAX_CAUSES {
-                let basis = Basis::Rule(witness.problem);
-                let mut cause = Cause::new(self.describe(item, witness), command);
-                cause.basis = basis;
-                cause.timeline.take_if(|_| !causes.is_empty());
-                causes.push(cause);
+                causes.push(Cause {
+                    basis: Basis::Rule(witness.problem),
+                    ..Cause::new(self.describe(item, witness), command)
+                });
             }
+        }
+
+        let has_seen_all = wrong.len() <= MAX_ITEMS;
+        let at_least = if has_seen_all { "" } else { "at least " };
+        for cause in causes.iter_mut().filter(|cause| cause.count > 1) {
+            cause.others = format!(" (and {at_least}{} more like this)", cause.count - 1);
+        }
+        for cause in causes.iter_mut().skip(1) {
+            cause.timeline = None;
         }
         causes
     }

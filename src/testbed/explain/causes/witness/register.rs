@@ -28,6 +28,19 @@ fn new_value<'a>(operation: &'a Operation<'a>) -> Option<&'a Json<'a>> {
     request.get("value").or(request.get("to"))
 }
 
+/// The last successful `write` or `cas` in `history` that ended before `operation` began.
+fn find_update_before<'a>(
+    history: &[&'a Operation<'a>],
+    operation: &Operation<'_>,
+) -> Option<&'a Operation<'a>> {
+    history
+        .iter()
+        .copied()
+        .filter(|each| each.outcome == Completion::Ok && new_value(each).is_some())
+        .filter(|each| each.ended < Some(operation.begun))
+        .max_by_key(|each| each.ended)
+}
+
 impl<'a> Keys<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Keys<'a> {
         let mut operations: BTreeMap<i64, Vec<_>> = BTreeMap::new();
@@ -66,38 +79,38 @@ impl<'a> Items<'a> for Keys<'a> {
         busiest.map(|(key, _)| key.to_string())
     }
 
+    /// The last few operations of the key's first violation, or of its history if it has none.
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
-        let all = item
-            .parse()
-            .ok()
-            .and_then(|key| self.operations.get(&key))
-            .ok_or_else(|| format!("no client used the key {item}"))?;
+        let Some(history) = item.parse().ok().and_then(|key| self.operations.get(&key)) else {
+            return Err(format!("no client used the key {item}"));
+        };
+        let total = plural(history.len(), "operation");
+
         let title = format!("key {item}");
-        let found = self.problems.contradictions();
+        let contradictions = self.problems.contradictions();
         let mut witness = match self.violations.get(item) {
-            Some(&index) => Witness::from_contradiction(self.run, title, &found[index]),
+            Some(&index) => Witness::from_contradiction(self.run, title, &contradictions[index]),
             None => {
-                let count = plural(all.len(), "operation");
-                let summary = format!("no violation was found in its {count}");
-                Witness::new(title, summary, all.clone())
+                let summary = format!("no violation was found in its {total}");
+                Witness::new(title, summary, history.clone())
             }
         };
+
+        // Keep the last few, and add the latest update that the very last one must come after.
         let shown = &mut witness.focus.operations;
-        let excess = shown.len().saturating_sub(MAX_OPERATIONS);
-        shown.drain(..excess);
+        shown.drain(..shown.len().saturating_sub(MAX_OPERATIONS));
         if let Some(&last) = shown.last() {
-            let updates = all.iter().copied().filter(|each| {
-                let is_update = each.outcome == Completion::Ok && new_value(each).is_some();
-                is_update && each.ended < Some(last.begun)
-            });
-            witness.add_context(updates.max_by_key(|each| each.ended));
+            witness.add_context(find_update_before(history, last));
         }
+
+        // The timeline should prefer messages about this key and the values written to it.
         let focus = &mut witness.focus;
         let values = focus.operations.iter().filter_map(|each| new_value(each));
         focus.values = values.map(Json::to_string).collect();
         focus.keys.push(item.into());
-        let (count, all) = (focus.operations.len(), plural(all.len(), "operation"));
-        let fact = format!("The timeline has {count} of the {all} on key {item}.");
+
+        let count = focus.operations.len();
+        let fact = format!("The timeline has {count} of the {total} on key {item}.");
         focus.facts.push(fact);
         Ok(witness)
     }

@@ -131,6 +131,7 @@ impl<'a> Items<'a> for Transactions<'a> {
         slowest.map(|(name, _)| (*name).into())
     }
 
+    /// The smallest contradiction that the transaction is part of, or the transaction on its own.
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let Some(&transaction) = self.by_name.get(item) else {
             let last = self.last;
@@ -164,32 +165,43 @@ impl<'a> Items<'a> for Transactions<'a> {
 
 /// Picks the keys and values that the timeline should follow.
 fn focus_on_conflict(focus: &mut Focus<'_>) {
-    // The conflict involves the keys that the transactions share.
-    let operations = &focus.operations;
-    for (key, value) in operations.iter().flat_map(|each| steps(each)) {
-        let users = operations
-            .iter()
-            .filter(|each| steps(each).any(|(other, _)| other == key));
-        if users.count() >= operations.len().min(2) {
+    // The conflict involves the keys that the transactions share, or all keys of a lone one.
+    let transactions = &focus.operations;
+    for (key, written) in transactions.iter().flat_map(|each| steps(each)) {
+        let users = transactions.iter().filter(|each| uses_key(each, key));
+        if transactions.len() == 1 || users.count() > 1 {
             focus.keys.push(key.to_string());
-            focus.values.extend(value.map(|value| value.to_string()));
+            focus.values.extend(written.map(|value| value.to_string()));
         }
     }
 
     // A value that one of them wrote and another read is the best evidence.
-    let is_read = |value: &String| {
-        let replies = operations
-            .iter()
-            .filter_map(|each| each.answer.get("shown"));
-        let mut steps = replies.filter_map(Json::as_array).flatten();
-        steps.any(|step| match step.as_array() {
-            Some([kind, key, read]) if kind.as_str() == Some("r") => {
-                focus.keys.contains(&key.to_string()) && read.to_string() == *value
-            }
-            _ => false,
-        })
-    };
-    if focus.values.iter().any(is_read) {
-        focus.values.retain(is_read);
+    let read_values: Vec<String> = transactions
+        .iter()
+        .flat_map(|each| list_reads(each))
+        .filter(|(key, _)| focus.keys.contains(key))
+        .map(|(_, value)| value)
+        .collect();
+    let was_read = |value: &String| read_values.contains(value);
+    if focus.values.iter().any(was_read) {
+        focus.values.retain(was_read);
     }
+}
+
+fn uses_key(transaction: &Operation<'_>, key: i64) -> bool {
+    steps(transaction).any(|(other, _)| other == key)
+}
+
+/// The key and the result of each read in a transaction's reply, as JSON text.
+fn list_reads(transaction: &Operation<'_>) -> Vec<(String, String)> {
+    let steps = transaction.answer.get("shown").and_then(Json::as_array);
+    let mut reads = Vec::new();
+    for step in steps.unwrap_or_default() {
+        if let Some([kind, key, value]) = step.as_array()
+            && kind.as_str() == Some("r")
+        {
+            reads.push((key.to_string(), value.to_string()));
+        }
+    }
+    reads
 }
