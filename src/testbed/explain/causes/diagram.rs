@@ -10,10 +10,25 @@ use crate::support::terminal::{self, Style, paint, wrap};
 pub const LANE: usize = 5;
 
 /// The width of the timestamp to the left of the lanes, in columns.
-const CLOCK: usize = 11;
+pub(super) const CLOCK: usize = 11;
 
 /// The minimum text width, in columns. Lines overflow if the terminal is too narrow.
 const MIN_TEXT_WIDTH: usize = 12;
+
+/// The mark for a node at which nothing happens, such as the sender of a message that arrives.
+const IDLE: char = '|';
+
+/// The mark for a dropped message.
+pub(super) const DROPPED: char = 'x';
+
+/// The mark for a message that is queued, and has not affected its receiver yet.
+const QUEUED: char = '~';
+
+/// The mark for a fault, such as a kill, or for its end.
+pub(super) const FAULT: char = '#';
+
+/// The mark for a line of a node's log.
+pub(super) const LOGGED: char = '!';
 
 /// Describes one event in an explanation.
 #[derive(Clone, Debug, PartialEq)]
@@ -45,15 +60,22 @@ impl Sentence {
     pub(super) fn fault(at: Instant, nodes: &[usize], words: &str) -> Sentence {
         Sentence {
             is_fault: true,
-            ..Sentence::at_nodes(at, nodes, '#', format!("-- {words}"))
+            ..Sentence::at_nodes(at, nodes, FAULT, format!("-- {words}"))
         }
     }
 
     /// Attaches a message, drawn as an arrow from its sender `src`.
     pub(super) fn with_message(mut self, src: usize, message: usize) -> Sentence {
-        self.marks.insert(0, (src, '|'));
+        self.marks.insert(0, (src, IDLE));
         self.message = Some(message);
         self
+    }
+
+    /// Whether the event concerns no node in particular, or happens at one of these `nodes`. An
+    /// arrival does not happen at its sender.
+    pub(super) fn is_general_or_at(&self, nodes: &[usize]) -> bool {
+        let is_at_nodes = |(node, mark): &(usize, char)| *mark != IDLE && nodes.contains(node);
+        self.marks.is_empty() || self.marks.iter().any(is_at_nodes)
     }
 
     /// The node that the sentence is about.
@@ -118,38 +140,53 @@ fn draw_row(margin: &str, lanes: usize, words: &str, style: Style) -> String {
 
 /// Whether an arrow runs from the first mark to the others.
 fn has_arrow(marks: &[(usize, char)]) -> bool {
-    marks.iter().any(|(_, mark)| *mark != marks[0].1)
+    let [(_, first), others @ ..] = marks else {
+        return false;
+    };
+    others.iter().any(|(_, mark)| mark != first)
 }
 
+/// Draws one row of the lanes with these (lane, mark) pairs. A message from lane 1 to lanes 0 and 3
+/// looks like `*<---|----+--->*`.
 fn draw_marks(lanes: usize, marks: &[(usize, char)]) -> String {
-    let mut cells: Vec<char> = format!("{:LANE$}", "|").repeat(lanes).chars().collect();
-    if let [(from, _), receivers @ ..] = marks
-        && has_arrow(marks)
-    {
-        let columns = || marks.iter().map(|(lane, _)| lane * LANE);
-        let (left, right) = (columns().min(), columns().max());
-        let between = left.unwrap_or_default() + 1..right.unwrap_or_default();
-        for (at, cell) in cells.iter_mut().enumerate() {
-            if between.contains(&at) {
-                *cell = if at % LANE == 0 { '+' } else { '-' };
-            }
-        }
-        for (to, head) in receivers {
-            let (before, arrow) = if from < to {
-                (to * LANE - 1, '>')
-            } else {
-                (to * LANE + 1, '<')
-            };
-            cells[before] = if *head == 'x' { 'x' } else { arrow };
-        }
+    let mut cells: Vec<char> = format!("{IDLE:LANE$}").repeat(lanes).chars().collect();
+    let is_message = has_arrow(marks);
+    if is_message {
+        draw_arrows(&mut cells, marks);
     }
-    for (lane, mark) in marks {
-        // The arrow already includes the `x`. A `~` is a queued message, which has not affected the
-        // node yet.
-        let is_drawn = !['x', '~'].contains(mark) || !has_arrow(marks);
-        cells[lane * LANE] = if is_drawn { *mark } else { '|' };
+
+    for &(lane, mark) in marks {
+        // A message that is dropped or queued leaves its receiver's lane unchanged.
+        let stops_short = is_message && matches!(mark, DROPPED | QUEUED);
+        cells[lane * LANE] = if stops_short { IDLE } else { mark };
     }
     cells.into_iter().collect()
+}
+
+/// Draws an arrow from the lane of the first mark to each of the others.
+fn draw_arrows(cells: &mut [char], marks: &[(usize, char)]) {
+    let [(sender, _), receivers @ ..] = marks else {
+        return;
+    };
+
+    // One line spans all the marked lanes, with a `+` where it crosses a lane.
+    let columns = || marks.iter().map(|(lane, _)| lane * LANE);
+    let left = columns().min().unwrap_or_default();
+    let right = columns().max().unwrap_or_default();
+    for (column, cell) in cells.iter_mut().enumerate() {
+        if left < column && column < right {
+            *cell = if column % LANE == 0 { '+' } else { '-' };
+        }
+    }
+
+    for (receiver, mark) in receivers {
+        let (column, head) = if sender < receiver {
+            (receiver * LANE - 1, '>')
+        } else {
+            (receiver * LANE + 1, '<')
+        };
+        cells[column] = if *mark == DROPPED { DROPPED } else { head };
+    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Renders an explanation as text, along with the nodes' log lines.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use hubcast::message::clip;
@@ -8,7 +9,7 @@ use hubcast::time::Instant;
 
 use super::Explanation;
 use super::availability::ITEM as ERRORS;
-use super::diagram::{self, Sentence};
+use super::diagram::{self, DROPPED, FAULT, LOGGED, Sentence};
 use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
 use super::unanswered::Reason;
 use crate::recording::reader::{Completion, LogLine, Operation, Recorded};
@@ -45,37 +46,39 @@ impl Explanation {
         }
     }
 
-    /// Renders a space-time diagram with the sentences, followed by the conclusion.
+    /// Renders a space-time diagram with the sentences, followed by the conclusion and the facts.
+    /// Each node's column is its *lane*:
+    ///
+    /// ```text
+    ///    clock   n0   n1   n2    value 6
+    ///   0.300 s  @    |    |     c0 sends it to n0; acknowledged immediately
+    ///   0.320 s  |--->*    |     n1 receives it from n0
+    /// ```
     pub fn text(&self, run: &Recorded<'_>) -> String {
         let lanes = self.choose_lanes(run.nodes.len());
-        let lane = |node: usize| lanes.iter().position(|other| *other == node);
         let names = lanes.iter().map(|node| run.nodes[*node].as_str());
         let mut text = diagram::head(names, &self.title);
+
+        // In a large cluster, not all nodes have a lane. Events at the others are only counted.
         let mut hidden = 0;
         for sentence in &self.sentences {
-            let on_lane = |&(node, mark): &(usize, char)| Some((lane(node)?, mark));
-            let marks: Vec<_> = sentence.marks.iter().filter_map(on_lane).collect();
-            let is_subject = |(_, mark): &(usize, char)| *mark != '|';
-            if !sentence.marks.is_empty() && !marks.iter().any(is_subject) {
+            if sentence.is_general_or_at(&lanes) {
+                text += &draw_on_lanes(sentence, &lanes);
+            } else {
                 hidden += 1;
-                continue;
             }
-            let style = match sentence.mark() {
-                'x' => Style::Dropped,
-                '#' => Style::Bold,
-                _ => Style::Plain,
-            };
-            text += &diagram::draw(lanes.len(), &marks, sentence, style);
         }
         if hidden > 0 {
-            let hidden = plural(hidden, "more event");
-            text += &format!("{:>11}({hidden} at the other nodes)\n", "");
+            let (indent, hidden) = (" ".repeat(diagram::CLOCK), plural(hidden, "more event"));
+            text += &format!("{indent}({hidden} at the other nodes)\n");
         }
-        text += &if self.conclusion.starts_with(&format!("{} ", self.title)) {
-            terminal::fill(&self.conclusion)
+
+        let starts_with_title = self.conclusion.starts_with(&format!("{} ", self.title));
+        if starts_with_title {
+            text += &terminal::fill(&self.conclusion);
         } else {
-            terminal::fill(&format!("{}: {}", self.title, self.conclusion))
-        };
+            text += &terminal::fill(&format!("{}: {}", self.title, self.conclusion));
+        }
         text.extend(self.facts.iter().map(|fact| terminal::fill(fact)));
         text
     }
@@ -92,9 +95,7 @@ impl Explanation {
         rows.sort_by_key(|row| row.at);
         // Rows from a timeline have already been filtered.
         if self.word.is_some() && rows.iter().filter(|row| !row.is_fault).count() > MAX_MESSAGES {
-            let is_relevant =
-                |(node, mark): &(usize, char)| *mark != '|' && self.nodes.contains(node);
-            rows.retain(|row| row.marks.is_empty() || row.marks.iter().any(is_relevant));
+            rows.retain(|row| row.is_general_or_at(&self.nodes));
             if rows.len() > MAX_MESSAGES {
                 rows.drain(MAX_MESSAGES / 2..rows.len() - MAX_MESSAGES / 2);
             }
@@ -134,26 +135,29 @@ impl Explanation {
         let Some((first, last)) = times.clone().min().zip(times.max()) else {
             return;
         };
-        // Nodes with the same event at the same time share a sentence.
+
+        // Nodes with the same event at the same time share a sentence: "n0 and n1 are killed".
         let mut events: BTreeMap<(Instant, &str), Vec<usize>> = BTreeMap::new();
         for (node, outages) in run.outages.iter().enumerate() {
             for outage in outages {
-                let [begin, end] = if outage.is_kill {
-                    ["killed", "restarted"]
+                let (stopped, started) = if outage.is_kill {
+                    ("killed", "restarted")
                 } else {
-                    ["paused", "resumed"]
+                    ("paused", "resumed")
                 };
-                let end = outage.end.map(|at| (at, end));
-                for (at, what) in [(outage.start, begin)].into_iter().chain(end) {
-                    events.entry((at.time, what)).or_default().push(node);
+                let start = outage.start;
+                events.entry((start.time, stopped)).or_default().push(node);
+                if let Some(end) = outage.end {
+                    events.entry((end.time, started)).or_default().push(node);
                 }
             }
         }
-        for ((at, what), nodes) in events {
-            if first <= at && at <= last {
-                let words = format!("{} {what}", run.subject(&nodes, ["is", "are"]));
-                self.sentences
-                    .push(Sentence::at_nodes(at, &nodes, '#', words));
+
+        for ((at, verb), nodes) in events {
+            if (first..=last).contains(&at) {
+                let words = format!("{} {verb}", run.subject(&nodes, ["is", "are"]));
+                let sentence = Sentence::at_nodes(at, &nodes, FAULT, words);
+                self.sentences.push(sentence);
             }
         }
     }
@@ -200,7 +204,8 @@ impl Recorded<'_> {
     }
 
     /// Describes the first fatal error that a node logged during or just after this period, if any.
-    pub(super) fn describe_error(&self, node: usize, [from, to]: [Instant; 2]) -> String {
+    pub(super) fn describe_error(&self, node: usize, period: RangeInclusive<Instant>) -> String {
+        let (from, to) = period.into_inner();
         let is_near = |line: &&LogLine| from <= line.at && line.at <= to + ERROR_WINDOW;
         let log = self.read_log(node).iter().filter(is_near);
         // A line that ends in a colon only introduces the error.
@@ -234,6 +239,7 @@ impl Recorded<'_> {
     pub fn describe_interference(&self, explanation: &Explanation) -> String {
         let describe = |unread| self.describe_unread(unread);
         let mut notes: Vec<String> = self.unread.iter().map(describe).collect();
+
         if let Some(longest) = self.stalls.iter().max_by_key(|stall| stall.time)
             && self.may_stalls_matter(explanation)
         {
@@ -246,6 +252,7 @@ impl Recorded<'_> {
                 seconds(longest.end)
             ));
         }
+
         if !self.replaced_clients.is_empty() {
             notes.push(format!(
                 "The testbed replaced {} during the run, as Maelstrom does.",
@@ -261,7 +268,7 @@ impl Recorded<'_> {
     fn describe_log_line(&self, node: usize, line: &LogLine) -> Sentence {
         let text = shorten_to(&line.text, MAX_LOG_LINE);
         let words = format!("{}'s log: {text}", self.nodes[node]);
-        Sentence::at_nodes(line.at, &[node], '!', words)
+        Sentence::at_nodes(line.at, &[node], LOGGED, words)
     }
 
     /// Says how many log lines these explanations omit, and which files hold them; `None` if none.
@@ -286,6 +293,24 @@ impl Recorded<'_> {
         let (dir, files) = (dir.display(), list(files));
         (count > 0).then(|| format!("Not shown: {lines} of stderr, in {dir} ({files})"))
     }
+}
+
+/// Draws a sentence's row in a diagram with a lane for each of the nodes in `lanes`. Its marks for
+/// other nodes are left out.
+fn draw_on_lanes(sentence: &Sentence, lanes: &[usize]) -> String {
+    let mut marks = Vec::new();
+    for &(node, mark) in &sentence.marks {
+        if let Some(lane) = lanes.iter().position(|other| *other == node) {
+            marks.push((lane, mark));
+        }
+    }
+
+    let style = match sentence.mark() {
+        DROPPED => Style::Dropped,
+        FAULT => Style::Bold,
+        _ => Style::Plain,
+    };
+    diagram::draw(lanes.len(), &marks, sentence, style)
 }
 
 /// The end of a sentence that quotes a fatal error. The name of a Java thread is left out.

@@ -28,15 +28,6 @@ const MIN_UNANSWERED: usize = 2;
 /// A request type is only reported if at least this fraction of it went unanswered.
 const MIN_SHARE: f64 = 0.2;
 
-/// The [`Explanation::failure`] of a node that left some requests without a reply.
-const NO_ANSWER: &str = "got no answer";
-
-/// The failure of a node that stopped replying altogether.
-const NO_MORE_ANSWERS: &str = "got no answer from some moment on";
-
-/// The failure of a node whose output was ignored.
-const IGNORED: &str = "were cut off when the testbed stopped reading the node";
-
 /// Why an operation did not succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Reason {
@@ -74,6 +65,42 @@ pub struct Silence {
     pub explanation: Explanation,
 }
 
+/// The way in which a node's replies failed to reach its clients.
+#[derive(Clone, Copy)]
+enum Symptom {
+    /// The testbed stopped reading the node, because of a finding of this kind.
+    Ignored(FindingKind),
+    /// The replies had the wrong `in_reply_to`.
+    WrongId,
+    /// The replies only appeared once the node's stdin was closed.
+    Unflushed,
+    /// The node stopped replying altogether.
+    Stopped,
+    /// The node left some requests without a reply.
+    Gaps,
+}
+
+impl Symptom {
+    /// What happened to the requests, as an [`Explanation::failure`].
+    fn failure(self) -> &'static str {
+        match self {
+            Symptom::Ignored(_) => "were cut off when the testbed stopped reading the node",
+            Symptom::WrongId => "were answered with a wrong in_reply_to",
+            Symptom::Unflushed => "were answered when the input ended",
+            Symptom::Stopped => "got no answer from some moment on",
+            Symptom::Gaps => "got no answer",
+        }
+    }
+
+    fn finding_kind(self) -> FindingKind {
+        match self {
+            Symptom::Ignored(kind) => kind,
+            Symptom::WrongId => FindingKind::UnusableReply,
+            Symptom::Unflushed | Symptom::Stopped | Symptom::Gaps => FindingKind::NoReply,
+        }
+    }
+}
+
 /// A client's request.
 struct Request<'a> {
     message: &'a Message<'a>,
@@ -83,7 +110,7 @@ struct Request<'a> {
     /// Whether the client timed out.
     is_unanswered: bool,
     /// Whether it did so without the testbed or the machine interfering.
-    is_open: bool,
+    is_unexcused: bool,
 }
 
 /// The requests to one node, oldest first.
@@ -127,14 +154,7 @@ fn examine_replies(run: &Recorded<'_>) -> Vec<Silence> {
     let requests = |node| Requests::new(run, &exchanges, node);
     let mut silences: Vec<Silence> = if run.unread.is_empty() {
         (0..run.nodes.len())
-            .map(requests)
-            .filter_map(|requests| {
-                requests
-                    .find_wrong_id()
-                    .or_else(|| requests.find_unflushed())
-                    .or_else(|| requests.find_stop())
-                    .or_else(|| requests.find_gaps())
-            })
+            .filter_map(|node| requests(node).find_silence())
             .collect()
     } else {
         let explain = |unread: &Unread| requests(unread.node).explain_unread(unread);
@@ -185,19 +205,19 @@ impl<'a> Recorded<'a> {
         let (node, begun, ended) = (operation.node?, operation.begun, operation.ended?);
         let overlaps =
             |start: Mark, end: Option<Mark>| start < ended && end.is_none_or(|end| begun < end);
-        if self
-            .unread
-            .iter()
-            .any(|each| each.node == node && overlaps(each.start, each.end))
-        {
+
+        let mut unread = self.unread.iter();
+        if unread.any(|each| each.node == node && overlaps(each.start, each.end)) {
             return Some(Reason::Unread);
         }
+
         let mut outages = self.outages[node].iter();
         match outages.find(|each| overlaps(each.start, each.end)) {
             Some(outage) if outage.is_kill => return Some(Reason::Kill),
             Some(_) => return Some(Reason::Pause),
             None => {}
         }
+
         let period = begun.time..ended.time;
         let delay = time_held_up(&self.stalls, &[node], &period);
         explains_timeout(delay, &period).then_some(Reason::Stall)
@@ -206,21 +226,7 @@ impl<'a> Recorded<'a> {
     /// Says why and when the testbed stopped reading a node.
     pub(super) fn describe_unread(&self, unread: &Unread) -> String {
         let name = &self.nodes[unread.node];
-        let trigger = match (&unread.trigger, self.find_late_reply(unread)) {
-            (Trigger::Malformed { problem, .. }, _) => problem.replace('\n', "; "),
-            (_, Some((request, _))) if self.was_answered_in_time(request) => format!(
-                "replied to {}'s {} again, after its first reply had made that client close",
-                self.name(request.src),
-                request.kind()
-            ),
-            (_, Some((request, reply))) => format!(
-                "replied to {}'s {} {} after the request, when the client had given up",
-                self.name(request.src),
-                request.kind(),
-                duration(reply.sent.time - request.sent.time)
-            ),
-            (_, None) => "replied to a client that had given up".into(),
-        };
+        let trigger = self.describe_trigger(unread);
         let until = unread
             .end
             .map_or(String::new(), |end| format!(" until {}", seconds(end.time)));
@@ -228,6 +234,28 @@ impl<'a> Recorded<'a> {
             "Like Maelstrom, the testbed ignored {name}'s output from {}{until}, because {name} {trigger}",
             seconds(unread.start.time)
         )
+    }
+
+    /// Says what a node did that made the testbed stop reading it.
+    fn describe_trigger(&self, unread: &Unread) -> String {
+        if let Trigger::Malformed { problem, .. } = &unread.trigger {
+            return problem.replace('\n', "; ");
+        }
+        let Some((request, reply)) = self.find_late_reply(unread) else {
+            return "replied to a client that had given up".into();
+        };
+
+        let (client, kind) = (self.name(request.src), request.kind());
+        if self.was_answered_in_time(request) {
+            format!(
+                "replied to {client}'s {kind} again, after its first reply had made that client close"
+            )
+        } else {
+            let delay = duration(reply.sent.time - request.sent.time);
+            format!(
+                "replied to {client}'s {kind} {delay} after the request, when the client had given up"
+            )
+        }
     }
 
     fn was_answered_in_time(&self, request: &Message<'_>) -> bool {
@@ -251,26 +279,25 @@ impl<'a> Recorded<'a> {
 }
 
 impl<'a> Requests<'a> {
+    /// Collects the clients' requests to `node`, and what became of each.
     fn new(run: &'a Recorded<'a>, exchanges: &'a OnceCell<Exchanges<'a>>, node: usize) -> Self {
-        let all = run
-            .operations
-            .iter()
-            .filter(|operation| operation.node == Some(node))
-            .filter_map(|operation| {
-                let (message, reply) = run.find_exchange(operation)?;
-                let is_unanswered = reply.is_none()
-                    && operation.outcome != Completion::Ok
-                    && operation.ended.is_some()
-                    && message.dropped.is_none();
-                Some(Request {
-                    message,
-                    operation,
-                    reply,
-                    is_unanswered,
-                    is_open: is_unanswered && run.find_interference(operation).is_none(),
-                })
-            })
-            .collect();
+        let mut all = Vec::new();
+        for operation in run.operations.iter().filter(|it| it.node == Some(node)) {
+            let Some((message, reply)) = run.find_exchange(operation) else {
+                continue;
+            };
+            let has_given_up = operation.outcome != Completion::Ok && operation.ended.is_some();
+            // A node cannot reply to a request that was dropped on its way.
+            let is_unanswered = has_given_up && reply.is_none() && message.dropped.is_none();
+            all.push(Request {
+                message,
+                operation,
+                reply,
+                is_unanswered,
+                is_unexcused: is_unanswered && run.find_interference(operation).is_none(),
+            });
+        }
+
         Requests {
             run,
             exchanges,
@@ -280,8 +307,9 @@ impl<'a> Requests<'a> {
         }
     }
 
-    fn open(&self) -> impl Iterator<Item = &Request<'a>> {
-        self.all.iter().filter(|each| each.is_open)
+    /// The requests that timed out without the testbed or the machine interfering.
+    fn unexcused(&self) -> impl Iterator<Item = &Request<'a>> {
+        self.all.iter().filter(|each| each.is_unexcused)
     }
 
     /// The messages that the node sent after `at`.
@@ -292,65 +320,74 @@ impl<'a> Requests<'a> {
             .filter(|each| each.src == Party::Node(self.node))
     }
 
-    /// Reports a total silence, with `requests` and `others` as evidence.
+    /// Finds what is wrong with the node's replies. The most specific symptom is tried first, since
+    /// a node with wrong ids or unflushed output also looks like one that does not reply.
+    fn find_silence(&self) -> Option<Silence> {
+        self.find_wrong_id()
+            .or_else(|| self.find_unflushed())
+            .or_else(|| self.find_stop())
+            .or_else(|| self.find_gaps())
+    }
+
+    /// Builds a [total](Silence::is_total) silence that began with the first unexcused timeout. Its
+    /// evidence is a timeline that shows `requests` with their replies, and the `others`.
     fn report(
         &self,
-        (kind, failure): (FindingKind, &'static str),
+        symptom: Symptom,
         conclusion: String,
         requests: &[&Request<'a>],
         others: impl IntoIterator<Item = &'a Message<'a>>,
     ) -> Silence {
+        let messages = &self.run.messages;
+        let index_of =
+            |message: &Message<'_>| messages.partition_point(|each| each.sent < message.sent);
         let mut focus = Focus::on(requests.iter().map(|request| request.operation).collect());
-        let index = |message: &Message<'_>| {
-            self.run
-                .messages
-                .partition_point(|each| each.sent < message.sent)
-        };
-        focus.messages = others.into_iter().map(index).collect();
+        focus.messages = others.into_iter().map(index_of).collect();
+
         let exchanges = self.exchanges.get_or_init(|| Exchanges::new(self.run));
         let explanation = Explanation {
             item: self.name.into(),
             title: format!("requests to {}", self.name),
             nodes: vec![self.node],
-            failure: Some(failure),
-            kind,
-            is_hang: matches!(failure, NO_ANSWER | NO_MORE_ANSWERS),
+            failure: Some(symptom.failure()),
+            kind: symptom.finding_kind(),
+            is_hang: matches!(symptom, Symptom::Stopped | Symptom::Gaps),
             conclusion,
             ..Explanation::around(exchanges, &focus)
         };
+
         Silence {
             is_total: true,
-            since: self.open().next().map(|first| first.message.sent),
+            since: self.unexcused().next().map(|first| first.message.sent),
             explanation,
         }
     }
 
+    /// Explains why the testbed stopped reading the node's output: like Maelstrom, it does so after
+    /// a malformed line, or a reply to a client that has given up.
     fn explain_unread(&self, unread: &Unread) -> Silence {
         let (name, at) = (self.name, unread.start.time);
-        let exchange = self.run.find_late_reply(unread);
+        let (late_request, late_reply) = self.run.find_late_reply(unread).unzip();
+
         // If ids were wrong before, the reply that looked late may just have had a wrong id too.
-        let mut silence = if let Some(mut wrong) = exchange.and_then(|_| self.find_wrong_id()) {
-            wrong.is_total = true;
-            wrong.explanation.conclusion += &format!(
+        let wrong_ids = late_reply.and_then(|_| self.find_wrong_id());
+        let mut silence = if let Some(mut silence) = wrong_ids {
+            silence.is_total = true;
+            silence.explanation.conclusion += &format!(
                 " Like Maelstrom, the testbed ignored {name}'s output from {}, because a reply \
                  carried the id of a request that had timed out.",
                 seconds(at)
             );
-            wrong
+            silence
         } else {
-            let (request, reply) = exchange.unzip();
-            let is_late =
-                |each: &&Request<'_>| request.is_some_and(|late| late.id == each.message.id);
-            let request = self.all.iter().find(is_late);
+            let symptom = Symptom::Ignored(unread.trigger.finding_kind());
             let text = self.run.describe_unread(unread)
                 + ". Later timeouts and losses may just be consequences.";
-            self.report(
-                (unread.trigger.finding_kind(), IGNORED),
-                text,
-                request.as_slice(),
-                reply,
-            )
+            let late_id = late_request.map(|request| request.id);
+            let request = self.all.iter().find(|it| Some(it.message.id) == late_id);
+            self.report(symptom, text, request.as_slice(), late_reply)
         };
+
         let words = format!("the testbed stops reading {name}");
         let stop = Sentence::fault(at, &[self.node], &words);
         silence.explanation.sentences.push(stop);
@@ -371,8 +408,9 @@ impl<'a> Requests<'a> {
         let matches_request = |reply: &Message<'_>| {
             let requests = by_id.get(&(reply.dest, id(reply, "in_reply_to")));
             requests.into_iter().flatten().any(|request| {
-                request.sent < reply.sent
-                    && (reply.kind() == "error" || reply.kind().starts_with(request.kind()))
+                let has_fitting_type =
+                    reply.kind() == "error" || reply.kind().starts_with(request.kind());
+                request.sent < reply.sent && has_fitting_type
             })
         };
 
@@ -391,7 +429,8 @@ impl<'a> Requests<'a> {
             .collect()
     }
 
-    /// Detects replies with the wrong `in_reply_to`.
+    /// Detects replies with the wrong `in_reply_to`: "n0 replied to c1's read with in_reply_to 7,
+    /// but the request had msg_id 2."
     fn find_wrong_id(&self) -> Option<Silence> {
         let wrong = self.find_mismatched_replies();
         let (first, reply) = *wrong.first()?;
@@ -424,91 +463,98 @@ impl<'a> Requests<'a> {
             text += &format!(" {} replies were like this.", wrong.len());
         }
 
-        let failure = (
-            FindingKind::UnusableReply,
-            "were answered with a wrong in_reply_to",
-        );
+        let explains_most_timeouts = wrong.len() * 2 > self.unexcused().count();
         Some(Silence {
-            is_total: wrong.len() * 2 > self.open().count(),
-            ..self.report(failure, text, &[first], Some(reply))
+            is_total: explains_most_timeouts,
+            ..self.report(Symptom::WrongId, text, &[first], Some(reply))
         })
     }
 
-    /// Detects replies that only appeared once the node's stdin was closed.
+    /// Detects replies that only appeared once the node's stdin was closed. Either the node was
+    /// slow, or they sat in its output buffer until it exited.
     fn find_unflushed(&self) -> Option<Silence> {
         let closed = self.run.input_ended?;
-        let late: BTreeSet<_> = self
+        let late_replies: BTreeSet<_> = self
             .sent_after(closed)
             .map(|each| (each.dest, id(each, "in_reply_to")))
             .collect();
-        let is_late =
-            |each: &&Request<'_>| late.contains(&(each.message.src, id(each.message, "msg_id")));
-        let first = self.open().find(is_late)?;
-        let count = plural(self.open().filter(is_late).count(), "request");
-        // Any later output would have flushed the buffer.
-        let was_writing = self.sent_after(first.message.sent).any(|each| {
-            each.sent.time > first.message.sent.time + LONG_DELAY && each.sent < closed
-        });
-        let name = self.name;
+        let late: Vec<&Request<'a>> = self
+            .unexcused()
+            .filter(|each| late_replies.contains(&(each.message.src, id(each.message, "msg_id"))))
+            .collect();
+        let first = *late.first()?;
+
+        // Any output long after the request would have flushed the buffer, so it rules that out.
+        let asked = first.message.sent;
+        let was_writing = self
+            .sent_after(asked)
+            .any(|each| each.sent.time > asked.time + LONG_DELAY && each.sent < closed);
+
+        let (name, count) = (self.name, plural(late.len(), "request"));
+        let symptom = format!("{name} replied to {count} only after its stdin was closed");
         let text = if self.run.busy_nodes.contains(&self.node) {
             format!(
                 "{name} is slow: it was still computing or waiting for a CPU when the run ended, \
                  and only then replied to {count}."
             )
+        } else if was_writing {
+            format!("{symptom}, although it kept sending other messages.")
         } else {
-            let hint = if was_writing {
-                ", although it kept sending other messages".into()
-            } else {
-                format!(
-                    ": {}",
-                    cpu::advise_flushing("flush each line", cpu::is_measurable())
-                )
-            };
-            format!("{name} replied to {count} only after its stdin was closed{hint}.")
+            let advice = cpu::advise_flushing("flush each line", cpu::is_measurable());
+            format!("{symptom}: {advice}.")
         };
-        let failure = (FindingKind::NoReply, "were answered when the input ended");
-        Some(self.report(failure, text, &[first], None))
+        Some(self.report(Symptom::Unflushed, text, &[first], None))
     }
 
-    /// Detects a node that stopped replying for good.
+    /// Detects a node that stopped replying for good: "n0 last answered a request in time at 0.100
+    /// s; the next 2 timed out."
     fn find_stop(&self) -> Option<Silence> {
-        let answered = self.all.iter().filter(|each| each.reply.is_some());
-        let succeeded = answered.max_by_key(|each| each.operation.ended);
-        let last = succeeded.and_then(|each| each.reply);
-        let is_later = |each: &&Request<'a>| Some(each.message.sent) > last.map(|last| last.sent);
-        let later: Vec<&Request<'a>> = self.all.iter().filter(is_later).collect();
-        if later.len() < MIN_UNANSWERED || !later.iter().all(|each| each.is_open) {
+        let last_answered = self
+            .all
+            .iter()
+            .filter(|each| each.reply.is_some())
+            .max_by_key(|each| each.operation.ended);
+        let last_reply = last_answered.and_then(|request| request.reply);
+
+        // The claim only holds if every later request timed out, and none has an excuse.
+        let later: Vec<&Request<'a>> = self
+            .all
+            .iter()
+            .filter(|each| last_reply.is_none_or(|reply| each.message.sent > reply.sent))
+            .collect();
+        if later.len() < MIN_UNANSWERED || !later.iter().all(|each| each.is_unexcused) {
             return None;
         }
-        let (name, count, first) = (self.name, later.len(), later[0]);
-        let since = last.unwrap_or(first.message).sent;
-        let mut text = match last {
+
+        let (name, count) = (self.name, later.len());
+        let first = later[0];
+        let since = last_reply.unwrap_or(first.message).sent;
+        let mut text = match last_reply {
             Some(_) => format!(
                 "{name} last answered a request in time at {}; the next {count} timed out.",
                 seconds(since.time)
             ),
             None => format!("all {count} requests to {name} timed out."),
         };
-        let (activity, last_messages) = self.describe_activity(since);
+
+        // What the node sent and logged afterwards helps to tell a crash from a hang.
+        let (activity, mut others) = self.describe_activity(since);
         text += &activity;
-        let period = [since.time, first.message.sent.time];
+        let period = since.time..=first.message.sent.time;
         text += &self.run.describe_error(self.node, period);
-        let requests: Vec<&Request<'a>> = succeeded.into_iter().chain([first]).collect();
-        let others = last_messages.into_iter().chain(self.last_contact(first));
-        Some(self.report(
-            (FindingKind::NoReply, NO_MORE_ANSWERS),
-            text,
-            &requests,
-            others,
-        ))
+
+        let requests: Vec<&Request<'a>> = last_answered.into_iter().chain([first]).collect();
+        others.extend(self.last_contact(first));
+        Some(self.report(Symptom::Stopped, text, &requests, others))
     }
 
     /// The last message that the node exchanged with a peer or service before this request.
     fn last_contact(&self, request: &Request<'a>) -> Option<&'a Message<'a>> {
         let (node, at) = (Party::Node(self.node), request.message.sent);
         self.run.messages.iter().rfind(|each| {
+            let was_sent = each.src == node && each.sent < at;
             let has_arrived = each.dest == node && each.arrived.is_some_and(|arrived| arrived < at);
-            each.is_between_servers() && (each.src == node && each.sent < at || has_arrived)
+            each.is_between_servers() && (was_sent || has_arrived)
         })
     }
 
@@ -518,14 +564,18 @@ impl<'a> Requests<'a> {
         let Some(last) = self.sent_after(Mark::default()).last() else {
             return Default::default();
         };
-        if last.sent.time > since.time + LONG_DELAY {
+
+        let has_kept_sending = last.sent.time > since.time + LONG_DELAY;
+        if has_kept_sending {
             let kinds = count_kinds(self.sent_after(since));
             let count = plural(kinds.values().sum(), "message");
             let most_common = kinds.into_iter().max_by_key(|(_, count)| *count);
-            let ((kind, _), at) = (most_common.unwrap_or_default(), seconds(since.time));
+            let (kind, _) = most_common.unwrap_or_default();
+            let at = seconds(since.time);
             let text = format!(" After {at} it sent {count}, mostly `{kind}`.");
             return (text, Vec::new());
         }
+
         let next = self
             .run
             .messages
@@ -537,32 +587,30 @@ impl<'a> Requests<'a> {
         (text, [last].into_iter().chain(next).collect())
     }
 
-    /// Detects a node that left many requests of one type unanswered.
+    /// Detects a node that left many requests of one type unanswered: "3 of 10 read requests to n0
+    /// timed out." The type is that of the first unexcused timeout.
     fn find_gaps(&self) -> Option<Silence> {
-        let first = self.open().next()?;
+        let first = self.unexcused().next()?;
         let kind = first.message.kind();
-        let same = self.all.iter().filter(|each| each.message.kind() == kind);
-        let all = same.clone().count();
-        let open = same.clone().filter(|each| each.is_open).count();
-        if open < MIN_UNANSWERED || (open as f64) < all as f64 * MIN_SHARE {
+        let same_kind = || self.all.iter().filter(|each| each.message.kind() == kind);
+        let total = same_kind().count();
+        let timeouts = same_kind().filter(|each| each.is_unexcused).count();
+        if timeouts < MIN_UNANSWERED || (timeouts as f64) < total as f64 * MIN_SHARE {
             return None;
         }
-        let name = self.name;
-        let text = format!("{open} of {all} {kind} requests to {name} timed out.");
-        let replied = |each: &&Request<'a>| each.reply.map(|reply| reply.sent);
-        let succeeded = same
+
+        // For comparison, show the last such request that got a reply before the first timeout.
+        let last_answered = same_kind()
             .filter(|each| each.message.sent < first.message.sent)
             .filter(|each| each.reply.is_some())
-            .max_by_key(replied);
-        let requests: Vec<&Request<'a>> = succeeded.into_iter().chain([first]).collect();
+            .max_by_key(|each| each.reply.map(|reply| reply.sent));
+        let requests: Vec<&Request<'a>> = last_answered.into_iter().chain([first]).collect();
+
+        let name = self.name;
+        let text = format!("{timeouts} of {total} {kind} requests to {name} timed out.");
         Some(Silence {
             is_total: false,
-            ..self.report(
-                (FindingKind::NoReply, NO_ANSWER),
-                text,
-                &requests,
-                self.last_contact(first),
-            )
+            ..self.report(Symptom::Gaps, text, &requests, self.last_contact(first))
         })
     }
 }

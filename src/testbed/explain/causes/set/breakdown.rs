@@ -41,11 +41,14 @@ impl MessageBreakdown {
         if carriers.is_empty() || values.carriers.unexplained > 0 {
             return None;
         }
+
+        // A message is useful if it was the first to bring some value to its receiver.
         let first_deliveries: BTreeSet<usize> = values
             .spreads()
             .flat_map(|spread| spread.arrivals.into_values())
-            .filter_map(|(_, message)| message)
+            .filter_map(|arrival| arrival.message)
             .collect();
+
         let mut breakdown = MessageBreakdown {
             values: values.items.len(),
             flooding_waste: count_flooding_waste(&values),
@@ -69,6 +72,28 @@ impl MessageBreakdown {
             }
         }
         Some(breakdown)
+    }
+
+    /// The number of messages for each purpose, and the words for it.
+    fn list_purposes(&self) -> [(usize, String); 5] {
+        // Only blame the topology if its cycles account for all the redundant messages.
+        let cycles = if self.redundant <= self.flooding_waste * self.values {
+            " (the topology has cycles)"
+        } else {
+            ""
+        };
+
+        let mut others: Vec<(&String, &usize)> = self.others.iter().collect();
+        others.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
+        let kinds = join(others.iter().take(MAX_KINDS).map(|(kind, _)| kind), " and ");
+        let rest: usize = self.others.values().sum();
+        [
+            (self.useful, "delivered it".into()),
+            (self.redundant, format!("were redundant{cycles}")),
+            (self.dropped, "were dropped".into()),
+            (self.replies, "were replies".into()),
+            (rest, format!("carried no value ({kinds})")),
+        ]
     }
 
     /// The `results.json` entry: the summary sentence and the message count for each purpose.
@@ -102,39 +127,30 @@ fn count_flooding_waste(values: &Values<'_>) -> usize {
         let name = Some(run.nodes[*other].as_str());
         neighbours.is_some_and(|all| all.iter().any(|each| each.as_str() == name))
     };
-    let extra = (links.len() + 1).saturating_sub(run.nodes.len());
-    2 * extra * usize::from(links.iter().all(is_edge))
+    if !links.iter().all(is_edge) {
+        return 0;
+    }
+    let extra_edges = (links.len() + 1).saturating_sub(run.nodes.len());
+    2 * extra_edges
 }
 
 impl fmt::Display for MessageBreakdown {
-    /// Describes the cost per value, without a trailing full stop.
+    /// Describes the cost per value, without a trailing full stop: "each value costs 8 messages: 4
+    /// delivered it, 4 were replies".
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let cycles = if self.redundant <= self.flooding_waste * self.values {
-            " (the topology has cycles)"
-        } else {
-            ""
-        };
-        let mut others: Vec<(&String, &usize)> = self.others.iter().collect();
-        others.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
-        let kinds = join(others.iter().take(MAX_KINDS).map(|(kind, _)| kind), " and ");
-        let rest: usize = self.others.values().sum();
-        let parts = [
-            (self.useful, "delivered it".into()),
-            (self.redundant, format!("were redundant{cycles}")),
-            (self.dropped, "were dropped".into()),
-            (self.replies, "were replies".into()),
-            (rest, format!("carried no value ({kinds})")),
-        ];
+        let purposes = self.list_purposes();
+        let counts = purposes.each_ref().map(|(count, _)| *count);
+        let shares = apportion_tenths(counts, self.values);
 
-        let tenths = apportion_tenths(parts.each_ref().map(|(count, _)| *count), self.values);
-        let format = |tenths: usize| (tenths as f64 / 10.0).to_string();
-        let parts: Vec<String> = zip(tenths, parts)
+        let decimal = |tenths: usize| tenths as f64 / 10.0;
+        let parts = zip(shares, purposes)
             .filter(|(tenths, _)| *tenths > 0)
-            .map(|(tenths, (_, what))| format!("{} {what}", format(tenths)))
-            .collect();
-        let total = format(tenths.iter().sum());
-        let messages = if total == "1" { "message" } else { "messages" };
-        let parts = parts.join(", ");
+            .map(|(tenths, (_, purpose))| format!("{} {purpose}", decimal(tenths)));
+        let parts = join(parts, ", ");
+
+        let tenths: usize = shares.iter().sum();
+        let messages = if tenths == 10 { "message" } else { "messages" };
+        let total = decimal(tenths);
         write!(f, "each value costs {total} {messages}: {parts}")
     }
 }

@@ -9,10 +9,12 @@ use std::collections::BTreeSet;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-use super::{Spread, conclude};
+use super::counts::Receipt;
+use super::trace::DropCause;
+use super::{Arrival, Spread, conclude};
 use crate::explain::causes::Explanation;
 use crate::explain::causes::timeline::{Focus, shorten_json};
-use crate::recording::reader::{Message, Party, content};
+use crate::recording::reader::{Message, Party, Unread, content};
 use crate::support::words::{article, list, name_some, seconds, times};
 use crate::workloads::Mark;
 
@@ -29,8 +31,13 @@ enum Progress {
     Unconnected,
 }
 
-/// What happened to the value on its way to one node, and when.
-type Finding = (Progress, Instant, Explanation);
+/// What happened to the value on its way to one node that is missing it.
+struct Lead {
+    progress: Progress,
+    /// When the value got that far.
+    at: Instant,
+    explanation: Explanation,
+}
 
 /// A message's payload, without its type and ids.
 fn payload(message: &Message<'_>) -> String {
@@ -39,60 +46,69 @@ fn payload(message: &Message<'_>) -> String {
 }
 
 impl<'a> Spread<'a> {
-    /// Describes where the value stopped on its way to the nodes that are missing it.
+    /// Describes where the value stopped on its way to the nodes that are missing it. The causes
+    /// that make it pointless to follow the messages are ruled out first.
     pub(super) fn find_cause(&self) -> Explanation {
         let origin = self.name(self.origin);
         let missing = &self.missing[..];
         let names = self.run.names(missing);
         let nodes = [&[self.origin], missing].concat();
-        let stop = |failure, text| conclude(Some(failure), text, &nodes);
+        let fail = |failure, text| conclude(Some(failure), text, &nodes);
 
-        // First rule out the causes that make it pointless to follow the messages.
-        let other = |node: &usize| Some((self.name(*node), self.last_reads[node].other.as_ref()?));
-        if let Some((name, element)) = missing.iter().find_map(other) {
-            let text = format!("{name} returned {element}, but clients sent integers.");
-            return stop("shown in another form", text);
+        // A node may have the value, but return it in another form, such as "6" for 6.
+        for node in missing {
+            if let Some(element) = &self.last_reads[node].other {
+                let name = self.name(*node);
+                let text = format!("{name} returned {element}, but clients sent integers.");
+                return fail("shown in another form", text);
+            }
         }
 
-        let kill = self.run.next_kill(self.origin, self.operation.begun);
-        if missing.contains(&self.origin) && kill.is_none() {
-            let (.., explanation) = self.explain_received(self.origin);
-            return explanation;
+        // The origin needs no message to have the value, so the network is not to blame.
+        let origin_kill = self.run.next_kill(self.origin, self.operation.begun);
+        if missing.contains(&self.origin) && origin_kill.is_none() {
+            return self.explain_received(self.origin).explanation;
         }
 
         // An ignored node's output is missing from the recording.
-        let unread = self.run.unread.iter().find(|unread| {
-            let arrival = self.arrivals.get(&unread.node);
-            arrival.is_some_and(|(at, _)| unread.end.is_none_or(|end| *at < end))
-        });
-        if let Some(unread) = unread {
+        if let Some(unread) = self.find_ignored_holder() {
             let name = self.name(unread.node);
             let at = seconds(unread.start.time);
             let text = format!(
                 "it reached {name}, whose output the testbed stopped reading at {at}. It is \
                  missing from {names}."
             );
-            return stop("reached a node whose output was ignored", text);
+            return fail("reached a node whose output was ignored", text);
         }
 
         if !self.run.has_server_traffic() {
             let text = format!("the nodes sent no messages, so it never left {origin}.");
-            return stop("no messages between nodes", text);
+            return fail("no messages between nodes", text);
         }
+
+        // If values travel in an encoding that we cannot read, "never sent" could be false.
         if !self.values.are_recognised() {
             let next = self.describe_next(self.origin, None, self.operation.begun);
             let text = format!(
                 "it is missing from {names}. Its path is unknown, because the testbed cannot \
                  find the values in these nodes' messages.{next}"
             );
-            return stop("lost for a reason that is not known", text);
+            return fail("lost for a reason that is not known", text);
         }
 
         if let Some(text) = self.describe_all_holders_killed() {
-            return stop("killed with all nodes that had it", text);
+            return fail("killed with all nodes that had it", text);
         }
 
         self.explain_best_lead(&names)
+    }
+
+    /// The first period in which the testbed ignored the output of a node that had the value.
+    fn find_ignored_holder(&self) -> Option<&'a Unread> {
+        self.run.unread.iter().find(|unread| {
+            let arrived = self.arrived_at(unread.node);
+            arrived.is_some_and(|at| unread.end.is_none_or(|end| at < end))
+        })
     }
 
     /// Follows the value towards each node that is missing it, and explains the most informative
@@ -102,8 +118,8 @@ impl<'a> Spread<'a> {
         let mut explanation = missing
             .iter()
             .map(|node| self.follow_to(*node))
-            .min_by_key(|(progress, at, _)| (*progress, *at))
-            .map_or_else(Explanation::default, |(.., explanation)| explanation);
+            .min_by_key(|lead| (lead.progress, lead.at))
+            .map_or_else(Explanation::default, |lead| lead.explanation);
 
         let path = explanation.nodes.first().map(|node| self.find_path(*node));
         explanation.nodes = [&path.unwrap_or_default(), missing].concat();
@@ -115,13 +131,19 @@ impl<'a> Spread<'a> {
 
     /// Describes the last kill, if every node that received the value was killed afterwards.
     fn describe_all_holders_killed(&self) -> Option<String> {
-        if self.missing.len() < self.last_reads.len() {
+        let has_survived = self.missing.len() < self.last_reads.len();
+        if has_survived {
             return None;
         }
-        let kills: Vec<(Instant, usize)> = (0..self.run.nodes.len())
-            .filter_map(|node| Some((node, self.last_receipt(node, &self.mentions)?)))
-            .map(|(node, received)| Some((self.run.next_kill(node, received)?.time, node)))
-            .collect::<Option<_>>()?;
+
+        let mut kills: Vec<(Instant, usize)> = Vec::new();
+        for node in 0..self.run.nodes.len() {
+            if let Some(received) = self.last_receipt(node, &self.mentions) {
+                let kill = self.run.next_kill(node, received)?;
+                kills.push((kill.time, node));
+            }
+        }
+
         let (last, _) = *kills.iter().max()?;
         let killed: Vec<usize> = kills
             .iter()
@@ -155,171 +177,214 @@ impl<'a> Spread<'a> {
     }
 
     /// Traces how far the value got towards one node that is missing it.
-    fn follow_to(&self, node: usize) -> Finding {
+    fn follow_to(&self, node: usize) -> Lead {
         let received = self.last_receipt(node, &self.carriers);
-        let since = match received.map(|received| self.run.next_kill(node, received)) {
-            None => Mark::default(),
-            Some(Some(kill)) => kill,
-            Some(None) => return self.explain_received(node),
-        };
+        let killed = received.and_then(|at| self.run.next_kill(node, at));
+        if received.is_some() && killed.is_none() {
+            return self.explain_received(node);
+        }
+
+        // A kill wipes the node's memory, so after one, only later attempts to send it count.
+        let since = killed.unwrap_or_default();
         let attempts: Vec<&Message<'_>> = self
             .messages_to(node, &self.mentions)
             .filter(|each| each.sent >= since)
             .collect();
-        let name = self.name(node);
-        let link = attempts.last().and_then(|last| last.link());
-        let source = link.map_or(node, |(src, _)| src);
-        let mention = self.find_mention(node, since);
-        let (progress, at, failure, text) = if let Some((at, message)) = mention {
-            let (failure, text) = self.describe_delivery(node, at, Some(message));
-            let count = self.values.describe_returned(node, true);
-            (Progress::Sent, at, failure, text + &count)
-        } else if let [first, ..] = attempts[..] {
-            let text = self.describe_attempts(name, &attempts);
-            let failure = "dropped and not sent again";
-            (Progress::Sent, first.sent, failure, text)
-        } else if let Some(received) = received {
-            // Later copies added nothing, so name the first one that this kill wiped out.
-            let receipts = self.receipts(node, &self.carriers).into_iter();
-            let first = receipts
-                .filter(|at| self.run.next_kill(node, *at) == Some(since))
-                .min();
-            let [at, killed] = [first.unwrap_or(received), since].map(|at| seconds(at.time));
-            let text = format!(
-                "{name} received it at {at} and was killed at {killed}. It was never retransmitted."
-            );
-            (Progress::Received, received, "forgotten in a restart", text)
-        } else {
-            return self.explain_never_sent(node);
+        let last_link = attempts.last().and_then(|last| last.link());
+        let last_sender = last_link.map_or(node, |(src, _)| src);
+        let lead = |progress, at: Mark, failure, text| Lead {
+            progress,
+            at: at.time,
+            explanation: conclude(Some(failure), text, &[last_sender]),
         };
-        (progress, at.time, conclude(Some(failure), text, &[source]))
+
+        // An attempt arrived, but in a field that the node may ignore.
+        if let Some((at, message)) = self.find_mention(node, since) {
+            let (failure, mut text) = self.describe_delivery(node, at, Some(message));
+            text += &self.values.describe_returned(node, Receipt::Mentioned);
+            return lead(Progress::Sent, at, failure, text);
+        }
+
+        // There were attempts, but none arrived.
+        if let Some(first) = attempts.first() {
+            let text = self.describe_attempts(self.name(node), &attempts);
+            let failure = "dropped and not sent again";
+            return lead(Progress::Sent, first.sent, failure, text);
+        }
+
+        // There was no attempt since the kill, or none at all.
+        match received.zip(killed) {
+            Some((received, killed)) => {
+                let text = self.describe_forgotten(node, received, killed);
+                lead(Progress::Received, received, "forgotten in a restart", text)
+            }
+            None => self.explain_never_sent(node),
+        }
+    }
+
+    /// Describes a node that last `received` the value before it was `killed`.
+    fn describe_forgotten(&self, node: usize, received: Mark, killed: Mark) -> String {
+        // Later copies added nothing, so name the first one that this kill wiped out.
+        let first = self
+            .receipts(node, &self.carriers)
+            .into_iter()
+            .filter(|at| self.run.next_kill(node, *at) == Some(killed))
+            .min()
+            .unwrap_or(received);
+
+        let name = self.name(node);
+        let (at, killed) = (seconds(first.time), seconds(killed.time));
+        format!(
+            "{name} received it at {at} and was killed at {killed}. It was never retransmitted."
+        )
     }
 
     /// Describes a delivery of the value (by a client if there is no `message`) and the node's
-    /// reads after it. Also returns the kind of failure.
+    /// reads after it. Returns the kind of failure, and a sentence such as "n0 received it from a
+    /// client at 0.060 s, but never returned it in a read. Its last read returned nothing."
     fn describe_delivery(
         &self,
         node: usize,
         at: Mark,
         message: Option<&Message<'_>>,
     ) -> (&'static str, String) {
-        let source = message.map_or("a client".into(), |message| {
-            let (sender, kind) = (self.run.name(message.src), message.kind());
-            format!("{sender} in {} `{kind}`", article(kind))
-        });
+        // Find the last read with the value, and the next read that should have had it.
+        let reads = || self.values.reads.iter().filter(|read| read.node == node);
+        let last_with = reads().rfind(|read| read.shown.contains(self.item.number));
+        let since = last_with.map_or(at, |read| read.ended.max(at));
+        let first_without = reads().find(|read| read.begun > since);
 
-        // `returned` is the last read with the value, and `stale` the next that should have had it.
-        let reads = self.values.reads.iter().filter(|read| read.node == node);
-        let returned = reads
-            .clone()
-            .rfind(|read| read.shown.contains(self.item.number));
-        let since = returned.map_or(at, |read| read.ended.max(at));
-        let stale = reads.clone().find(|read| read.begun > since);
-
-        let (failure, mut end) = match (returned, stale) {
+        let (failure, mut ending) = match (last_with, first_without) {
             (_, None) => {
                 let last = self.values.name_last_reads(&[node]);
                 ("arrived too late", format!("after its {last} read."))
             }
             (None, Some(_)) => {
-                let last = reads.clone().next_back().map(|read| read.shown.values());
-                let shown = last
-                    .filter(|values| !values.is_empty())
-                    .map_or("nothing".into(), |values| name_some(&values));
-                let end =
+                let shown = match reads().next_back().map(|read| read.shown.values()) {
+                    Some(values) if !values.is_empty() => name_some(&values),
+                    _ => "nothing".into(),
+                };
+                let ending =
                     format!("but never returned it in a read. Its last read returned {shown}.");
-                ("received and not shown", end)
+                ("received and not shown", ending)
             }
-            (Some(returned), Some(stale)) => {
-                let [last, first] = [returned, stale].map(|read| seconds(read.ended.time));
-                let end = format!("and returned it at {last}, but not from {first} on.");
-                ("shown and then gone", end)
+            (Some(with), Some(without)) => {
+                let (last, first) = (seconds(with.ended.time), seconds(without.ended.time));
+                let ending = format!("and returned it at {last}, but not from {first} on.");
+                ("shown and then gone", ending)
             }
         };
 
         // If the node certainly had the value, a later message may have overwritten it.
+        let had_value = last_with.is_some() || message.is_none();
         let traffic = &self.values.value_traffic;
-        if let Some(stale) = stale
-            && (returned.is_some() || message.is_none())
-            && let Some(last) = traffic.newest_delivered(node, since, stale.ended)
+        if had_value
+            && let Some(read) = first_without
+            && let Some(suspect) = traffic.newest_delivered(node, since, read.ended)
         {
-            let src = self.run.name(last.src);
-            let kind = last.kind();
-            let body = payload(last);
-            end += &format!(" Before the first read without it, {src} delivered `{kind}` {body}.");
+            let src = self.run.name(suspect.src);
+            let kind = suspect.kind();
+            let body = payload(suspect);
+            ending +=
+                &format!(" Before the first read without it, {src} delivered `{kind}` {body}.");
         }
 
-        let name = self.name(node);
-        let at = seconds(at.time);
-        let text = format!("{name} received it from {source} at {at}, {end}");
+        let source = message.map_or("a client".into(), |message| {
+            let (sender, kind) = (self.run.name(message.src), message.kind());
+            format!("{sender} in {} `{kind}`", article(kind))
+        });
+        let (name, at) = (self.name(node), seconds(at.time));
+        let text = format!("{name} received it from {source} at {at}, {ending}");
         (failure, text)
     }
 
     /// Explains the case where the node received the value and was not killed afterwards.
-    fn explain_received(&self, node: usize) -> Finding {
-        let (at, message) = self.arrivals[&node];
+    fn explain_received(&self, node: usize) -> Lead {
+        let Arrival { at, message } = self.arrivals[&node];
         let message = message.map(|index| &self.run.messages[index]);
-        let (failure, text) = self.describe_delivery(node, at, message);
-        let count = self.values.describe_returned(node, false);
-        let text = text + &count + &self.run.describe_error(node, [at.time; 2]);
-        let conclusion = conclude(Some(failure), text, &[node]);
-        (Progress::Received, at.time, conclusion)
+        let (failure, mut text) = self.describe_delivery(node, at, message);
+        text += &self.values.describe_returned(node, Receipt::Carried);
+        text += &self.run.describe_error(node, at.time..=at.time);
+        Lead {
+            progress: Progress::Received,
+            at: at.time,
+            explanation: conclude(Some(failure), text, &[node]),
+        }
     }
 
-    /// Explains the case where the value was never sent to this node.
-    fn explain_never_sent(&self, node: usize) -> Finding {
-        let name = self.name(node);
-        let peer = self
-            .arrivals
-            .iter()
-            .filter(|(holder, _)| !self.missing.contains(holder))
-            .filter(|(holder, _)| self.values.links.contains(&(**holder, node)))
-            .min_by_key(|(_, (since, _))| *since);
-        let Some((&peer, &(since, message))) = peer else {
-            let holders = self.run.names(self.arrivals.keys());
+    /// Explains the case where the value was never sent to this node: "n1 received it at 0.320 s in
+    /// {"value":6}, but never sent it to any node."
+    fn explain_never_sent(&self, node: usize) -> Lead {
+        let Some((peer, arrival)) = self.find_first_peer_with_value(node) else {
+            let (holders, name) = (self.run.names(self.arrivals.keys()), self.name(node));
             let text = format!("it only reached {holders}, and was never sent to {name}.");
-            let conclusion = conclude(Some("not passed on"), text, &[self.origin]);
-            return (Progress::Unconnected, self.operation.begun.time, conclusion);
+            return Lead {
+                progress: Progress::Unconnected,
+                at: self.operation.begun.time,
+                explanation: conclude(Some("not passed on"), text, &[self.origin]),
+            };
         };
+
+        // A peer that sent the value to nobody did not skip this node in particular.
         let is_from_peer = |each: &Message<'_>| each.src == Party::Node(peer);
         let was_forwarded = self.messages(&self.mentions).any(is_from_peer);
-        let dest = was_forwarded.then_some(node);
-        let to = dest.map_or("any node", |dest| self.name(dest));
+        let skipped = was_forwarded.then_some(node);
+        let to = skipped.map_or("any node", |node| self.name(node));
+
         // The payload may matter, for example if it has a hop count.
-        let body = message.map_or(String::new(), |index| {
+        let body = arrival.message.map_or(String::new(), |index| {
             format!(" in {}", payload(&self.run.messages[index]))
         });
-        let (source, at) = (self.name(peer), seconds(since.time));
-        let next = self.describe_next(peer, dest, since);
-        let text = format!("{source} received it at {at}{body}, but never sent it to {to}.{next}");
-        let conclusion = conclude(Some("not passed on"), text, &[peer]);
-        (Progress::AtPeer, since.time, conclusion)
+        let (name, at) = (self.name(peer), seconds(arrival.at.time));
+        let next = self.describe_next(peer, skipped, arrival.at);
+        let text = format!("{name} received it at {at}{body}, but never sent it to {to}.{next}");
+        Lead {
+            progress: Progress::AtPeer,
+            at: arrival.at.time,
+            explanation: conclude(Some("not passed on"), text, &[peer]),
+        }
+    }
+
+    /// Of the nodes that send values to `node`, the first to receive this one without losing it.
+    fn find_first_peer_with_value(&self, node: usize) -> Option<(usize, Arrival)> {
+        self.arrivals
+            .iter()
+            .map(|(&holder, &arrival)| (holder, arrival))
+            .filter(|(holder, _)| !self.missing.contains(holder))
+            .filter(|(holder, _)| self.values.links.contains(&(*holder, node)))
+            .min_by_key(|(_, arrival)| arrival.at)
     }
 
     /// Describes what `src` sent to `dest`, or to any node, after `since`. Messages with values
-    /// take precedence.
+    /// take precedence: " n1's next message was `gossip` {"value":7} to n2 at 0.420 s."
     fn describe_next(&self, src: usize, dest: Option<usize>, since: Mark) -> String {
         let name = self.name(src);
         let later = self.values.traffic.sent_after(src, dest, since);
         let with_values = self.values.value_traffic.sent_after(src, dest, since);
         let next = with_values.first().or(later.first());
 
-        let kill = self.run.next_kill(src, since);
-        if let Some(kill) = kill.filter(|kill| next.is_none_or(|next| *kill < next.sent)) {
+        // A node forgets the value when it is killed, so what it sends afterwards shows nothing.
+        if let Some(kill) = self.run.next_kill(src, since)
+            && next.is_none_or(|next| kill < next.sent)
+        {
             return format!(" The testbed killed {name} at {}.", seconds(kill.time));
         }
-        let describe = |message: &Message<'_>| {
-            let (to, at) = (self.run.name(message.dest), seconds(message.sent.time));
-            format!("`{}` {} to {to} at {at}", message.kind(), payload(message))
+        let Some(next) = next else {
+            return self.describe_last_sent(src, dest);
         };
-        if let Some(next) = next {
-            let more = with_values.get(1..).unwrap_or_default();
-            let count = more.len();
-            let rest = more.last().map_or(String::new(), |last| {
-                format!(" It sent {count} more, ending with {}.", describe(last))
-            });
-            return format!(" {name}'s next message was {}.{rest}", describe(next));
+
+        let mut text = format!(" {name}'s next message was {}.", self.describe_sent(next));
+        if let [_, .., last] = with_values {
+            let count = with_values.len() - 1;
+            let last = self.describe_sent(last);
+            text += &format!(" It sent {count} more, ending with {last}.");
         }
+        text
+    }
+
+    /// Describes the last message that `src` sent to `dest`, or to any node; empty if it sent none.
+    /// A missing reply or a logged error may explain why it stopped, so both are mentioned.
+    fn describe_last_sent(&self, src: usize, dest: Option<usize>) -> String {
         let Some(last) = self.values.traffic.sent(src, dest).last() else {
             return String::new();
         };
@@ -330,44 +395,58 @@ impl<'a> Spread<'a> {
         } else {
             ""
         };
-        let error = self.run.describe_error(src, [last.sent.time; 2]);
-        let last = describe(last);
+
+        let at = last.sent.time;
+        let error = self.run.describe_error(src, at..=at);
+        let (name, last) = (self.name(src), self.describe_sent(last));
         format!(" {name}'s last message was {last}{reply}.{error}")
     }
 
-    /// Describes the attempts to send the value to a node, all of which failed.
+    /// A message's type, payload, receiver and time.
+    fn describe_sent(&self, message: &Message<'_>) -> String {
+        let (to, at) = (self.run.name(message.dest), seconds(message.sent.time));
+        format!("`{}` {} to {to} at {at}", message.kind(), payload(message))
+    }
+
+    /// Describes the attempts to send the value to the node `name`. There is at least one, and none
+    /// arrived: "n1 sent it to n2 at 0.320 s, but a partition dropped the message. It was never
+    /// retransmitted, even after the partition healed at 0.500 s."
     fn describe_attempts(&self, name: &str, attempts: &[&Message<'_>]) -> String {
         let last = attempts[attempts.len() - 1];
-        let sources: BTreeSet<Party> = attempts.iter().map(|each| each.src).collect();
-        let names = list(sources.iter().map(|source| self.run.name(*source)));
+        let senders: BTreeSet<Party> = attempts.iter().map(|each| each.src).collect();
+        let senders = list(senders.iter().map(|sender| self.run.name(*sender)));
         let at = seconds(last.sent.time);
-        let Some(drop) = self.find_drop(last) else {
-            return format!("{names} sent it to {name} at {at}; it was in flight at the end.");
+
+        let Some(cause) = self.find_drop(last) else {
+            return format!("{senders} sent it to {name} at {at}; it was in flight at the end.");
         };
-        let (cause, verb) = (drop.subject, drop.verbs[1]);
-        let end = drop.end.map_or(String::new(), |(at, what)| {
-            format!(", even after {what} at {}", seconds(at))
-        });
+        let DropCause { subject, past, .. } = &cause;
+        let even_after = match &cause.end {
+            Some((at, fault_ended)) => format!(", even after {fault_ended} at {}", seconds(*at)),
+            None => String::new(),
+        };
+
         if attempts.len() > 1 {
             let count = times(attempts.len());
-            let rest = if end.is_empty() {
-                ""
-            } else {
-                ", and there were no more retries"
+            let no_retries = match cause.end {
+                Some(_) => ", and there were no more retries",
+                None => "",
             };
             return format!(
-                "{names} sent it to {name} {count}, and none arrived; {cause} {verb} the last \
-                 attempt at {at}{rest}{end}."
+                "{senders} sent it to {name} {count}, and none arrived; {subject} {past} the last \
+                 attempt at {at}{no_retries}{even_after}."
             );
         }
-        let rest = match (self.values.count_never_retried(), last.link()) {
+
+        // Either the nodes never retry, or they do and this sender did something else instead.
+        let context = match (self.values.count_never_retried(), last.link()) {
             (Some(count @ 2..), _) => format!(" None of the {count} dropped messages was retried."),
             (None, Some((src, dest))) => self.describe_next(src, Some(dest), last.sent),
             _ => String::new(),
         };
         format!(
-            "{names} sent it to {name} at {at}, but {cause} {verb} the message. It was never \
-             retransmitted{end}.{rest}"
+            "{senders} sent it to {name} at {at}, but {subject} {past} the message. It was never \
+             retransmitted{even_after}.{context}"
         )
     }
 }

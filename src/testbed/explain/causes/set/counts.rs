@@ -1,17 +1,32 @@
 //! Totals across a run's values, which show whether one loss is the exception or the rule.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::Values;
+use super::{Spread, Values};
 use crate::recording::reader::Message;
 use crate::workloads::Mark;
 
-impl Values<'_> {
-    /// Whether messages of this type carry values.
-    pub(super) fn has_values(&self, message: &Message<'_>) -> bool {
-        self.carriers.kinds.contains(message.kind())
-    }
+/// How a message brought a value to a node.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Receipt {
+    /// In a field that is known to carry values.
+    Carried,
+    /// Only in a field that [mentions](crate::explain::causes::fields::Carriers::mentions) values,
+    /// which the node may ignore.
+    Mentioned,
+}
 
+/// How many values a node received before its final read, and how many of them that read returned.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Tally {
+    received: usize,
+    returned: usize,
+}
+
+/// A tally for each node and each way of receiving values.
+pub(super) type Tallies = BTreeMap<(usize, Receipt), Tally>;
+
+impl Values<'_> {
     /// Whether all values that the nodes returned arrived in recognised messages.
     pub(super) fn are_recognised(&self) -> bool {
         !self.carriers.kinds.is_empty() && self.carriers.unexplained == 0
@@ -20,55 +35,69 @@ impl Values<'_> {
     /// How many value-carrying messages were dropped, or `None` if any was retransmitted.
     pub(super) fn count_never_retried(&self) -> Option<usize> {
         *self.never_retried.get_or_init(|| {
-            let mut all = BTreeSet::new();
+            let mut dropped = BTreeSet::new();
             for item in 0..self.items.len() {
                 let mut dropped_links = Vec::new();
                 for index in &self.carriers.mentions.get(item) {
                     let Message { src, dest, .. } = &self.run.messages[*index];
-                    if dropped_links.contains(&(src, dest)) {
+                    let is_retry = dropped_links.contains(&(src, dest));
+                    if is_retry {
                         return None;
                     }
                     if self.run.messages[*index].dropped.is_some() {
                         dropped_links.push((src, dest));
-                        all.insert(*index);
+                        dropped.insert(*index);
                     }
                 }
             }
-            Some(all.len())
+            Some(dropped.len())
         })
     }
 
-    /// Says how many of the values that a node received are in its final read; empty if all are. If
-    /// `are_mentions` is set, counts values that were only mentioned instead.
-    pub(super) fn describe_returned(&self, node: usize, are_mentions: bool) -> String {
-        let counts = self.returned.get_or_init(|| {
-            let mut counts = vec![[(0, 0); 2]; self.run.nodes.len()];
-            for spread in self.spreads() {
-                for (node, read) in &spread.last_reads {
-                    let received = match spread.arrivals.get(node) {
-                        Some((_, None)) => continue,
-                        Some((at, _)) => Some((*at, 0)),
-                        None => {
-                            let mention = spread.find_mention(*node, Mark::default());
-                            mention.map(|(at, _)| (at, 1))
-                        }
-                    };
-                    if let Some((_, kind)) = received.filter(|(at, _)| *at < read.begun) {
-                        let (shown, all) = &mut counts[*node][kind];
-                        *shown += usize::from(read.shown.contains(spread.item.number));
-                        *all += 1;
-                    }
+    /// Says how many of the values that a node received in this way are in its final read: " Its
+    /// final read has 0 of the 2 values it received only this way."
+    pub(super) fn describe_returned(&self, node: usize, receipt: Receipt) -> String {
+        let tallies = self.tallies.get_or_init(|| self.count_returned());
+        let tally = tallies.get(&(node, receipt)).copied().unwrap_or_default();
+        let Tally { received, returned } = tally;
+        // The count adds nothing if no value is missing, or if there is only one.
+        if returned == received || received == 1 {
+            return String::new();
+        }
+
+        let last = self.name_last_reads(&[node]);
+        let how = match receipt {
+            Receipt::Carried => "",
+            Receipt::Mentioned => " only this way",
+        };
+        format!(" Its {last} read has {returned} of the {received} values it received{how}.")
+    }
+
+    fn count_returned(&self) -> Tallies {
+        let mut tallies = Tallies::new();
+        for spread in self.spreads() {
+            for (&node, read) in &spread.last_reads {
+                if let Some((at, receipt)) = spread.find_receipt(node)
+                    && at < read.begun
+                {
+                    let tally = tallies.entry((node, receipt)).or_default();
+                    tally.received += 1;
+                    tally.returned += usize::from(read.shown.contains(spread.item.number));
                 }
             }
-            counts
-        });
-        let how = if are_mentions { " only this way" } else { "" };
-        match counts[node][usize::from(are_mentions)] {
-            (returned, all) if returned == all || all == 1 => String::new(),
-            (returned, all) => {
-                let last = self.name_last_reads(&[node]);
-                format!(" Its {last} read has {returned} of the {all} values it received{how}.")
-            }
         }
+        tallies
+    }
+}
+
+impl Spread<'_> {
+    /// When and how a message brought the value to `node`. Returns `None` if no message did, or if
+    /// a client was first.
+    fn find_receipt(&self, node: usize) -> Option<(Mark, Receipt)> {
+        if let Some(arrival) = self.arrivals.get(&node) {
+            return arrival.message.map(|_| (arrival.at, Receipt::Carried));
+        }
+        let (at, _) = self.find_mention(node, Mark::default())?;
+        Some((at, Receipt::Mentioned))
     }
 }

@@ -61,44 +61,51 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
         return Err("no message with these values was recognised".into());
     }
 
-    let mut flights = Flights {
-        values: items.len(),
-        start: values.operations[*first].begun.time,
-        arrivals: vec![Vec::new(); run.nodes.len()],
-        ..Flights::default()
-    };
-
-    // A message counts as new if it was the first to bring some value to its receiver.
+    // Note when each node first got each value, and in which message.
+    let mut arrivals = vec![Vec::new(); run.nodes.len()];
     let mut first_deliveries = BTreeSet::new();
-    for item in &items {
-        for (node, (at, message)) in &values.spread(*item).arrivals {
-            flights.arrivals[*node].push(at.time);
-            first_deliveries.extend(*message);
+    for &item in &items {
+        for (node, arrival) in values.spread(item).arrivals {
+            arrivals[node].push(arrival.at.time);
+            first_deliveries.extend(arrival.message);
         }
     }
-    for times in &mut flights.arrivals {
+    for times in &mut arrivals {
         times.sort();
     }
 
-    for index in carriers {
-        let message = &run.messages[index];
-        let Some((src, dest)) = message.link() else {
-            continue;
-        };
-        let (ended, end) = match (&message.arrived, &message.dropped) {
-            (Some(at), _) if first_deliveries.contains(&index) => (at.time, End::New),
-            (Some(at), _) => (at.time, End::Redundant),
-            (None, Some((at, _))) => (at.time, End::Dropped),
-            // It was still in flight when the recording ended.
-            (None, None) => continue,
-        };
-        flights.messages.push(Flight {
-            src,
-            dest,
-            sent: message.sent.time,
-            ended,
-            end,
-        });
-    }
-    Ok(flights)
+    let messages = carriers
+        .into_iter()
+        .filter_map(|index| find_flight(run, index, &first_deliveries))
+        .collect();
+    Ok(Flights {
+        values: items.len(),
+        start: values.operations[*first].begun.time,
+        messages,
+        arrivals,
+    })
+}
+
+/// The flight of message `index`, if it went between nodes and ended before the recording did.
+/// `first_deliveries` are the messages that were the first to bring some value to their receiver.
+fn find_flight(
+    run: &Recorded<'_>,
+    index: usize,
+    first_deliveries: &BTreeSet<usize>,
+) -> Option<Flight> {
+    let message = &run.messages[index];
+    let (src, dest) = message.link()?;
+    let (ended, end) = match (message.arrived, message.dropped) {
+        (Some(at), _) if first_deliveries.contains(&index) => (at.time, End::New),
+        (Some(at), _) => (at.time, End::Redundant),
+        (None, Some((at, _))) => (at.time, End::Dropped),
+        (None, None) => return None,
+    };
+    Some(Flight {
+        src,
+        dest,
+        sent: message.sent.time,
+        ended,
+        end,
+    })
 }

@@ -16,7 +16,7 @@ use hubcast::time::Instant;
 
 use super::Values;
 use crate::recording::reader::{Message, Recorded, content};
-use crate::sim::nodes::stalls::time_held_up;
+use crate::sim::nodes::stalls::{Stall, time_held_up};
 
 /// The longest that a node is assumed to wait for an ack. A later copy is not the stall's doing.
 const MAX_RETRY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -29,14 +29,8 @@ pub fn count_caused_by_stalls(
     round_trip: Duration,
     ignored_since: Option<Instant>,
 ) -> u64 {
-    let origins = find_origins(run);
-    let sent = |index: usize| run.messages[index].sent.time;
-    let mut last_copies = BTreeMap::new();
-    for (&copy, &origin) in &origins {
-        last_copies.insert(origin, sent(copy));
-    }
-
-    // The retransmissions that may yet get a reply, as (link, `msg_id`).
+    let retransmissions = find_retransmissions(run);
+    // The counted retransmissions that may yet get a reply, as (sender, receiver, `msg_id`).
     let mut awaited = BTreeSet::new();
     let mut count = 0;
 
@@ -45,27 +39,69 @@ pub fn count_caused_by_stalls(
             continue;
         };
         let id = |name| message.body.get(name).and_then(Json::as_int);
+
+        // A reply counts if its request did. An `in_reply_to` of 0 stands for none.
         if let Some(request) = id("in_reply_to").filter(|id| *id != 0) {
-            count += u64::from(awaited.remove(&((dest, src), request)));
-            continue;
-        }
-
-        let Some(&origin) = origins.get(&index) else {
-            continue;
-        };
-        let (first, this, last) = (sent(origin), sent(index), last_copies[&origin]);
-        let delay_until = |end| time_held_up(&run.stalls, &[src, dest], &(first..end));
-
-        let (delay, wait) = (delay_until(this), this - first);
-        let is_timely =
-            !delay.is_zero() && (round_trip..=delay + MAX_RETRY_TIMEOUT).contains(&wait);
-        let is_extra = is_timely && last - this <= delay_until(last) + round_trip;
-        if is_extra || ignored_since.is_some_and(|since| since <= this) {
-            count += 1;
-            awaited.extend(id("msg_id").map(|id| ((src, dest), id)));
+            let was_awaited = awaited.remove(&(dest, src, request));
+            count += u64::from(was_awaited);
+        } else if let Some(copy) = retransmissions.get(&index) {
+            let is_node_ignored = ignored_since.is_some_and(|since| since <= copy.sent);
+            if is_node_ignored || copy.is_due_to_stall(&run.stalls, [src, dest], round_trip) {
+                count += 1;
+                awaited.extend(id("msg_id").map(|id| (src, dest, id)));
+            }
         }
     }
     count
+}
+
+/// One of the copies of an earlier message.
+struct Retransmission {
+    sent: Instant,
+    original_sent: Instant,
+    last_copy_sent: Instant,
+}
+
+impl Retransmission {
+    /// Whether this copy might not have been sent without the stalls of the testbed and of the two
+    /// `nodes` that it went between.
+    fn is_due_to_stall(&self, stalls: &[Stall], nodes: [usize; 2], round_trip: Duration) -> bool {
+        let stalled_until = |end| time_held_up(stalls, &nodes, &(self.original_sent..end));
+        let stalled = stalled_until(self.sent);
+        if stalled.is_zero() {
+            return false;
+        }
+
+        // Any sooner, no ack could have arrived anyway. Any later, the stall was long over.
+        let wait = self.sent - self.original_sent;
+        let is_timely = round_trip <= wait && wait <= stalled + MAX_RETRY_TIMEOUT;
+
+        // Stalls only prolong a series of copies by as long as they last, so only the copies near
+        // its end are extra.
+        let until_last_copy = self.last_copy_sent - self.sent;
+        is_timely && until_last_copy <= stalled_until(self.last_copy_sent) + round_trip
+    }
+}
+
+/// The messages that say nothing new on their link, by their indices into the run's.
+fn find_retransmissions(run: &Recorded<'_>) -> BTreeMap<usize, Retransmission> {
+    let origins = find_origins(run);
+    let sent = |index: usize| run.messages[index].sent.time;
+    let mut last_copies = BTreeMap::new();
+    for (&copy, &origin) in &origins {
+        last_copies.insert(origin, copy);
+    }
+
+    let mut retransmissions = BTreeMap::new();
+    for (copy, origin) in origins {
+        let retransmission = Retransmission {
+            sent: sent(copy),
+            original_sent: sent(origin),
+            last_copy_sent: sent(last_copies[&origin]),
+        };
+        retransmissions.insert(copy, retransmission);
+    }
+    retransmissions
 }
 
 /// For each message that says nothing new on its link, the message that it repeats. Both are
@@ -119,7 +155,6 @@ fn fingerprint(message: &Message<'_>) -> u64 {
 mod tests {
     use super::*;
     use crate::explain::causes::tests::files;
-    use crate::sim::nodes::stalls::Stall;
 
     const ROUND_TRIP: Duration = Duration::from_millis(200);
 

@@ -1,5 +1,6 @@
 //! Searches and shortens the bodies of messages in an unknown protocol.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use hubcast::gossip::WAITED_IF_LATE;
@@ -13,6 +14,12 @@ const MAX_VALUE: usize = 56;
 
 /// The maximum combined length of a message's fields, in characters.
 const MAX_FIELDS: usize = 160;
+
+/// How many levels of a long value are shown, if they fit.
+const MAX_DEPTH: usize = 3;
+
+/// How many members of a long object are shown, if none is in focus.
+const MAX_MEMBERS: usize = 5;
 
 /// The numbers in a string, ignoring node names such as `n1`.
 fn numbers(text: &str) -> impl Iterator<Item = &str> {
@@ -77,13 +84,15 @@ pub fn clip(text: &str) -> String {
 
 /// Shortens a long value, omitting only whole elements, so that its brackets still match.
 pub fn shorten_json(value: &Json<'_>, focus: &Focus<'_>) -> String {
-    let mut versions = (0..4).rev().map(|depth| shorten(value, focus, depth));
-    versions
+    (0..=MAX_DEPTH)
+        .rev()
+        .map(|depth| shorten(value, focus, depth))
         .find(|text| text.len() <= MAX_FIELDS)
         .unwrap_or("...".into())
 }
 
-/// Keeps the parts in focus and the first and last array elements, down to `depth` levels.
+/// Formats a value. If it is long, this keeps the parts in focus and a few others, down to `depth`
+/// levels.
 fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
     let text = value.to_string();
     if text.chars().count() <= MAX_VALUE {
@@ -94,26 +103,32 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>, depth: usize) -> String {
         Json::Array(_) if depth == 0 => "[...]".into(),
         Json::Object(_) if depth == 0 => "{...}".into(),
         Json::Array(elements) => shorten_array(elements, focus, depth),
-        Json::Object(members) => {
-            let count = members.len();
-            let mut kept: BTreeSet<usize> = (0..count)
-                .filter(|&at| focus.keys.iter().any(|key| *key == members[at].0))
-                .collect();
-            if kept.is_empty() {
-                kept.extend(0..5);
-            }
-
-            let parts = join(count, kept, |at| {
-                let (name, value) = &members[at];
-                format!("\"{name}\":{}", shorten(value, focus, depth - 1))
-            });
-            format!("{{{parts}}}")
-        }
+        Json::Object(members) => shorten_object(members, focus, depth),
         _ => clip(&text),
     }
 }
 
-/// Keeps two elements at each end, and up to three that mention a value in focus.
+/// Keeps the members that are named after a key in focus, or else the first few.
+fn shorten_object(members: &[(Cow<'_, str>, Json<'_>)], focus: &Focus<'_>, depth: usize) -> String {
+    let mut kept = BTreeSet::new();
+    for (at, (name, _)) in members.iter().enumerate() {
+        if focus.keys.iter().any(|key| key == name) {
+            kept.insert(at);
+        }
+    }
+    if kept.is_empty() {
+        kept.extend(0..MAX_MEMBERS);
+    }
+
+    let parts = join(members.len(), kept, |at| {
+        let (name, value) = &members[at];
+        format!("\"{name}\":{}", shorten(value, focus, depth - 1))
+    });
+    format!("{{{parts}}}")
+}
+
+/// Keeps two elements at each end, and up to three that mention a value in focus:
+/// `[0,1,...,42,...,4998,4999](5000 items)`.
 fn shorten_array(elements: &[Json<'_>], focus: &Focus<'_>, depth: usize) -> String {
     let count = elements.len();
     let kept: BTreeSet<usize> = (0..count)

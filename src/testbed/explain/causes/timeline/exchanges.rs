@@ -32,31 +32,34 @@ impl<'a> Exchanges<'a> {
     /// Pairs the messages in one pass, without loading their bodies.
     pub fn new(run: &'a Recorded<'a>) -> Exchanges<'a> {
         let mut partners = vec![None; run.messages.len()];
-        let mut open = BTreeMap::new();
-        // A service also replies to a call without an ID, as soon as that arrives.
-        let mut calls_by_arrival = BTreeMap::new();
+        // Only a request's first reply counts.
+        let mut pair = |request: usize, reply: usize| {
+            if partners[request].is_none() {
+                partners[request] = Some(reply as u32);
+                partners[reply] = Some(request as u32);
+            }
+        };
 
+        // The requests that await a reply, by (sender, receiver, `msg_id`).
+        let mut open = BTreeMap::new();
+        // The service calls without an ID, by (sender, receiver, time of arrival).
+        let mut calls_without_id = BTreeMap::new();
         for (index, message) in run.messages.iter().enumerate() {
             let (src, dest) = (message.src, message.dest);
-            let request = if let Some(id) = message.body.get("in_reply_to") {
-                open.remove(&(dest, src, id.to_string()))
+            if let Some(id) = message.body.get("in_reply_to") {
+                if let Some(request) = open.remove(&(dest, src, id.to_string())) {
+                    pair(request, index);
+                }
             } else if let Some(id) = message.body.get("msg_id") {
                 open.insert((src, dest, id.to_string()), index);
-                None
             } else if let Party::Service(_) = src {
-                let arrived = (dest, src, None)..(dest, src, Some(message.sent));
-                let last = calls_by_arrival.range(arrived).next_back();
-                last.map(|(_, call)| *call)
-            } else {
-                if matches!(dest, Party::Service(_)) && message.arrived.is_some() {
-                    calls_by_arrival.insert((src, dest, message.arrived), index);
+                // A service replies as soon as a call arrives, so this is for the last to arrive.
+                let arrived_earlier = (dest, src, None)..(dest, src, Some(message.sent));
+                if let Some((_, &call)) = calls_without_id.range(arrived_earlier).next_back() {
+                    pair(call, index);
                 }
-                None
-            };
-
-            if let Some(request) = request.filter(|request| partners[*request].is_none()) {
-                partners[index] = Some(request as u32);
-                partners[request] = Some(index as u32);
+            } else if matches!(dest, Party::Service(_)) && message.arrived.is_some() {
+                calls_without_id.insert((src, dest, message.arrived), index);
             }
         }
 
@@ -126,23 +129,28 @@ impl<'a> Exchanges<'a> {
         else {
             return Vec::new();
         };
-        let gave_up = operation.ended.map_or(messages.len(), |ended| {
-            self.between(ended.time, ended.time).end
-        });
-        let mut end = reply.unwrap_or(gave_up);
-        if let Some(reply) = reply.filter(|_| !grace.is_zero()) {
-            // Whatever follows the node's next client request belongs to that request.
-            let at = messages[reply].sent.time;
-            let limit = self.between(at, at + grace).end;
-            let is_next = |message: &Message<'_>| {
-                message.dest == Party::Node(node) && !message.is_between_servers()
-            };
-            let next = (reply..limit).find(|&index| is_next(&messages[index]));
-            end = next.unwrap_or(limit);
-        }
+        let end = match (reply, operation.ended) {
+            (Some(reply), _) if grace.is_zero() => reply,
+            (Some(reply), _) => self.find_end_of_grace(node, reply, grace),
+            (None, Some(gave_up)) => self.between(gave_up.time, gave_up.time).end,
+            (None, None) => messages.len(),
+        };
         (request..end)
             .filter(|&index| self.is_call_from(index, node))
             .collect()
+    }
+
+    /// The first message after the `grace` period that follows a node's `reply`. The node's next
+    /// client request ends the period early, since whatever follows belongs to that request.
+    fn find_end_of_grace(&self, node: usize, reply: usize, grace: Duration) -> usize {
+        let messages = &self.run.messages;
+        let at = messages[reply].sent.time;
+        let limit = self.between(at, at + grace).end;
+        let is_request = |message: &Message<'_>| {
+            message.dest == Party::Node(node) && !message.is_between_servers()
+        };
+        let next_request = (reply..limit).find(|&index| is_request(&messages[index]));
+        next_request.unwrap_or(limit)
     }
 
     /// Whether this is a call (not a reply) from `node` to a peer or service.
@@ -165,39 +173,53 @@ impl<'a> Exchanges<'a> {
 
     /// Sentences with whole-run totals: messages sent by nodes, and calls rejected by services.
     pub fn totals(&self) -> &[String] {
-        self.totals.get_or_init(|| self.count())
+        self.totals.get_or_init(|| self.describe_totals())
     }
 
-    fn count(&self) -> Vec<String> {
-        // The receiver is a service, or `None` for any node.
-        let mut sent: BTreeMap<Option<usize>, BTreeMap<&str, usize>> = BTreeMap::new();
-        let mut rejected: BTreeMap<(usize, &str), (usize, BTreeSet<i64>)> = BTreeMap::new();
+    /// Writes the [totals](Self::totals), such as:
+    ///
+    /// ```text
+    /// In the whole run, the nodes sent 30 cas messages to seq-kv.
+    /// seq-kv rejected 30 of 30 cas calls (error 22).
+    /// ```
+    fn describe_totals(&self) -> Vec<String> {
+        // Count the nodes' messages by receiver and type, and the errors by service and type.
+        let mut sent: BTreeMap<Receiver, BTreeMap<&str, usize>> = BTreeMap::new();
+        let mut rejected: BTreeMap<(usize, &str), Rejections> = BTreeMap::new();
         for (index, message) in self.run.messages.iter().enumerate() {
-            let service = match (message.src, message.dest) {
-                (Party::Node(_), Party::Service(service)) => Some(service),
-                (Party::Node(_), Party::Node(_)) => None,
+            let receiver = match (message.src, message.dest) {
+                (Party::Node(_), Party::Node(_)) => Receiver::AnyNode,
+                (Party::Node(_), Party::Service(service)) => Receiver::Service(service),
                 _ => continue,
             };
-            let kinds = sent.entry(service).or_default();
+            let kinds = sent.entry(receiver).or_default();
             *kinds.entry(message.kind()).or_default() += 1;
-            if let Some((service, error)) = service.zip(self.error(index)) {
-                let (count, codes) = rejected.entry((service, message.kind())).or_default();
-                *count += 1;
-                codes.extend(error.body.load().get("code").and_then(Json::as_int));
+
+            if let Receiver::Service(service) = receiver
+                && let Some(error) = self.error(index)
+            {
+                let code = error.body.load().get("code").and_then(Json::as_int);
+                let rejections = rejected.entry((service, message.kind())).or_default();
+                rejections.count += 1;
+                rejections.codes.extend(code);
             }
         }
+
         if sent.is_empty() {
+            // That is only remarkable if there are several nodes.
             let fact = "The nodes sent no messages to each other or to a service.";
             return Vec::from_iter((self.run.nodes.len() > 1).then(|| fact.into()));
         }
-        let traffic = sent.iter().map(|(service, kinds)| {
-            let receiver = service.map_or("each other", |service| NAMES[service]);
-            format!("{} to {receiver}", list_kinds(kinds))
-        });
+
+        let traffic = sent
+            .iter()
+            .map(|(receiver, kinds)| format!("{} to {}", list_kinds(kinds), receiver.name()));
         let traffic = join(traffic, "; ");
         let mut totals = vec![format!("In the whole run, the nodes sent {traffic}.")];
-        for ((service, kind), (count, codes)) in rejected.into_iter().take(MAX_KINDS) {
-            let calls = plural(sent[&Some(service)][kind], &format!("{} call", clip(kind)));
+
+        for ((service, kind), Rejections { count, codes }) in rejected.into_iter().take(MAX_KINDS) {
+            let calls = sent[&Receiver::Service(service)][kind];
+            let calls = plural(calls, &format!("{} call", clip(kind)));
             let (service, codes) = (NAMES[service], list(codes));
             totals.push(format!(
                 "{service} rejected {count} of {calls} (error {codes})."
@@ -205,6 +227,31 @@ impl<'a> Exchanges<'a> {
         }
         totals
     }
+}
+
+/// Where a node's message went, as far as the totals distinguish.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Receiver {
+    AnyNode,
+    /// The service with this index in [`NAMES`].
+    Service(usize),
+}
+
+impl Receiver {
+    /// The end of "the nodes sent 3 messages to ...".
+    fn name(self) -> &'static str {
+        match self {
+            Receiver::AnyNode => "each other",
+            Receiver::Service(service) => NAMES[service],
+        }
+    }
+}
+
+/// The errors with which a service replied to one type of call.
+#[derive(Default)]
+struct Rejections {
+    count: usize,
+    codes: BTreeSet<i64>,
 }
 
 /// The number of messages of each type.

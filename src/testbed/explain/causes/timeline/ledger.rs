@@ -10,7 +10,7 @@ use hubcast::workload::Name;
 
 use super::Exchanges;
 use super::body::clip;
-use crate::recording::reader::{Operation, Party, Recorded};
+use crate::recording::reader::{Message, Operation, Party, Recorded};
 use crate::sim::world::services::NAMES;
 use crate::support::words::seconds;
 use crate::workloads::Mark;
@@ -18,8 +18,14 @@ use crate::workloads::Mark;
 /// How far back to search, in operations or in a node's reads of one key.
 const MAX_SEARCHED: usize = 64;
 
-/// Identifies a stored value by service index and JSON key.
-pub type Key = (usize, String);
+/// Identifies a stored value.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Key {
+    /// The service's index in [`NAMES`].
+    service: usize,
+    /// The key, as JSON text.
+    pub(super) name: String,
+}
 
 /// An annotation on a message, and the earlier write that it refers to.
 #[derive(Debug)]
@@ -64,7 +70,8 @@ pub fn key_of(run: &Recorded<'_>, index: usize) -> Option<Key> {
     let Party::Service(service) = message.dest else {
         return None;
     };
-    Some((service, message.body.load().get("key")?.to_string()))
+    let name = message.body.load().get("key")?.to_string();
+    Some(Key { service, name })
 }
 
 /// A field's JSON text, or `null` if it is absent.
@@ -73,21 +80,22 @@ fn field(body: &Json<'_>, name: &str) -> String {
 }
 
 impl Ledger {
-    /// Replays the services' replies in the order they were sent.
+    /// Replays the services' replies in the order they were sent, and annotates stale replies and
+    /// suspicious writes.
     pub fn new(exchanges: &Exchanges<'_>) -> Ledger {
         let run = exchanges.run;
         let is_grow_only = is_grow_only(run);
         let mut ledger = Ledger::default();
         let mut registers: BTreeMap<Key, Register> = BTreeMap::new();
+
         for (index, reply) in run.messages.iter().enumerate() {
             let (Party::Service(service), Some(call)) = (reply.src, exchanges.request(index))
             else {
                 continue;
             };
-
-            let node = reply.dest;
-            let body = run.messages[call].body.load();
-            let key = (service, field(&body, "key"));
+            let request = run.messages[call].body.load();
+            let name = field(&request, "key");
+            let key = Key { service, name };
             ledger.calls.entry(key.clone()).or_default().push(call);
 
             // `lww-kv` has no single latest value.
@@ -96,48 +104,27 @@ impl Ledger {
             }
             let register = registers.entry(key).or_default();
             if reply.is_stale
-                && let Some(latest) = &register.latest
+                && let Some(note) = register.describe_staleness(exchanges)
             {
-                let since = seconds(run.messages[latest.first_reply].sent.time);
-                let text = format!("stale: {} since {since}", clip(&latest.value));
-                let write = exchanges.request(latest.first_reply);
-                ledger.stale.insert(index, Note { text, write });
+                ledger.stale.insert(index, note);
             }
 
-            // Only a successful write to the current state gets past this, with its value.
-            let value = match reply.kind() {
-                // An error means that the key has no value yet.
-                _ if run.messages[call].kind() == "read" => {
-                    let reads = register.read.entry(node).or_default();
-                    reads.drain(..reads.len().saturating_sub(MAX_SEARCHED));
-                    reads.push((field(&reply.body.load(), "value"), reply.arrived));
-                    continue;
+            // A request that is served from an old state changes nothing.
+            let is_current = !reply.is_stale;
+            if run.messages[call].kind() == "read" {
+                register.record_read(reply);
+            } else if is_current && reply.kind() == "cas_ok" {
+                // A `cas` names the value that it replaces, so it never overwrites one blindly.
+                register.record_write(field(&request, "to"), reply.dest, call, index);
+            } else if is_current && reply.kind() == "write_ok" {
+                let value = field(&request, "value");
+                let mut note = register.describe_overwrite(exchanges, call, &value);
+                if note.is_none() && is_grow_only {
+                    note = register.describe_decrease(exchanges, call, &value);
                 }
-                _ if reply.is_stale => continue,
-                "cas_ok" => field(&body, "to"),
-                "write_ok" => {
-                    let value = field(&body, "value");
-                    let note = register.describe_overwrite(exchanges, call, &value);
-                    let note = note.or_else(|| {
-                        let decrease = register.describe_decrease(exchanges, call, &value);
-                        decrease.filter(|_| is_grow_only)
-                    });
-                    ledger.overwrites.extend(note.map(|note| (call, note)));
-                    value
-                }
-                _ => continue,
-            };
-
-            // Writing the same value again changes neither who stored it nor since when.
-            let same = register.latest.take().filter(|old| old.value == value);
-            if same.is_none() {
-                register.written.insert(node, value.clone());
+                ledger.overwrites.extend(note.map(|note| (call, note)));
+                register.record_write(value, reply.dest, call, index);
             }
-            register.latest = Some(Stored {
-                value,
-                last_write: call,
-                first_reply: same.map_or(index, |old| old.first_reply),
-            });
         }
         ledger
     }
@@ -148,7 +135,44 @@ impl Ledger {
 }
 
 impl Register {
-    /// Describes the value that `call` overwrites with `new`, unless that is harmless.
+    /// Remembers what a node read. An error means that the key has no value yet, and counts as
+    /// `null`.
+    fn record_read(&mut self, reply: &Message<'_>) {
+        let reads = self.read.entry(reply.dest).or_default();
+        reads.drain(..reads.len().saturating_sub(MAX_SEARCHED));
+        reads.push((field(&reply.body.load(), "value"), reply.arrived));
+    }
+
+    /// Stores the `value` that `node` wrote with this `call`, which got this `reply`.
+    fn record_write(&mut self, value: String, node: Party, call: usize, reply: usize) {
+        // Writing the same value again changes neither who stored it nor since when.
+        if let Some(latest) = &mut self.latest
+            && latest.value == value
+        {
+            latest.last_write = call;
+            return;
+        }
+
+        self.written.insert(node, value.clone());
+        self.latest = Some(Stored {
+            value,
+            last_write: call,
+            first_reply: reply,
+        });
+    }
+
+    /// The note for a stale reply, which names the current value: "stale: 7 since 0.201 s".
+    fn describe_staleness(&self, exchanges: &Exchanges<'_>) -> Option<Note> {
+        let latest = self.latest.as_ref()?;
+        let since = seconds(exchanges.run.messages[latest.first_reply].sent.time);
+        Some(Note {
+            text: format!("stale: {} since {since}", clip(&latest.value)),
+            write: exchanges.request(latest.first_reply),
+        })
+    }
+
+    /// Looks for a lost update: `call` writes `new` over a value that it did not take into account.
+    /// Returns a note such as "replaces 7, which n1 had not read", or `None` for a harmless write.
     fn describe_overwrite(
         &self,
         exchanges: &Exchanges<'_>,
@@ -157,34 +181,39 @@ impl Register {
     ) -> Option<Note> {
         let run = exchanges.run;
         let latest = self.latest.as_ref()?;
-        let (old, earlier) = (&latest.value, latest.last_write);
-        let (first, second) = (&run.messages[earlier], &run.messages[call]);
-        let reads = self.read.get(&second.src).map_or(&[][..], Vec::as_slice);
-        let has_read = reads
-            .iter()
-            .any(|(value, arrived)| value == old && arrived.is_some_and(|at| at < second.sent));
+        let old = &latest.value;
+        let write = &run.messages[call];
+        let writer = write.src;
 
+        let reads = self.read.get(&writer).map_or(&[][..], Vec::as_slice);
+        let has_read_old = reads
+            .iter()
+            .any(|(value, arrived)| value == old && arrived.is_some_and(|at| at < write.sent));
         // Writing the same value loses an update only if both writers derived it from a read, as
         // when two nodes read 5 and write 6.
         let is_mere_copy = new == old && reads.is_empty();
-        if has_read || is_mere_copy {
+        if has_read_old || is_mere_copy {
             return None;
         }
 
-        let (shown, name) = (clip(old), run.name(second.src));
-        if self.written.get(&second.src) != Some(old) {
+        let (shown, name) = (clip(old), run.name(writer));
+        let has_written_old = self.written.get(&writer) == Some(old);
+        if !has_written_old {
             return Some(Note {
                 text: format!("replaces {shown}, which {name} had not read"),
                 write: exchanges.request(latest.first_reply),
             });
         }
 
-        let has_raced_itself = first.src == second.src
+        // A node knows what it wrote. It can still lose an update if it reads and then writes for
+        // two clients at once.
+        let previous = &run.messages[latest.last_write];
+        let has_raced_itself = previous.src == writer
             && !reads.is_empty()
-            && were_concurrent(run, second.src, [first.sent, second.sent]);
+            && were_concurrent(run, writer, [previous.sent, write.sent]);
         has_raced_itself.then(|| Note {
             text: format!("replaces {shown}, written for a concurrent request"),
-            write: Some(earlier),
+            write: Some(latest.last_write),
         })
     }
 

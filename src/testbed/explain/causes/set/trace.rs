@@ -1,0 +1,359 @@
+//! Writes a value's trace: one sentence for each event, and a conclusion.
+//!
+//! ```text
+//!    clock   n0   n1   n2    value 6
+//!   0.300 s  @    |    |     c0 sends it to n0; acknowledged immediately
+//!   0.320 s  |--->*    |     n1 receives it from n0
+//!   0.340 s  |    |---x|     a partition drops n1's message to n2
+//!   0.500 s  |    |    |     the partition heals
+//!   0.900 s  |    |    @     missing from the final read of n2
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use hubcast::time::Instant;
+
+use super::{Spread, conclude};
+use crate::explain::causes::Explanation;
+use crate::explain::causes::diagram::{DROPPED, FAULT, Sentence};
+use crate::recording::reader::{Completion, Message, Party};
+use crate::sim::world::network::DropReason;
+use crate::support::words::{article, duration, join, plural, seconds};
+use crate::workloads::Mark;
+
+/// Events within this window are merged into one sentence.
+const MERGE_WINDOW: Duration = Duration::from_millis(5);
+
+/// The shortest forwarding delay worth mentioning.
+const MIN_HOLD: Duration = Duration::from_millis(20);
+
+/// The end of a message's trip between two nodes. Hops are ordered by sender, then by time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Hop {
+    src: usize,
+    /// When the message arrived or was dropped.
+    at: Mark,
+    dest: usize,
+    /// The message's index in the run.
+    message: usize,
+}
+
+/// Why a message did not arrive, as parts of a sentence.
+pub(super) struct DropCause {
+    /// The network, a partition or a node.
+    pub subject: String,
+    /// What the subject does to the message, such as "drops".
+    present: &'static str,
+    /// The same in the past tense.
+    pub past: &'static str,
+    /// When the fault ended, and a clause that says so.
+    pub end: Option<(Instant, String)>,
+}
+
+impl Spread<'_> {
+    /// Describes everything that happened to the value. The sentences are not sorted by time.
+    pub(super) fn describe_events(&self) -> Vec<Sentence> {
+        let mut sentences = vec![self.describe_request()];
+
+        let first_deliveries = self.arrivals.values().filter_map(|each| each.message);
+        let describe_wait = |message| self.describe_wait(message);
+        sentences.extend(self.describe_deliveries(first_deliveries, describe_wait));
+        if self.missing.is_empty() {
+            sentences.extend(self.describe_deliveries(self.redeliveries(), |_| " again".into()));
+        }
+
+        sentences.extend(self.describe_drops());
+        sentences.extend(self.describe_heal());
+        sentences.extend(self.describe_last_delivery());
+        sentences.extend(self.describe_last_reads());
+        sentences
+    }
+
+    fn describe_request(&self) -> Sentence {
+        let (client, origin) = (self.operation.src, self.name(self.origin));
+        let status = match (self.operation.outcome, self.operation.duration()) {
+            (Completion::Ok, Some(Duration::ZERO)) => "acknowledged immediately".into(),
+            (Completion::Ok, Some(time)) => format!("acknowledged after {}", duration(time)),
+            (Completion::Failed, _) => "rejected".into(),
+            _ => "never acknowledged".into(),
+        };
+        let words = format!("c{client} sends it to {origin}; {status}");
+        Sentence::at_nodes(self.operation.begun.time, &[self.origin], '@', words)
+    }
+
+    /// The messages that restored the value to nodes killed after receiving it.
+    fn redeliveries(&self) -> impl Iterator<Item = usize> {
+        self.arrivals.iter().filter_map(|(&node, arrival)| {
+            let killed = self.run.next_kill(node, arrival.at)?;
+            self.find_next_delivery(node, killed)
+        })
+    }
+
+    /// The first message that delivered the value to `node` after `since`.
+    fn find_next_delivery(&self, node: usize, since: Mark) -> Option<usize> {
+        let later = self.carriers.iter().filter_map(|&index| {
+            let (dest, at) = self.run.messages[index].delivery()?;
+            (dest == node && at > since).then_some((at, index))
+        });
+        let (_, first) = later.min()?;
+        Some(first)
+    }
+
+    /// The hop of the run's `message`, if it went from one node to another and arrived.
+    fn find_delivered_hop(&self, message: usize) -> Option<Hop> {
+        let (src, dest) = self.run.messages[message].link()?;
+        Some(Hop {
+            src,
+            at: self.run.messages[message].arrived?,
+            dest,
+            message,
+        })
+    }
+
+    /// Describes the delivery of these messages, each followed by its `remark`. Nodes that got the
+    /// value from the same sender at the same time share a sentence: "n1 and n2 receive it from
+    /// n0".
+    fn describe_deliveries(
+        &self,
+        messages: impl Iterator<Item = usize>,
+        remark: impl Fn(usize) -> String,
+    ) -> Vec<Sentence> {
+        let mut hops: Vec<Hop> = messages
+            .filter_map(|index| self.find_delivered_hop(index))
+            .collect();
+        hops.sort();
+
+        let share_sentence = |hop: &Hop, next: &Hop| {
+            hop.src == next.src && next.at.time - hop.at.time <= MERGE_WINDOW
+        };
+        let mut sentences = Vec::new();
+        for group in hops.chunk_by(share_sentence) {
+            let first = group[0];
+            let mut receivers: Vec<usize> = group.iter().map(|hop| hop.dest).collect();
+            receivers.sort_unstable();
+
+            let receive = self.run.subject(&receivers, ["receives", "receive"]);
+            let sender = self.name(first.src);
+            let words = format!("{receive} it from {sender}{}", remark(first.message));
+            let sentence = Sentence::at_nodes(first.at.time, &receivers, '*', words);
+            sentences.push(sentence.with_message(first.src, first.message));
+        }
+        sentences
+    }
+
+    /// Says why a message did not deliver the value sooner; empty if there was no delay.
+    fn describe_wait(&self, message: usize) -> String {
+        let message = &self.run.messages[message];
+        let earlier_attempts = self
+            .messages(&self.carriers)
+            .filter(|each| (each.src, each.dest) == (message.src, message.dest))
+            .filter(|each| each.sent < message.sent)
+            .count();
+        if earlier_attempts > 0 {
+            return format!(" (attempt {})", earlier_attempts + 1);
+        }
+
+        let reached_sender = message.link().and_then(|(src, _)| self.arrived_at(src));
+        let held = reached_sender.map_or(Duration::ZERO, |at| message.sent.time - at.time);
+        if held < MIN_HOLD {
+            String::new()
+        } else {
+            format!(" (held for {})", duration(held))
+        }
+    }
+
+    /// Describes the dropped messages to nodes that lacked the value, with one sentence per reason.
+    fn describe_drops(&self) -> Vec<Sentence> {
+        let mut by_reason: BTreeMap<String, Vec<Hop>> = BTreeMap::new();
+        for &index in &self.mentions {
+            let message = &self.run.messages[index];
+            let (Some((src, dest)), Some((at, _))) = (message.link(), message.dropped) else {
+                continue;
+            };
+
+            // A drop did no harm if the receiver had the value before the message was sent.
+            let was_needed = self.arrived_at(dest).is_none_or(|at| at > message.sent);
+            if was_needed && let Some(cause) = self.find_drop(message) {
+                let reason = format!("{} {}", cause.subject, cause.present);
+                by_reason.entry(reason).or_default().push(Hop {
+                    src,
+                    at,
+                    dest,
+                    message: index,
+                });
+            }
+        }
+
+        by_reason
+            .iter()
+            .map(|(reason, hops)| self.summarize_drops(reason, hops))
+            .collect()
+    }
+
+    /// One sentence for `hops` that share a `reason`, such as "a partition drops". It reads "a
+    /// partition drops n1's message to n2", or "until 0.500 s, a partition drops 3 messages from n1
+    /// to n2".
+    fn summarize_drops(&self, reason: &str, hops: &[Hop]) -> Sentence {
+        let first = hops[0];
+        let until = match hops.iter().map(|hop| hop.at.time).max() {
+            Some(last) if last - first.at.time > MERGE_WINDOW => {
+                format!("until {}, ", seconds(last))
+            }
+            _ => String::new(),
+        };
+
+        let senders: BTreeSet<usize> = hops.iter().map(|hop| hop.src).collect();
+        let receivers: BTreeSet<usize> = hops.iter().map(|hop| hop.dest).collect();
+        let (from, to) = (self.run.names(&senders), self.run.names(&receivers));
+        let words = match hops.len() {
+            1 => format!("{reason} {from}'s message to {to}"),
+            count => format!("{until}{reason} {count} messages from {from} to {to}"),
+        };
+
+        Sentence::at_nodes(first.at.time, &Vec::from_iter(receivers), DROPPED, words)
+            .with_message(first.src, first.message)
+    }
+
+    /// Why a message was dropped, or `None` if it was not.
+    pub(super) fn find_drop(&self, message: &Message<'_>) -> Option<DropCause> {
+        let (at, reason) = message.dropped?;
+        let dropped_by = |subject: &str, end| DropCause {
+            subject: subject.into(),
+            present: "drops",
+            past: "dropped",
+            end,
+        };
+
+        Some(match (reason, message.dest) {
+            (DropReason::Partition, _) => {
+                let partition = self.run.partitions.iter().rfind(|it| it.start <= at.time);
+                let healed = partition.and_then(|partition| partition.end);
+                let end = healed.map(|time| (time, "the partition healed".into()));
+                dropped_by("a partition", end)
+            }
+            (DropReason::Down, Party::Node(node)) => self.blame_outage(node, at),
+            _ => dropped_by("the network", None),
+        })
+    }
+
+    /// The cause for a message that was dropped `at` a time when its receiver was not running.
+    fn blame_outage(&self, node: usize, at: Mark) -> DropCause {
+        let outage = self.run.outages[node].iter().rfind(|it| it.start <= at);
+        let (present, past) = if outage.is_some_and(|outage| !outage.is_kill) {
+            ("is paused and misses", "was paused and missed")
+        } else {
+            ("is down and misses", "was down and missed")
+        };
+
+        let name = self.name(node);
+        let came_back = outage.and_then(|outage| outage.end);
+        DropCause {
+            subject: name.into(),
+            present,
+            past,
+            end: came_back.map(|end| (end.time, format!("{name} came back"))),
+        }
+    }
+
+    /// Describes the last delivery of the value to a node whose final read still missed it.
+    fn describe_last_delivery(&self) -> Option<Sentence> {
+        let is_ignored = |hop: &Hop| {
+            self.missing.contains(&hop.dest) && hop.at < self.last_reads[&hop.dest].begun
+        };
+        // A node's first delivery already has a sentence.
+        let is_first = |hop: &Hop| self.arrived_at(hop.dest) == Some(hop.at);
+        let last = self
+            .mentions
+            .iter()
+            .filter_map(|&index| self.find_delivered_hop(index))
+            .filter(|hop| is_ignored(hop) && !is_first(hop))
+            .max_by_key(|hop| (hop.at, hop.src, hop.dest, hop.message))?;
+
+        let (from, to) = (self.name(last.src), self.name(last.dest));
+        let kind = self.run.messages[last.message].kind();
+        let article = article(kind);
+        let words = format!("{to} receives it from {from} in {article} `{kind}` (last delivery)");
+        let sentence = Sentence::at_nodes(last.at.time, &[last.dest], '*', words);
+        Some(sentence.with_message(last.src, last.message))
+    }
+
+    /// Reports when the last partition that blocked the value healed, if the value is missing.
+    fn describe_heal(&self) -> Option<Sentence> {
+        let is_for_missing_node = |message: &Message<'_>| {
+            let link = message.link();
+            link.is_some_and(|(_, dest)| self.missing.contains(&dest))
+        };
+        let last_blocked = self
+            .messages(&self.carriers)
+            .filter(|each| matches!(each.dropped, Some((_, DropReason::Partition))))
+            .filter(|each| is_for_missing_node(each))
+            .last()?;
+
+        let (healed, _) = self.find_drop(last_blocked)?.end?;
+        let words = "the partition heals".into();
+        Some(Sentence::at_nodes(healed, &[], FAULT, words))
+    }
+
+    /// Describes the final reads that missed the value.
+    fn describe_last_reads(&self) -> Option<Sentence> {
+        let missing = &self.missing;
+        let at = self.last_reads[missing.first()?].ended.time;
+        let reads = if missing.len() == 1 { "read" } else { "reads" };
+        let names = self.run.names(missing);
+        let last = self.values.name_last_reads(missing);
+        let words = format!("missing from the {last} {reads} of {names}");
+        Some(Sentence::at_nodes(at, missing, '@', words))
+    }
+
+    /// Finds the cause if the value was lost, and otherwise describes how it spread.
+    pub(super) fn conclude(&self) -> Explanation {
+        let origin = self.name(self.origin);
+        let harmless = |text| conclude(None, text, &[self.origin]);
+
+        if !self.missing.is_empty() {
+            // Once a value is acknowledged, or one node returns it, all nodes must return it.
+            let is_acknowledged = self.operation.outcome == Completion::Ok;
+            let is_returned_elsewhere = self.missing.len() < self.last_reads.len();
+            if is_acknowledged || is_returned_elsewhere {
+                return self.find_cause();
+            }
+            let text = format!("{origin} never acknowledged it, so losing it is allowed.");
+            return harmless(text);
+        }
+        if self.last_reads.is_empty() {
+            let text = format!("{origin} received it, and there were no reads afterwards.");
+            return harmless(text);
+        }
+
+        let last = self.arrivals.iter().max_by_key(|(_, arrival)| arrival.at);
+        if let Some((&node, arrival)) = last
+            && arrival.message.is_some()
+        {
+            return self.explain_path_to(node);
+        }
+
+        // The last node got the value from a client, so there is no path to show.
+        if self.run.nodes.len() == 1 {
+            return harmless(format!("{origin} is the only node, and returned it."));
+        }
+        let text = "all nodes returned it. Its path is unknown, because the testbed cannot find the \
+                    values in these nodes' messages.";
+        harmless(text.into())
+    }
+
+    /// Concludes with the value's path to the `last` node that it reached: "reached all 3 nodes in
+    /// 40 ms; n2 was last, via n0 -> n1 -> n2."
+    fn explain_path_to(&self, last: usize) -> Explanation {
+        let has_reached_all = self.arrivals.len() == self.run.nodes.len();
+        let all = if has_reached_all { "all " } else { "" };
+        let nodes = plural(self.arrivals.len(), "node");
+        let time = duration(self.duration());
+
+        let path = self.find_path(last);
+        let route = join(path.iter().map(|node| self.name(*node)), " -> ");
+        let last = self.name(last);
+        let text = format!("reached {all}{nodes} in {time}; {last} was last, via {route}.");
+        conclude(None, text, &path)
+    }
+}

@@ -1,0 +1,286 @@
+//! Scores the messages that compete for a timeline's spare rows. Messages are indices into the
+//! run's messages.
+//!
+//! A message scores for being sent during an operation in focus, for containing its key or value,
+//! and for reaching its node. A message's *owner* is the operation that it was sent for.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use hubcast::json::Json;
+
+use super::body::{has_number, mentions};
+use super::{Exchanges, Focus, key_of};
+use crate::recording::reader::{Message, Operation, Party, content};
+
+/// How long after its reply a node's messages still count as part of an operation.
+const GRACE: Duration = Duration::from_millis(20);
+
+/// How many messages to examine at each end of a period, to limit how many bodies are loaded.
+const MAX_EXAMINED: usize = 200;
+
+/// How many messages to search for what a peer did about a call. This loads no bodies.
+const MAX_SEARCHED: usize = 10 * MAX_EXAMINED;
+
+/// The extra score for the last message of each [`Kind`].
+const LAST_OF_KIND_BONUS: u32 = 5;
+
+/// What similar messages have in common.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Kind<'a> {
+    /// The owner's position in the focus.
+    owner: Option<usize>,
+    src: Party,
+    message_type: &'a str,
+    is_dropped: bool,
+    informs_focus: bool,
+}
+
+/// A message that may get a row.
+pub struct Candidate<'a> {
+    pub index: usize,
+    pub kind: Kind<'a>,
+    pub score: u32,
+}
+
+/// What ties a message to the operations in focus.
+struct Clues {
+    /// Its owner's position in the focus, if it has one.
+    owner: Option<usize>,
+    /// Whether it or its reply contains a value in focus.
+    has_value: bool,
+    /// Whether it contains a key in focus.
+    has_key: bool,
+    /// Whether it is meant to tell a node in focus something, itself or by its reply.
+    informs_focus: bool,
+    /// The same, for the node of the last operation, which exposes the problem.
+    informs_last_node: bool,
+    is_dropped: bool,
+    /// Whether its reply is an error.
+    is_rejected: bool,
+}
+
+/// Scores the messages that may matter between `first` and `last`, in the order they were sent.
+pub fn find_candidates<'a>(
+    exchanges: &Exchanges<'a>,
+    focus: &Focus<'_>,
+    first: usize,
+    last: usize,
+) -> Vec<Candidate<'a>> {
+    let messages = &exchanges.run.messages;
+    let nodes: Vec<Party> = focus.nodes().map(Party::Node).collect();
+    let owners = find_owners(exchanges, focus);
+
+    // Besides the operations' own messages, consider exchanges that involve a node in focus.
+    let nearby = (first..last).filter(|&index| {
+        let message = &messages[index];
+        let is_call = message.is_between_servers() && exchanges.request(index).is_none();
+        let involves_focus = nodes.contains(&message.src) || nodes.contains(&message.dest);
+        // An exchange that was completed only after the last message cannot have affected it.
+        let ending = &messages[exchanges.reply(index).unwrap_or(index)];
+        let is_in_time =
+            ending.dropped.is_some() || ending.arrived.is_some_and(|at| at < messages[last].sent);
+        is_call && involves_focus && is_in_time
+    });
+    let mut indices: BTreeSet<usize> = drop_middle(nearby.collect()).into_iter().collect();
+    indices.extend(owners.keys());
+
+    let mut candidates: Vec<Candidate<'a>> = indices
+        .into_iter()
+        .filter_map(|index| {
+            let owner = owners.get(&index).copied();
+            score_message(exchanges, focus, &nodes, index, owner)
+        })
+        .collect();
+
+    // The last message of a kind has the newest state, or is the attempt that counted.
+    let mut seen = BTreeSet::new();
+    for candidate in candidates.iter_mut().rev() {
+        let is_last = seen.insert(candidate.kind);
+        if is_last {
+            candidate.score += LAST_OF_KIND_BONUS;
+        }
+    }
+    candidates
+}
+
+/// Drops the middle of a long list.
+pub fn drop_middle(mut indices: Vec<usize>) -> Vec<usize> {
+    if indices.len() > 2 * MAX_EXAMINED {
+        indices.drain(MAX_EXAMINED..indices.len() - MAX_EXAMINED);
+    }
+    indices
+}
+
+/// Maps each message sent during an operation to that operation's position in the focus. This
+/// covers messages from the operation's node and from any peer it was waiting for.
+fn find_owners(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeMap<usize, usize> {
+    let mut owners = BTreeMap::new();
+    for (position, operation) in focus.operations.iter().enumerate() {
+        let calls = drop_middle(exchanges.sent_during(operation, GRACE));
+        let reactions = calls
+            .iter()
+            .flat_map(|&call| find_reactions(exchanges, operation, call))
+            .collect();
+        for index in calls.into_iter().chain(drop_middle(reactions)) {
+            owners.entry(index).or_insert(position);
+        }
+    }
+    owners
+}
+
+/// What a peer sent after receiving `call`, which was made for `operation`: its own calls before it
+/// replied, or else its next message to the caller.
+fn find_reactions(exchanges: &Exchanges<'_>, operation: &Operation<'_>, call: usize) -> Vec<usize> {
+    let messages = &exchanges.run.messages;
+    let Some((peer, arrived)) = messages[call].delivery() else {
+        return Vec::new();
+    };
+    let is_later_call =
+        |&index: &usize| messages[index].sent > arrived && exchanges.is_call_from(index, peer);
+    if let Some(reply) = exchanges.reply(call) {
+        let meanwhile = (call..reply).take(MAX_SEARCHED);
+        return meanwhile.filter(is_later_call).collect();
+    }
+
+    // In a protocol without `in_reply_to`, the peer's next message may be the reply.
+    let Some(ended) = operation.ended else {
+        return Vec::new();
+    };
+    let next_to_caller = exchanges
+        .between(arrived.time, ended.time)
+        .take(MAX_SEARCHED)
+        .filter(is_later_call)
+        .find(|&index| messages[index].dest == messages[call].src);
+    Vec::from_iter(next_to_caller)
+}
+
+/// Scores message `index`, or returns `None` if it is irrelevant. `nodes` are the nodes in focus,
+/// and `owner` is the position of the operation that the message was sent for, if any.
+fn score_message<'a>(
+    exchanges: &Exchanges<'a>,
+    focus: &Focus<'_>,
+    nodes: &[Party],
+    index: usize,
+    owner: Option<usize>,
+) -> Option<Candidate<'a>> {
+    let message = &exchanges.run.messages[index];
+    let clues = Clues::find(exchanges, focus, nodes, index, owner)?;
+    if !clues.is_relevant(message, focus) {
+        return None;
+    }
+
+    let kind = Kind {
+        owner,
+        src: message.src,
+        message_type: message.kind(),
+        is_dropped: clues.is_dropped,
+        informs_focus: clues.informs_focus,
+    };
+    let score = clues.score(focus);
+    Some(Candidate { index, kind, score })
+}
+
+impl Clues {
+    /// Examines message `index` and its reply. Returns `None` if it is about a key that is not in
+    /// focus. `nodes` are the nodes of the operations in focus, in order.
+    fn find(
+        exchanges: &Exchanges<'_>,
+        focus: &Focus<'_>,
+        nodes: &[Party],
+        index: usize,
+        owner: Option<usize>,
+    ) -> Option<Clues> {
+        let messages = &exchanges.run.messages;
+        let message = &messages[index];
+        let body = message.body.load();
+        let service_key = key_of(exchanges.run, index);
+        if is_about_other_key(&body, focus) || service_key.is_some_and(|key| focus.excludes(&key)) {
+            return None;
+        }
+        let reply = exchanges.reply(index);
+        let reply_body = reply.map_or(Json::Null, |reply| messages[reply].body.load());
+
+        // A request without content tells its receiver nothing: what matters is where the reply
+        // goes.
+        let is_query = is_bare(&body) && !is_bare(&reply_body);
+        let informed = if is_query { message.src } else { message.dest };
+        // A node also learns from the replies to the calls that it makes between operations.
+        let is_answered_call_from_last_node =
+            owner.is_none() && reply.is_some() && nodes.last() == Some(&message.src);
+
+        Some(Clues {
+            owner,
+            has_value: contains(&body, &focus.values) || contains(&reply_body, &focus.values),
+            has_key: contains(&body, &focus.keys),
+            informs_focus: nodes.contains(&informed),
+            informs_last_node: nodes.last() == Some(&informed) || is_answered_call_from_last_node,
+            is_dropped: message.dropped.is_some(),
+            is_rejected: exchanges.error(index).is_some(),
+        })
+    }
+
+    /// Whether `message` can have anything to do with the problem, whatever its score.
+    fn is_relevant(&self, message: &Message<'_>, focus: &Focus<'_>) -> bool {
+        let is_to_service = matches!(message.dest, Party::Service(_));
+
+        if let Some(owner) = self.owner {
+            // A service call after the operation's end may be for something else.
+            let ended = focus.operations[owner].ended;
+            let is_after_end = ended.is_some_and(|ended| ended.time < message.sent.time);
+            if is_to_service && is_after_end {
+                return self.has_value || focus.values.is_empty();
+            }
+
+            // If several operations are in focus, a dropped message only matters if it was meant
+            // for one of their nodes, or had a value in focus.
+            let is_only_operation = focus.nodes().count() == 1;
+            return !self.is_dropped || is_only_operation || self.informs_focus || self.has_value;
+        }
+
+        // A message that was not sent for an operation in focus needs a closer tie to one.
+        if is_to_service {
+            self.has_value && self.has_key && message.kind() != "read"
+        } else if self.is_dropped {
+            self.has_value && self.informs_focus
+        } else {
+            self.has_value || self.informs_focus
+        }
+    }
+
+    /// Adds up points for the clues. The last operation exposes the problem, so what happened
+    /// during it and what its node learned count extra.
+    fn score(&self, focus: &Focus<'_>) -> u32 {
+        let is_last = |owner| owner + 1 == focus.operations.len();
+        let merits = [
+            (self.owner.is_some(), 40),
+            (self.has_value, 30),
+            (self.informs_last_node, 20),
+            (self.owner.is_some_and(is_last), 15),
+            (self.has_key, 10),
+            (self.informs_focus, 10),
+            (self.is_dropped || self.is_rejected, 10),
+        ];
+        merits
+            .iter()
+            .filter(|(applies, _)| *applies)
+            .map(|(_, points)| points)
+            .sum()
+    }
+}
+
+/// Whether a body has nothing but its type and IDs.
+fn is_bare(body: &Json<'_>) -> bool {
+    content(body).next().is_none()
+}
+
+/// Whether any field of a body, other than its type and IDs, contains one of these words.
+fn contains(body: &Json<'_>, words: &[String]) -> bool {
+    content(body).any(|(_, value)| mentions(value, words))
+}
+
+/// Whether a message names a numbered key, such as `log-7`, that is not in focus.
+fn is_about_other_key(body: &Json<'_>, focus: &Focus<'_>) -> bool {
+    let is_other = |key| !focus.keys.is_empty() && has_number(key) && !mentions(key, &focus.keys);
+    body.get("key").is_some_and(is_other)
+}

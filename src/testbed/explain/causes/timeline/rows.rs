@@ -1,0 +1,249 @@
+//! Writes a timeline's rows, one for each message and fault.
+//!
+//! Messages are indices into [`Recorded::messages`]. Throughout, `shown` holds the messages that
+//! have a row, and `focus` the operations that the timeline is about.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+use super::exchanges::list_kinds;
+use super::{Exchanges, Focus, body, count_kinds, key_of};
+use crate::explain::causes::diagram::{DROPPED, Sentence};
+use crate::recording::reader::{Completion, Operation, Outage, Partition, Party, Recorded};
+use crate::support::words::seconds;
+
+/// A message that takes longer than this is marked with its arrival time.
+const SLOW_DELIVERY: Duration = Duration::from_millis(3);
+
+/// The row for message `index`: its route, type and content, and then notes in parentheses.
+///
+/// ```text
+/// n0 -> n1  copy value=42  (DROPPED: partition)
+/// ```
+pub fn describe_message(
+    exchanges: &Exchanges<'_>,
+    focus: &Focus<'_>,
+    shown: &BTreeSet<usize>,
+    index: usize,
+) -> Sentence {
+    let run = exchanges.run;
+    let message = &run.messages[index];
+    let content = load_content(exchanges, focus, index);
+    let mut notes = describe_role(exchanges, focus, shown, index);
+    add_delivery_notes(&mut notes, exchanges, focus, shown, index);
+
+    let mut words = format!(
+        "{} -> {}  {}{}",
+        run.name(message.src),
+        run.name(message.dest),
+        body::clip(message.kind()),
+        body::describe(&content, focus)
+    );
+    if !notes.is_empty() {
+        words += &format!("  ({})", notes.join("; "));
+    }
+
+    // In a diagram, the row marks its sender's lane, or its receiver's if the sender has none.
+    let mark = if message.dropped.is_some() {
+        DROPPED
+    } else {
+        '@'
+    };
+    let marks = match (message.src, message.dest) {
+        (Party::Node(node), _) | (_, Party::Node(node)) => vec![(node, mark)],
+        _ => Vec::new(),
+    };
+    Sentence {
+        at: message.sent.time,
+        marks,
+        message: Some(index),
+        is_fault: false,
+        words,
+    }
+}
+
+/// The body of message `index`. The recording abbreviates long replies to a `count`, so those in
+/// focus are taken from the history, which has them in full.
+fn load_content(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Json<'static> {
+    let mut content = exchanges.run.messages[index].body.load();
+    for operation in &focus.operations {
+        let [_, reply] = exchanges.of_operation(operation);
+        let is_result = reply == Some(index) && operation.outcome == Completion::Ok;
+        if is_result && content.get("count").is_some() {
+            content = match &operation.shown {
+                Some(shown) => {
+                    let values = shown.values().into_iter().map(Json::Int).collect();
+                    Json::Object(vec![("values".into(), Json::Array(values))])
+                }
+                None => operation.answer.to_static(),
+            };
+        }
+    }
+    content
+}
+
+/// Notes on the part that message `index` plays in the operations in focus.
+fn describe_role(
+    exchanges: &Exchanges<'_>,
+    focus: &Focus<'_>,
+    shown: &BTreeSet<usize>,
+    index: usize,
+) -> Vec<String> {
+    let mut notes = Vec::new();
+    for operation in &focus.operations {
+        let [request, reply] = exchanges.of_operation(operation);
+        if request == Some(index) || reply == Some(index) {
+            let name = operation.request.get("name").and_then(Json::as_str);
+            notes.extend(name.map(String::from));
+        }
+        if request == Some(index) && reply.is_none() && operation.outcome != Completion::Ok {
+            notes.push("no reply".into());
+        }
+        let is_last_row = reply.or(request) == Some(index);
+        if is_last_row {
+            notes.extend(describe_omissions(exchanges, operation, shown));
+        }
+    }
+    notes
+}
+
+/// Adds what became of message `index`: its effect on a service, its delivery and its reply.
+fn add_delivery_notes(
+    notes: &mut Vec<String>,
+    exchanges: &Exchanges<'_>,
+    focus: &Focus<'_>,
+    shown: &BTreeSet<usize>,
+    index: usize,
+) {
+    let run = exchanges.run;
+    let message = &run.messages[index];
+
+    // The ledger annotates stale replies and suspicious writes: "replaces 7 with a lower number".
+    let has_key_in_focus = || key_of(run, index).is_some_and(|key| focus.follows(&key));
+    if message.is_stale || has_key_in_focus() {
+        notes.extend(exchanges.ledger().note(index).map(|note| note.text.clone()));
+    }
+
+    notes.extend(describe_transit(exchanges, index));
+
+    // A reply without a row of its own is summed up here: "write_ok at 0.101 s".
+    if let Some(reply) = exchanges.reply(index)
+        && !shown.contains(&reply)
+    {
+        let reply = &run.messages[reply];
+        let (kind, at) = (body::clip(reply.kind()), seconds(reply.sent.time));
+        // On an annotated write, the reply time would only push the note out of sight.
+        let is_annotated = !notes.is_empty() && has_key_in_focus();
+        if reply.dropped.is_some() {
+            notes.push(format!("{kind} at {at}, DROPPED"));
+        } else if !is_annotated {
+            notes.push(format!("{kind} at {at}"));
+        }
+    }
+
+    if let Some(id) = message.body.get("in_reply_to")
+        && exchanges.request(index).is_none()
+    {
+        let id = body::clip(&id.to_string());
+        notes.push(format!("in_reply_to={id} matches no open request"));
+    }
+}
+
+/// A note for message `index` if it was dropped, slow or never delivered.
+fn describe_transit(exchanges: &Exchanges<'_>, index: usize) -> Option<String> {
+    let message = &exchanges.run.messages[index];
+    if let Some((_, reason)) = message.dropped {
+        return Some(format!("DROPPED: {}", reason.name()));
+    }
+
+    // A service replies at once, so its reply shows when a call arrived.
+    let is_served = matches!(message.dest, Party::Service(_)) && exchanges.reply(index).is_some();
+    if is_served || !message.is_between_servers() {
+        return None;
+    }
+
+    let Some(arrived) = message.arrived else {
+        return Some("still in flight when the run ended".into());
+    };
+    let is_slow = arrived.time - message.sent.time > SLOW_DELIVERY;
+    is_slow.then(|| format!("arrived at {}", seconds(arrived.time)))
+}
+
+/// Counts the hidden messages that a node sent during an operation, so that a gap in the timeline
+/// does not look like a step that the node skipped.
+fn describe_omissions(
+    exchanges: &Exchanges<'_>,
+    operation: &Operation<'_>,
+    shown: &BTreeSet<usize>,
+) -> Option<String> {
+    let run = exchanges.run;
+    let hidden = exchanges
+        .sent_during(operation, Duration::ZERO)
+        .into_iter()
+        .filter(|index| !shown.contains(index));
+    let counts = count_kinds(hidden.map(|index| &run.messages[index]));
+    (!counts.is_empty()).then(|| format!("not shown: {}", list_kinds(&counts)))
+}
+
+/// Describes outages of the timeline's nodes, and partitions that dropped one of its messages. The
+/// rows within the timeline's `period` come first, in case they do not all fit.
+pub fn describe_faults(
+    run: &Recorded<'_>,
+    shown: &BTreeSet<usize>,
+    period: &RangeInclusive<Instant>,
+) -> Vec<Sentence> {
+    let messages = || shown.iter().map(|&index| &run.messages[index]);
+    let mut rows = Vec::new();
+
+    for (node, outages) in run.outages.iter().enumerate() {
+        let party = Party::Node(node);
+        if messages().any(|message| message.src == party || message.dest == party) {
+            for outage in select_outages(outages, *period.start()) {
+                rows.extend(describe_outage(run, node, outage));
+            }
+        }
+    }
+
+    let drops: Vec<_> = messages().filter_map(|message| message.dropped).collect();
+    for &Partition { start, end } in &run.partitions {
+        let is_during = |at: Instant| start <= at && end.is_none_or(|end| at <= end);
+        if drops.iter().any(|(at, _)| is_during(at.time)) {
+            rows.push(Sentence::fault(start, &[], "a partition begins"));
+            rows.extend(end.map(|end| Sentence::fault(end, &[], "the partition heals")));
+        }
+    }
+
+    rows.retain(|row| row.at <= *period.end());
+    rows.sort_by_key(|row| (row.at < *period.start(), row.at));
+    rows
+}
+
+/// The outages that matter from `start` on: those that are not yet over, and the last kill that is.
+/// State that was lost in the last restart can matter long afterwards.
+fn select_outages(outages: &[Outage], start: Instant) -> Vec<&Outage> {
+    let is_over = |outage: &Outage| outage.end.is_some_and(|at| at.time < start);
+    let last_kill = outages
+        .iter()
+        .rfind(|outage| outage.is_kill && is_over(outage));
+    let current = outages.iter().filter(|outage| !is_over(outage));
+    last_kill.into_iter().chain(current).collect()
+}
+
+/// A row for the start of a node's outage, and one for its end if it has one.
+fn describe_outage(run: &Recorded<'_>, node: usize, outage: &Outage) -> Vec<Sentence> {
+    let (stops, starts) = if outage.is_kill {
+        ("kills", "restarts")
+    } else {
+        ("pauses", "resumes")
+    };
+    let name = &run.nodes[node];
+    let row = |at, verb| Sentence::fault(at, &[node], &format!("the testbed {verb} {name}"));
+
+    let mut rows = vec![row(outage.start.time, stops)];
+    rows.extend(outage.end.map(|end| row(end.time, starts)));
+    rows
+}
