@@ -16,42 +16,51 @@ pub const ITEM: &str = "errors";
 /// The maximum number of reasons to describe individually.
 const MAX_REASONS: usize = 3;
 
+/// The maximum length of a quoted error text, in characters.
+const MAX_ERROR_TEXT: usize = 60;
+
 /// Counts the unsuccessful operations by reason, and shows an example of the most common. Returns
 /// `None` if all succeeded.
 pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     let mut groups = group_by_reason(run);
-    // Replacements are routine, so they only matter if they are the main reason.
-    let main = groups.first()?.0;
-    groups.retain(|(reason, _)| *reason != Reason::Replaced || main == Reason::Replaced);
+    let (main_reason, example) = groups
+        .first()
+        .map(|(reason, operations)| (*reason, operations[0]))?;
 
-    let (named, rest) = groups.split_at(groups.len().min(MAX_REASONS));
-    let named = named.iter().map(|(why, all)| describe(run, *why, all));
-    let mut facts: Vec<String> = named.collect();
-    let others: usize = rest.iter().map(|(_, all)| all.len()).sum();
-    if others > 0 {
-        facts.push(format!("{others} more failed for other reasons."));
+    // The testbed routinely replaces clients, so that only matters if it is the main reason.
+    if main_reason != Reason::Replaced {
+        groups.retain(|(reason, _)| *reason != Reason::Replaced);
     }
 
-    let (reason, operations) = groups.first()?;
-    let first = operations[0];
-    let evidence = match reason {
+    let (described, rest) = groups.split_at(groups.len().min(MAX_REASONS));
+    let mut sentences: Vec<String> = described
+        .iter()
+        .map(|(reason, operations)| describe(run, *reason, operations))
+        .collect();
+    let others: usize = rest.iter().map(|(_, operations)| operations.len()).sum();
+    if others > 0 {
+        sentences.push(format!("{others} more failed for other reasons."));
+    }
+
+    // The evidence is a timeline of the example. Replacing a client sends no message to show.
+    let evidence = match main_reason {
         Reason::Replaced => Explanation::default(),
-        _ => Explanation::around(&Exchanges::new(run), &Focus::on(vec![first])),
+        _ => Explanation::around(&Exchanges::new(run), &Focus::on(vec![example])),
     };
     Some(Explanation {
         item: ITEM.into(),
         title: "unsuccessful operations".into(),
-        nodes: first.node.into_iter().collect(),
+        nodes: example.node.into_iter().collect(),
         failure: Some("did not succeed"),
-        kind: reason.finding_kind(),
-        is_hang: matches!(reason, Reason::Timeout | Reason::Stall),
-        conclusion: facts.join(" "),
+        kind: main_reason.finding_kind(),
+        is_hang: matches!(main_reason, Reason::Timeout | Reason::Stall),
+        conclusion: sentences.join(" "),
         ..evidence
     })
 }
 
-/// The operations that did not succeed, grouped by reason. As in a verdict, what slowness cannot
-/// explain comes first. Then the largest group does.
+/// The operations that did not succeed, grouped by reason. As in a verdict, unusable replies come
+/// first, because a slow machine cannot explain them. The other groups follow, largest first.
 fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<'a>>)> {
     let mut groups: BTreeMap<Reason, Vec<&Operation<'_>>> = BTreeMap::new();
     let replaced: BTreeSet<&usize> = run.replaced_clients.iter().collect();
@@ -60,15 +69,18 @@ fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<
         if operation.outcome == Completion::Ok {
             continue;
         }
-        let reason = match run.find_exchange(operation) {
-            _ if replaced.contains(&index) => Reason::Replaced,
-            _ if operation.ended.is_none() => Reason::Pending,
-            _ if mismatched.contains(&operation.begun) => Reason::Unusable,
-            Some((_, Some(reply))) => {
-                let code = reply.body.get("code").and_then(Json::as_int);
-                code.map_or(Reason::Unusable, Reason::Error)
-            }
-            _ => run.find_interference(operation).unwrap_or(Reason::Timeout),
+        let reason = if replaced.contains(&index) {
+            Reason::Replaced
+        } else if operation.ended.is_none() {
+            Reason::Pending
+        } else if mismatched.contains(&operation.begun) {
+            // The client timed out, but only because the reply had the wrong `in_reply_to`.
+            Reason::Unusable
+        } else if let Some((_, Some(reply))) = run.find_exchange(operation) {
+            let code = reply.body.get("code").and_then(Json::as_int);
+            code.map_or(Reason::Unusable, Reason::Error)
+        } else {
+            run.find_interference(operation).unwrap_or(Reason::Timeout)
         };
         groups.entry(reason).or_default().push(operation);
     }
@@ -80,7 +92,8 @@ fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<
     groups
 }
 
-/// Summarises, in one sentence, operations that failed for the same reason.
+/// Summarises, in one sentence, operations that failed for the same reason: "2 of 3 read requests
+/// to n0 timed out, 1 of them while no link was cut."
 fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -> String {
     let what = match reason {
         Reason::Replaced => {
@@ -97,22 +110,17 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
         Reason::Timeout => "timed out",
         Reason::Pending => "had no reply yet when the recording ended",
         Reason::Unusable => "got an unusable reply",
-        Reason::Error(code) => {
-            let exchange = run.find_exchange(operations[0]);
-            let text = exchange
-                .and_then(|(_, reply)| reply?.body.get("text")?.as_str())
-                .map_or(String::new(), |text| {
-                    format!(" (\"{}\")", shorten_to(text, 60))
-                });
-            &format!("got error {code}{text}")
-        }
+        Reason::Error(code) => &format!("got error {code}{}", quote_text(run, operations[0])),
     };
+
     let kinds: BTreeSet<&str> = operations.iter().map(|each| each.kind.as_str()).collect();
     let nodes: BTreeSet<usize> = operations.iter().filter_map(|each| each.node).collect();
     let is_similar = |each: &&Operation<'_>| {
         kinds.contains(each.kind.as_str()) && each.node.is_some_and(|node| nodes.contains(&node))
     };
     let total = run.operations.iter().filter(is_similar).count();
+
+    // If all such requests failed, the run does not show that partitions made a difference.
     let partitions = if operations.len() < total {
         describe_partitions(run, operations)
     } else {
@@ -120,6 +128,23 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
     };
     let (count, kinds, nodes) = (operations.len(), list(&kinds), run.names(&nodes));
     format!("{count} of {total} {kinds} requests to {nodes} {what}{partitions}.")
+}
+
+/// The `text` of an operation's error reply, in parentheses; empty if there is none.
+fn quote_text(run: &Recorded<'_>, operation: &Operation<'_>) -> String {
+    let exchange = run.find_exchange(operation);
+    match exchange.and_then(|(_, reply)| reply?.body.get("text")?.as_str()) {
+        Some(text) => format!(" (\"{}\")", shorten_to(text, MAX_ERROR_TEXT)),
+        None => String::new(),
+    }
+}
+
+/// The index of the partition that was in place when an operation began, if any.
+fn find_partition_at_start(run: &Recorded<'_>, operation: &Operation<'_>) -> Option<usize> {
+    let begun = operation.begun.time;
+    run.partitions
+        .iter()
+        .position(|each| each.start <= begun && each.end.is_none_or(|end| begun <= end))
 }
 
 /// Whether a partition was in place at any time during an operation.
@@ -130,25 +155,23 @@ fn overlaps_partition(run: &Recorded<'_>, operation: &Operation<'_>) -> bool {
         .any(|each| each.start <= ended.time && each.end.is_none_or(|end| begun.time <= end))
 }
 
-/// Says how many of these operations began during a partition, unless some failed without one.
-/// Empty if the run had none.
+/// Says how these failed operations relate to partitions: ", all sent during the partition from
+/// 0.100 s to 0.500 s". Empty if the run had none.
 fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> String {
     if run.partitions.is_empty() {
         return String::new();
     }
+
+    // For each operation that began during a partition, that partition's index.
     let during: Vec<usize> = operations
         .iter()
-        .filter_map(|operation| {
-            let begun = operation.begun.time;
-            run.partitions
-                .iter()
-                .position(|each| each.start <= begun && each.end.is_none_or(|end| begun <= end))
-        })
+        .filter_map(|operation| find_partition_at_start(run, operation))
         .collect();
     let Some(first) = during.first().map(|index| run.partitions[*index]) else {
         return ", none sent during a partition".into();
     };
 
+    // If some failed on a healthy network too, naming a partition would suggest the wrong cause.
     let healthy = operations
         .iter()
         .filter(|each| !overlaps_partition(run, each))

@@ -41,8 +41,9 @@ impl Findings {
     }
 }
 
-/// Checks `expect all`, given the findings of the workload's checker. Returns the story's ranking
-/// and its warnings.
+/// Checks `expect all`: every running node's final read must have every acknowledged write.
+/// `checked` is what the workload's checker found. Returns the story's problems, ranked, and its
+/// warnings.
 pub fn check_ending(
     story: &Story,
     run: &Recorded<'_>,
@@ -54,40 +55,29 @@ pub fn check_ending(
         delays,
     } = checked;
 
+    // The log's checker assumes that messages are unique, so its verdict is void if they are not.
     let values: BTreeSet<i64> = story.values().collect();
-    if story.is_log() && values.len() < story.values().count() {
-        problems.retain(|problem| problem.source == Source::Warning);
+    let has_duplicates = values.len() < story.values().count();
+    if story.is_log() && has_duplicates {
+        problems.retain(is_warning);
         warnings.push("offsets were not checked, because the story sends a message twice".into());
     }
 
-    let writes = story
-        .actions
-        .iter()
-        .filter(|(_, action)| action.is_write())
-        .count();
+    let actions = story.actions.iter();
+    let writes = actions.filter(|(_, action)| action.is_write()).count();
     let acknowledged = count_acknowledged(run, &values);
-    let missing = find_missing(run);
-
-    // A story must not pass just because there was nothing to lose.
-    let unchecked = |text: &str| vec![Finding::new(FindingKind::Unchecked, text)];
     if writes == 0 {
-        problems =
-            unchecked("the story has no broadcast, send or add, so there is nothing to check");
+        // A story must not pass just because there was nothing to lose.
+        let text = "the story has no broadcast, send or add, so there is nothing to check";
+        problems = vec![Finding::new(FindingKind::Unchecked, text)];
     } else if acknowledged == 0 {
         lead_with_no_acknowledgement(&mut problems);
-    } else if (0..run.nodes.len()).all(|node| is_down(run, node)) {
-        problems = unchecked("no node is running at the end, so there is nothing to check");
-    } else if !missing.is_empty() {
-        lead_with_final_reads(story, &mut problems, missing.join("; "));
-    } else if problems
-        .iter()
-        .all(|problem| problem.source == Source::Warning)
-    {
-        problems.extend(find_hang(run).map(|text| Finding::new(FindingKind::NoReply, text)));
+    } else {
+        check_final_reads(story, run, &mut problems);
     }
 
     warnings.extend(find_stale_commit(run));
-    if (1..writes).contains(&acknowledged) {
+    if 0 < acknowledged && acknowledged < writes {
         warnings.push(format!(
             "only {acknowledged} of {} {} acknowledged; the nodes may lose the rest",
             plural(writes, "write"),
@@ -95,32 +85,54 @@ pub fn check_ending(
         ));
     }
 
+    // Do not repeat as a warning what the ranking already says.
     let ranking = Ranking::new(problems, &delays);
-    warnings.retain(|warning| {
-        !ranking
-            .findings
-            .iter()
-            .any(|it| it.finding.text == *warning)
-    });
+    let is_ranked = |text: &String| ranking.findings.iter().any(|it| it.finding.text == *text);
+    warnings.retain(|warning| !is_ranked(warning));
     (ranking, warnings)
+}
+
+/// Whether Maelstrom would tolerate this problem.
+fn is_warning(problem: &Finding) -> bool {
+    problem.source == Source::Warning
+}
+
+/// Updates `problems` with what is wrong with the final reads. If nothing at all is wrong, it looks
+/// for an earlier request that hung.
+fn check_final_reads(story: &Story, run: &Recorded<'_>, problems: &mut Vec<Finding>) {
+    if (0..run.nodes.len()).all(|node| is_down(run, node)) {
+        let text = "no node is running at the end, so there is nothing to check";
+        *problems = vec![Finding::new(FindingKind::Unchecked, text)];
+        return;
+    }
+
+    let missing = find_missing(run);
+    if !missing.is_empty() {
+        lead_with_final_reads(story, problems, missing.join("; "));
+    } else if problems.iter().all(is_warning) {
+        problems.extend(find_hang(run).map(|text| Finding::new(FindingKind::NoReply, text)));
+    }
 }
 
 /// Says that nothing was acknowledged, in front of the checker's first problem, which says why.
 fn lead_with_no_acknowledgement(problems: &mut Vec<Finding>) {
     let mut lead = Finding::new(FindingKind::NoReply, "nothing was acknowledged");
-    if let Some(why) = problems.first().filter(|it| it.source != Source::Warning) {
+    if let Some(why) = problems.first().filter(|it| !is_warning(it)) {
         lead.kind = why.kind.min(lead.kind);
         lead.text += &format!("; {}", why.text);
     }
 
-    problems.retain(|problem| problem.source == Source::Warning);
+    problems.retain(is_warning);
     problems.insert(0, lead);
 }
 
 /// Adds `text`, which says what is wrong with the final reads, in place of the checker's problems
 /// that would only repeat it.
 fn lead_with_final_reads(story: &Story, problems: &mut Vec<Finding>, text: String) {
-    let is_excess = |it: &Finding| matches!(it.source, Source::Rule { check, .. } if check.is_one_of(&[AnomalyKind::ExcessSum]));
+    let is_excess = |problem: &Finding| match problem.source {
+        Source::Rule { check, .. } => check.is_one_of(&[AnomalyKind::ExcessSum]),
+        _ => false,
+    };
     let kind = if problems.iter().any(is_excess) {
         FindingKind::WrongReply
     } else {
@@ -132,7 +144,7 @@ fn lead_with_final_reads(story: &Story, problems: &mut Vec<Finding>, text: Strin
         problems.retain(|it| {
             let is_repeat =
                 it.kind.is_absence() || it.kind == FindingKind::NoReplication || is_excess(it);
-            it.source == Source::Warning || !is_repeat
+            is_warning(it) || !is_repeat
         });
     }
     problems.insert(0, Finding::new(kind, text).with_time(Instant::ZERO));
@@ -164,13 +176,12 @@ pub fn had_fault(run: &Recorded<'_>) -> bool {
 
 /// Describes the first request that timed out in a fault-free run.
 fn find_hang(run: &Recorded<'_>) -> Option<String> {
-    let hung = run
-        .operations
-        .iter()
-        .filter(|_| !had_fault(run))
-        .find(|each| {
-            each.outcome != Completion::Ok && matches!(run.find_exchange(each), Some((_, None)))
-        })?;
+    if had_fault(run) {
+        return None;
+    }
+    let hung = run.operations.iter().find(|each| {
+        each.outcome != Completion::Ok && matches!(run.find_exchange(each), Some((_, None)))
+    })?;
     let (node, at) = (&run.nodes[hung.node?], seconds(hung.begun.time));
     let timeout = hung.duration()?.as_secs_f64();
     Some(format!(
@@ -230,6 +241,8 @@ enum Defect {
 pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
     let sums = replay(run, Consistency::default()).sums;
     let ranges = sums.as_ref().map_or(&[][..], |sums| &sums.ranges);
+    let expected = sums.as_ref().map_or(0, |sums| sums.acknowledged);
+
     let mut groups: Vec<(Defect, Vec<usize>)> = Vec::new();
     for node in (0..run.nodes.len()).filter(|node| !is_down(run, *node)) {
         let Some(defect) = find_defect(run, node, ranges) else {
@@ -240,20 +253,12 @@ pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
             None => groups.push((defect, vec![node])),
         }
     }
-    let expected = sums.as_ref().map_or(0, |sums| sums.acknowledged);
-    let describe = |(defect, nodes): &(Defect, Vec<usize>)| match defect {
-        Defect::Failed(why) => format!("the final read of {} {why}", run.names(nodes)),
-        Defect::WrongSum(sum) => {
-            format!("{} returned {sum} instead of {expected}", run.names(nodes))
-        }
-        Defect::Missing(items) => format!(
-            "{} missing {}",
-            run.subject(nodes, ["is", "are"]),
-            list(items)
-        ),
-    };
-    let (named, rest) = groups.split_at(groups.len().min(MAX_CLAUSES));
-    let mut clauses: Vec<String> = named.iter().map(describe).collect();
+
+    let (described, rest) = groups.split_at(groups.len().min(MAX_CLAUSES));
+    let mut clauses: Vec<String> = described
+        .iter()
+        .map(|(defect, nodes)| describe_defect(run, defect, nodes, expected))
+        .collect();
     let others: usize = rest.iter().map(|(_, nodes)| nodes.len()).sum();
     if others > 0 {
         clauses.push(format!("{} also failed", plural(others, "other node")));
@@ -261,45 +266,71 @@ pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
     clauses
 }
 
+/// The clause for a defect that these `nodes` share. `expected` is a counter's acknowledged sum.
+fn describe_defect(run: &Recorded<'_>, defect: &Defect, nodes: &[usize], expected: i64) -> String {
+    let names = run.names(nodes);
+    match defect {
+        Defect::Failed(why) => format!("the final read of {names} {why}"),
+        Defect::WrongSum(sum) => format!("{names} returned {sum} instead of {expected}"),
+        Defect::Missing(items) => {
+            let nodes_are = run.subject(nodes, ["is", "are"]);
+            format!("{nodes_are} missing {}", list(items))
+        }
+    }
+}
+
 /// Checks a node's final read. `sums` are the ranges of valid counter values.
 fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<Defect> {
-    let check_missing = |kind: &str, field: &str, is_shown: &dyn Fn(i64) -> bool| {
-        let missing: Vec<i64> = successes(run, kind)
-            .filter_map(|each| each.request.get(field)?.as_int())
-            .filter(|item| !is_shown(*item))
-            .collect();
-        (!missing.is_empty()).then_some(Defect::Missing(missing))
-    };
+    let workload = run.workload();
+    if workload == Some(Name::Kafka) {
+        return find_defect_in_log(run, node);
+    }
+
     // Only the final read counts: the node may have lost data since an earlier one.
     let last = run.operations.iter().rfind(|each| each.node == Some(node));
     let succeeded = last.filter(|each| each.outcome == Completion::Ok);
-    let failed = |read| Some(Defect::Failed(describe_failure(run, read)));
-    match run.workload() {
-        Some(Name::GCounter) => {
-            match succeeded.and_then(|each| each.answer.get("value")?.as_int()) {
-                Some(sum) if sums.iter().any(|&(low, high)| (low..=high).contains(&sum)) => None,
-                Some(sum) => Some(Defect::WrongSum(sum)),
-                None => failed(last),
-            }
-        }
-        Some(Name::Kafka) => {
-            let (shown, failure) = find_final_polls(run, node);
-            let missing = check_missing("send", "msg", &|message| shown.contains(&message));
-            match failure {
-                Some(_) if missing.is_some() || shown.is_empty() => failed(failure),
-                _ => missing,
-            }
-        }
-        _ => match succeeded.and_then(|read| read.shown.as_ref()) {
-            Some(shown) => check_missing("broadcast", "value", &|value| shown.contains(value)),
-            None => failed(last),
-        },
+    let failed = || Some(Defect::Failed(describe_failure(run, last)));
+
+    if workload == Some(Name::GCounter) {
+        let Some(sum) = succeeded.and_then(|read| read.answer.get("value")?.as_int()) else {
+            return failed();
+        };
+        let is_valid = sums.iter().any(|&(low, high)| (low..=high).contains(&sum));
+        return (!is_valid).then_some(Defect::WrongSum(sum));
     }
+
+    let Some(shown) = succeeded.and_then(|read| read.shown.as_ref()) else {
+        return failed();
+    };
+    let mut missing = list_acknowledged(run, "broadcast", "value");
+    missing.retain(|value| !shown.contains(*value));
+    (!missing.is_empty()).then_some(Defect::Missing(missing))
+}
+
+/// Checks that a node's final polls returned every acknowledged message.
+fn find_defect_in_log(run: &Recorded<'_>, node: usize) -> Option<Defect> {
+    let (shown, failed_poll) = find_final_polls(run, node);
+    let mut missing = list_acknowledged(run, "send", "msg");
+    missing.retain(|message| !shown.contains(message));
+
+    // A failed poll does no harm if the other polls returned the whole log.
+    let has_whole_log = missing.is_empty() && !shown.is_empty();
+    if failed_poll.is_some() && !has_whole_log {
+        return Some(Defect::Failed(describe_failure(run, failed_poll)));
+    }
+    (!missing.is_empty()).then_some(Defect::Missing(missing))
+}
+
+/// The numbers in this `field` of the successful requests of this `kind`.
+fn list_acknowledged(run: &Recorded<'_>, kind: &str, field: &str) -> Vec<i64> {
+    successes(run, kind)
+        .filter_map(|each| each.request.get(field)?.as_int())
+        .collect()
 }
 
 /// Says what became of an unsuccessful operation: "got no reply", or "got the reply {...}".
 pub fn describe_failure(run: &Recorded<'_>, operation: Option<&Operation<'_>>) -> String {
-    let Some(reply) = operation.and_then(|it| run.find_exchange(it)?.1) else {
+    let Some((_, Some(reply))) = operation.and_then(|it| run.find_exchange(it)) else {
         return "got no reply".into();
     };
     let fields = reply.body.as_object().unwrap_or_default().iter();

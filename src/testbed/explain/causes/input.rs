@@ -36,7 +36,9 @@ pub fn explain(run: &Recorded<'_>) -> Vec<Explanation> {
         .iter()
         .filter_map(|stop| explain_stop(&exchanges, stop))
         .collect();
-    if let Some(flood) = run.flood.as_ref().filter(|_| found.is_empty()) {
+    if found.is_empty()
+        && let Some(flood) = &run.flood
+    {
         found.extend(explain_flood(&exchanges, flood));
     }
     found
@@ -50,6 +52,9 @@ fn timeouts<'a>(run: &'a Recorded<'a>) -> impl Iterator<Item = &'a Operation<'a>
         .filter(|each| matches!(run.find_exchange(each), Some((_, None))))
 }
 
+/// Explains a node that stopped reading its stdin: "n0 stopped reading stdin at 0.100 s, after it
+/// sent gossip to n1; n1's reply is unread." Returns `None` if it may only be slow, or if no
+/// request to it timed out afterwards.
 fn explain_stop(exchanges: &Exchanges<'_>, stop: &StoppedReader) -> Option<Explanation> {
     let run = exchanges.run;
     if may_be_slow(run, stop) {
@@ -59,19 +64,21 @@ fn explain_stop(exchanges: &Exchanges<'_>, stop: &StoppedReader) -> Option<Expla
         each.node == Some(stop.node) && each.ended.is_some_and(|end| end.time >= stop.read_until)
     })?;
 
-    let last = find_last_action(exchanges, stop);
-    let reply = last.and_then(|last| find_unread_reply(exchanges, last));
+    // A node that waits for a reply without reading its stdin is deadlocked. So the evidence is the
+    // last thing that it sent, the reply that it never read, and the request that timed out.
+    let action = find_last_action(exchanges, stop);
+    let reply = action.and_then(|call| find_unread_reply(exchanges, call));
     let [request, _] = exchanges.of_operation(timeout);
-    let shown = [last, reply, request].into_iter().flatten().collect();
+    let shown = [action, reply, request].into_iter().flatten().collect();
 
     let name = &run.nodes[stop.node];
-    let [last, reply] = [last, reply].map(|index| Some(&run.messages[index?]));
+    let message = |index: usize| &run.messages[index];
     Some(Explanation {
         item: name.clone(),
         title: format!("requests to {name}"),
         sentences: Timeline::rows_of(exchanges, &Focus::on(vec![timeout]), &shown),
         nodes: vec![stop.node],
-        conclusion: describe_stop(run, stop, last, reply),
+        conclusion: describe_stop(run, stop, action.map(message), reply.map(message)),
         failure: Some(STOPPED),
         kind: FindingKind::StoppedReading,
         is_hang: true,

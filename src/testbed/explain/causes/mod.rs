@@ -182,7 +182,9 @@ pub fn explain(run: &Recorded<'_>, item: Option<&str>) -> Result<Explanation, St
     explain_each(run)(item.as_deref())
 }
 
-/// Returns a function that explains any item (or an example), analysing the run only once.
+/// Returns a function that explains any item (or an example, given `None`), analysing the run only
+/// once. Besides the workload's own items, it accepts the name of a node that stopped replying and
+/// the items of [`explain_errors`].
 pub fn explain_each<'a>(
     run: &'a Recorded<'a>,
 ) -> impl Fn(Option<&str>) -> Result<Explanation, String> + 'a {
@@ -191,18 +193,18 @@ pub fn explain_each<'a>(
 
     move |item| {
         // If a node does not reply, that is what needs explaining.
-        let silence = silent.iter().find(|each| Some(&*each.item) == item);
-        let mut explanation = match silence.cloned().or_else(|| explain_errors(run, item?)) {
-            Some(explanation) => explanation,
-            None if item == Some(availability::ITEM) => {
-                return Err("every operation succeeded".into());
-            }
-            None => {
-                let explainer = explainer.as_ref()?;
-                let item = item.map(String::from).or_else(|| explainer.find_example());
-                let item = item.ok_or("there is nothing to tell: no request succeeded")?;
-                explainer.explain(&item)?
-            }
+        let silence = silent.iter().find(|each| Some(each.item.as_str()) == item);
+        let mut explanation = if let Some(silence) = silence {
+            silence.clone()
+        } else if let Some(errors) = item.and_then(|item| explain_errors(run, item)) {
+            errors
+        } else if item == Some(availability::ITEM) {
+            return Err("every operation succeeded".into());
+        } else {
+            let explainer = explainer.as_ref()?;
+            let item = item.map(String::from).or_else(|| explainer.find_example());
+            let item = item.ok_or("there is nothing to tell: no request succeeded")?;
+            explainer.explain(&item)?
         };
 
         // A timeline already includes outages.
@@ -220,32 +222,28 @@ pub fn silent_nodes(run: &Recorded<'_>) -> Vec<Explanation> {
     silences.map(|silence| silence.explanation).collect()
 }
 
-/// The causes of a failed run: whatever slowness cannot explain, then unresponsive nodes, then the
-/// most frequent item failures.
+/// The causes of a failed run. Those that a slow machine cannot explain come first, then
+/// unresponsive nodes, then the most frequent item failures. A truncated recording has no causes.
+///
 /// `items` are the ones that the checker flagged, if its verdict is available. `command` is the
-/// trace command, minus the item. A truncated recording has no causes.
+/// trace command, minus the item.
 pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause> {
     if run.is_truncated {
         return Vec::new();
     }
 
+    // Start with the nodes whose replies did not reach their clients.
     let silences = unanswered::find_silences(run);
-    let is_total = silences.iter().any(|silence| silence.is_total);
+    let has_total_silence = silences.iter().any(|silence| silence.is_total);
     let silences = silences.into_iter().map(|silence| silence.explanation);
-    let mut found = group_by_failure(silences, command, |items| {
-        format!(" (likewise {})", list(&items[1..]))
-    });
-    if is_total {
-        // That could account for anything that is missing, but not for a wrong reply.
-        let witnesses = run.workload().and_then(|name| Witnesses::new(run, name));
-        let anomalies = witnesses.map_or(Vec::new(), |it| it.find_causes(items, command));
-        found.extend(
-            anomalies
-                .into_iter()
-                .filter(|it| !it.kind.may_be_slowness()),
-        );
-    } else if let Ok(explanations) = explanations(run) {
-        found.extend(explanations.find_causes(items, command));
+    let name_others = |nodes: &[String]| format!(" (likewise {})", list(&nodes[1..]));
+    let mut found = group_by_failure(silences, command, name_others);
+
+    if has_total_silence {
+        // A silent node could account for anything that is missing, but not for a wrong reply.
+        found.extend(find_wrong_replies(run, items, command));
+    } else if let Ok(explainer) = explanations(run) {
+        found.extend(explainer.find_causes(items, command));
     }
 
     // Keep an unknown cause only if there is no known one: it still shows what the nodes saw.
@@ -254,6 +252,17 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     }
     found.sort_by_key(|cause| cause.kind.may_be_slowness());
     found.truncate(MAX_CAUSES);
+    found
+}
+
+/// The contradictions between operations that correct nodes cannot show, however slow they are.
+/// See [`causes`] for the arguments.
+fn find_wrong_replies(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause> {
+    let Some(witnesses) = run.workload().and_then(|name| Witnesses::new(run, name)) else {
+        return Vec::new();
+    };
+    let mut found = witnesses.find_causes(items, command);
+    found.retain(|cause| !cause.kind.may_be_slowness());
     found
 }
 
@@ -295,8 +304,11 @@ pub fn unanalysed_flood(counts: &Counts, command: &str) -> Option<Cause> {
     Some(Cause::new(explanation, command))
 }
 
-/// Groups explanations by failure. Known failures come first, sorted by frequency.
-/// `describe_others` describes the rest of a group.
+/// Makes one cause of each group of explanations with the same failure. Causes that a slow machine
+/// cannot explain come first. Apart from that, known ones come first, sorted by frequency.
+///
+/// `describe_others` is given a group's items, and describes all but the first: ", and 2 more like
+/// it". `command` is the trace command, minus the item.
 fn group_by_failure(
     explanations: impl Iterator<Item = Explanation>,
     command: &str,

@@ -7,7 +7,7 @@ use super::Explanation;
 use super::replay::replay_until;
 use super::timeline::{Exchanges, Focus};
 use super::witness::{outcome, unquoted};
-use crate::recording::reader::{Completion, Operation, Recorded};
+use crate::recording::reader::{Completion, Recorded};
 use crate::workloads::{CheckId, Mark};
 
 /// The prefix of these items' names.
@@ -23,8 +23,11 @@ pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
     if has_problem(Mark::default()) {
         return None;
     }
+
+    // Bisect the ends of the requests for the shortest history that has the problem.
     let mut ends: Vec<(Mark, usize)> = (run.operations.iter().zip(1..))
-        .filter_map(|(each, number)| Some((each.node.and(each.ended)?, number)))
+        .filter(|(each, _)| each.node.is_some())
+        .filter_map(|(each, number)| Some((each.ended?, number)))
         .collect();
     ends.sort();
     let first = ends.partition_point(|(end, _)| !has_problem(*end));
@@ -39,16 +42,20 @@ pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     let number: usize = item.strip_prefix(PREFIX)?.parse().ok()?;
     let last = run.operations.get(number.checked_sub(1)?)?;
     let key = last.request.get("key");
-    let earlier = run.operations.iter().filter(|each| {
-        each.outcome == Completion::Ok && each.ended < last.ended && each.request.get("key") == key
-    });
-    let role = |each: &Operation<'_>| (each.kind == last.kind).then_some(each.node == last.node);
-    let mut operations: Vec<_> = [None, Some(false), Some(true)]
-        .into_iter()
-        .filter_map(|wanted| earlier.clone().rfind(|each| role(each) == wanted))
-        .collect();
-    operations.push(last);
-    let mut focus = Focus::on(operations);
+    let earlier = || {
+        run.operations
+            .iter()
+            .filter(|it| it.outcome == Completion::Ok)
+            .filter(|it| it.ended < last.ended && it.request.get("key") == key)
+    };
+
+    let operations = [
+        earlier().rfind(|it| it.kind != last.kind),
+        earlier().rfind(|it| it.kind == last.kind && it.node != last.node),
+        earlier().rfind(|it| it.kind == last.kind && it.node == last.node),
+        Some(last),
+    ];
+    let mut focus = Focus::on(operations.into_iter().flatten().collect());
     focus.keys.extend(key.map(unquoted));
     Some(Explanation {
         item: item.into(),

@@ -26,48 +26,60 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
     let Some(workload) = run.workload() else {
         return Verdict::default();
     };
+    // A load is the workload's source of requests, together with its checker.
     let keys = KeyDistribution::default();
     let mut load = workloads::create(workload, consistency, keys, run.nodes.len());
-    let final_reads = find_final_reads(run, &*load);
+    let final_reads = find_final_reads(run, load.as_ref());
 
     // Operations overlap, and the checker must see them begin and end in the original order.
-    let mut events: Vec<Boundary> = Vec::new();
-    for (index, operation) in run.operations.iter().enumerate() {
-        let ended = operation.ended.filter(|_| operation.node.is_some());
-        events.extend(Boundary::of(index, operation.begun, ended));
-    }
-    events.retain(|event| limit.is_none_or(|limit| event.at <= limit));
-    events.sort();
-
     let mut open: BTreeMap<usize, workloads::Operation> = BTreeMap::new();
-    for Boundary { at, is_end, index } in events {
+    for Boundary { at, is_end, index } in list_boundaries(run, limit) {
         let recorded = &run.operations[index];
         if is_end {
             if let Some(mut operation) = open.remove(&index) {
                 operation.ended = at;
-                complete(&mut *load, recorded, operation);
+                complete(load.as_mut(), recorded, operation);
             }
-            continue;
-        }
-
-        let kind = load.profile().find_kind(&recorded.kind);
-        let operation = kind.and_then(|kind| load.replay(recorded.client, kind, &recorded.request));
-        if let (Some(node), Some(operation)) = (recorded.node, operation) {
-            let operation = workloads::Operation {
-                client: recorded.client,
-                node: run.nodes[node].clone(),
-                is_final: final_reads.get(&recorded.client) == Some(&index),
-                begun: at,
-                ..operation
-            };
+        } else if let Some(mut operation) = rebuild_request(load.as_mut(), run, recorded) {
+            operation.is_final = final_reads.get(&recorded.client) == Some(&index);
             load.handle_begin(&operation);
             open.insert(index, operation);
         } else if recorded.outcome == Completion::Unknown {
-            // The client crashed.
+            // This entry is not a request: it records that the client crashed and was replaced.
             load.handle_replacement(recorded.client);
         }
     }
     load.verdict()
+}
+
+/// The beginnings and ends of the run's operations up to `limit`, in order. An operation that sent
+/// no request only has a beginning.
+fn list_boundaries(run: &Recorded<'_>, limit: Option<Mark>) -> Vec<Boundary> {
+    let mut boundaries = Vec::new();
+    for (index, operation) in run.operations.iter().enumerate() {
+        let ended = operation.ended.filter(|_| operation.node.is_some());
+        boundaries.extend(Boundary::of(index, operation.begun, ended));
+    }
+    boundaries.retain(|boundary| limit.is_none_or(|limit| boundary.at <= limit));
+    boundaries.sort();
+    boundaries
+}
+
+/// Has the load create a recorded operation again. Returns `None` if the operation is not one of
+/// its requests.
+fn rebuild_request(
+    load: &mut dyn Load,
+    run: &Recorded<'_>,
+    recorded: &Operation<'_>,
+) -> Option<workloads::Operation> {
+    let kind = load.profile().find_kind(&recorded.kind)?;
+    let operation = load.replay(recorded.client, kind, &recorded.request)?;
+    Some(workloads::Operation {
+        client: recorded.client,
+        node: run.nodes[recorded.node?].clone(),
+        begun: recorded.begun,
+        ..operation
+    })
 }
 
 /// Reports a completed operation to the load.
@@ -116,18 +128,16 @@ fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> BTreeMap<usize, usiz
         .enumerate()
         .map(|(index, operation)| (operation.client, index))
         .collect();
-    let is_last = |(index, operation): &(usize, &Operation<'_>)| last[&operation.client] == *index;
-    let end = run
+    last.retain(|_, index| run.operations[*index].kind == "read");
+
+    let end_of_load = run
         .operations
         .iter()
         .enumerate()
-        .filter(|each| !is_last(each) || each.1.kind != "read")
+        .filter(|(index, each)| last.get(&each.client) != Some(index))
         .map(|(_, each)| each.ended.unwrap_or(each.begun))
         .max();
-    last.retain(|_, index| {
-        let operation = &run.operations[*index];
-        operation.kind == "read" && Some(operation.begun) > end
-    });
+    last.retain(|_, index| Some(run.operations[*index].begun) > end_of_load);
     last
 }
 
