@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::LazyLock;
 
+use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::transcript::{DEFAULT_STORY, run_story};
 use crate::test_text::Text;
@@ -103,7 +104,7 @@ fn each_batch_is_flushed_at_the_last_announced_time() {
     for (story, sentences) in &*NARRATED {
         let mut announced: Option<f64> = None;
         for each in sentences.iter().filter(|each| each.node() == Some(0)) {
-            if each.mark() == '[' {
+            if each.mark() == Some(LaneMark::Batch) {
                 changes += usize::from(announced.is_some());
                 announced = announced_time(each, "(in ", 0.001);
             } else if each.words.starts_with("n0's batch") {
@@ -113,7 +114,7 @@ fn each_batch_is_flushed_at_the_last_announced_time() {
                     announced.take().is_some_and(is_due),
                     "a batch should be flushed at its announced time, unlike {each:?}\n{story}"
                 );
-            } else if each.mark() == '#' && each.words.starts_with("KILL") {
+            } else if each.mark() == Some(LaneMark::Fault) && each.words.starts_with("KILL") {
                 announced = None;
             }
         }
@@ -142,7 +143,10 @@ fn each_probe_is_on_time_or_says_why_it_is_early() {
     for (story, sentences) in &*NARRATED {
         // When the next probe is due, by sender and receiver.
         let mut announced: BTreeMap<String, f64> = BTreeMap::new();
-        for each in sentences.iter().filter(|each| each.mark() == '!') {
+        for each in sentences
+            .iter()
+            .filter(|each| each.mark() == Some(LaneMark::Event))
+        {
             let Some((link, _)) = each.words.split_once(" from offset") else {
                 continue;
             };

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use hubcast::time::Instant;
 
+use super::LaneMark;
 use crate::support::terminal::{self, Style, paint, wrap};
 
 /// The width of a lane, in columns.
@@ -15,20 +16,8 @@ pub(super) const CLOCK: usize = 11;
 /// The minimum text width, in columns. Lines overflow if the terminal is too narrow.
 const MIN_TEXT_WIDTH: usize = 12;
 
-/// The mark for a node at which nothing happens, such as the sender of a message that arrives.
+/// A lane on which nothing happens.
 const IDLE: char = '|';
-
-/// The mark for a dropped message.
-pub(super) const DROPPED: char = 'x';
-
-/// The mark for a message that is queued, and has not affected its receiver yet.
-const QUEUED: char = '~';
-
-/// The mark for a fault, such as a kill, or for its end.
-pub(super) const FAULT: char = '#';
-
-/// The mark for a line of a node's log.
-pub(super) const LOGGED: char = '!';
 
 /// Describes one event in an explanation.
 #[derive(Clone, Debug, PartialEq)]
@@ -36,7 +25,7 @@ pub struct Sentence {
     pub at: Instant,
     /// Marks on the nodes' lanes. Identical marks mean that one event happened at several nodes. If
     /// they differ, an arrow runs from the first node to the others.
-    pub marks: Vec<(usize, char)>,
+    pub marks: Vec<(usize, LaneMark)>,
     /// The index of the message that the sentence describes.
     pub message: Option<usize>,
     /// Whether this row marks a fault in a message timeline.
@@ -46,7 +35,7 @@ pub struct Sentence {
 
 impl Sentence {
     /// An event that puts `mark` on the lanes of `nodes`.
-    pub fn at_nodes(at: Instant, nodes: &[usize], mark: char, words: String) -> Sentence {
+    pub fn at_nodes(at: Instant, nodes: &[usize], mark: LaneMark, words: String) -> Sentence {
         Sentence {
             at,
             marks: nodes.iter().map(|node| (*node, mark)).collect(),
@@ -60,13 +49,13 @@ impl Sentence {
     pub(super) fn fault(at: Instant, nodes: &[usize], words: &str) -> Sentence {
         Sentence {
             is_fault: true,
-            ..Sentence::at_nodes(at, nodes, FAULT, format!("-- {words}"))
+            ..Sentence::at_nodes(at, nodes, LaneMark::Fault, format!("-- {words}"))
         }
     }
 
     /// Attaches a message, drawn as an arrow from its sender `src`.
     pub(super) fn with_message(mut self, src: usize, message: usize) -> Sentence {
-        self.marks.insert(0, (src, IDLE));
+        self.marks.insert(0, (src, LaneMark::Sender));
         self.message = Some(message);
         self
     }
@@ -74,7 +63,8 @@ impl Sentence {
     /// Whether the event concerns no node in particular, or happens at one of these `nodes`. An
     /// arrival does not happen at its sender.
     pub(super) fn is_general_or_at(&self, nodes: &[usize]) -> bool {
-        let is_at_nodes = |(node, mark): &(usize, char)| *mark != IDLE && nodes.contains(node);
+        let is_at_nodes =
+            |(node, mark): &(usize, LaneMark)| *mark != LaneMark::Sender && nodes.contains(node);
         self.marks.is_empty() || self.marks.iter().any(is_at_nodes)
     }
 
@@ -83,9 +73,9 @@ impl Sentence {
         self.marks.last().map(|(node, _)| *node)
     }
 
-    /// The mark on that node's lane, or a blank.
-    pub fn mark(&self) -> char {
-        self.marks.last().map_or(' ', |(_, mark)| *mark)
+    /// The mark on that node's lane.
+    pub fn mark(&self) -> Option<LaneMark> {
+        self.marks.last().map(|(_, mark)| *mark)
     }
 
     /// Whether this row shows a message arriving or being dropped at its destination.
@@ -110,7 +100,12 @@ pub fn head<'a>(names: impl IntoIterator<Item = &'a str>, words: &str) -> String
 }
 
 /// Draws a sentence, wrapped to the terminal's width. `marks` are indexed by lane, not by node.
-pub fn draw(lanes: usize, marks: &[(usize, char)], sentence: &Sentence, style: Style) -> String {
+pub fn draw(
+    lanes: usize,
+    marks: &[(usize, LaneMark)],
+    sentence: &Sentence,
+    style: Style,
+) -> String {
     let clock = format!("{:>7.3} s  ", sentence.at.as_secs_f64());
     let margin = clock + &draw_marks(lanes, marks);
     draw_row(&margin, lanes, &sentence.words, style)
@@ -139,7 +134,7 @@ fn draw_row(margin: &str, lanes: usize, words: &str, style: Style) -> String {
 }
 
 /// Whether an arrow runs from the first mark to the others.
-fn has_arrow(marks: &[(usize, char)]) -> bool {
+fn has_arrow(marks: &[(usize, LaneMark)]) -> bool {
     let [(_, first), others @ ..] = marks else {
         return false;
     };
@@ -148,7 +143,7 @@ fn has_arrow(marks: &[(usize, char)]) -> bool {
 
 /// Draws one row of the lanes with these (lane, mark) pairs. A message from lane 1 to lanes 0 and 3
 /// looks like `*<---|----+--->*`.
-fn draw_marks(lanes: usize, marks: &[(usize, char)]) -> String {
+fn draw_marks(lanes: usize, marks: &[(usize, LaneMark)]) -> String {
     let mut cells: Vec<char> = format!("{IDLE:LANE$}").repeat(lanes).chars().collect();
     let is_message = has_arrow(marks);
     if is_message {
@@ -157,14 +152,14 @@ fn draw_marks(lanes: usize, marks: &[(usize, char)]) -> String {
 
     for &(lane, mark) in marks {
         // A message that is dropped or queued leaves its receiver's lane unchanged.
-        let stops_short = is_message && matches!(mark, DROPPED | QUEUED);
-        cells[lane * LANE] = if stops_short { IDLE } else { mark };
+        let stops_short = is_message && matches!(mark, LaneMark::Dropped | LaneMark::Queued);
+        cells[lane * LANE] = if stops_short { IDLE } else { mark.symbol() };
     }
     cells.into_iter().collect()
 }
 
 /// Draws an arrow from the lane of the first mark to each of the others.
-fn draw_arrows(cells: &mut [char], marks: &[(usize, char)]) {
+fn draw_arrows(cells: &mut [char], marks: &[(usize, LaneMark)]) {
     let [(sender, _), receivers @ ..] = marks else {
         return;
     };
@@ -185,12 +180,14 @@ fn draw_arrows(cells: &mut [char], marks: &[(usize, char)]) {
         } else {
             (receiver * LANE + 1, '<')
         };
-        cells[column] = if *mark == DROPPED { DROPPED } else { head };
+        let is_dropped = *mark == LaneMark::Dropped;
+        cells[column] = if is_dropped { mark.symbol() } else { head };
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::LaneMark::{Client, Dropped, Fault, Queued, Received, Sender, Sent};
     use super::*;
 
     #[test]
@@ -204,7 +201,7 @@ mod tests {
     fn long_words_and_titles_do_not_wrap_into_the_lanes() {
         let words = format!("n0 sends {} to n1", "%".repeat(200));
         for lanes in 1..=9 {
-            let sentence = Sentence::at_nodes(Instant::ZERO, &[0], 'o', words.clone());
+            let sentence = Sentence::at_nodes(Instant::ZERO, &[0], Sent, words.clone());
             let row = draw(lanes, &sentence.marks, &sentence, Style::Plain);
             let text = head(vec!["n0"; lanes], &words) + &row;
             assert_eq!(text.matches('%').count(), 400);
@@ -220,12 +217,15 @@ mod tests {
 
     #[test]
     fn arrows_run_from_the_sender_to_each_receiver() {
-        let marks = [(1, '|'), (0, '*'), (3, '*')];
+        let marks = [(1, Sender), (0, Received), (3, Received)];
         assert_eq!(draw_marks(4, &marks), "*<---|----+--->*    ");
-        assert_eq!(draw_marks(4, &[(3, '|'), (1, 'x')]), "|    |x---+----|    ");
-        assert_eq!(draw_marks(2, &[(1, '|'), (0, '~')]), "|<---|    ");
-        assert_eq!(draw_marks(2, &[(1, '@')]), "|    @    ");
-        assert_eq!(draw_marks(2, &[(1, 'x')]), "|    x    ");
-        assert_eq!(draw_marks(3, &[(0, '#'), (2, '#')]), "#    |    #    ");
+        assert_eq!(
+            draw_marks(4, &[(3, Sender), (1, Dropped)]),
+            "|    |x---+----|    "
+        );
+        assert_eq!(draw_marks(2, &[(1, Sender), (0, Queued)]), "|<---|    ");
+        assert_eq!(draw_marks(2, &[(1, Client)]), "|    @    ");
+        assert_eq!(draw_marks(2, &[(1, Dropped)]), "|    x    ");
+        assert_eq!(draw_marks(3, &[(0, Fault), (2, Fault)]), "#    |    #    ");
     }
 }

@@ -18,7 +18,7 @@
 //! | [`input`] | nodes that stop reading, and floods |
 //! | [`availability`] | operations that did not succeed, by reason |
 //! | [`replay`] | reruns the workload's checker on the recorded history |
-//! | [`diagram`], [`text`] | an explanation as text: a space-time diagram with sentences |
+//! | [`diagram`], [`lane_mark`], [`text`] | an explanation as text: a space-time diagram with sentences |
 
 pub mod availability;
 pub mod diagram;
@@ -26,6 +26,7 @@ pub mod ending;
 mod fields;
 mod input;
 mod item_index;
+mod lane_mark;
 mod operation;
 pub mod replay;
 mod set;
@@ -47,6 +48,7 @@ use crate::support::args::caller::quote;
 use crate::support::words::list;
 use crate::workloads::{CheckId, FindingKind, ProblemId};
 use diagram::Sentence;
+pub use lane_mark::LaneMark;
 pub use text::omit_error;
 use timeline::Timeline;
 use witness::Witnesses;

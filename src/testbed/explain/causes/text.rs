@@ -8,8 +8,9 @@ use hubcast::message::clip;
 use hubcast::time::Instant;
 
 use super::Explanation;
+use super::LaneMark;
 use super::availability::ITEM as ERRORS;
-use super::diagram::{self, DROPPED, FAULT, LOGGED, Sentence};
+use super::diagram::{self, Sentence};
 use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
 use super::unanswered::Reason;
 use crate::recording::reader::{Completion, LogLine, Operation, Recorded};
@@ -156,7 +157,7 @@ impl Explanation {
         for ((at, verb), nodes) in events {
             if (first..=last).contains(&at) {
                 let words = format!("{} {verb}", run.subject(&nodes, ["is", "are"]));
-                let sentence = Sentence::at_nodes(at, &nodes, FAULT, words);
+                let sentence = Sentence::at_nodes(at, &nodes, LaneMark::Fault, words);
                 self.sentences.push(sentence);
             }
         }
@@ -268,7 +269,7 @@ impl Recorded<'_> {
     fn describe_log_line(&self, node: usize, line: &LogLine) -> Sentence {
         let text = shorten_to(&line.text, MAX_LOG_LINE);
         let words = format!("{}'s log: {text}", self.nodes[node]);
-        Sentence::at_nodes(line.at, &[node], LOGGED, words)
+        Sentence::at_nodes(line.at, &[node], LaneMark::Event, words)
     }
 
     /// Says how many log lines these explanations omit, and which files hold them; `None` if none.
@@ -306,8 +307,8 @@ fn draw_on_lanes(sentence: &Sentence, lanes: &[usize]) -> String {
     }
 
     let style = match sentence.mark() {
-        DROPPED => Style::Dropped,
-        FAULT => Style::Bold,
+        Some(LaneMark::Dropped) => Style::Dropped,
+        Some(LaneMark::Fault) => Style::Bold,
         _ => Style::Plain,
     };
     diagram::draw(lanes.len(), &marks, sentence, style)

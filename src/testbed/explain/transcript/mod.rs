@@ -22,7 +22,6 @@ mod batches;
 mod events;
 mod forecast;
 mod host;
-mod lane_mark;
 mod log;
 mod messages;
 mod packet;
@@ -43,6 +42,7 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 use hubcast::workload::json_set::JsonBroadcast;
 
+use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::ending::Findings;
 use crate::recording::writer::Recording;
@@ -58,7 +58,6 @@ use crate::support::terminal::{self, Style};
 use crate::support::words::join;
 use crate::workloads::Operation;
 use batches::Announcement;
-use lane_mark::LaneMark;
 use packet::Packet;
 
 /// The hub is the first node.
@@ -400,7 +399,7 @@ impl Tracer<'_> {
     ) {
         let sentence = Sentence {
             at: self.last_event,
-            marks: LaneMark::to_symbols(marks),
+            marks: marks.to_vec(),
             message,
             is_fault: false,
             words: words.into(),

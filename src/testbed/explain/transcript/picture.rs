@@ -384,13 +384,13 @@ impl Picture {
     fn draw_batch_waits(&mut self, transcript: &Transcript) {
         let sentences = &transcript.sentences;
         for (index, start) in sentences.iter().enumerate() {
-            let (Some(node), Some(LaneMark::Batch)) = (start.node(), LaneMark::of(start)) else {
+            let (Some(node), Some(LaneMark::Batch)) = (start.node(), start.mark()) else {
                 continue;
             };
 
             let ends_wait = |sentence: &Sentence| {
                 let is_flush = transcript.flushes.contains(&(node, sentence.at));
-                is_flush || LaneMark::of(sentence) == Some(LaneMark::Step)
+                is_flush || sentence.mark() == Some(LaneMark::Fault)
             };
             let end = sentences[index..]
                 .iter()
@@ -464,14 +464,14 @@ impl Picture {
     /// Draws the mark of each sentence that is about a node, but not about a message.
     fn draw_marks(&mut self, sentences: &[Sentence]) {
         for sentence in sentences.iter().filter(|each| each.message.is_none()) {
-            let (Some(node), Some(mark)) = (sentence.node(), LaneMark::of(sentence)) else {
+            let (Some(node), Some(mark)) = (sentence.node(), sentence.mark()) else {
                 continue;
             };
 
             let (x, y) = (self.lane(node), self.row(sentence.at));
             let colour = match mark {
                 LaneMark::Client => "#a2478a",
-                LaneMark::Step => FAULT_COLOUR,
+                LaneMark::Fault => FAULT_COLOUR,
                 _ => "#1b2026",
             };
             self.dot(x, y, MARK_RADIUS, colour);

@@ -16,7 +16,7 @@ impl Tracer<'_> {
             _ => {
                 let (nodes, has_journal) = (self.story.nodes, self.story.has_journals);
                 if let Some((node, words)) = describe_fault(step, nodes, has_journal, &self.cut) {
-                    self.line(Style::Bold, &[(node, LaneMark::Step)], &words);
+                    self.line(Style::Bold, &[(node, LaneMark::Fault)], &words);
                     step.change_cuts(nodes, &mut self.cut);
                 }
             }

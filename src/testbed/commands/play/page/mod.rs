@@ -5,6 +5,7 @@ use hubcast::time::Instant;
 use super::{Source, explain_why};
 use crate::commands::stories::list_items;
 use crate::explain::causes;
+use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
 use crate::recording::reader::{Files, Recorded};
 use crate::report::page::{escape_for_script, list, script, string};
@@ -128,7 +129,8 @@ pub fn run_as_json(files: &Files, sentences: &[Sentence], max: u64) -> String {
 /// Returns a line of the transcript as JSON. `message` is a zero-based index into the messages
 /// between nodes.
 fn sentence_as_json(sentence: &Sentence) -> String {
-    let (at, mark) = (sentence.at.as_micros(), sentence.mark());
+    let at = sentence.at.as_micros();
+    let mark = sentence.mark().map_or(' ', LaneMark::symbol);
     let message = sentence.message.map_or("null".into(), |n| n.to_string());
     let words = string(&sentence.words);
     format!(r#"{{"at":{at},"mark":"{mark}","message":{message},"words":{words}}}"#)

@@ -16,7 +16,8 @@ use hubcast::time::Instant;
 
 use super::{Spread, conclude};
 use crate::explain::causes::Explanation;
-use crate::explain::causes::diagram::{DROPPED, FAULT, Sentence};
+use crate::explain::causes::LaneMark;
+use crate::explain::causes::diagram::Sentence;
 use crate::recording::reader::{Completion, Message, Party};
 use crate::sim::world::network::DropReason;
 use crate::support::words::{article, duration, join, plural, seconds};
@@ -79,7 +80,8 @@ impl Spread<'_> {
             _ => "never acknowledged".into(),
         };
         let words = format!("c{client} sends it to {origin}; {status}");
-        Sentence::at_nodes(self.operation.begun.time, &[self.origin], '@', words)
+        let at = self.operation.begun.time;
+        Sentence::at_nodes(at, &[self.origin], LaneMark::Client, words)
     }
 
     /// The messages that restored the value to nodes killed after receiving it.
@@ -136,7 +138,7 @@ impl Spread<'_> {
             let receive = self.run.subject(&receivers, ["receives", "receive"]);
             let sender = self.name(first.src);
             let words = format!("{receive} it from {sender}{}", remark(first.message));
-            let sentence = Sentence::at_nodes(first.at.time, &receivers, '*', words);
+            let sentence = Sentence::at_nodes(first.at.time, &receivers, LaneMark::Received, words);
             sentences.push(sentence.with_message(first.src, first.message));
         }
         sentences
@@ -211,7 +213,8 @@ impl Spread<'_> {
             count => format!("{until}{reason} {count} messages from {from} to {to}"),
         };
 
-        Sentence::at_nodes(first.at.time, &Vec::from_iter(receivers), DROPPED, words)
+        let receivers = Vec::from_iter(receivers);
+        Sentence::at_nodes(first.at.time, &receivers, LaneMark::Dropped, words)
             .with_message(first.src, first.message)
     }
 
@@ -274,7 +277,7 @@ impl Spread<'_> {
         let kind = self.run.messages[last.message].kind();
         let article = article(kind);
         let words = format!("{to} receives it from {from} in {article} `{kind}` (last delivery)");
-        let sentence = Sentence::at_nodes(last.at.time, &[last.dest], '*', words);
+        let sentence = Sentence::at_nodes(last.at.time, &[last.dest], LaneMark::Received, words);
         Some(sentence.with_message(last.src, last.message))
     }
 
@@ -292,7 +295,7 @@ impl Spread<'_> {
 
         let (healed, _) = self.find_drop(last_blocked)?.end?;
         let words = "the partition heals".into();
-        Some(Sentence::at_nodes(healed, &[], FAULT, words))
+        Some(Sentence::at_nodes(healed, &[], LaneMark::Fault, words))
     }
 
     /// Describes the final reads that missed the value.
@@ -303,7 +306,7 @@ impl Spread<'_> {
         let names = self.run.names(missing);
         let last = self.values.name_last_reads(missing);
         let words = format!("missing from the {last} {reads} of {names}");
-        Some(Sentence::at_nodes(at, missing, '@', words))
+        Some(Sentence::at_nodes(at, missing, LaneMark::Client, words))
     }
 
     /// Finds the cause if the value was lost, and otherwise describes how it spread.

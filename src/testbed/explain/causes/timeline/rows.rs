@@ -12,7 +12,8 @@ use hubcast::time::Instant;
 
 use super::exchanges::list_kinds;
 use super::{Exchanges, Focus, body, count_kinds, key_of};
-use crate::explain::causes::diagram::{DROPPED, Sentence};
+use crate::explain::causes::LaneMark;
+use crate::explain::causes::diagram::Sentence;
 use crate::recording::reader::{Completion, Operation, Outage, Partition, Party, Recorded};
 use crate::support::words::seconds;
 
@@ -49,9 +50,9 @@ pub fn describe_message(
 
     // In a diagram, the row marks its sender's lane, or its receiver's if the sender has none.
     let mark = if message.dropped.is_some() {
-        DROPPED
+        LaneMark::Dropped
     } else {
-        '@'
+        LaneMark::Client
     };
     let marks = match (message.src, message.dest) {
         (Party::Node(node), _) | (_, Party::Node(node)) => vec![(node, mark)],

@@ -43,7 +43,7 @@ const MEANINGS: [(LaneMark, &str); 7] = [
     (LaneMark::Sent, " sent"),
     (LaneMark::Received, "<--- received"),
     (LaneMark::Dropped, "--- dropped"),
-    (LaneMark::Step, " story step"),
+    (LaneMark::Fault, " story step"),
     (LaneMark::Batch, " batch starts"),
     (LaneMark::Event, " batch flushed"),
 ];
@@ -137,7 +137,7 @@ impl<'a> Narrator<'a> {
         let has_journal = false;
         let nodes = self.story.nodes;
         if let Some((node, words)) = steps::describe_fault(step, nodes, has_journal, &self.cut) {
-            self.add(Style::Bold, &[(node, LaneMark::Step)], None, words);
+            self.add(Style::Bold, &[(node, LaneMark::Fault)], None, words);
             step.change_cuts(nodes, &mut self.cut);
         }
     }
@@ -263,7 +263,7 @@ impl<'a> Narrator<'a> {
     /// Explains the marks that the transcript shows, and its notation for deltas.
     fn legend(&self) -> String {
         let sentences = self.transcript.sentences.iter();
-        let used: BTreeSet<LaneMark> = sentences.filter_map(LaneMark::of).collect();
+        let used: BTreeSet<LaneMark> = sentences.filter_map(Sentence::mark).collect();
         let is_shown = |mark: &LaneMark| text::has_lanes(self.story) && used.contains(mark);
 
         // Lines break between the entries.
@@ -301,7 +301,7 @@ impl<'a> Narrator<'a> {
 
         let sentence = Sentence {
             at: self.now.time,
-            marks: LaneMark::to_symbols(marks),
+            marks: marks.to_vec(),
             message: delta.and_then(|index| index.checked_sub(self.warm_up_deltas)),
             is_fault: false,
             words,
