@@ -12,27 +12,35 @@ pub struct News<'a> {
     pub is_settled: bool,
 }
 
-/// The failure to tell; `None` if there is none, or if a story that is as simple is about to end.
+/// Picks the failure to tell the user about while other stories are still playing: that of the
+/// simplest story. Returns `None` if none has failed, or if one that is as simple is about to end.
+///
+/// `stories` are sorted simplest first. Those with the same name differ only in their seeds.
 pub fn find_news<'a>(stories: &[BuiltIn], ended: &'a Ended) -> Option<News<'a>> {
-    let failures = ended
+    let failures: Vec<(usize, &Finding)> = ended
         .iter()
         .filter_map(|(index, finding)| Some((*index, finding.as_ref()?)))
-        .filter(|(_, it)| it.symptom.is_failure());
-    let (first, _) = failures.clone().next()?;
-    let is_same_story = |index: usize| stories[index].name == stories[first].name;
+        .filter(|(_, finding)| finding.symptom.is_failure())
+        .collect();
+    let &(simplest, _) = failures.first()?;
+    let is_same_story = |index: usize| stories[index].name == stories[simplest].name;
 
+    // A rival is a play that has not ended and could still take this one's place: a simpler story,
+    // or another seed. It is worth waiting for only if it is no longer than the one that failed.
     let shortest_rival = (0..stories.len())
-        .filter(|&index| index < first || is_same_story(index))
+        .filter(|&index| index < simplest || is_same_story(index))
         .filter(|index| !ended.contains_key(index))
         .map(|index| stories[index].duration())
         .min();
-    if shortest_rival.is_some_and(|rival| rival <= stories[first].duration()) {
+    if shortest_rival.is_some_and(|rival| rival <= stories[simplest].duration()) {
         return None;
     }
 
+    // Of that story's seeds, take the one with the most serious symptom.
     let (index, finding) = failures
+        .into_iter()
         .filter(|(index, _)| is_same_story(*index))
-        .min_by_key(|(_, finding)| finding.symptom as u8)?;
+        .min_by_key(|(_, finding)| finding.symptom)?;
     Some(News {
         index,
         finding,

@@ -1,4 +1,7 @@
 //! `torture --bin`: tries to break a user's node with the built-in [stories].
+//!
+//! A *story* is a script of requests and faults. A *play* is one run of a story, and a *replay* is
+//! a further play of one that failed.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -9,20 +12,26 @@ use hubcast::workload::Name;
 use super::plays::{Finding, Player, Symptom};
 use super::report::Report;
 use super::verdict::{LONG_SILENCE, Tally, Verdict, count_replays, describe_verdict, labeled};
-use crate::commands::{handle_signals, job, print, stories::story_options};
+use crate::commands::{handle_signals, job, stories::story_options};
 use crate::report::store;
 use crate::run::result::Ranking;
 use crate::sim::nodes::file_limit;
 use crate::sim::nodes::program::Program;
 use crate::support::args::caller::{self, quote_path};
 use crate::support::failure::{Failure, FailureKind};
-use crate::support::screen::{self, Rank};
+use crate::support::screen::Rank;
 use crate::support::terminal::{Style, fill, paint};
 use crate::support::words::list;
 use crate::torture::stories::{self, BuiltIn};
 
 /// How many `torture` commands can test one workload in the same directory at once.
 const MAX_COMMANDS: usize = 32;
+
+/// A story, and what went wrong in a play of it.
+struct Problem<'a> {
+    story: &'a BuiltIn,
+    finding: Finding,
+}
 
 /// Tortures `program` and prints the report. Returns whether it held up; late and slow nodes count
 /// as passing.
@@ -41,10 +50,11 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
 
     // Reject a bad program before creating a directory.
     let options = story_options(&first.parsed, Some(program), Path::new(""));
-    if !options.map_err(Failure::usage)?.virtual_time {
+    let starts_processes = !options.map_err(Failure::usage)?.virtual_time;
+    if starts_processes {
         job::find_program(Some(program))?;
-        let largest = stories.iter().map(|story| story.parsed.nodes).max();
-        file_limit::check_room_for(largest.unwrap_or_default())?;
+        let most_nodes = stories.iter().map(|story| story.parsed.nodes).max();
+        file_limit::check_room_for(most_nodes.unwrap_or_default())?;
     }
 
     let (dir, _lock) = claim_dir(workload)?;
@@ -57,158 +67,198 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
     handle_signals();
 
     let bin = quote_path(program);
-    let count = stories.chunk_by(|a, b| a.name == b.name).count();
-    let name = workload.name();
-    let mut report = Report::new(&stories, &dir, &bin, is_verbose);
-    report.print(&fill(&format!(
-        "Playing {count} {name} stories against {bin}"
-    )));
+    let report = Report::new(&stories, &dir, &bin, is_verbose);
+    torture_and_report(&player, workload, &stories, report)
+}
 
-    let worst = torture(&player, &stories, &mut report);
+/// Plays the stories, and completes `report` with the verdict. Returns whether the node held up.
+fn torture_and_report(
+    player: &Player<'_>,
+    workload: Name,
+    stories: &[BuiltIn],
+    mut report: Report<'_>,
+) -> Result<bool, Failure> {
+    let bin = quote_path(player.program);
+    let count = group_seeds(stories).count();
+    let intro = format!("Playing {count} {} stories against {bin}", workload.name());
+    report.print(&fill(&intro));
+
+    let worst = torture(player, stories, &mut report);
     if let Some(text) = player.describe_repeats() {
-        report
-            .parts
-            .push(Rank::Verdict.of(labeled(Style::Warning, "warning", &text)));
+        let warning = labeled(Style::Warning, "warning", &text);
+        report.parts.push(Rank::Verdict.of(warning));
     }
 
-    let (verdict, has_passed) = match worst {
-        Ok(Some((verdict, story, finding))) => {
-            report.add_story(story, &finding)?;
-            let has_passed = verdict >= Verdict::Late;
-            (describe_verdict(verdict, story, &finding), has_passed)
-        }
+    match worst {
         Ok(None) => {
             let text = format!("{count} stories did not break {bin}");
-            print(&(screen::fit(&report.parts, 0, true) + &labeled(Style::Pass, "PASS", &text)));
-            return Ok(true);
+            report.finish_in_full(&labeled(Style::Pass, "PASS", &text));
+            Ok(true)
         }
+        Ok(Some((verdict, Problem { story, finding }))) => {
+            report.add_story(story, &finding)?;
+            report.finish(describe_verdict(verdict, story, &finding));
+            Ok(verdict.is_pass())
+        }
+        // A node that fails during a story yields a finding, so this one failed before.
         Err(failure) if failure.node.is_some() => {
             report.add_evidence(None, &Finding::abort(&failure).evidence);
-            let outcome = Ranking::of_abort(&failure).outcome();
-            let text = if failure.kind == FailureKind::NoReply {
-                "a story could not be played, because its setup timed out every time"
-            } else {
-                "a node failed during setup"
-            };
-            let verdict = labeled(outcome.style(), outcome.label(), text);
-            (verdict, false)
+            report.finish(describe_failed_setup(&failure));
+            Ok(false)
         }
-        Err(failure) => return Err(failure),
+        Err(failure) => Err(failure),
+    }
+}
+
+/// The verdict on a node that failed before a story could begin.
+fn describe_failed_setup(failure: &Failure) -> String {
+    let outcome = Ranking::of_abort(failure).outcome();
+    let text = if failure.kind == FailureKind::NoReply {
+        "a story could not be played, because its setup timed out every time"
+    } else {
+        "a node failed during setup"
     };
-    report.finish(verdict);
-    Ok(has_passed)
+    labeled(outcome.style(), outcome.label(), text)
+}
+
+/// Groups the variants of each story, which differ only in their seeds.
+fn group_seeds(stories: &[BuiltIn]) -> impl Iterator<Item = &[BuiltIn]> {
+    stories.chunk_by(|a, b| a.name == b.name)
 }
 
 /// Plays all stories, then replays those that failed, simplest first, until one fails again.
-/// Returns the story with the worst verdict, if any failed. Adds what it did to `report`.
+/// Returns the worst verdict and what it is about, if any story failed. Adds what it did to
+/// `report`.
 fn torture<'a>(
     player: &Player<'_>,
     stories: &'a [BuiltIn],
     report: &mut Report<'_>,
-) -> Result<Option<(Verdict, &'a BuiltIn, Finding)>, Failure> {
+) -> Result<Option<(Verdict, Problem<'a>)>, Failure> {
     let findings = player.play_all("running", stories, &mut |ended| report.tell_news(ended))?;
-    let failed = summarize_round(stories, findings, report);
-    if !failed.is_empty() {
+    let failures = summarize_round(stories, findings, report);
+    if !failures.is_empty() {
         // The replays take a while, so say this now.
-        let names = list(failed.iter().map(|(story, _)| story.name));
+        let names = list(failures.iter().map(|failure| failure.story.name));
         report.print(&format!("Replaying what failed: {names}\n"));
     }
 
     let mut results = Vec::new();
-    for (story, finding) in failed {
+    for Problem { story, finding } in failures {
         let (verdict, finding) = replay_failure(player, story, finding, report)?;
-        results.push((verdict, story, finding));
+        results.push((verdict, Problem { story, finding }));
         if matches!(verdict, Verdict::Broken(_)) {
             break;
         }
     }
-    Ok(results.into_iter().min_by_key(|(verdict, ..)| *verdict))
+    Ok(results.into_iter().min_by_key(|(verdict, _)| *verdict))
 }
 
 /// Adds each story's result and the warnings to `report`. Returns the stories that failed, each
 /// with the seed that had the most serious symptom.
+///
+/// `findings` has one entry for each of `stories`, which is `None` if there is nothing to report.
 fn summarize_round<'a>(
     stories: &'a [BuiltIn],
     findings: Vec<Option<Finding>>,
     report: &mut Report<'_>,
-) -> Vec<(&'a BuiltIn, Finding)> {
+) -> Vec<Problem<'a>> {
     let mut findings = findings.into_iter();
-    let mut failed = Vec::new();
+    let mut failures = Vec::new();
     let mut warnings = Vec::new();
 
     report.parts.push(Rank::Verbose.of("\n"));
-    for seeds in stories.chunk_by(|a, b| a.name == b.name) {
-        let (warned, mut found): (Vec<_>, Vec<_>) = seeds
-            .iter()
-            .zip(findings.by_ref())
-            .filter_map(|(story, finding)| Some((story, finding?)))
-            .partition(|(_, finding)| finding.symptom == Symptom::Warning);
+    for seeds in group_seeds(stories) {
+        let mut problems = Vec::new();
+        for story in seeds {
+            let finding = findings.next().flatten();
+            problems.extend(finding.map(|finding| Problem { story, finding }));
+        }
+        let (warned, failed): (Vec<_>, Vec<_>) = problems
+            .into_iter()
+            .partition(|problem| problem.finding.symptom == Symptom::Warning);
         report
             .parts
-            .push(Rank::Verbose.of(format_row(seeds, &found)));
+            .push(Rank::Verbose.of(format_row(seeds, &failed)));
 
-        warnings.extend(warned.into_iter().take(1));
-        found.sort_by_key(|(_, finding)| finding.symptom as u8);
-        failed.extend(found.into_iter().next());
+        // One seed speaks for its story.
+        let first_warning = warned.into_iter().next();
+        let most_serious = failed
+            .into_iter()
+            .min_by_key(|problem| problem.finding.symptom);
+        warnings.extend(first_warning);
+        failures.extend(most_serious);
     }
 
-    // A race or an exception shows up in story after story.
-    let mut seen = BTreeSet::new();
-    warnings.retain(|(_, it)| it.signature.clone().is_none_or(|bug| seen.insert(bug)));
-    for (story, finding) in warnings {
-        let text = format!("in '{}', {}", story.name, finding.summary);
-        report
-            .parts
-            .push(Rank::Detail.of(labeled(Style::Warning, "warning", &text)));
-    }
-    failed
+    add_warnings(warnings, report);
+    failures
 }
 
-/// A story's row in the `--verbose` table. `found` holds those of its `seeds` that failed.
-fn format_row(seeds: &[BuiltIn], found: &[(&BuiltIn, Finding)]) -> String {
+/// Adds the warnings to `report`. A race or an exception shows up in story after story, so each is
+/// reported only once.
+fn add_warnings(warnings: Vec<Problem<'_>>, report: &mut Report<'_>) {
+    let mut reported_bugs = BTreeSet::new();
+    for Problem { story, finding } in warnings {
+        if let Some(bug) = finding.signature {
+            let is_new = reported_bugs.insert(bug);
+            if !is_new {
+                continue;
+            }
+        }
+
+        let text = format!("in '{}', {}", story.name, finding.summary);
+        let warning = labeled(Style::Warning, "warning", &text);
+        report.parts.push(Rank::Detail.of(warning));
+    }
+}
+
+/// A story's row in the `--verbose` table, given those of its `seeds` that `failed`. For example:
+/// `away     partition         failed with 2 of 3 seeds`.
+fn format_row(seeds: &[BuiltIn], failed: &[Problem<'_>]) -> String {
     let mark = paint(Style::Fail, "failed");
-    let mut result = match (found.len(), seeds.len()) {
+    let mut result = match (failed.len(), seeds.len()) {
         (0, _) => paint(Style::Pass, "ok"),
         (_, 1) => mark,
         (count, all) => format!("{mark} with {count} of {all} seeds"),
     };
-    if found.iter().any(|(_, it)| it.symptom == Symptom::Abort) {
+    if failed
+        .iter()
+        .any(|problem| problem.finding.symptom == Symptom::Abort)
+    {
         result += " (aborted by a node)";
     }
 
     format!("  {:<9}{:<18}{result}\n", seeds[0].name, seeds[0].class())
 }
 
-/// Replays a failed story. Returns the verdict, and the finding to show with it.
+/// Replays a failed story several times, to tell a broken node from a slow one or from a busy
+/// machine. Returns the verdict, and the finding to show with it.
 fn replay_failure(
     player: &Player<'_>,
     story: &BuiltIn,
-    finding: Finding,
+    mut finding: Finding,
     report: &mut Report<'_>,
 ) -> Result<(Verdict, Finding), Failure> {
-    // Remove what could excuse the symptom, to tell a slow node from a broken one.
-    let (replay, change) = match finding.symptom {
-        Symptom::Incomplete => {
-            let seconds = LONG_SILENCE.as_secs();
-            let change = format!(", with {seconds} s of silence before the final reads");
-            (story.with_silence(LONG_SILENCE), change)
-        }
-        Symptom::Timeouts => (story.without_latency(), ", without latency".into()),
-        _ => (story.clone(), String::new()),
-    };
+    let (easier_story, change) = ease_story(story, finding.symptom);
     let count = count_replays(story);
     let text = format!("\nReplayed '{}' {count} times{change}\n", story.name);
     report.parts.push(Rank::Verbose.of(text));
 
-    let replays = player.replay(&replay, count)?;
+    let replays = player.replay(&easier_story, count)?;
     let tally = Tally::of(&list_symptoms(&replays));
 
-    // Keep the first finding, unless a replay shows that the machine was not to blame.
-    let finding = match replays.into_iter().rfind(|it| it.symptom.is_failure()) {
-        Some(clean) if finding.symptom == Symptom::Delayed => clean,
-        _ => finding,
-    };
+    // If the first play was only held up by a busy machine, a replay that failed is better
+    // evidence.
+    let failed_replay = replays
+        .into_iter()
+        .rfind(|replay| replay.symptom.is_failure());
+    if finding.symptom == Symptom::Delayed
+        && let Some(replay) = failed_replay
+    {
+        finding = replay;
+    }
 
+    // Passing with more time makes a node late only if it keeps failing without. Otherwise it may
+    // lose data now and then, and have been lucky in the replays.
     let mut verdict = Verdict::new(finding.symptom, tally);
     if verdict == Verdict::Late {
         let unchanged = player.replay(story, count)?;
@@ -217,16 +267,37 @@ fn replay_failure(
     Ok((verdict, finding))
 }
 
+/// Removes from a story what could make a correct but slow node show `symptom`. Returns the new
+/// story, and a phrase about the change to append to a sentence.
+fn ease_story(story: &BuiltIn, symptom: Symptom) -> (BuiltIn, String) {
+    match symptom {
+        Symptom::Incomplete => {
+            let seconds = LONG_SILENCE.as_secs();
+            let change = format!(", with {seconds} s of silence before the final reads");
+            (story.with_silence(LONG_SILENCE), change)
+        }
+        Symptom::Timeouts => (story.without_latency(), ", without latency".into()),
+        _ => (story.clone(), String::new()),
+    }
+}
+
 fn list_symptoms(findings: &[Finding]) -> Vec<Symptom> {
-    findings.iter().map(|it| it.symptom).collect()
+    findings.iter().map(|finding| finding.symptom).collect()
 }
 
 /// Locks a directory that no other `torture` is using: `torture/<workload>`, with a numeric suffix
 /// if needed. It is not listed in the store, so it never evicts a run.
 fn claim_dir(workload: Name) -> Result<(PathBuf, File), Failure> {
     let parent = caller::runs_dir().join("torture");
-    let claim = |name: &str| Ok((parent.join(name), store::lock(&parent, name)?));
-    (2..=MAX_COMMANDS).fold(claim(workload.name()), |claimed, number| {
-        claimed.or_else(|_: Failure| claim(&format!("{}-{number}", workload.name())))
-    })
+    let mut name = workload.name().to_owned();
+    let mut number = 1;
+    loop {
+        match store::lock(&parent, &name) {
+            Ok(lock) => return Ok((parent.join(name), lock)),
+            Err(failure) if number == MAX_COMMANDS => return Err(failure),
+            Err(_) => {}
+        }
+        number += 1;
+        name = format!("{}-{number}", workload.name());
+    }
 }

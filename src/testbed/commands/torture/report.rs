@@ -61,6 +61,8 @@ impl<'a> Report<'a> {
     }
 
     /// Tells of the simplest failure among the plays that have ended, unless that has been done.
+    /// While a simpler story may still fail, it prints only a summary. After that, it adds the
+    /// evidence and saves the story.
     ///
     /// # Errors
     ///
@@ -72,24 +74,38 @@ impl<'a> Report<'a> {
         let (story, finding) = (&self.stories[news.index], news.finding);
         let summary = fill(&format!("'{}' failed: {}", story.name, finding.summary));
 
-        match (self.told, news.is_settled) {
-            (Told::Nothing, false) => {
+        match self.told {
+            Told::Nothing | Told::Summary if news.is_settled => {
+                self.print_evidence(summary, story, finding)?;
+                self.told = Told::Evidence(news.index);
+            }
+            Told::Nothing => {
                 self.print(&summary);
                 self.told = Told::Summary;
             }
-            (Told::Nothing | Told::Summary, true) => {
-                let mut parts = vec![Rank::Verdict.of(summary)];
-                parts.extend_from_slice(&finding.evidence);
-                parts.extend(self.save_story(story)?);
-
-                // One more line announces the replays.
-                let verdict = describe_verdict(Verdict::Broken(Tally::default()), story, finding);
-                let reserved = screen::height(&verdict) + 1;
-                self.print(&screen::fit(&parts, self.used + reserved, false));
-                self.told = Told::Evidence(news.index);
-            }
-            _ => {}
+            Told::Summary | Told::Evidence(_) => {}
         }
+        Ok(())
+    }
+
+    /// Saves a failed story, and prints its `summary` with as much evidence as fits on the screen.
+    fn print_evidence(
+        &mut self,
+        summary: String,
+        story: &BuiltIn,
+        finding: &Finding,
+    ) -> Result<(), Failure> {
+        let commands = self.save_story(story)?;
+        let mut parts = vec![Rank::Verdict.of(summary)];
+        parts.extend_from_slice(&finding.evidence);
+        parts.extend(commands);
+
+        // Leave room for a line that announces the replays, and for the verdict. That is not known
+        // yet, so a sample stands in for it.
+        let sample = describe_verdict(Verdict::Broken(Tally::default()), story, finding);
+        let reserved = 1 + screen::height(&sample);
+        let keeps_everything = false;
+        self.print(&screen::fit(&parts, self.used + reserved, keeps_everything));
         Ok(())
     }
 
@@ -110,8 +126,10 @@ impl<'a> Report<'a> {
         let listing: String = lines.map(|line| format!("  {line}\n")).collect();
         self.parts.push(Rank::Verbose.of(format!("\n{listing}")));
 
-        if self.is_verbose && !finding.trace.is_empty() {
-            self.add_evidence(Some(story.name), &[Rank::Verbose.of(&finding.trace)]);
+        if self.is_verbose
+            && let Some(trace) = &finding.trace
+        {
+            self.add_evidence(Some(story.name), &[Rank::Verbose.of(trace)]);
         } else {
             self.add_evidence(Some(story.name), &finding.evidence);
         }
@@ -134,6 +152,12 @@ impl<'a> Report<'a> {
 
         self.parts.push(Rank::Verdict.of("\n"));
         self.parts.extend_from_slice(evidence);
+    }
+
+    /// Prints all parts, and a verdict that no story failed. No evidence competes for the screen.
+    pub fn finish_in_full(self, verdict: &str) {
+        let (used_lines, keeps_everything) = (0, true);
+        print(&(screen::fit(&self.parts, used_lines, keeps_everything) + verdict));
     }
 
     /// Prints the parts that fit, and the verdict.

@@ -63,9 +63,13 @@ pub enum Verdict {
 impl Verdict {
     /// The verdict on a story that showed `symptom`, given the `tally` of its replays.
     pub fn new(symptom: Symptom, tally: Tally) -> Verdict {
+        if tally.failed > 0 {
+            return Verdict::Broken(tally);
+        }
         match symptom {
-            _ if tally.failed > 0 => Verdict::Broken(tally),
+            // No replay can excuse these.
             Symptom::WrongReply | Symptom::Abort => Verdict::Broken(tally),
+            // The remaining verdicts claim that all replays passed.
             _ if tally.delayed > 0 => Verdict::Delayed,
             Symptom::Delayed => Verdict::Delayed,
             Symptom::Incomplete => Verdict::Late,
@@ -83,11 +87,19 @@ impl Verdict {
         let broken = count(Symptom::WrongReply) + count(Symptom::Abort);
         let tally = Tally::of(symptoms);
 
-        match broken {
-            0 if 2 * late > replays => Verdict::Late,
-            0 if 2 * (late + tally.delayed) > replays => Verdict::Delayed,
-            _ => Verdict::Broken(tally),
+        let is_most = |count: usize| 2 * count > replays;
+        if broken == 0 && is_most(late) {
+            Verdict::Late
+        } else if broken == 0 && is_most(late + tally.delayed) {
+            Verdict::Delayed
+        } else {
+            Verdict::Broken(tally)
         }
+    }
+
+    /// Whether the node passes all the same, because it is only slow.
+    pub fn is_pass(self) -> bool {
+        matches!(self, Verdict::Late | Verdict::Slow)
     }
 }
 
@@ -96,14 +108,17 @@ pub fn count_replays(story: &BuiltIn) -> usize {
     (MAX_NODES / story.parsed.nodes).min(MAX_REPLAYS)
 }
 
-/// The closing paragraph about a story that failed.
+/// The closing paragraph about a story that failed, such as
+/// `FAIL: in 'away' (partition), <summary>. It failed again in 8 of 8 replays.`
 pub fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> String {
+    // Do not point the user to a fault that dropped no message.
     let class = if story.has_fault() && !finding.had_fault {
         "its fault had no effect"
     } else {
         story.class()
     };
     let what = format!("in '{}' ({class}), {}", story.name, finding.summary);
+
     let replays = count_replays(story);
     let (short, long) = (SILENCE.as_secs(), LONG_SILENCE.as_secs());
     let latency = story.parsed.latency.as_millis();
@@ -127,6 +142,7 @@ pub fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) ->
              {long} s, all {replays} replays passed, so the node looks slow rather than broken."
         ),
     };
+
     match verdict {
         Verdict::Broken(_) => labeled(Style::Fail, "FAIL", &text),
         Verdict::Unconfirmed | Verdict::Delayed => labeled(Style::Warning, "INCONCLUSIVE", &text),

@@ -43,22 +43,27 @@ pub fn for_workload(workload: Name) -> Vec<BuiltIn> {
     };
     let mut stories = Vec::new();
     for &(name, text) in files {
-        let text = match workload {
-            Name::PnCounter => text
-                .replace("g-counter", "pn-counter")
-                .replace("add n1 ", "add n1 -"),
-            Name::GCounter => text.to_owned(),
-            _ => {
-                stories.push(BuiltIn::parse(name, text));
-                continue;
-            }
-        };
-        stories.extend(COUNTER_SEEDS.map(|seed| {
-            let setting = format!("\nseed {seed}\nnodes ");
-            BuiltIn::parse(name, &text.replace("\nnodes ", &setting))
-        }));
+        match workload {
+            Name::GCounter => stories.extend(with_each_seed(name, text)),
+            Name::PnCounter => stories.extend(with_each_seed(name, &adapt_to_pn_counter(text))),
+            _ => stories.push(BuiltIn::parse(name, text)),
+        }
     }
     stories
+}
+
+/// Turns a `g-counter` story into a `pn-counter` story, in which n1's deltas are negative.
+fn adapt_to_pn_counter(text: &str) -> String {
+    text.replace("g-counter", "pn-counter")
+        .replace("add n1 ", "add n1 -")
+}
+
+/// One variant of a counter story for each seed, which is set in a line before `nodes`.
+fn with_each_seed(name: &'static str, text: &str) -> [BuiltIn; COUNTER_SEEDS.len()] {
+    COUNTER_SEEDS.map(|seed| {
+        let setting = format!("\nseed {seed}\nnodes ");
+        BuiltIn::parse(name, &text.replace("\nnodes ", &setting))
+    })
 }
 
 impl BuiltIn {
