@@ -38,7 +38,8 @@ impl Plan {
             return false;
         }
 
-        // The cluster is small and the network fast, so that only the search takes time.
+        // Start afresh with five to eight nodes, one or two hubs and a fast network. Then the only
+        // thing that takes time is the nodes' search for links that still work.
         *self = Plan {
             seed: self.seed,
             nodes: 5 + rng.below(4) as usize,

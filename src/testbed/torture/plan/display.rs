@@ -168,6 +168,8 @@ impl fmt::Display for FaultEffect {
 }
 
 impl fmt::Display for Kill {
+    /// Writes who is killed and how, then what happens to their journals and their clocks. For
+    /// example: `killed: n0 n2, after 3 more operations on the disk, journals lost`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names: Vec<String> = self.nodes.iter().copied().map(cluster::name).collect();
         write!(f, "killed: {}", names.join(" "))?;

@@ -31,6 +31,49 @@ const LONG_PARTITION: Duration = Duration::from_secs(100);
 /// Every node's initial epoch, in microseconds. It is far from 0, so that clocks can be set back.
 const FIRST_EPOCH: u64 = 1 << 40;
 
+/// The time between two values during a simple partition, in microseconds: 20 values per second.
+const VALUE_INTERVAL_MICROS: u64 = 50_000;
+
+/// How the values of a request or a burst are chosen.
+#[derive(Clone, Copy)]
+enum Values {
+    /// Any integer.
+    Sparse,
+    /// From -99 to 0.
+    Negative,
+    /// Near the ends of the range of integers.
+    Huge,
+    /// The value of an earlier request.
+    Repeated,
+    /// 1, 2, 3 and so on, counting across the whole plan.
+    Dense,
+}
+
+impl Values {
+    const ALL: [Values; 5] = [
+        Values::Sparse,
+        Values::Negative,
+        Values::Huge,
+        Values::Repeated,
+        Values::Dense,
+    ];
+}
+
+/// Draws one of the `choices`. Listing a choice several times makes it more likely.
+pub(super) fn pick<T: Clone>(rng: &mut Rng, choices: &[T]) -> T {
+    choices[rng.below(choices.len() as u64) as usize].clone()
+}
+
+/// Draws how many requests arrive at once. One arrival in a hundred is a burst. Some bursts are
+/// larger than a batch, and one in ten is larger than a link's window.
+fn draw_burst_size(rng: &mut Rng) -> u64 {
+    match rng.below(1000) {
+        0 => 20_000,
+        1..=9 => 1 + rng.below(3000),
+        _ => 1,
+    }
+}
+
 /// Draws a duration between `min` and `max` milliseconds.
 pub(super) fn draw_ms(rng: &mut Rng, min: u64, max: u64) -> Duration {
     Duration::from_millis(min + rng.below(max - min + 1))
@@ -67,7 +110,7 @@ fn draw_config(nodes: usize, rng: &mut Rng) -> Config {
     if !has_defaults {
         config.within = draw_ms(rng, 0, 2000);
         let modes = [BatchMode::Cheaper, BatchMode::Lazy, BatchMode::Timetable];
-        config.pace = modes[rng.below(3) as usize];
+        config.pace = pick(rng, &modes);
         let has_hubs = rng.chance(0.5);
         config.hubs = has_hubs.then(|| 1 + rng.below(nodes as u64) as usize);
     }
@@ -76,11 +119,15 @@ fn draw_config(nodes: usize, rng: &mut Rng) -> Config {
 
 impl Plan {
     /// Draws a plan for `workload`, or for a random workload if `None`.
+    ///
+    /// Each `draw_` step changes the plan in place, and most apply to only some plans. A step with
+    /// a named random sequence of its own does not shift the numbers that the other steps draw.
     pub fn draw_for(workload: Option<Name>, seed: u64) -> Plan {
         let rng = &mut Rng::new(seed, "torture");
         let mut plan = Plan::draw_cluster(seed, rng);
 
-        // Three kinds of plan stay simple, so that they can be held to tighter time limits.
+        // Three kinds of plan get no further faults, so that they can be held to tighter time
+        // limits: a steady load, a single partition, and links that keep changing.
         let is_steady = plan.draw_steady(workload, &mut Rng::new(seed, "steady"));
         if is_steady {
             return plan;
@@ -131,7 +178,8 @@ impl Plan {
             min_compaction_length: 1 << rng.below(12),
             network: NetworkConfig {
                 latency: draw_ms(rng, 0, 300),
-                latency_dist: Distribution::ALL[rng.below(3) as usize],
+                // The fourth distribution, JVM-like delays, is drawn in a later step.
+                latency_dist: pick(rng, &Distribution::ALL[..3]),
                 loss: draw_chance(rng, 0.2),
                 duplicate: draw_chance(rng, 0.2),
                 service: Duration::ZERO,
@@ -151,26 +199,43 @@ impl Plan {
             log: Level::Warn,
             ..Config::default()
         };
+
+        // The time limit for such a plan assumes a reliable network with at most this latency.
         self.network.latency = self.network.latency.min(Duration::from_millis(100));
         self.network.latency_dist = Distribution::Constant;
-        (self.network.loss, self.network.duplicate, self.reorder) = (0.0, 0.0, 0.0);
+        self.network.loss = 0.0;
+        self.network.duplicate = 0.0;
+        self.reorder = 0.0;
+
         self.heal = self.heal.max(Instant::from_millis(6000));
-        // 20 values per second, with every other one going to the hub. A hub with nothing new to
-        // send would never suspect or probe its leaves.
-        for value in 0..self.heal.as_micros() / 50_000 {
-            let time = Instant::from_micros(value * 50_000 + rng.below(50_000));
-            let node = match value % 2 {
-                0 => 0,
-                _ => self.draw_node(rng),
-            };
-            let value = value as i64;
-            self.requests.push(Request { time, node, value });
-        }
-        self.requests.sort_by_key(|request| request.time);
-        let start = Instant::from_micros(rng.below(self.heal.as_micros() - 4_000_000));
+        self.draw_regular_values(rng);
+
+        // The partition lasts until the network heals, and for at least four seconds.
+        let latest_start_micros = self.heal.as_micros() - 4_000_000;
+        let start = Instant::from_micros(rng.below(latest_start_micros));
         let effect = self.draw_partition(Kind::Hub, rng);
         let end = self.heal;
         self.faults.push(Fault { start, end, effect });
+    }
+
+    /// Adds one new value per interval until the network heals. Every other one goes to the hub: a
+    /// hub with nothing new to send would never suspect or probe its leaves.
+    fn draw_regular_values(&mut self, rng: &mut Rng) {
+        let hub = 0;
+        for index in 0..self.heal.as_micros() / VALUE_INTERVAL_MICROS {
+            let micros = index * VALUE_INTERVAL_MICROS + rng.below(VALUE_INTERVAL_MICROS);
+            let node = if index.is_multiple_of(2) {
+                hub
+            } else {
+                self.draw_node(rng)
+            };
+            self.requests.push(Request {
+                time: Instant::from_micros(micros),
+                node,
+                value: index as i64,
+            });
+        }
+        self.requests.sort_by_key(|request| request.time);
     }
 
     pub(super) fn add_kill(&mut self, start: Instant, end: Instant, kill: Kill) {
@@ -188,7 +253,7 @@ impl Plan {
             })
     }
 
-    fn draw_node(&self, rng: &mut Rng) -> usize {
+    pub(super) fn draw_node(&self, rng: &mut Rng) -> usize {
         rng.below(self.nodes as u64) as usize
     }
 
@@ -201,29 +266,26 @@ impl Plan {
         FaultEffect::Partition(kind.name(), kind.directions(self.nodes, rng))
     }
 
+    /// Draws up to 200 arrivals before the network heals. Each is a single request, or a burst of
+    /// requests to one node.
     fn draw_requests(&mut self, rng: &mut Rng) {
         let arrivals = 1 + rng.below(200);
         let mut last_dense = 0;
         for _ in 0..arrivals {
             let time = self.draw_time(rng);
             let node = self.draw_node(rng);
-            // One in a hundred is a burst. Some bursts are larger than a batch, and one in ten is
-            // larger than a link's window.
-            let count = match rng.below(1000) {
-                0 => 20_000,
-                1..=9 => 1 + rng.below(3000),
-                _ => 1,
-            };
-            let kind = rng.below(5);
+            let count = draw_burst_size(rng);
+            let values = pick(rng, &Values::ALL);
+
             for _ in 0..count {
-                let value = match kind {
-                    0 => rng.next() as i64,
-                    1 => -(rng.below(100) as i64),
-                    2 => [i64::MIN, i64::MAX, i64::MIN + 1, 1 << 62][rng.below(4) as usize],
-                    3 if !self.requests.is_empty() => {
-                        self.requests[rng.below(self.requests.len() as u64) as usize].value
+                let value = match values {
+                    Values::Sparse => rng.next() as i64,
+                    Values::Negative => -(rng.below(100) as i64),
+                    Values::Huge => pick(rng, &[i64::MIN, i64::MAX, i64::MIN + 1, 1 << 62]),
+                    Values::Repeated if !self.requests.is_empty() => {
+                        pick(rng, &self.requests).value
                     }
-                    _ => {
+                    Values::Repeated | Values::Dense => {
                         last_dense += 1;
                         last_dense
                     }
@@ -231,42 +293,50 @@ impl Plan {
                 self.requests.push(Request { time, node, value });
             }
         }
+
         self.requests.sort_by_key(|request| request.time);
         if self.config.workload != Name::Broadcast {
             self.keep_requests(MAX_REQUESTS);
         }
     }
 
+    /// Draws up to five faults of up to 10 s each, which may overlap. One plan in twenty also gets
+    /// a long partition.
     fn draw_faults(&mut self, rng: &mut Rng) {
         if rng.chance(0.05) && self.nodes > 1 {
-            // Long enough for an uncapped backoff to exceed the time limits.
-            let start = self.draw_time(rng);
-            let effect = draw_effective(|| {
-                let kinds = Kind::STRUCTURED;
-                self.draw_partition(kinds[rng.below(kinds.len() as u64) as usize], rng)
-            });
-            self.heal = self.heal + LONG_PARTITION;
-            let end = self.heal;
-            self.faults.push(Fault { start, end, effect });
+            self.draw_long_partition(rng);
         }
+
         for _ in 0..rng.below(6) {
             let start = self.draw_time(rng);
-            let end = start + Duration::from_millis(1 + rng.below(10_000));
-            let end = end.min(self.heal);
-            let effect = draw_effective(|| match rng.below(8) {
-                0 => FaultEffect::Pause(self.draw_node(rng)),
-                1 => FaultEffect::Kill(self.draw_kill(rng)),
-                2 => {
-                    // Most pairs of nodes are cut in at most one direction.
-                    let directions = (0..self.nodes)
-                        .flat_map(|a| (0..self.nodes).map(move |b| (a, b)))
-                        .filter(|(a, b)| a != b && rng.chance(0.3))
-                        .collect();
-                    FaultEffect::Partition("one-way", directions)
-                }
-                kind => self.draw_partition(Kind::STRUCTURED[kind as usize - 3], rng),
-            });
+            let end = (start + draw_ms(rng, 1, 10_000)).min(self.heal);
+            let effect = draw_effective(|| self.draw_effect(rng));
             self.faults.push(Fault { start, end, effect });
+        }
+    }
+
+    /// Extends the run by a partition long enough for an uncapped backoff to exceed the time
+    /// limits.
+    fn draw_long_partition(&mut self, rng: &mut Rng) {
+        let start = self.draw_time(rng);
+        let effect = draw_effective(|| {
+            let kind = pick(rng, Kind::STRUCTURED);
+            self.draw_partition(kind, rng)
+        });
+
+        self.heal = self.heal + LONG_PARTITION;
+        let end = self.heal;
+        self.faults.push(Fault { start, end, effect });
+    }
+
+    /// Draws a pause, a kill, a one-way partition, or one of the five structured partitions.
+    fn draw_effect(&self, rng: &mut Rng) -> FaultEffect {
+        match rng.below(8) {
+            0 => FaultEffect::Pause(self.draw_node(rng)),
+            1 => FaultEffect::Kill(self.draw_kill(rng)),
+            // Most pairs of nodes are cut in at most one direction.
+            2 => self.cut_where("one-way", |_, _| rng.chance(0.3)),
+            drawn => self.draw_partition(Kind::STRUCTURED[drawn as usize - 3], rng),
         }
     }
 
@@ -309,10 +379,10 @@ impl Plan {
             .filter(|time| *time < self.heal)
             .max();
         let time = last.unwrap_or_default() + MAX_DELAY;
-        if self
-            .component_sync_limit(time)
-            .is_none_or(|limit| time + limit > self.heal)
-        {
+
+        let limit = self.component_sync_limit(time);
+        let has_time_to_converge = limit.is_some_and(|limit| time + limit <= self.heal);
+        if !has_time_to_converge {
             return;
         }
 
@@ -342,6 +412,7 @@ impl Plan {
         }
     }
 
+    /// Draws a kill of all nodes, of a random subset, or (half of the time) of a single node.
     pub(super) fn draw_kill(&self, rng: &mut Rng) -> Kill {
         let victim = self.draw_node(rng);
         let mut nodes: Vec<usize> = match rng.below(4) {
@@ -372,7 +443,7 @@ impl Plan {
             .map(|(_, workload)| *workload)
             .filter(|workload| ![Name::Broadcast, Name::Echo].contains(workload))
             .collect();
-        let drawn = others[rng.below(others.len() as u64) as usize];
+        let drawn = pick(rng, &others);
         self.config.workload = workload.unwrap_or(drawn);
         if self.config.workload == Name::UniqueIds {
             // Without a journal, ids may repeat after a restart.
@@ -489,30 +560,13 @@ impl Plan {
             return;
         }
 
-        // Enough time to flush the last value and for the hub to get the last acks.
-        let pause = self.config.within + link::ack_delay(self.config.within);
-        self.heal = self.heal.max(last.time + pause);
-
-        let mut deaths = BTreeMap::new();
-        let attempts = [1, 1, 1, 2, 2, 3][rng.below(6) as usize];
-        for _ in 0..attempts {
-            let node = self.draw_death_victim(last.node, rng);
-            let start = if rng.chance(0.8) {
-                last.time + pause.mul_f64(rng.fraction())
-            } else {
-                self.draw_time(rng)
-            };
-            deaths.insert(node, start);
-
-            // The survivors must be able to make progress, and have someone to agree with.
-            let is_alive = |node: &usize| !deaths.contains_key(node);
-            if (0..self.nodes).filter(is_alive).count() < 2 || !self.has_majority(is_alive) {
-                deaths.remove(&node);
-            }
-        }
+        // Enough time to flush the last value (`within` is the latency target), and for the hub to
+        // get the last acks.
+        let spread_time = self.config.within + link::ack_delay(self.config.within);
+        self.heal = self.heal.max(last.time + spread_time);
 
         let end = self.heal + self.survivors_limit();
-        for (node, start) in deaths {
+        for (node, start) in self.draw_times_of_death(last, spread_time, rng) {
             let kill = Kill {
                 nodes: vec![node],
                 disk_seed: rng.next(),
@@ -520,6 +574,35 @@ impl Plan {
             };
             self.add_kill(start, end, kill);
         }
+    }
+
+    /// Draws up to three nodes to die, each with its time. Most die within `spread_time` of the
+    /// `last` request.
+    fn draw_times_of_death(
+        &self,
+        last: Request,
+        spread_time: Duration,
+        rng: &mut Rng,
+    ) -> BTreeMap<usize, Instant> {
+        let mut deaths = BTreeMap::new();
+        let attempts = pick(rng, &[1, 1, 1, 2, 2, 3]);
+        for _ in 0..attempts {
+            let node = self.draw_death_victim(last.node, rng);
+            let time = if rng.chance(0.8) {
+                last.time + spread_time.mul_f64(rng.fraction())
+            } else {
+                self.draw_time(rng)
+            };
+            deaths.insert(node, time);
+
+            // The survivors must be able to make progress, and have someone to agree with.
+            let is_alive = |node: &usize| !deaths.contains_key(node);
+            let survivors = (0..self.nodes).filter(is_alive).count();
+            if survivors < 2 || !self.has_majority(is_alive) {
+                deaths.remove(&node);
+            }
+        }
+        deaths
     }
 
     /// Draws a node to die. `last_asked` is the node that receives the last request.

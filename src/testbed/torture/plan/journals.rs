@@ -73,6 +73,7 @@ impl Plan {
     fn draw_operator_error(&mut self, start: Instant, end: Instant, rng: &mut Rng) {
         let voters = self.nodes.min(MAX_VOTERS);
         let victim = rng.below(voters as u64) as usize;
+        // The operator stops the nodes at once, not in the middle of a write.
         let mut kill = Kill {
             nodes: vec![victim],
             crash_after: None,
@@ -90,7 +91,7 @@ impl Plan {
                 kill.nodes = (0..self.nodes).collect();
                 draw_copies(&mut kill, start, rng);
             }
-            // All nodes stop, and only the victim loses its journal.
+            // All nodes stop, and only the victim loses its journal. That takes two kills at once.
             _ => {
                 let lost = Kill {
                     is_journal_lost: true,
@@ -106,38 +107,42 @@ impl Plan {
         }
     }
 
-    /// Adds a wipe to some plans, and journals from an earlier cluster to others.
+    /// In some plans, lets a minority of the nodes come back with the journals of an earlier
+    /// cluster. That cluster ended in a *wipe*, when an operator deleted the other nodes' journals.
     pub(super) fn draw_earlier_journals(&mut self, rng: &mut Rng) {
         if !self.has_replicated_log() || !self.has_journals() {
             return;
         }
-        // Pick a minority of voters, plus some non-voters.
-        let voters = self.nodes.min(MAX_VOTERS);
-        let mut minority = Vec::new();
-        for node in 0..self.nodes {
-            let is_remaining = |voter: &usize| *voter != node && !minority.contains(voter);
-            if rng.chance(if node < voters { 0.5 } else { 0.2 })
-                && is_majority(voters, is_remaining)
-            {
-                minority.push(node);
-            }
-        }
+        let minority = self.draw_minority(rng);
         let start = self.draw_time(rng);
         let end = (start + draw_ms(rng, 1, 4000)).min(self.heal);
+
         match rng.below(4) {
+            // The wipe happens during the run, and the minority misses it.
             0 => self.add_wipe(minority, start, end, rng),
+            // The wipe happened before the run. Half the time, the minority is down from the
+            // beginning, and so has never joined this cluster.
             1 | 2 if !minority.is_empty() => {
-                // Half the time, these nodes were offline during the wipe and never joined this
-                // cluster.
-                let start = if rng.chance(0.5) {
-                    start
-                } else {
-                    Instant::ZERO
-                };
+                let has_joined = rng.chance(0.5);
+                let start = if has_joined { start } else { Instant::ZERO };
                 self.add_stale_journals(minority, start, end, rng);
             }
             _ => {}
         }
+    }
+
+    /// Draws some non-voters, and so few voters that the others are still a majority.
+    fn draw_minority(&self, rng: &mut Rng) -> Vec<usize> {
+        let voters = self.nodes.min(MAX_VOTERS);
+        let mut minority = Vec::new();
+        for node in 0..self.nodes {
+            let chance = if node < voters { 0.5 } else { 0.2 };
+            let is_remaining = |voter: &usize| *voter != node && !minority.contains(voter);
+            if rng.chance(chance) && is_majority(voters, is_remaining) {
+                minority.push(node);
+            }
+        }
+        minority
     }
 
     /// Stops all nodes, and deletes the journals of all but the `offline` ones, which return later.
@@ -160,8 +165,8 @@ impl Plan {
         }
     }
 
-    /// Restarts `nodes` with journals from an earlier cluster. All other journals stay intact, so
-    /// no committed entry may be lost.
+    /// Stops `nodes` at `start`, and restarts them at `end` with *stale* journals: those of an
+    /// [earlier cluster](Plan::earlier_cluster), which is simulated with a variant of this plan.
     fn add_stale_journals(
         &mut self,
         nodes: Vec<usize>,
@@ -169,23 +174,26 @@ impl Plan {
         end: Instant,
         rng: &mut Rng,
     ) {
+        // All other journals and all clocks stay intact, so no committed entry may be lost.
         for kill in self.kills_mut() {
             kill.is_journal_lost = false;
             kill.earlier_epoch = None;
             kill.copies.clear();
         }
-        // Some copies are taken right after the earlier cluster starts, before the nodes know its
-        // ID.
+
+        // The journals are usually taken late in the earlier cluster's run. Some are taken within
+        // eight latencies of its first request, when the nodes may not know its ID yet.
         let first_request = self.requests.first().map_or(start, |request| request.time);
-        let time = if rng.chance(0.2) {
+        let taken_at = if rng.chance(0.2) {
             first_request + self.network.latency.mul_f64(8.0 * rng.fraction())
         } else {
             self.heal
         };
+
         let kill = Kill {
             nodes,
             disk_seed: rng.next(),
-            stale_at: Some(time),
+            stale_at: Some(taken_at),
             ..Kill::default()
         };
         self.add_kill(start, end, kill);

@@ -3,11 +3,10 @@
 //! Only a random subset is made small (*swarm testing*; Groce et al., 2012). If every run shrank
 //! them all, the first limit a request hits would mask the rest.
 
-use std::time::Duration;
-
 use hubcast::limits::{Limit, Limits};
 
 use super::Plan;
+use super::draw::pick;
 use crate::support::rng::Rng;
 
 /// The request cap for runs with small limits, which do not need large bursts.
@@ -69,6 +68,20 @@ impl Demand {
             _ => limit.default_value(),
         }
     }
+
+    /// The smallest value of `limit` with which this demand still gets through, however slowly.
+    fn tightest_limit(self, limit: Limit) -> usize {
+        match limit {
+            // A digest packs several keys into the space of one request.
+            Limit::DigestBytes => REQUEST_BYTES / 4,
+            // A few ranges of integers must be enough.
+            Limit::DigestUnaskedBytes => 2,
+            // Few runs exercise these limits, so one item must be enough to hit them.
+            Limit::DelayedBytes | Limit::EarlyBytes | Limit::VoteBytes => 1,
+            _ if is_harmless(limit) || is_best_effort(limit) => Demand::ONE.in_unit_of(limit),
+            _ => self.in_unit_of(limit),
+        }
+    }
 }
 
 impl Plan {
@@ -104,7 +117,7 @@ impl Plan {
 
     /// How many rounds the whole load needs to get through the tightest small limit.
     pub(super) fn count_rounds(&self) -> u32 {
-        let total = self.demand(Duration::MAX);
+        let total = self.total_demand();
         self.small_limits
             .iter()
             .filter(|(limit, _)| !is_harmless(**limit) && !is_best_effort(**limit))
@@ -134,10 +147,12 @@ impl Plan {
             2
         };
         let bytes = requests * REQUEST_BYTES;
+        let final_demand = Demand { requests, bytes };
 
-        // Small byte limits with large count limits expose queues that only count items.
+        // How likely each count limit and each byte limit is to be made small. Small byte limits
+        // with large count limits expose queues that only count items.
         let chances = [(0.2, 0.2), (0.5, 0.5), (1.0, 1.0), (0.0, 1.0), (0.3, 1.0)];
-        let (count_chance, byte_chance) = chances[rng.below(chances.len() as u64) as usize];
+        let (count_chance, byte_chance) = pick(rng, &chances);
         let shrink_chance = |limit| {
             if is_in_bytes(limit) {
                 byte_chance
@@ -146,20 +161,14 @@ impl Plan {
             }
         };
 
-        self.draw_limits(shrink_chance, |limit| match limit {
-            // A digest packs several keys into the space of one request.
-            Limit::DigestBytes => REQUEST_BYTES / 4,
-            // A few ranges of integers must be enough.
-            Limit::DigestUnaskedBytes => 2,
-            // Few runs exercise these limits, so one item must be enough to hit them.
-            Limit::DelayedBytes | Limit::EarlyBytes | Limit::VoteBytes => 1,
-            _ if is_harmless(limit) || is_best_effort(limit) => Demand::ONE.in_unit_of(limit),
-            _ => Demand { requests, bytes }.in_unit_of(limit),
-        });
+        self.draw_limits(shrink_chance, |limit| final_demand.tightest_limit(limit));
+
+        // If this limit is small at all, it is as small as can be.
         if let Some(count) = self.small_limits.get_mut(&Limit::EarlyMessages) {
             *count = 1;
         }
 
+        // Some limits only work if they are in proportion to others.
         self.fit_segments_in_windows();
         self.fit_part_in_queue();
     }

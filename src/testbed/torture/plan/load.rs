@@ -71,25 +71,54 @@ impl Stream {
     }
 }
 
+/// When a request arrives, and how much room it needs.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Arrival {
+    time: Instant,
+    bytes: usize,
+}
+
 impl Plan {
+    /// All requests, including those of the streams, sorted by time.
+    fn list_arrivals(&self) -> Vec<Arrival> {
+        let mut arrivals = Vec::new();
+        for stream in &self.streams {
+            let bytes = stream.call.bytes() + REQUEST_BYTES;
+            let requests = stream.requests(self.nodes);
+            arrivals.extend(requests.map(|(time, _)| Arrival { time, bytes }));
+        }
+        for request in &self.requests {
+            let value_bytes = self.substitutes.text(request.value).map_or(0, str::len);
+            arrivals.push(Arrival {
+                time: request.time,
+                bytes: value_bytes.max(REQUEST_BYTES),
+            });
+        }
+        arrivals.sort();
+        arrivals
+    }
+
+    /// The number of requests and bytes sent in the whole run.
+    pub(super) fn total_demand(&self) -> Demand {
+        let arrivals = self.list_arrivals();
+        Demand {
+            requests: arrivals.len(),
+            bytes: arrivals.iter().map(|arrival| arrival.bytes).sum(),
+        }
+    }
+
     /// The peak number of requests and bytes sent in any period of this length.
     pub(super) fn demand(&self, period: Duration) -> Demand {
-        let streamed = self.streams.iter().flat_map(|stream| {
-            stream
-                .requests(self.nodes)
-                .map(|(time, _)| (time, stream.call.bytes()))
-        });
-        let single = self.requests.iter().map(|request| {
-            let length = self.substitutes.text(request.value).map_or(0, str::len);
-            (request.time, length.saturating_sub(REQUEST_BYTES))
-        });
-        let mut all: Vec<(Instant, usize)> = streamed.chain(single).collect();
-        all.sort();
-        let (mut peak, mut first, mut bytes) = (Demand::default(), 0, 0);
-        for (last, &(time, size)) in all.iter().enumerate() {
-            bytes += size + REQUEST_BYTES;
-            while time - all[first].0 > period {
-                bytes -= all[first].1 + REQUEST_BYTES;
+        let arrivals = self.list_arrivals();
+        let mut peak = Demand::default();
+
+        // Slide a window over the arrivals. It holds those from `first` to `last`.
+        let mut first = 0;
+        let mut bytes = 0;
+        for (last, arrival) in arrivals.iter().enumerate() {
+            bytes += arrival.bytes;
+            while arrival.time - arrivals[first].time > period {
+                bytes -= arrivals[first].bytes;
                 first += 1;
             }
             peak.requests = peak.requests.max(last + 1 - first);

@@ -16,64 +16,94 @@ pub fn shrink(plan: &Plan, fails: impl Fn(&Plan) -> bool) -> Plan {
     plan
 }
 
-/// All plans that differ from `plan` by one change.
+/// All plans that differ from `plan` by one change, in the order to try them.
 fn smaller_plans(plan: &Plan) -> Vec<Plan> {
-    let mut plans: Vec<Plan> = Vec::new();
-    let mut add = |change: &dyn Fn(&mut Plan)| {
-        let mut smaller = plan.clone();
-        change(&mut smaller);
-        if smaller != *plan {
-            plans.push(smaller);
-        }
+    let mut candidates = Candidates {
+        original: plan,
+        plans: Vec::new(),
     };
+    candidates.add_with_fewer_requests();
+    candidates.add_with_one_event_less();
+    candidates.add_with_fewer_nodes();
+    candidates.add_with_less_trouble();
+    candidates.add_with_one_stream_less();
+    candidates.plans
+}
 
-    // Remove a half, a quarter or an eighth of the requests.
-    for part in [2, 4, 8] {
-        let length = plan.requests.len().div_ceil(part);
-        for start in (0..plan.requests.len()).step_by(length.max(1)) {
-            let end = (start + length).min(plan.requests.len());
-            add(&|plan| drop(plan.requests.drain(start..end)));
+/// Changed copies of a plan.
+struct Candidates<'a> {
+    original: &'a Plan,
+    plans: Vec<Plan>,
+}
+
+impl Candidates<'_> {
+    /// Adds a copy of the original with this change, unless it makes no difference.
+    fn add(&mut self, change: impl FnOnce(&mut Plan)) {
+        let mut plan = self.original.clone();
+        change(&mut plan);
+        if plan != *self.original {
+            self.plans.push(plan);
         }
     }
 
-    // Remove one event.
-    for fault in 0..plan.faults.len() {
-        add(&|plan| drop(plan.faults.remove(fault)));
-    }
-    for restart in 0..plan.restarts.len() {
-        add(&|plan| drop(plan.restarts.remove(restart)));
-    }
-    for resize in 0..plan.resizes.len() {
-        add(&|plan| drop(plan.resizes.remove(resize)));
-    }
-
-    // Remove nodes, unless resizes depend on their number.
-    for nodes in [2, plan.nodes / 2, plan.nodes.saturating_sub(1)] {
-        if (1..plan.nodes).contains(&nodes) && plan.first_nodes.is_none() {
-            add(&|plan| keep_nodes(plan, nodes));
+    /// Removes each half, each quarter and each eighth of the requests.
+    fn add_with_fewer_requests(&mut self) {
+        let requests = self.original.requests.len();
+        for parts in [2, 4, 8] {
+            let length = requests.div_ceil(parts);
+            for start in (0..requests).step_by(length.max(1)) {
+                let end = (start + length).min(requests);
+                self.add(|plan| drop(plan.requests.drain(start..end)));
+            }
         }
     }
 
-    // Switch off one source of trouble.
-    add(&|plan| plan.network.loss = 0.0);
-    add(&|plan| plan.network.duplicate = 0.0);
-    add(&|plan| plan.reorder = 0.0);
-    add(&|plan| plan.network.latency_dist = Distribution::Constant);
-    add(&|plan| plan.max_stall = Duration::ZERO);
-    add(&|plan| plan.compaction_chance = 0.0);
-    add(&|plan| plan.has_large_state = false);
-    add(&|plan| plan.bandwidth = None);
-    for limit in plan.small_limits.keys() {
-        add(&|plan| plan.small_limits.retain(|other, _| other != limit));
-    }
-
-    // Keep the stream that goes to all nodes: a node with no requests cannot notice a fault.
-    for (index, stream) in plan.streams.iter().enumerate() {
-        if stream.node.is_some() {
-            add(&|plan| drop(plan.streams.drain(index..=index)));
+    fn add_with_one_event_less(&mut self) {
+        for fault in 0..self.original.faults.len() {
+            self.add(|plan| drop(plan.faults.remove(fault)));
+        }
+        for restart in 0..self.original.restarts.len() {
+            self.add(|plan| drop(plan.restarts.remove(restart)));
+        }
+        for resize in 0..self.original.resizes.len() {
+            self.add(|plan| drop(plan.resizes.remove(resize)));
         }
     }
-    plans
+
+    /// Removes nodes, unless resizes depend on their number.
+    fn add_with_fewer_nodes(&mut self) {
+        let all = self.original.nodes;
+        for nodes in [2, all / 2, all.saturating_sub(1)] {
+            if (1..all).contains(&nodes) && self.original.first_nodes.is_none() {
+                self.add(|plan| keep_nodes(plan, nodes));
+            }
+        }
+    }
+
+    /// Switches off one source of trouble at a time.
+    fn add_with_less_trouble(&mut self) {
+        self.add(|plan| plan.network.loss = 0.0);
+        self.add(|plan| plan.network.duplicate = 0.0);
+        self.add(|plan| plan.reorder = 0.0);
+        self.add(|plan| plan.network.latency_dist = Distribution::Constant);
+        self.add(|plan| plan.max_stall = Duration::ZERO);
+        self.add(|plan| plan.compaction_chance = 0.0);
+        self.add(|plan| plan.has_large_state = false);
+        self.add(|plan| plan.bandwidth = None);
+        for limit in self.original.small_limits.keys() {
+            self.add(|plan| plan.small_limits.retain(|other, _| other != limit));
+        }
+    }
+
+    /// Removes a stream to a single node. Those to all nodes stay: a node with no requests cannot
+    /// notice a fault.
+    fn add_with_one_stream_less(&mut self) {
+        for (index, stream) in self.original.streams.iter().enumerate() {
+            if stream.node.is_some() {
+                self.add(|plan| drop(plan.streams.drain(index..=index)));
+            }
+        }
+    }
 }
 
 /// Keeps only the first `nodes` nodes. Requests and pauses for the removed ones are reassigned.
@@ -85,6 +115,7 @@ pub(super) fn keep_nodes(plan: &mut Plan, nodes: usize) {
     for stream in &mut plan.streams {
         stream.node = stream.node.map(|node| node % nodes);
     }
+
     for fault in &mut plan.faults {
         match &mut fault.effect {
             FaultEffect::Pause(node) => *node %= nodes,
@@ -95,6 +126,8 @@ pub(super) fn keep_nodes(plan: &mut Plan, nodes: usize) {
         }
     }
     plan.faults.retain(|fault| fault.effect.has_effect());
+
+    // Nodes may stay dead after the network heals only if the survivors have a majority.
     if !plan.has_majority(|&node| !plan.stays_dead(node)) {
         plan.faults.retain(|fault| fault.end <= plan.heal);
     }

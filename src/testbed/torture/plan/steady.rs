@@ -4,7 +4,8 @@
 //! | warm-up | window | fault: settle, window | settle | window | last replies | heal
 //! ```
 //!
-//! The load never stops, and each window has several requests for every node.
+//! The load never stops. The nodes get time to *settle* when the fault starts and when it ends. The
+//! checks look at the *windows*, each of which has several requests for every node.
 
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
+use super::draw::{draw_ms, pick};
 use super::load::{BULK_KEY_BYTES, Call, Stream};
 use super::time_limits::CLIENT_TIMEOUT;
 use super::{Bandwidth, Fault, FaultEffect, Kill, Plan, Request};
@@ -35,6 +37,9 @@ const WINDOW_REQUESTS: u32 = 8;
 /// The length of a bulk value, in bytes.
 const BULK_VALUE_BYTES: usize = 20_000;
 
+/// A network with this latency or more counts as slow.
+const SLOW_LATENCY: Duration = Duration::from_millis(300);
+
 /// What a steady run tests.
 #[derive(Clone, Copy, PartialEq)]
 enum Focus {
@@ -56,8 +61,18 @@ struct Timeline {
     fault_end: Instant,
 }
 
-fn pick<T: Copy>(rng: &mut Rng, choices: &[T]) -> T {
-    choices[rng.below(choices.len() as u64) as usize]
+/// Draws the network's latency. It is usually low, and always so if the bandwidth is what matters.
+fn draw_latency(focus: Focus, rng: &mut Rng) -> Duration {
+    let drawn = rng.below(10);
+    if focus == Focus::CatchUp {
+        return draw_ms(rng, 1, 20);
+    }
+    match drawn {
+        0..6 => draw_ms(rng, 1, 35),
+        6..8 => draw_ms(rng, 35, 134),
+        8 => draw_ms(rng, 300, 1500),
+        _ => Duration::from_millis(1500),
+    }
 }
 
 impl Plan {
@@ -72,13 +87,10 @@ impl Plan {
             return false;
         }
         self.config.workload = pick(rng, &names);
-        let focus = match rng.below(10) {
-            _ if self.is_counter() => Focus::Overload,
-            0..5 if self.has_replicated_log() => Focus::Progress,
-            0..2 | 5..7 => Focus::CatchUp,
-            _ => Focus::Overload,
-        };
-        self.draw_steady_cluster(focus, rng);
+
+        let focus = self.draw_focus(rng);
+        self.draw_steady_nodes(focus, rng);
+        self.draw_steady_network(focus, rng);
         self.draw_steady_load(focus, rng);
         match focus {
             Focus::Overload => self.draw_tight_limits(rng),
@@ -87,8 +99,22 @@ impl Plan {
         true
     }
 
-    /// Draws the nodes, and a network that drops nothing.
-    fn draw_steady_cluster(&mut self, focus: Focus, rng: &mut Rng) {
+    /// Draws what the run tests. Progress is tested only with a replicated log, and counters are
+    /// only overloaded.
+    fn draw_focus(&self, rng: &mut Rng) -> Focus {
+        let drawn = rng.below(10);
+        if self.is_counter() {
+            return Focus::Overload;
+        }
+        match drawn {
+            0..5 if self.has_replicated_log() => Focus::Progress,
+            0..2 | 5..7 => Focus::CatchUp,
+            _ => Focus::Overload,
+        }
+    }
+
+    /// Draws the number of nodes and hubs, and caps the latency target.
+    fn draw_steady_nodes(&mut self, focus: Focus, rng: &mut Rng) {
         self.nodes = match focus {
             Focus::Progress => pick(rng, &[2, 3, 4, 5, 5, 6, 7, 7, 9, 12]),
             Focus::CatchUp => pick(rng, &[2, 3, 3, 5, 6]),
@@ -97,32 +123,34 @@ impl Plan {
         let has_hubs = focus != Focus::CatchUp && self.nodes > 5 && rng.chance(0.5);
         self.config.hubs = has_hubs.then(|| 2 + rng.below(self.nodes as u64 / 2) as usize);
         self.config.within = self.config.within.min(Duration::from_millis(400));
-        let latency = match rng.below(10) {
-            _ if focus == Focus::CatchUp => 1 + rng.below(20),
-            0..6 => 1 + rng.below(35),
-            6..8 => 35 + rng.below(100),
-            8 => 300 + rng.below(1201),
-            _ => 1500,
+    }
+
+    /// Draws a network that drops nothing. A slow one also shrinks the cluster.
+    fn draw_steady_network(&mut self, focus: Focus, rng: &mut Rng) {
+        let latency = draw_latency(focus, rng);
+        self.network = NetworkConfig {
+            latency,
+            ..NetworkConfig::default()
         };
-        if latency >= 300 {
+        self.reorder = 0.0;
+
+        let is_slow = latency >= SLOW_LATENCY;
+        if is_slow {
             // These runs are long, and every voter retransmits its messages many times.
             self.nodes = self.nodes.min(pick(rng, &[3, 3, 6]));
             self.config.hubs = self.config.hubs.filter(|&hubs| hubs < self.nodes);
         }
-        // Reordering matters most to non-voters, whose requests travel one by one.
-        let chance = if self.nodes > MAX_VOTERS { 0.5 } else { 0.3 };
-        let has_jitter = focus != Focus::CatchUp && latency < 300 && rng.chance(chance);
-        self.network = NetworkConfig {
-            latency: Duration::from_millis(latency),
-            ..NetworkConfig::default()
-        };
-        if has_jitter {
+
+        // Jitter reorders messages. That matters most to non-voters, whose requests travel one by
+        // one.
+        let has_non_voters = self.nodes > MAX_VOTERS;
+        let jitter_chance = if has_non_voters { 0.5 } else { 0.3 };
+        if focus != Focus::CatchUp && !is_slow && rng.chance(jitter_chance) {
             self.network.latency_dist = Distribution::Uniform;
         }
-        self.reorder = 0.0;
     }
 
-    /// Draws the streams and the fault.
+    /// Draws the fault, and the streams of requests that go on before, during and after it.
     fn draw_steady_load(&mut self, focus: Focus, rng: &mut Rng) {
         let is_long = focus == Focus::CatchUp || rng.chance(0.7);
         let timeline = self.draw_timeline(is_long, rng);
@@ -134,34 +162,40 @@ impl Plan {
             });
         }
 
-        let size = match (focus, self.config.workload) {
+        let write = self.draw_write(focus, rng);
+        if focus == Focus::CatchUp {
+            self.draw_bulk(&timeline, rng);
+        }
+
+        // The time to settle depends on the bandwidth, which `draw_bulk` may just have limited.
+        let load_end = timeline.fault_end + self.settle_time() + timeline.window;
+        self.heal = load_end + CLIENT_TIMEOUT;
+
+        self.add_main_stream(timeline.gap, load_end, write);
+        if focus != Focus::CatchUp {
+            self.draw_extra_streams(&timeline, write, rng);
+        }
+        if focus == Focus::Overload {
+            self.draw_overload_streams(&timeline, load_end, write, rng);
+        }
+        if !self.is_counter() {
+            self.draw_checked_requests(load_end, rng);
+        }
+    }
+
+    /// Draws the request that the streams use to write.
+    fn draw_write(&self, focus: Focus, rng: &mut Rng) -> Call {
+        let bytes = match (focus, self.config.workload) {
             (Focus::CatchUp, _) => 10,
             (Focus::Overload, Name::LinKv | Name::Txn) => pick(rng, &[10, 2000, 8000]),
             _ => pick(rng, &[10, 10, 500]),
         };
-        if focus == Focus::CatchUp {
-            // The large state is written either before the fault or during it.
-            let settled = timeline.fault_start + self.settle_time();
-            let bulk_start = pick(rng, &[timeline.warmed_up, settled]);
-            self.draw_bulk(bulk_start, timeline.window / 2, timeline.fault_end, rng);
-        }
-
-        // Only now is the bandwidth known, on which the time to settle depends.
-        let load_end = timeline.fault_end + self.settle_time() + timeline.window;
-        self.heal = load_end + CLIENT_TIMEOUT;
 
         // An extreme delta can max out a counter, which then rejects ordinary deltas too.
-        let write = if self.is_counter() {
+        if self.is_counter() {
             Call::Edge
         } else {
-            Call::Write(size)
-        };
-        self.add_main_stream(timeline.gap, load_end, write);
-        if focus != Focus::CatchUp {
-            self.draw_extra_streams(focus, &timeline, load_end, write, rng);
-        }
-        if !self.is_counter() {
-            self.draw_checked_requests(load_end, rng);
+            Call::Write(bytes)
         }
     }
 
@@ -198,58 +232,91 @@ impl Plan {
         });
     }
 
-    /// Draws short streams that each go to a single node.
-    fn draw_extra_streams(
+    /// May add two short streams before the fault, each to a single node: one of writes that
+    /// overlap, and one of requests with extreme integers.
+    fn draw_extra_streams(&mut self, timeline: &Timeline, write: Call, rng: &mut Rng) {
+        if rng.chance(0.6) || self.has_jitter() {
+            self.streams.push(Stream {
+                start: timeline.warmed_up,
+                interval: self.overlapping_interval(timeline),
+                count: 90,
+                node: Some(self.draw_stream_node(rng)),
+                call: write,
+            });
+        }
+
+        if rng.chance(0.5) {
+            self.streams.push(Stream {
+                start: Instant::ZERO,
+                interval: timeline.gap / 2,
+                count: 2 * WINDOW_REQUESTS,
+                node: Some(self.draw_stream_node(rng)),
+                call: Call::Edge,
+            });
+        }
+    }
+
+    /// Adds short streams that overload a single node each.
+    fn draw_overload_streams(
         &mut self,
-        focus: Focus,
         timeline: &Timeline,
         load_end: Instant,
         write: Call,
         rng: &mut Rng,
     ) {
-        let nodes = self.nodes;
-        let mut add = |rng: &mut Rng, start, interval, count, call| {
-            // The last node is the most likely to be a non-voter.
-            let random_node = rng.below(nodes as u64) as usize;
-            let node = Some(pick(rng, &[random_node, nodes - 1, nodes - 1]));
-            self.streams.push(Stream {
-                start,
-                interval,
-                count,
-                node,
-                call,
-            });
-        };
+        // Writes in the middle of the fault, when they may pile up in the node's queues.
+        let fault_length = timeline.fault_end - timeline.fault_start;
+        self.streams.push(Stream {
+            start: timeline.fault_start + fault_length / 2,
+            interval: self.overlapping_interval(timeline),
+            count: 100,
+            node: Some(self.draw_stream_node(rng)),
+            call: write,
+        });
 
-        // Each request is sent before the previous reply can arrive. With jitter they
-        // are even closer together, so many overtake each other.
-        let has_jitter = self.network.latency_dist != Distribution::Constant;
-        let spacing = self.network.latency.min(timeline.window / 100);
-        let overlap = if has_jitter { spacing / 4 } else { spacing };
-        if rng.chance(0.6) || has_jitter {
-            add(rng, timeline.warmed_up, overlap, 90, write);
-        }
-
+        // Many reads that arrive all at once.
         if rng.chance(0.5) {
-            let interval = timeline.gap / 2;
-            add(
-                rng,
-                Instant::ZERO,
-                interval,
-                2 * WINDOW_REQUESTS,
-                Call::Edge,
-            );
+            self.streams.push(Stream {
+                start: timeline.warmed_up,
+                interval: Duration::ZERO,
+                count: 100,
+                node: Some(self.draw_stream_node(rng)),
+                call: Call::Read,
+            });
         }
 
-        if focus == Focus::Overload {
-            let mid_fault = timeline.fault_start + (timeline.fault_end - timeline.fault_start) / 2;
-            add(rng, mid_fault, overlap, 100, write);
-            if rng.chance(0.5) {
-                add(rng, timeline.warmed_up, Duration::ZERO, 100, Call::Read);
-            }
-            if matches!(self.config.workload, Name::Txn | Name::TxnListAppend) && rng.chance(0.15) {
-                add(rng, load_end, Duration::ZERO, 1, Call::HugeRead);
-            }
+        // One transaction whose reply would not fit in a line.
+        let has_transactions = matches!(self.config.workload, Name::Txn | Name::TxnListAppend);
+        if has_transactions && rng.chance(0.15) {
+            self.streams.push(Stream {
+                start: load_end,
+                interval: Duration::ZERO,
+                count: 1,
+                node: Some(self.draw_stream_node(rng)),
+                call: Call::HugeRead,
+            });
+        }
+    }
+
+    /// Draws a stream's node. It is usually the last, which is the most likely to be a non-voter.
+    fn draw_stream_node(&self, rng: &mut Rng) -> usize {
+        let random_node = self.draw_node(rng);
+        let last = self.nodes - 1;
+        pick(rng, &[random_node, last, last])
+    }
+
+    fn has_jitter(&self) -> bool {
+        self.network.latency_dist != Distribution::Constant
+    }
+
+    /// An interval so short that each request is sent before the previous reply can arrive. With
+    /// jitter the requests are even closer together, so that many overtake each other.
+    fn overlapping_interval(&self, timeline: &Timeline) -> Duration {
+        let interval = self.network.latency.min(timeline.window / 100);
+        if self.has_jitter() {
+            interval / 4
+        } else {
+            interval
         }
     }
 
@@ -257,16 +324,21 @@ impl Plan {
     fn draw_checked_requests(&mut self, load_end: Instant, rng: &mut Rng) {
         for value in 0..30 {
             let time = Instant::from_micros(rng.below(load_end.as_micros()));
-            let node = rng.below(self.nodes as u64) as usize;
+            let node = self.draw_node(rng);
             self.requests.push(Request { time, node, value });
         }
         self.requests.sort_by_key(|request| request.time);
     }
 
+    /// Draws a partial partition, or a fault that pauses, kills or isolates one node. Returns
+    /// `None` if the partition cuts nothing.
     fn draw_steady_fault(&self, focus: Focus, is_long: bool, rng: &mut Rng) -> Option<FaultEffect> {
-        let random_node = rng.below(self.nodes as u64) as usize;
-        let node = pick(rng, &[0, random_node, random_node, self.nodes - 1]);
-        let has_graph = focus != Focus::CatchUp && rng.chance(if is_long { 0.6 } else { 0.2 });
+        let last = self.nodes - 1;
+        let random_node = self.draw_node(rng);
+        let node = pick(rng, &[0, random_node, random_node, last]);
+
+        let graph_chance = if is_long { 0.6 } else { 0.2 };
+        let has_graph = focus != Focus::CatchUp && rng.chance(graph_chance);
         let effect = match rng.below(5) {
             _ if has_graph => self.draw_graph(rng),
             0 if focus != Focus::CatchUp => FaultEffect::Pause(node),
@@ -277,33 +349,39 @@ impl Plan {
             }),
             _ => self.cut_where("one", |a, b| a == node || b == node),
         };
+
         // Even a short outage makes a non-voter turn to other voters.
-        let last = self.nodes - 1;
         if !is_long && last >= MAX_VOTERS && Rng::new(self.seed, "outage").chance(0.7) {
             return Some(self.cut_where("one", |a, b| a == last || b == last));
         }
         effect.has_effect().then_some(effect)
     }
 
-    /// Builds up a large state over `time`, beginning at `start`. After `slow_from`, the links are
-    /// too slow to transfer it within their timeouts.
-    fn draw_bulk(&mut self, start: Instant, time: Duration, slow_from: Instant, rng: &mut Rng) {
+    /// Builds up a large state in half a window, either before the fault or during it. Once the
+    /// fault ends, the links are too slow to transfer that state within their timeouts.
+    fn draw_bulk(&mut self, timeline: &Timeline, rng: &mut Rng) {
+        let settled = timeline.fault_start + self.settle_time();
+        let start = pick(rng, &[timeline.warmed_up, settled]);
+
         let bandwidth = Bandwidth {
-            start: slow_from,
+            start: timeline.fault_end,
             ..Bandwidth::draw(rng)
         };
         self.bandwidth = Some(bandwidth);
-        let bytes = bandwidth.bytes_per_second as usize;
+
+        // The state's size is chosen by how long a link takes to carry it.
+        let rate = bandwidth.bytes_per_second as usize;
         let (call, bytes) = if self.config.workload == Name::Kafka && rng.chance(0.5) {
-            (Call::BulkKeys(BULK_VALUE_BYTES / BULK_KEY_BYTES), bytes / 3)
+            (Call::BulkKeys(BULK_VALUE_BYTES / BULK_KEY_BYTES), rate / 3)
         } else {
             let seconds = 2 + rng.below(3) as usize;
-            (Call::BulkValue(BULK_VALUE_BYTES), bytes * seconds)
+            (Call::BulkValue(BULK_VALUE_BYTES), rate * seconds)
         };
+
         let count = bytes.div_ceil(BULK_VALUE_BYTES) as u32;
         self.streams.push(Stream {
             start,
-            interval: time / count,
+            interval: timeline.window / 2 / count,
             count,
             node: None,
             call,

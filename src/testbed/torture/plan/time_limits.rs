@@ -123,7 +123,7 @@ impl Plan {
     /// Each round takes a round trip plus a delayed ack.
     fn backlog_time(&self) -> Duration {
         let round = self.max_backoff() / 3 + link::ack_delay(self.config.within);
-        round * self.count_rounds() + self.transmission_time(self.demand(Duration::MAX).bytes)
+        round * self.count_rounds() + self.transmission_time(self.total_demand().bytes)
     }
 
     /// How long the nodes have to converge after the network heals.

@@ -9,6 +9,7 @@ use hubcast::json::Json;
 use hubcast::workload::Name;
 
 use super::Plan;
+use super::draw::pick;
 use crate::support::rng::Rng;
 
 /// Values that are easy to confuse, or to take for no value. Each is used once in a plan.
@@ -82,38 +83,49 @@ impl Plan {
         }
 
         if rng.chance(0.25) {
-            // Small limits are reached without megabytes, which would take long to get through.
-            let room = if self.small_limits.is_empty() && self.bandwidth.is_none() {
-                MAX_LARGE_BYTES / self.nodes
-            } else {
-                8 << 10
-            };
-            let count = 1 + rng.below(6) as usize;
-            let filler = "x".repeat((room / count).min(MAX_STRING));
-            for _ in 0..count {
-                let integer = self.draw_requested_value(rng);
-                self.substitutes
-                    .insert(integer, format!(r#""{integer} {filler}""#));
-            }
+            self.draw_large_substitutes(rng);
         }
+        self.draw_small_substitutes(rng);
+    }
 
+    /// Replaces up to six of the requests' integers with long strings.
+    fn draw_large_substitutes(&mut self, rng: &mut Rng) {
+        // Small limits are reached without megabytes, which would take long to get through.
+        let total_bytes = if self.small_limits.is_empty() && self.bandwidth.is_none() {
+            MAX_LARGE_BYTES / self.nodes
+        } else {
+            8 << 10
+        };
+        let count = 1 + rng.below(6) as usize;
+        let filler = "x".repeat((total_bytes / count).min(MAX_STRING));
+
+        for _ in 0..count {
+            let integer = pick(rng, &self.requests).value;
+            self.substitutes
+                .insert(integer, format!(r#""{integer} {filler}""#));
+        }
+    }
+
+    /// Replaces some of the requests' integers with short values that a node could mishandle. Each
+    /// is unique, because it contains its integer or its index, or is used only once.
+    fn draw_small_substitutes(&mut self, rng: &mut Rng) {
         let count = 1 + rng.below(MAX_SUBSTITUTES.min(2 * self.requests.len() as u64));
         let mut odd_values = ODD_VALUES.to_vec();
+
         for index in 0..count {
-            let integer = self.draw_requested_value(rng);
+            let integer = pick(rng, &self.requests).value;
             let text = match rng.below(6) {
+                // These look like an integer, and like a range of integers.
                 0 => format!(r#""{integer}""#),
                 1 => format!("[{integer},{}]", integer.saturating_add(3)),
+                // An object with escapes and non-ASCII text.
                 2 => format!(r#"{{"id":{integer},"tags":["é \"\\\n",null]}}"#),
+                // Whole numbers that are too large for an `i64`, or are written as floats.
                 3 => (u64::MAX - index).to_string(),
                 4 => format!("{index}.0"),
                 _ => odd_values.pop().map_or(format!("{index}.5"), String::from),
             };
             self.substitutes.insert(integer, text);
         }
-    }
-
-    fn draw_requested_value(&self, rng: &mut Rng) -> i64 {
-        self.requests[rng.below(self.requests.len() as u64) as usize].value
     }
 }
