@@ -23,11 +23,9 @@ use crate::support::terminal::{self, Style};
 use crate::torture::plan::{Plan, shrink};
 use crate::torture::run::run_and_catch_panics;
 use crate::torture::statistics::Statistics;
+use crate::torture::violation::RunError;
 
-/// How many runs pass between two updates of the progress line.
-const RUNS_PER_REDRAW: u64 = 100;
-
-/// A shrunk plan's requests are listed only if there are at most this many.
+/// A shrunken plan's requests are listed if there are at most this many.
 const MAX_LISTED_REQUESTS: usize = 20;
 
 /// Options for `torture`.
@@ -119,57 +117,25 @@ pub fn main(test: &Torture) -> Result<bool, Failure> {
     }
 }
 
-/// What the worker threads share.
+/// The results of the runs that have ended.
 #[derive(Default)]
-struct Progress {
-    /// The number of the next run that no worker has taken.
-    next_run: AtomicU64,
-    passed: Mutex<Passed>,
-    /// The reason for each failure, by run number.
-    failures: Mutex<BTreeMap<u64, String>>,
+struct Results {
+    passed: u64,
+    /// The statistics of the runs that passed.
+    total: Statistics,
+    /// Why the other runs failed, by run number.
+    failures: BTreeMap<u64, RunError>,
 }
 
-/// The runs that have passed.
-#[derive(Default)]
-struct Passed {
-    count: u64,
-    statistics: Statistics,
-}
+impl Results {
+    /// Records that one more of the test's `runs` has passed, and shows progress now and then.
+    fn record_pass(&mut self, statistics: &Statistics, runs: u64) {
+        self.total.add(statistics);
+        self.passed += 1;
 
-impl Progress {
-    /// Executes runs until none is left or any worker has found a failure. A worker takes one run
-    /// at a time, so that a slow plan holds up no other.
-    fn work(&self, test: &Torture) {
-        loop {
-            let number = self.next_run.fetch_add(1, Ordering::Relaxed);
-            if number >= test.runs || !locked(&self.failures).is_empty() {
-                return;
-            }
-
-            let plan = test.generate_plan(number);
-            CURRENT_RUN.set(Some(number));
-            let result = run_and_catch_panics(&plan);
-            CURRENT_RUN.set(None);
-
-            match result {
-                Ok(statistics) => self.add_pass(&statistics, test.runs),
-                Err(reason) => {
-                    locked(&self.failures).insert(number, reason);
-                }
-            }
-        }
-    }
-
-    /// Counts a run that passed, out of `runs`, and redraws the progress line now and then.
-    fn add_pass(&self, statistics: &Statistics, runs: u64) {
-        let mut passed = locked(&self.passed);
-        passed.statistics.add(statistics);
-        passed.count += 1;
-
-        let done = passed.count;
-        if done.is_multiple_of(RUNS_PER_REDRAW) {
-            let details = format!("{done}/{runs} runs");
-            terminal::draw_progress("running", done as f64 / runs as f64, &details);
+        if self.passed.is_multiple_of(100) {
+            let details = format!("{}/{runs} runs", self.passed);
+            terminal::draw_progress("running", self.passed as f64 / runs as f64, &details);
         }
     }
 }
@@ -181,32 +147,57 @@ fn run_random_plans(test: &Torture) -> bool {
         report_panics(test.clone());
     }
 
-    let progress = Progress::default();
+    let next_number = AtomicU64::new(0);
+    let results = Mutex::new(Results::default());
+    let work = || run_remaining_plans(test, &next_number, &results);
     let workers = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
-        // This thread is a worker too. If the others cannot start, as under a tight ulimit, fewer
-        // threads do the same work.
+        // This thread is one of the workers.
         for _ in 1..workers {
-            let _ = std::thread::Builder::new().spawn_scoped(scope, || progress.work(test));
+            // Under a tight ulimit, fewer threads do the same work.
+            let _ = std::thread::Builder::new().spawn_scoped(scope, work);
         }
-        progress.work(test);
+        work();
     });
     terminal::clear_progress();
 
-    // Several workers may have failed. Only the run with the lowest number is reported.
-    if let Some((number, reason)) = locked(&progress.failures).first_key_value() {
-        terminal::print(&failure_text(test, *number, reason));
+    // Several workers may have met a failure. Report the one with the lowest run number.
+    let results = locked(&results);
+    if let Some((&number, error)) = results.failures.first_key_value() {
+        terminal::print(&failure_text(test, number, error));
         return false;
     }
 
-    let passed = locked(&progress.passed);
-    let label = terminal::paint(Style::Pass, "PASS:");
     let seconds = started.elapsed().as_secs_f64();
+    let label = terminal::paint(Style::Pass, "PASS:");
     terminal::print(&format!(
         "{}\n{label} {} runs in {seconds:.1} s on {workers} CPUs, starting at seed {}\n",
-        passed.statistics, passed.count, test.seed
+        results.total, results.passed, test.seed
     ));
     true
+}
+
+/// Runs one plan after another, until none is left or any run has failed. Each worker takes the
+/// next run number when it is free, so that a slow plan holds up no other.
+fn run_remaining_plans(test: &Torture, next_number: &AtomicU64, results: &Mutex<Results>) {
+    loop {
+        let number = next_number.fetch_add(1, Ordering::Relaxed);
+        if number >= test.runs || !locked(results).failures.is_empty() {
+            return;
+        }
+
+        let plan = test.generate_plan(number);
+        CURRENT_RUN.set(Some(number));
+        let result = run_and_catch_panics(&plan);
+        CURRENT_RUN.set(None);
+
+        match result {
+            Ok(statistics) => locked(results).record_pass(&statistics, test.runs),
+            Err(error) => {
+                locked(results).failures.insert(number, error);
+            }
+        }
+    }
 }
 
 thread_local! {
@@ -222,32 +213,39 @@ fn report_panics(mut test: Torture) {
         terminal::clear_progress();
         print_panic(panic);
         if let Some(number) = CURRENT_RUN.take() {
-            terminal::print(&failure_text(&test, number, "a panic; see stderr"));
+            terminal::print(&failure_text(&test, number, &RunError::Panicked));
             std::process::exit(1);
         }
     }));
 }
 
-/// Describes a failure: its reason, the plan, and the command that reproduces run `number`.
-fn failure_text(test: &Torture, number: u64, failure: &str) -> String {
+/// Describes the failure of run `number`: its reason, the plan, and the command that reproduces it.
+///
+/// ```text
+/// FAIL: run 7 of 1000, seed 7: <error>
+///   <plan>
+/// reproduce: ./run.sh torture --runs 1 --seed 7
+/// minimise:  ./run.sh torture --runs 1 --seed 7 --shrink
+/// ```
+fn failure_text(test: &Torture, number: u64, error: &RunError) -> String {
     let (runs, seed) = (test.runs, test.seed.wrapping_add(number));
     let plan = test.generate_plan(number);
-    let command = reproduce_command(test, seed);
+    let command = command_to_reproduce(test, seed);
     let text = format!(
-        "{} run {} of {runs}, seed {seed}: {failure}\n{plan}reproduce: {command}\n",
+        "{} run {} of {runs}, seed {seed}: {error}\n{plan}reproduce: {command}\n",
         terminal::paint(Style::Fail, "FAIL:"),
         number + 1
     );
 
     if test.shrink {
-        text + &describe_smaller_plan(&plan)
+        text + &shrink_and_describe(&plan)
     } else {
         text + &format!("minimise:  {command} --shrink\n")
     }
 }
 
 /// The command that repeats only the run with this seed.
-fn reproduce_command(test: &Torture, seed: u64) -> String {
+fn command_to_reproduce(test: &Torture, seed: u64) -> String {
     let mut command = caller::adapt_text(&format!("./run.sh torture --runs 1 --seed {seed}"));
     if let Some(workload) = test.workload {
         command += &format!(" --workload {}", workload.name());
@@ -258,12 +256,13 @@ fn reproduce_command(test: &Torture, seed: u64) -> String {
     command
 }
 
-/// Searches for a smaller plan that also fails, and describes it.
-fn describe_smaller_plan(plan: &Plan) -> String {
+/// Shrinks a failing plan, and describes the result. That may fail for another reason than `plan`.
+fn shrink_and_describe(plan: &Plan) -> String {
     let small = shrink(plan, |plan| run_and_catch_panics(plan).is_err());
-    let failure = run_and_catch_panics(&small).err().unwrap_or_default();
+    let error = run_and_catch_panics(&small).err();
+    let reason = error.map(|error| error.to_string()).unwrap_or_default();
 
-    let mut text = format!("a smaller run that also fails: {failure}\n{small}");
+    let mut text = format!("a smaller run that also fails: {reason}\n{small}");
     if small.requests.len() <= MAX_LISTED_REQUESTS {
         for request in &small.requests {
             let (time, node, value) = (request.time, request.node, request.value);

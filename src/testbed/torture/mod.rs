@@ -64,7 +64,8 @@
 //!   nodes keep serving. Queues, logs, journals and a turn's output stay within a multiple of the
 //!   state and the limits.
 //!
-//! The report counts events and how many times each limit was hit ([`statistics`]).
+//! The report counts events and how many times each limit was hit ([`statistics`]). A run that
+//! fails names the promise that the nodes broke. [`Violation`](violation::Violation) lists them.
 //!
 //! A [`Plan`](plan::Plan) is plain data, so the test can [shrink](plan::shrink) a failing plan to a
 //! smaller one.
@@ -76,6 +77,7 @@ pub mod plan;
 pub mod run;
 pub mod statistics;
 pub mod stories;
+pub mod violation;
 
 #[cfg(test)]
 mod tests {

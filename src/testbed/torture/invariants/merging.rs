@@ -1,6 +1,6 @@
 //! The invariants for all workloads except sets.
 //!
-//! Every state is built by merging, so two things must hold after each turn:
+//! Every state is built by merging *pieces*, so two things must hold after each turn:
 //!
 //! - The node has lost nothing: merging its earlier state into the current one changes nothing.
 //! - The state survives a serialisation round trip.
@@ -26,6 +26,7 @@ use super::Invariants;
 use super::voters::{VoterLog, Voters, text};
 use crate::sim::nodes::cluster::downcast;
 use crate::torture::plan::{Plan, is_majority};
+use crate::torture::violation::{Lack, Missing, Violation};
 
 /// A workload whose states are merged.
 pub trait Merging: Workload {
@@ -43,8 +44,8 @@ pub trait Merging: Workload {
         false
     }
 
-    /// Describes a shared piece that clients cannot read.
-    fn find_hidden(&self) -> Option<String> {
+    /// Finds a shared piece that clients cannot read, and returns what they would need for that.
+    fn find_hidden(&self) -> Option<Missing> {
         None
     }
 
@@ -74,19 +75,24 @@ impl Merging for Log {
     }
 
     /// A consumer that starts at offset 0 must get to every message.
-    fn find_hidden(&self) -> Option<String> {
-        let mut last = BTreeMap::new();
+    fn find_hidden(&self) -> Option<Missing> {
+        let mut last_offsets = BTreeMap::new();
         for item in self.shared_items() {
             if !item.is_tombstone()
                 && let LogItem::Entry(_, key, offset, _) = item
             {
-                last.insert(key, offset);
+                last_offsets.insert(key, offset);
             }
         }
-        last.into_iter().find_map(|(key, last)| {
+
+        for (key, last) in last_offsets {
             let is_readable = self.entries(&key, 0).any(|(offset, _)| offset == last);
-            (!is_readable).then(|| format!("a way past a gap to offset {last} of key {key}"))
-        })
+            if !is_readable {
+                let key = key.to_string();
+                return Some(Missing::WayPastGap { key, offset: last });
+            }
+        }
+        None
     }
 
     fn read_log(&self, earlier: &VoterLog) -> Option<VoterLog> {
@@ -115,7 +121,8 @@ pub struct MergeChecker<W> {
     /// The length of the node list.
     size: usize,
     voters: Voters,
-    /// What all nodes had from the log when a voter last lost its memory or was removed.
+    /// What all nodes had from the log when a voter last lost its memory or was removed, by voter.
+    /// None of it may be lost along with that voter's copy.
     owed: BTreeMap<usize, W>,
     /// The nodes that will restart with an older copy of their journal.
     old_copies: BTreeSet<usize>,
@@ -142,6 +149,11 @@ fn shared_text<W: Merging>(state: &W) -> Vec<u8> {
     text
 }
 
+/// Splits a serialised state into its pieces. The last one is empty.
+fn split_lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    text.split(|&byte| byte == b'\n')
+}
+
 /// Merges the shared pieces of these states.
 fn merge<'a, W: Merging>(states: impl IntoIterator<Item = &'a W>) -> W {
     let mut merged = W::default();
@@ -152,21 +164,26 @@ fn merge<'a, W: Merging>(states: impl IntoIterator<Item = &'a W>) -> W {
     merged
 }
 
-/// Checks that the serialised state in `text` contains every piece of `earlier`.
-fn check_nothing_lost<W: Merging>(text: &[u8], earlier: &W) -> Result<(), String> {
+/// Whether `whole` has everything that `part` has, so that merging them changes nothing.
+fn includes<W: Merging>(whole: &W, part: &W) -> bool {
+    shared_text(&merge([whole, part])) == shared_text(whole)
+}
+
+/// Checks that a node's serialised state, `text`, contains every piece of its `earlier` state.
+fn check_nothing_lost<W: Merging>(node: usize, text: &[u8], earlier: &W) -> Result<(), Violation> {
     let mut state = W::default();
-    for line in text
-        .split(|&byte| byte == b'\n')
-        .filter(|line| !line.is_empty())
-    {
-        let json = Json::parse(line).map_err(|error| error.to_string())?;
-        let piece = W::Piece::read(&json).ok_or("a part of the state cannot be read back")?;
+    for line in split_lines(text).filter(|line| !line.is_empty()) {
+        let json = Json::parse(line).map_err(|error| Violation::StateNotJson { node, error })?;
+        let piece = W::Piece::read(&json).ok_or(Violation::UnreadablePiece { node })?;
         state.restore(&piece);
     }
+
+    // Adding a piece that the state still has changes nothing.
     for piece in earlier.pieces() {
         state.restore(&piece);
         if shared_text(&state) != text {
-            return Err(format!("the node has lost {piece:?}"));
+            let piece = format!("{piece:?}");
+            return Err(Violation::LostPiece { node, piece });
         }
     }
     Ok(())
@@ -190,14 +207,18 @@ impl<W: Merging> MergeChecker<W> {
         }
     }
 
-    /// Forgets a node's shared state. Part of it may be lost unless the other nodes have a copy.
-    fn lose_state(&mut self, node: usize, has_copy: bool) {
+    /// Forgets a node's shared state, and returns it.
+    fn take_state(&mut self, node: usize) -> W {
         self.serialised[node].clear();
-        let lost = std::mem::take(&mut self.states[node]);
+        std::mem::take(&mut self.states[node])
+    }
+
+    /// Forgets a node's shared state, and records whether that was the only copy of any of it.
+    fn lose_state(&mut self, node: usize) {
+        let lost = self.take_state(node);
         // Merging every state is slow, and a node with a stale journal gets here on each turn.
-        if !has_copy && lost.shared_pieces().next().is_some() {
-            let rest = merge(&self.states);
-            self.has_lost_state |= shared_text(&merge([&rest, &lost])) != shared_text(&rest);
+        if lost.shared_pieces().next().is_some() {
+            self.has_lost_state |= !includes(&merge(&self.states), &lost);
         }
     }
 
@@ -221,7 +242,8 @@ impl<W: Merging> MergeChecker<W> {
         if self.voters.is_unprotected || pieces.peek().is_none() {
             return None;
         }
-        let held: BTreeSet<&[u8]> = self.serialised[node].split(|&byte| byte == b'\n').collect();
+
+        let held: BTreeSet<&[u8]> = split_lines(&self.serialised[node]).collect();
         let missing = pieces.find(|piece| {
             let mut text = Vec::new();
             piece.write(&mut text);
@@ -230,84 +252,162 @@ impl<W: Merging> MergeChecker<W> {
         missing.map(|piece| text(&piece))
     }
 
-    /// Checks that a voter has caught up by the time it counts again.
-    fn check_vote(&mut self, index: usize, state: &W) -> Result<(), String> {
+    /// Checks that a voter has caught up by the time it counts towards a majority again.
+    fn check_vote(&mut self, index: usize, state: &W) -> Result<(), Violation> {
         let claim = state.member().and_then(Member::claim);
         let has_vote = claim.is_some_and(|claim| claim.has_vote && Some(claim.id) != self.stale_id);
-        if self.voters.check_vote(index, has_vote)?
+        let has_begun_to_count = self.voters.check_vote(index, has_vote)?;
+
+        if has_begun_to_count
             && let Some(owed) = self.owed.get(&index)
             && let Some(piece) = self.find_unpaid(index, owed)
         {
-            return Err(format!("counts again, but lacks {piece}"));
+            return Err(Violation::VotesWithoutPiece { node: index, piece });
         }
         Ok(())
     }
 
-    /// Finds something that the first node has lost for good, or hides from its clients.
-    fn find_lost(&self) -> Option<(usize, String)> {
+    /// Finds something that the first node has lost for good, or hides from its clients. Once all
+    /// states are equal, that node stands for all.
+    fn find_lost(&self) -> Option<Lack> {
+        let node = 0;
         let unpaid = self
             .owed
             .values()
-            .find_map(|owed| self.find_unpaid(0, owed));
-        Some((0, unpaid.or_else(|| self.states[0].find_hidden())?))
+            .find_map(|owed| self.find_unpaid(node, owed));
+        let missing = match unpaid {
+            Some(piece) => Missing::Piece(piece),
+            None => self.states[node].find_hidden()?,
+        };
+        Some(Lack { node, missing })
+    }
+
+    /// Finds a node on the node list that lacks a piece which another node has.
+    fn find_unshared_piece(&self) -> Option<Lack> {
+        let all_pieces: BTreeSet<&[u8]> = self
+            .serialised
+            .iter()
+            .flat_map(|text| split_lines(text))
+            .collect();
+
+        for (node, text) in self.serialised[..self.size].iter().enumerate() {
+            let own_pieces: BTreeSet<&[u8]> = split_lines(text).collect();
+            if let Some(piece) = all_pieces.difference(&own_pieces).next() {
+                let missing = Missing::Piece(String::from_utf8_lossy(piece).into_owned());
+                return Some(Lack { node, missing });
+            }
+        }
+        None
     }
 
     /// Records that a node may have lost its cluster ID along with its journal.
     fn lose_id(&mut self, node: usize) {
         self.clusters[node] = None;
+
         let voters = self.size.min(MAX_VOTERS);
         // A vote that is forgotten before any ID exists may elect a second founder.
-        self.may_form_new_cluster |= self.first_id.is_none() && node < voters
-            || is_majority(voters, |&voter| self.clusters[voter] != self.first_id);
+        let may_forget_first_vote = self.first_id.is_none() && node < voters;
+        let lacks_first_id = |&voter: &usize| self.clusters[voter] != self.first_id;
+        self.may_form_new_cluster |= may_forget_first_vote || is_majority(voters, lacks_first_id);
     }
 
-    /// Checks a node's cluster ID. Returns whether the node belongs to the earlier cluster.
-    fn update_cluster(&mut self, index: usize, state: &W) -> Result<bool, String> {
-        let id = state.member().and_then(Member::cluster);
-        let before = std::mem::replace(&mut self.clusters[index], id);
-        if let Some(before) = before.filter(|before| Some(*before) != id) {
-            if Some(before) != self.stale_id && !self.voters.may_disagree() {
-                return Err(format!("has left cluster {before}, which a majority holds"));
-            }
-            self.lose_state(index, false);
-            self.voters.forget(index);
-        }
-        let Some(id) = id else { return Ok(false) };
-        if Some(id) == self.stale_id {
-            self.lose_state(index, false);
-            self.voters.forget(index);
-            return Ok(true);
-        }
-        let first = *self.first_id.get_or_insert(id);
-        self.voters.has_second_cluster |= id != first && self.may_form_new_cluster;
-        if id != first && !self.voters.may_disagree() {
-            return Err(format!(
-                "is in cluster {id}, although {first} was committed"
-            ));
-        }
-        Ok(false)
+    /// Forgets the state and the log that a node had in a cluster.
+    fn forget_membership(&mut self, node: usize) {
+        self.lose_state(node);
+        self.voters.forget(node);
     }
 
-    /// Checks and records a node's state.
-    fn update_state(&mut self, index: usize, state: &W) -> Result<(), String> {
-        if self.update_cluster(index, state)? {
+    /// Records that a node is now in cluster `id`, or in none. Checks that it has not left the one
+    /// it was in without reason: it must leave the earlier cluster, and may leave any after a loss.
+    fn update_cluster(&mut self, node: usize, id: Option<ClusterId>) -> Result<(), Violation> {
+        let before = std::mem::replace(&mut self.clusters[node], id);
+        let Some(left) = before.filter(|&before| Some(before) != id) else {
             return Ok(());
+        };
+
+        let may_leave = Some(left) == self.stale_id || self.voters.may_disagree();
+        if !may_leave {
+            return Err(Violation::LeftCluster { node, id: left });
         }
-        let read = |earlier: &VoterLog| state.read_log(earlier);
-        self.voters.check_turn(index, read)?;
-        // Comparing is much faster than serialising the whole state.
-        let is_same = || state.shared_pieces().eq(self.states[index].shared_pieces());
-        if !self.serialised[index].is_empty() && is_same() {
-            return Ok(());
-        }
-        let text = shared_text(state);
-        let merged = merge([&self.states[index], state]);
-        if shared_text(&merged) != text {
-            check_nothing_lost(&text, &self.states[index])?;
-            return Err("the state changes if it is read back".into());
-        }
-        (self.states[index], self.serialised[index]) = (merged, text);
+        self.forget_membership(node);
         Ok(())
+    }
+
+    /// Checks that a node's cluster is the first one seen, unless lost journals explain another.
+    fn check_is_first_cluster(&mut self, node: usize, id: ClusterId) -> Result<(), Violation> {
+        let committed = *self.first_id.get_or_insert(id);
+        if id == committed {
+            return Ok(());
+        }
+
+        self.voters.has_second_cluster |= self.may_form_new_cluster;
+        if !self.voters.may_disagree() {
+            return Err(Violation::SecondCluster {
+                node,
+                id,
+                committed,
+            });
+        }
+        Ok(())
+    }
+
+    /// Checks and records a node's cluster, its log and its shared state.
+    fn update_node(&mut self, index: usize, state: &W) -> Result<(), Violation> {
+        let id = state.member().and_then(Member::cluster);
+        self.update_cluster(index, id)?;
+
+        if let Some(id) = id {
+            // What a node has from the earlier cluster cannot be compared with the others.
+            if Some(id) == self.stale_id {
+                self.forget_membership(index);
+                return Ok(());
+            }
+            self.check_is_first_cluster(index, id)?;
+        }
+
+        self.voters
+            .check_turn(index, |earlier| state.read_log(earlier))?;
+        self.update_shared_state(index, state)
+    }
+
+    /// Checks that a node's shared state has only grown, and records it.
+    fn update_shared_state(&mut self, index: usize, state: &W) -> Result<(), Violation> {
+        // Comparing is much faster than serialising the whole state.
+        let earlier = &self.states[index];
+        let is_unchanged =
+            !self.serialised[index].is_empty() && state.shared_pieces().eq(earlier.shared_pieces());
+        if is_unchanged {
+            return Ok(());
+        }
+
+        // If merging in the earlier state changes anything, either a piece has been lost or
+        // restoring the pieces does not reproduce the state.
+        let text = shared_text(state);
+        let merged = merge([earlier, state]);
+        if shared_text(&merged) != text {
+            check_nothing_lost(index, &text, earlier)?;
+            return Err(Violation::StateChangedByReading { node: index });
+        }
+
+        self.states[index] = merged;
+        self.serialised[index] = text;
+        Ok(())
+    }
+
+    /// Whether a component cannot converge until it hears from a voter outside it.
+    ///
+    /// A voter that does not count has to be admitted first. An admission needs a majority of
+    /// voters that count, or else every voter.
+    fn needs_absent_voter(&self, component: &[usize]) -> bool {
+        let voters = self.size.min(MAX_VOTERS);
+        let counts = |voter: &usize| component.contains(voter) && self.is_counting(*voter);
+        let awaits_admission = |&node: &usize| node < voters && !self.is_counting(node);
+        let is_admission_stuck = self.first_id.is_some()
+            && component.iter().any(awaits_admission)
+            && !is_majority(voters, counts);
+
+        let needs_every_voter = self.voters.may_disagree() || is_admission_stuck;
+        needs_every_voter && (0..voters).any(|voter| !component.contains(&voter))
     }
 }
 
@@ -315,7 +415,11 @@ impl<W: Merging> Invariants for MergeChecker<W> {
     fn handle_kill(&mut self, node: usize, is_memory_lost: bool, has_copy: bool) -> bool {
         if is_memory_lost {
             self.record_debt(node);
-            self.lose_state(node, has_copy);
+            if has_copy {
+                self.take_state(node);
+            } else {
+                self.lose_state(node);
+            }
             self.lose_id(node);
             self.voters.handle_memory_loss(node, has_copy);
         }
@@ -328,7 +432,8 @@ impl<W: Merging> Invariants for MergeChecker<W> {
     }
 
     fn handle_stale_journal(&mut self, node: usize, id: ClusterId) {
-        (self.stale_id, self.clusters[node]) = (Some(id), Some(id));
+        self.stale_id = Some(id);
+        self.clusters[node] = Some(id);
         self.voters.forget(node);
     }
 
@@ -339,7 +444,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
 
     fn handle_removal(&mut self, node: usize) {
         self.record_debt(node);
-        self.lose_state(node, false);
+        self.lose_state(node);
     }
 
     fn is_counting(&self, voter: usize) -> bool {
@@ -350,41 +455,35 @@ impl<W: Merging> Invariants for MergeChecker<W> {
         downcast::<W>(node).workload().member()?.claim()
     }
 
-    fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
+    fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), Violation> {
         let state = downcast::<W>(node).workload();
         let restored = state.read_log(&VoterLog::default()).unwrap_or_default();
-        if self.old_copies.remove(&index) {
-            self.serialised[index].clear();
-            let before = std::mem::take(&mut self.states[index]);
-            let rest = merge(self.states.iter().chain([state]));
-            self.has_lost_state |= shared_text(&merge([&rest, &before])) != shared_text(&rest);
-            self.voters.handle_old_copy(index, restored);
-            return Ok(());
+
+        let has_old_copy = self.old_copies.remove(&index);
+        if !has_old_copy {
+            return self.voters.check_restart(index, &restored);
         }
-        self.voters
-            .check_restart(index, &restored)
-            .map_err(|reason| format!("n{index}: {reason}"))
+
+        // An old copy may lack anything. Record whether some state is gone from all nodes now.
+        let before = self.take_state(index);
+        let remaining = merge(self.states.iter().chain([state]));
+        self.has_lost_state |= !includes(&remaining, &before);
+        self.voters.handle_old_copy(index, restored);
+        Ok(())
     }
 
-    fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
+    fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), Violation> {
         let state = downcast::<W>(node).workload();
-        self.update_state(index, state)
-            .and_then(|()| self.check_vote(index, state))
-            .map_err(|reason| format!("n{index}: {reason}"))
+        self.update_node(index, state)?;
+        self.check_vote(index, state)
     }
 
-    /// An admission needs a majority of voters that count, or else every voter.
     fn is_synced(&self, _nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
-        let voters = self.size.min(MAX_VOTERS);
-        let counts = |voter: &usize| component.contains(voter) && self.is_counting(*voter);
-        let awaits_admission = |&node: &usize| node < voters && !self.is_counting(node);
-        let is_stuck = self.first_id.is_some()
-            && component.iter().any(awaits_admission)
-            && !is_majority(voters, counts);
-        let is_blocked = (self.voters.may_disagree() || is_stuck)
-            && (0..voters).any(|voter| !component.contains(&voter));
+        if !W::IS_REPLICATED || self.needs_absent_voter(component) {
+            return true;
+        }
         let agrees = |&node: &usize| self.serialised[node] == self.serialised[component[0]];
-        !W::IS_REPLICATED || is_blocked || component.iter().all(agrees)
+        component.iter().all(agrees)
     }
 
     /// Once committed entries are lost, the states may diverge permanently: another message may
@@ -404,31 +503,16 @@ impl<W: Merging> Invariants for MergeChecker<W> {
         }
     }
 
-    fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<(usize, String)> {
+    fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<Lack> {
         if self.is_complete(nodes) {
             return None;
         }
         if self.voters.may_disagree() {
             return self.voters.find_difference();
         }
-        if let Some(incomplete) = self.voters.find_incomplete() {
-            return Some(incomplete);
-        }
-        let parts = |text| <[u8]>::split(text, |&byte| byte == b'\n');
-        let all: BTreeSet<&[u8]> = self
-            .serialised
-            .iter()
-            .flat_map(|text| parts(text))
-            .collect();
-        self.serialised[..self.size]
-            .iter()
-            .enumerate()
-            .find_map(|(index, text)| {
-                let missing = all
-                    .iter()
-                    .find(|part| !parts(text).any(|own| own == **part))?;
-                Some((index, String::from_utf8_lossy(missing).into_owned()))
-            })
+        self.voters
+            .find_incomplete()
+            .or_else(|| self.find_unshared_piece())
             .or_else(|| self.find_lost())
     }
 

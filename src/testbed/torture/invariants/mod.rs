@@ -16,8 +16,10 @@ use hubcast::workload::txn::Txn;
 use hubcast::workload::unique_ids::UniqueIds;
 
 use super::plan::Plan;
+use super::violation::{Lack, Violation};
 use merging::MergeChecker;
 use set::SetChecker;
+pub use voters::VoterLog;
 
 mod merging;
 mod set;
@@ -33,7 +35,7 @@ pub trait Invariants {
     /// # Errors
     ///
     /// Describes the violated invariant, as do the methods below.
-    fn check_items(&mut self, _node: usize, _items: &[Json<'_>]) -> Result<(), String> {
+    fn check_items(&mut self, _node: usize, _items: &[Json<'_>]) -> Result<(), Violation> {
         Ok(())
     }
 
@@ -66,10 +68,10 @@ pub trait Invariants {
     }
 
     /// Checks a node's state after a restart, before its first turn is checked.
-    fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String>;
+    fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), Violation>;
 
     /// Checks a node's state after its turn.
-    fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String>;
+    fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), Violation>;
 
     /// Whether the nodes of a connected component have the same state.
     fn is_synced(&self, nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool;
@@ -77,8 +79,8 @@ pub trait Invariants {
     /// Whether all nodes have everything.
     fn is_complete(&self, nodes: &[Box<dyn AnyNode>]) -> bool;
 
-    /// Finds a node that is missing something. Returns its index and the missing piece.
-    fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<(usize, String)>;
+    /// Finds a node that is missing something.
+    fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<Lack>;
 
     /// Whether acknowledged data may have been lost because every node holding it was killed
     /// without a journal. The workload's checker is skipped for such runs.

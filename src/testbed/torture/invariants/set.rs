@@ -10,6 +10,7 @@ use hubcast::workload::json_set::JsonSet;
 use super::Invariants;
 use crate::sim::nodes::cluster::downcast;
 use crate::torture::plan::{Plan, Substitutes};
+use crate::torture::violation::{Lack, Missing, Violation};
 
 /// Checks a [`JsonSet`]. It knows each value by the integer that it [stands for](Substitutes).
 #[derive(Debug)]
@@ -65,14 +66,15 @@ impl<const G_SET: bool> Invariants for SetChecker<G_SET> {
         self.handle_value(node, value);
     }
 
-    fn check_items(&mut self, node: usize, items: &[Json<'_>]) -> Result<(), String> {
+    fn check_items(&mut self, node: usize, items: &[Json<'_>]) -> Result<(), Violation> {
         for item in items {
             let value = match item {
                 Json::String(text) => self.substitutes.integer(text),
                 _ => item.as_int(),
             };
             let Some(value) = value.filter(|value| self.sent.contains(*value)) else {
-                return Err(format!("n{node} receives {item}, which no client has sent"));
+                let item = item.to_string();
+                return Err(Violation::InventedValue { node, item });
             };
             self.handle_value(node, value);
         }
@@ -88,20 +90,21 @@ impl<const G_SET: bool> Invariants for SetChecker<G_SET> {
             self.expected[node] = stored.collect();
             lost = unsynced;
         }
+
         let is_elsewhere = |value: &i64| self.expected.iter().any(|own| own.contains(*value));
         self.lost
             .extend(lost.iter().filter(|value| !is_elsewhere(value)));
         !lost.is_empty()
     }
 
-    fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
+    fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), Violation> {
         let values = self.values_of(node);
         let expected = &mut self.expected[index];
-        if let Some(missing) = expected.iter().find(|value| !values.contains(*value)) {
-            return Err(format!(
-                "n{index} has restarted without {missing}, which its journal had"
-            ));
+        if let Some(value) = expected.iter().find(|value| !values.contains(*value)) {
+            return Err(Violation::JournalLostValue { node: index, value });
         }
+
+        // Some values from the interrupted turn may have reached the journal after all.
         for value in std::mem::take(&mut self.unsynced[index]) {
             if values.contains(value) {
                 self.lost.remove(&value);
@@ -111,18 +114,23 @@ impl<const G_SET: bool> Invariants for SetChecker<G_SET> {
         Ok(())
     }
 
-    fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
+    fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), Violation> {
         self.unsynced[index].clear();
-        match (node.items(), self.expected[index].len()) {
-            (count, expected) if count != expected => Err(format!(
-                "n{index} has {count} values, but {expected} were delivered to it"
-            )),
-            _ => Ok(()),
+
+        let count = node.items();
+        let delivered = self.expected[index].len();
+        if count != delivered {
+            return Err(Violation::WrongValueCount {
+                node: index,
+                count,
+                delivered,
+            });
         }
+        Ok(())
     }
 
     fn is_synced(&self, nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
-        let values = |node: usize| self.values_of(&*nodes[node]);
+        let values = |node: usize| self.values_of(nodes[node].as_ref());
         component
             .windows(2)
             .all(|pair| values(pair[0]).ranges().eq(values(pair[1]).ranges()))
@@ -133,12 +141,15 @@ impl<const G_SET: bool> Invariants for SetChecker<G_SET> {
         nodes.iter().all(|node| node.items() == expected)
     }
 
-    fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<(usize, String)> {
+    fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<Lack> {
         nodes.iter().enumerate().find_map(|(index, node)| {
-            let values = self.values_of(&**node);
+            let values = self.values_of(node.as_ref());
             let is_missing = |value: &i64| !values.contains(*value) && !self.lost.contains(value);
-            let missing = self.sent.iter().find(is_missing)?;
-            Some((index, missing.to_string()))
+            let missing = Missing::Value(self.sent.iter().find(is_missing)?);
+            Some(Lack {
+                node: index,
+                missing,
+            })
         })
     }
 

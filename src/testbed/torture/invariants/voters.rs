@@ -1,5 +1,9 @@
 //! The replicated log's invariants: voters agree on the committed entries and on the resulting
 //! state.
+//!
+//! A *voter* is one of the first nodes, which keep the log. It *counts* if it counts towards a
+//! majority; after losing its memory, it does not until it has caught up. A *term* is one leader's
+//! time in office, as in Raft.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,9 +12,10 @@ use hubcast::journal::crc32;
 use hubcast::workload::Item;
 
 use crate::torture::plan::is_majority;
+use crate::torture::violation::{Lack, LogPosition, Missing, Violation};
 
 /// One voter's log. It is empty for non-voters.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct VoterLog {
     /// Whether the voter has lost its memory, and with it the log.
     has_lost_memory: bool,
@@ -28,42 +33,65 @@ pub struct VoterLog {
 }
 
 impl VoterLog {
-    /// Reads the log from a node's journal records. `state` serialises the state. Returns `None` if
-    /// the log is unchanged.
+    /// Reads a node's log from the records of its snapshot. Returns `None` if that log is the same
+    /// as this one, which spares serialising its entries and its state.
     pub fn read<C: Item, S>(
         &self,
         records: impl Iterator<Item = Record<C, S>>,
-        state: impl FnOnce() -> String,
+        serialise_state: impl FnOnce() -> String,
     ) -> Option<VoterLog> {
-        let (mut log_term, mut log, mut commit) = (0, None, 0);
-        let mut has_lost_memory = false;
+        // Whatever has no record is as in an empty log.
+        let mut log = VoterLog::default();
+        let mut entries = Vec::new();
         for record in records {
             match record {
-                Record::Log { term, part } => (log_term, log) = (term, Some(part)),
-                Record::Commit(index) => commit = index,
-                Record::MemoryLoss => has_lost_memory = true,
+                Record::Log { term, part } => {
+                    log.term = term;
+                    log.start = part.start;
+                    entries = part.entries;
+                }
+                Record::Commit(index) => log.commit = index,
+                Record::MemoryLoss => log.has_lost_memory = true,
                 _ => {}
             }
         }
-        let (start, entries) = log.map_or((0, Vec::new()), |part| (part.start, part.entries));
-        let is_same = (log_term, start, commit) == (self.term, self.start, self.commit)
-            && has_lost_memory == self.has_lost_memory
+
+        // Within a term, a leader only appends, so the entries need not be compared.
+        let is_same = log.position() == self.position()
+            && log.start == self.start
+            && log.has_lost_memory == self.has_lost_memory
             && entries.len() == self.entries.len();
-        (!is_same).then(|| VoterLog {
-            has_lost_memory,
-            term: log_term,
-            start,
-            entries: entries.iter().map(entry_text).collect(),
-            commit,
-            state: state(),
-        })
+        if is_same {
+            return None;
+        }
+
+        log.entries = entries.iter().map(entry_text).collect();
+        log.state = serialise_state();
+        Some(log)
+    }
+
+    fn position(&self) -> LogPosition {
+        LogPosition {
+            term: self.term,
+            commit: self.commit,
+        }
+    }
+
+    /// Each entry with its index in the log.
+    fn indexed_entries(&self) -> impl Iterator<Item = (u64, &String)> {
+        (self.start..).zip(&self.entries)
+    }
+
+    /// Each committed entry with its index in the log.
+    fn committed_entries(&self) -> impl Iterator<Item = (u64, &String)> {
+        (self.start..self.commit).zip(&self.entries)
     }
 
     /// Finds the first entry in `before` that is missing from this log. A log from a later term's
     /// leader may drop uncommitted entries.
     fn find_lost<'a>(&self, before: &'a VoterLog) -> Option<(u64, &'a String)> {
-        (before.start..)
-            .zip(&before.entries)
+        before
+            .indexed_entries()
             .filter(|(at, _)| self.term == before.term || *at < before.commit)
             .find(|(at, entry)| !self.contains(*at, entry))
     }
@@ -74,11 +102,24 @@ impl VoterLog {
         self.start == 0 && self.entries.first().is_some_and(is_id)
     }
 
+    /// Whether this log and `other` may be rival attempts to found a cluster.
+    ///
+    /// Until the founding entry commits, a leader that lost its disk may propose another. The loser
+    /// is dropped once the cluster's ID is known, before any command.
+    fn may_be_rival_of(&self, other: &VoterLog) -> bool {
+        let is_proposal = |log: &VoterLog| log.commit == 0 && log.end() == 1;
+        (is_proposal(self) || is_proposal(other))
+            && self.has_founding_entry()
+            && other.has_founding_entry()
+    }
+
+    /// The index after the last entry.
     fn end(&self) -> u64 {
         self.start + self.entries.len() as u64
     }
 
-    /// Whether the log contains this entry at this index.
+    /// Whether the log contains this entry at this index. An entry that the snapshot has replaced
+    /// cannot be compared, and counts as contained.
     fn contains(&self, index: u64, entry: &String) -> bool {
         index
             .checked_sub(self.start)
@@ -156,60 +197,84 @@ impl Voters {
         &mut self,
         index: usize,
         read: impl FnOnce(&VoterLog) -> Option<VoterLog>,
-    ) -> Result<(), String> {
-        let Some(log) = read(self.logs.entry(index).or_default()) else {
+    ) -> Result<(), Violation> {
+        let previous = self.logs.entry(index).or_default();
+        let Some(log) = read(previous) else {
             return Ok(());
         };
-        if log.has_lost_memory && !self.logs[&index].has_lost_memory {
-            // The voter has discarded its log, which is safe only if it had nothing that counts.
-            self.logs.insert(index, VoterLog::default());
+
+        let has_discarded_log = log.has_lost_memory && !previous.has_lost_memory;
+        if has_discarded_log {
+            // That is safe only if the voter had nothing that counts.
+            *previous = VoterLog::default();
             self.is_loss_possible |= self.is_unprotected && self.is_any_at_risk();
         }
+
         self.check_term(index, &log)?;
-        if log.commit != self.logs[&index].commit && !self.may_disagree() {
-            for (at, entry) in (log.start..log.commit).zip(&log.entries) {
-                let first = self.committed.entry(at).or_insert_with(|| entry.clone());
-                if first != entry {
-                    return Err(format!(
-                        "has committed {entry} at {at}, where another voter has {first}"
-                    ));
-                }
-            }
-            let first = self
-                .states
-                .entry(log.commit)
-                .or_insert_with(|| log.state.clone());
-            if *first != log.state {
-                return Err(format!(
-                    "has the state {} after {} entries, where another voter has {first}",
-                    log.state, log.commit
-                ));
+        let has_new_commit = log.commit != self.logs[&index].commit;
+        if has_new_commit && !self.may_disagree() {
+            self.check_committed(index, &log)?;
+        }
+
+        self.logs.insert(index, log);
+        Ok(())
+    }
+
+    /// Checks that a voter has committed the same entries as the others, and has reached the same
+    /// state (Raft's *state machine safety*). The first voter to commit an index sets the standard.
+    fn check_committed(&mut self, index: usize, log: &VoterLog) -> Result<(), Violation> {
+        for (at, entry) in log.committed_entries() {
+            let first = self.committed.entry(at).or_insert_with(|| entry.clone());
+            if first != entry {
+                return Err(Violation::CommittedEntriesDiffer {
+                    node: index,
+                    at,
+                    entry: entry.clone(),
+                    other: first.clone(),
+                });
             }
         }
-        self.logs.insert(index, log);
+
+        let first = self
+            .states
+            .entry(log.commit)
+            .or_insert_with(|| log.state.clone());
+        if *first != log.state {
+            return Err(Violation::CommittedStatesDiffer {
+                node: index,
+                commit: log.commit,
+                state: log.state.clone(),
+                other: first.clone(),
+            });
+        }
         Ok(())
     }
 
     /// Checks that logs of the same term agree wherever they overlap (Raft's *log matching*). This
     /// must survive any loss, because voters in the same term never compare their entries.
-    fn check_term(&self, index: usize, log: &VoterLog) -> Result<(), String> {
+    fn check_term(&self, index: usize, log: &VoterLog) -> Result<(), Violation> {
+        // A term that comes from an old copy of a journal may have been used twice.
         let term = log.term;
-        for (&voter, other) in self.logs.iter().filter(|(_, other)| other.term == term) {
-            let is_restored = |voter| self.restored_terms.get(&voter) == Some(&term);
-            // Until the founding entry commits, a leader that lost its disk may propose another.
-            // The loser is dropped once the cluster's ID is known, before any command.
-            let is_proposal = |log: &VoterLog| (log.commit, log.end()) == (0, 1);
-            let may_differ = (is_proposal(log) || is_proposal(other))
-                && log.has_founding_entry()
-                && other.has_founding_entry();
-            if voter == index || may_differ || is_restored(index) || is_restored(voter) {
+        let has_restored_term = |voter| self.restored_terms.get(&voter) == Some(&term);
+        if has_restored_term(index) {
+            return Ok(());
+        }
+
+        for (&voter, other) in &self.logs {
+            let is_in_same_term = voter != index && other.term == term;
+            if !is_in_same_term || has_restored_term(voter) || log.may_be_rival_of(other) {
                 continue;
             }
+
             let mut overlap = (log.start..other.end()).zip(&log.entries);
             if let Some((at, entry)) = overlap.find(|(at, entry)| !other.contains(*at, entry)) {
-                return Err(format!(
-                    "has {entry} at {at} in term {term}, unlike n{voter}"
-                ));
+                return Err(Violation::LogsOfTermDiffer {
+                    node: index,
+                    other_node: voter,
+                    term,
+                    at,
+                    entry: entry.clone(),
+                });
             }
         }
         Ok(())
@@ -222,19 +287,20 @@ impl Voters {
             .is_some_and(|log| log.contains(at, entry))
     }
 
-    /// Finds a voter that lacks the last committed entry, and returns its index and the entry. This
-    /// must not happen in a quiet cluster: by then, a voter that lost its memory has recovered the
-    /// log.
-    pub fn find_incomplete(&self) -> Option<(usize, String)> {
+    /// Finds a voter that lacks the last committed entry. This must not happen in a quiet cluster:
+    /// by then, a voter that lost its memory has recovered the log.
+    pub fn find_incomplete(&self) -> Option<Lack> {
         let (&last, entry) = self.committed.last_key_value()?;
-        let voter = (0..self.count).find(|&voter| !self.stores(voter, last, entry))?;
-        Some((voter, format!("the committed entry {entry}")))
+        let node = (0..self.count).find(|&voter| !self.stores(voter, last, entry))?;
+        let missing = Missing::CommittedEntry(entry.clone());
+        Some(Lack { node, missing })
     }
 
     /// Checks that a restarted node's log still contains everything it had stored, whole or in
     /// parts.
-    pub fn check_restart(&mut self, index: usize, restored: &VoterLog) -> Result<(), String> {
-        // Removing it makes the next turn compare the whole log and state against the other voters.
+    pub fn check_restart(&mut self, index: usize, restored: &VoterLog) -> Result<(), Violation> {
+        // Removing the old log makes the next turn compare the whole log and state against the
+        // other voters.
         let Some(before) = self.logs.remove(&index) else {
             return Ok(());
         };
@@ -243,34 +309,44 @@ impl Voters {
             // discarded its log.
             return Ok(());
         }
+
         if let Some((at, entry)) = restored.find_lost(&before) {
-            return Err(format!("its journal has lost the entry {entry} at {at}"));
+            let entry = entry.clone();
+            return Err(Violation::JournalLostEntry {
+                node: index,
+                at,
+                entry,
+            });
         }
         if restored.term < before.term || restored.commit < before.commit {
-            return Err(format!(
-                "its journal has {} committed entries of term {}, and before the restart it had {} of term {}",
-                restored.commit, restored.term, before.commit, before.term
-            ));
+            return Err(Violation::JournalWentBack {
+                node: index,
+                before: before.position(),
+                restored: restored.position(),
+            });
         }
         Ok(())
     }
 
     /// Finds a voter whose log or state differs from the first voter's. This must not happen in a
     /// quiet cluster, no matter what was lost.
-    pub fn find_difference(&self) -> Option<(usize, String)> {
+    pub fn find_difference(&self) -> Option<Lack> {
         let first = self.logs.get(&0)?;
         let is_same = |log: &VoterLog| {
-            let mut entries = (first.start..).zip(&first.entries);
             (log.end(), log.commit) == (first.end(), first.commit)
                 && log.state == first.state
-                && entries.all(|(at, entry)| log.contains(at, entry))
+                && first
+                    .indexed_entries()
+                    .all(|(at, entry)| log.contains(at, entry))
         };
-        let (&voter, log) = self
-            .logs
-            .range(1..self.count)
-            .find(|(_, log)| !is_same(log))?;
-        let text = format!("the same log as n0, after a loss: {log:?}; n0 has {first:?}");
-        Some((voter, text))
+
+        let mut others = self.logs.range(1..self.count);
+        let (&node, log) = others.find(|(_, log)| !is_same(log))?;
+        let missing = Missing::SameLog {
+            own: Box::new(log.clone()),
+            first: Box::new(first.clone()),
+        };
+        Some(Lack { node, missing })
     }
 
     /// Whether the voters may have committed different entries at the same index.
@@ -280,18 +356,24 @@ impl Voters {
 
     /// Records that a node restarted with an older copy of its journal.
     pub fn handle_old_copy(&mut self, index: usize, restored: VoterLog) {
-        (self.has_old_copy, self.is_unprotected) = (true, true);
+        self.has_old_copy = true;
+        self.is_unprotected = true;
+
         // The voter may have committed an entry just as it crashed, before any check saw it. If the
         // journals were then lost, the others will have committed a different entry.
-        let mut committed = (restored.start..restored.commit).zip(&restored.entries);
-        self.is_loss_possible |= committed
+        let has_rival_entry = restored
+            .committed_entries()
             .any(|(at, entry)| self.committed.get(&at).is_some_and(|first| first != entry));
+        self.is_loss_possible |= has_rival_entry;
+
         if restored.end() > 0 {
             self.restored_terms.insert(index, restored.term);
         }
+
+        // The copy is recorded only to assess the risk. Without it, the next turn compares the
+        // whole log.
         self.logs.insert(index, restored);
         self.is_loss_possible |= self.is_any_at_risk();
-        // The next turn compares the whole log.
         self.logs.remove(&index);
     }
 
@@ -313,8 +395,10 @@ impl Voters {
         if let Some((&last, _)) = self.committed.last_key_value() {
             self.owed.insert(index, last);
         }
+
         let has_majority = is_majority(self.count, |voter| self.counting.contains(voter));
-        if !has_copy && (!has_majority || self.has_old_copy) {
+        let is_safe = has_copy || (has_majority && !self.has_old_copy);
+        if !is_safe {
             self.is_unprotected = true;
             self.is_loss_possible |= self.is_any_at_risk();
         }
@@ -325,36 +409,41 @@ impl Voters {
     /// # Errors
     ///
     /// It has lost its memory, and counts before it has caught up.
-    pub fn check_vote(&mut self, index: usize, has_vote: bool) -> Result<bool, String> {
+    pub fn check_vote(&mut self, index: usize, has_vote: bool) -> Result<bool, Violation> {
         if !has_vote {
             self.counting.remove(&index);
             return Ok(false);
         }
-        if let Some(at) = self.owed.remove(&index)
-            && !self.may_disagree()
-            && !self.has_old_copy
+
+        let owed = self.owed.remove(&index);
+        let must_have_caught_up = !self.may_disagree() && !self.has_old_copy;
+        if let Some(at) = owed
+            && must_have_caught_up
             && !self.stores(index, at, &self.committed[&at])
         {
-            return Err(format!(
-                "counts again, but lacks the entry at {at}, committed before its memory loss"
-            ));
+            return Err(Violation::VotesWithoutEntry { node: index, at });
         }
-        Ok(self.counting.insert(index))
+
+        let is_new = self.counting.insert(index);
+        Ok(is_new)
     }
 
     /// Whether a majority lacks any committed entry. It may then carry on without it, while cut off
     /// from the rest.
     fn is_any_at_risk(&self) -> bool {
         // An entry that was compacted in the turn that committed it left only its state behind.
-        let last = self
+        let last_commit = self
             .states
             .last_key_value()
             .map_or(0, |(commit, _)| *commit);
-        let is_short = |voter: &usize| self.logs.get(voter).map_or(0, VoterLog::end) < last;
-        let mut entries = self.committed.iter();
-        is_majority(self.count, is_short)
-            || entries.any(|(&at, entry)| {
-                is_majority(self.count, |&voter| !self.stores(voter, at, entry))
-            })
+        let is_short = |voter: &usize| self.logs.get(voter).map_or(0, VoterLog::end) < last_commit;
+        if is_majority(self.count, is_short) {
+            return true;
+        }
+
+        self.committed.iter().any(|(&at, entry)| {
+            let lacks_entry = |&voter: &usize| !self.stores(voter, at, entry);
+            is_majority(self.count, lacks_entry)
+        })
     }
 }

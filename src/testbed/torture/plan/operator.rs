@@ -1,6 +1,7 @@
 //! What the manual lets an operator do to a replicated log: replace disks, and change the node
 //! list. Neither may lose anything, whatever else fails meanwhile.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::RangeInclusive;
 
@@ -8,7 +9,7 @@ use hubcast::consensus::MAX_VOTERS;
 use hubcast::limits::Limit;
 use hubcast::time::Instant;
 
-use super::draw::draw_ms;
+use super::draw::{draw_ms, pick};
 use super::shrink::keep_nodes;
 use super::{Fault, FaultEffect, Kill, Plan, Request};
 use crate::support::rng::Rng;
@@ -20,25 +21,34 @@ const SIZES: [RangeInclusive<usize>; 6] = [1..=2, 2..=4, 3..=4, 3..=5, 3..=5, 3.
 /// The minimum number of requests while an operator is at work.
 const MIN_REQUESTS: usize = 80;
 
-/// A change of the node list. It is skipped unless every voter counts when it begins.
+/// A change of the node list. It is skipped unless every voter counts towards a majority when it
+/// begins.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Resize {
     /// The new number of nodes.
     pub nodes: usize,
-    /// When each node stops, and when it restarts with the new list if it is still on it.
-    pub outages: Vec<[Instant; 2]>,
+    /// When each node is down.
+    pub outages: Vec<Outage>,
+}
+
+/// The time for which a resize stops one node.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Outage {
+    pub stop: Instant,
+    /// When the node restarts with the new list, if it is still on it.
+    pub restart: Instant,
 }
 
 impl Resize {
     /// When the first node stops.
     pub fn start(&self) -> Instant {
-        let stops = self.outages.iter().map(|[stop, _]| *stop);
+        let stops = self.outages.iter().map(|outage| outage.stop);
         stops.min().unwrap_or(Instant::ZERO)
     }
 
     /// When the last node restarts.
     fn end(&self) -> Instant {
-        let restarts = self.outages.iter().map(|[_, restart]| *restart);
+        let restarts = self.outages.iter().map(|outage| outage.restart);
         restarts.max().unwrap_or(Instant::ZERO)
     }
 }
@@ -47,13 +57,33 @@ impl fmt::Display for Resize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (start, end, nodes) = (self.start(), self.end(), self.nodes);
         write!(f, "{start} s to {end} s: resized to {nodes} nodes")?;
-        if self.outages.iter().all(|[stop, _]| *stop == start) {
+        if self.outages.iter().all(|outage| outage.stop == start) {
             return f.write_str(", with all nodes stopped");
         }
-        let mut outages = self.outages.iter().enumerate();
-        outages.try_for_each(|(node, [stop, restart])| {
-            write!(f, "\n    n{node} from {stop} s to {restart} s")
-        })
+
+        for (node, Outage { stop, restart }) in self.outages.iter().enumerate() {
+            write!(f, "\n    n{node} from {stop} s to {restart} s")?;
+        }
+        Ok(())
+    }
+}
+
+/// Draws one of these `sizes`, usually the smallest or the largest.
+fn draw_size(sizes: &RangeInclusive<usize>, rng: &mut Rng) -> usize {
+    match rng.below(5) {
+        0 | 1 => *sizes.start(),
+        2 | 3 => *sizes.end(),
+        _ => sizes.start() + rng.below(sizes.clone().count() as u64) as usize,
+    }
+}
+
+/// Draws a size other than the `current` one. Each of the [`SIZES`] has at least two.
+fn draw_other_size(current: usize, sizes: &RangeInclusive<usize>, rng: &mut Rng) -> usize {
+    loop {
+        let size = draw_size(sizes, rng);
+        if size != current {
+            return size;
+        }
     }
 }
 
@@ -64,81 +94,105 @@ impl Plan {
         if !self.has_replicated_log() || !self.has_journals() || !rng.chance(0.35) {
             return;
         }
-        let heal = self.heal;
-        self.faults.retain(|fault| fault.end <= heal);
-        for kill in self.kills_mut() {
-            (kill.is_journal_lost, kill.stale_at) = (false, None);
-            kill.copies.clear();
-        }
-        let sizes = SIZES[rng.below(SIZES.len() as u64) as usize].clone();
+        self.remove_deaths_and_journal_faults();
+
+        // The plan has the nodes of the largest list, and no more hubs than fit in the smallest.
+        let sizes = pick(rng, &SIZES);
         keep_nodes(self, *sizes.end());
         self.config.hubs = self.config.hubs.map(|hubs| hubs.min(*sizes.start()));
-        self.heal = heal.max(Instant::ZERO + draw_ms(rng, 20_000, 50_000));
-        let stretch = (self.heal - Instant::ZERO).div_duration_f64(heal - Instant::ZERO);
-        for request in &mut self.requests {
-            request.time = Instant::ZERO + (request.time - Instant::ZERO).mul_f64(stretch);
-        }
-        // Mixed node lists only show with requests on both sides, and missing messages only after
-        // a snapshot.
-        while self.requests.len() < MIN_REQUESTS && !self.has_large_state {
-            let (time, node) = (self.draw_time(rng), rng.below(self.nodes as u64) as usize);
-            let value = rng.next() as i64;
-            self.requests.push(Request { time, node, value });
-        }
-        self.requests.sort_by_key(|request| request.time);
+
+        // Make time for several operations.
+        self.stretch_to(Instant::ZERO + draw_ms(rng, 20_000, 50_000));
+
+        // Mixed node lists only show with requests on both sides.
+        self.top_up_requests(rng);
+
+        // Missing messages only show after a snapshot, so most plans take one every few commands.
         if rng.chance(0.6) {
             let commands = 1 + rng.below(6) as usize;
             self.small_limits
                 .insert(Limit::CompactionCommands, commands);
         }
-        let kind = rng.below(5);
-        if kind < 3 {
-            self.draw_resizes(sizes, rng);
-        }
-        if kind > 1 {
-            self.draw_replacements(rng);
+
+        match rng.below(5) {
+            0 | 1 => self.draw_resizes(&sizes, rng),
+            2 => {
+                self.draw_resizes(&sizes, rng);
+                self.draw_replacements(rng);
+            }
+            _ => self.draw_replacements(rng),
         }
     }
 
-    /// Adds resizes in both directions, one after another. Two thirds of them are rolling.
-    fn draw_resizes(&mut self, sizes: RangeInclusive<usize>, rng: &mut Rng) {
-        let draw_size = |rng: &mut Rng| match rng.below(5) {
-            0 | 1 => *sizes.start(),
-            2 | 3 => *sizes.end(),
-            _ => sizes.start() + rng.below(sizes.clone().count() as u64) as usize,
-        };
+    /// Removes the kills that outlast the healing, and makes the others leave the journals alone.
+    fn remove_deaths_and_journal_faults(&mut self) {
+        self.faults.retain(|fault| fault.end <= self.heal);
+        for kill in self.kills_mut() {
+            kill.is_journal_lost = false;
+            kill.stale_at = None;
+            kill.copies.clear();
+        }
+    }
 
-        let mut size = draw_size(rng);
-        self.first_nodes = Some(size);
+    /// Delays the healing until at least `min_heal`, and spreads the requests over the longer run.
+    fn stretch_to(&mut self, min_heal: Instant) {
+        let old_length = self.heal - Instant::ZERO;
+        self.heal = self.heal.max(min_heal);
 
-        let mut time = Instant::ZERO;
+        let factor = (self.heal - Instant::ZERO).div_duration_f64(old_length);
+        for request in &mut self.requests {
+            request.time = Instant::ZERO + (request.time - Instant::ZERO).mul_f64(factor);
+        }
+    }
+
+    /// Adds random requests until there are [`MIN_REQUESTS`], unless the state is large already.
+    fn top_up_requests(&mut self, rng: &mut Rng) {
+        while self.requests.len() < MIN_REQUESTS && !self.has_large_state {
+            let time = self.draw_time(rng);
+            let node = self.draw_node(rng);
+            let value = rng.next() as i64;
+            self.requests.push(Request { time, node, value });
+        }
+        self.requests.sort_by_key(|request| request.time);
+    }
+
+    /// Adds resizes in both directions, one after another, as many as end before the network heals.
+    fn draw_resizes(&mut self, sizes: &RangeInclusive<usize>, rng: &mut Rng) {
+        let mut nodes = draw_size(sizes, rng);
+        self.first_nodes = Some(nodes);
+
+        let mut previous_end = Instant::ZERO;
         loop {
-            time = time + draw_ms(rng, 1000, 8000);
-            size = std::iter::repeat_with(|| draw_size(rng))
-                .find(|other| *other != size)
-                .unwrap_or(size);
+            let start = previous_end + draw_ms(rng, 1000, 8000);
+            nodes = draw_other_size(nodes, sizes, rng);
+            let outages = self.draw_outages(start, rng);
+            let resize = Resize { nodes, outages };
 
-            let is_rolling = rng.chance(0.67);
-            let mut outages = vec![[time; 2]; self.nodes];
-            let mut waiting: Vec<usize> = (0..self.nodes).collect();
-            while !waiting.is_empty() {
-                let node = waiting.swap_remove(rng.below(waiting.len() as u64) as usize);
-                outages[node] = [time, time + draw_ms(rng, 1, 2000)];
-                if is_rolling {
-                    time = outages[node][1] + draw_ms(rng, 0, 4000);
-                }
-            }
-
-            let resize = Resize {
-                nodes: size,
-                outages,
-            };
-            time = resize.end();
-            if time > self.heal {
+            if resize.end() > self.heal {
                 return;
             }
+            previous_end = resize.end();
             self.resizes.push(resize);
         }
+    }
+
+    /// Draws each node's outage in a resize. Two thirds of the resizes are rolling: the nodes stop
+    /// one after another, in random order. In the rest, all nodes stop at `start`.
+    fn draw_outages(&self, start: Instant, rng: &mut Rng) -> Vec<Outage> {
+        let is_rolling = rng.chance(0.67);
+        let mut outages = BTreeMap::new();
+        let mut waiting: Vec<usize> = (0..self.nodes).collect();
+
+        let mut stop = start;
+        while !waiting.is_empty() {
+            let node = waiting.swap_remove(rng.below(waiting.len() as u64) as usize);
+            let restart = stop + draw_ms(rng, 1, 2000);
+            outages.insert(node, Outage { stop, restart });
+            if is_rolling {
+                stop = restart + draw_ms(rng, 0, 4000);
+            }
+        }
+        outages.into_values().collect()
     }
 
     /// Replaces disks in turn. Meanwhile the voters are often restarted or cut off, so that a new
@@ -147,33 +201,51 @@ impl Plan {
         let mut start = Instant::ZERO;
         while start < self.heal {
             let end = (start + draw_ms(rng, 500, 7000)).min(self.heal);
-            for node in 0..self.nodes.min(MAX_VOTERS) {
-                let kill = Kill {
-                    nodes: vec![node],
-                    disk_seed: rng.next(),
-                    ..Kill::default()
-                };
-                let restart = (start + draw_ms(rng, 1, 500)).min(end);
-                match rng.below(8) {
-                    0 => self.add_kill(start, restart, kill),
-                    1 | 2 => {
-                        let kill = Kill {
-                            is_journal_lost: true,
-                            is_planned: true,
-                            ..kill
-                        };
-                        self.add_kill(start, restart, kill);
-                    }
-                    _ => {}
-                }
+            for voter in 0..self.nodes.min(MAX_VOTERS) {
+                self.draw_restart_or_replacement(voter, start, end, rng);
                 if rng.chance(0.2) {
-                    let others = (0..self.nodes).filter(|other| *other != node);
-                    let cut = others.flat_map(|other| [(node, other), (other, node)]);
-                    let effect = FaultEffect::Partition("isolate", cut.collect());
-                    self.faults.push(Fault { start, end, effect });
+                    self.add_isolation(voter, start, end);
                 }
             }
             start = end;
         }
+    }
+
+    /// May stop a voter briefly at `start`. It is back by `end`, in two of three cases with a new
+    /// disk.
+    fn draw_restart_or_replacement(
+        &mut self,
+        voter: usize,
+        start: Instant,
+        end: Instant,
+        rng: &mut Rng,
+    ) {
+        let kill = Kill {
+            nodes: vec![voter],
+            disk_seed: rng.next(),
+            ..Kill::default()
+        };
+        let restart = (start + draw_ms(rng, 1, 500)).min(end);
+
+        match rng.below(8) {
+            0 => self.add_kill(start, restart, kill),
+            1 | 2 => {
+                let replacement = Kill {
+                    is_journal_lost: true,
+                    is_planned: true,
+                    ..kill
+                };
+                self.add_kill(start, restart, replacement);
+            }
+            _ => {}
+        }
+    }
+
+    /// Cuts a node off from all others, in both directions.
+    fn add_isolation(&mut self, node: usize, start: Instant, end: Instant) {
+        let others = (0..self.nodes).filter(|other| *other != node);
+        let cut = others.flat_map(|other| [(node, other), (other, node)]);
+        let effect = FaultEffect::Partition("isolate", cut.collect());
+        self.faults.push(Fault { start, end, effect });
     }
 }

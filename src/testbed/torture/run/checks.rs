@@ -1,4 +1,7 @@
 //! Checks that run after each turn, when connectivity changes, and at the end of a run.
+//!
+//! A *turn* is what a node does when it wakes up: it handles its input and its due timers, writes
+//! its journal, and sends its output.
 
 use std::collections::BTreeMap;
 
@@ -13,46 +16,61 @@ use crate::run::spread;
 use crate::sim::nodes::cluster;
 use crate::sim::world::network::Distribution;
 use crate::torture::statistics::Counter;
+use crate::torture::violation::{Shortfall, Timer, Violation};
 
 impl Run<'_> {
     /// Checks a node after its turn, which completes a step.
-    pub(super) fn check_turn(&mut self, index: usize) -> Result<(), String> {
+    pub(super) fn check_turn(&mut self, index: usize) -> Result<(), Violation> {
         if self.cluster.is_held(index) {
-            // The node has had no turn yet.
+            // The node is paused or stalled, so it has had no turn yet.
             return Ok(());
         }
         self.statistics[Counter::Steps] += 1;
-        if self.compaction_rng.chance(self.plan.compaction_chance) {
-            let is_compacted = self.cluster.compact_journal(index);
-            self.statistics[Counter::ForcedCompactions] += u64::from(is_compacted);
-        }
+        self.compact_at_random(index);
+
+        // The node may have crashed while it wrote to its disk.
         if self.cluster.is_down(index) {
-            if self.kills[index] == 0 && index < self.lists[index] {
-                return Err(format!("n{index} exited although no fault was injected"));
+            let should_be_running = self.kills[index] == 0 && self.is_on_own_list(index);
+            if should_be_running {
+                return Err(Violation::UnexpectedExit { node: index });
             }
             self.last_change = self.cluster.now();
             return Ok(());
         }
+
         self.check_events(index)?;
-        let node = &self.cluster.nodes()[index];
+        self.record_cluster_error(index);
+
+        // A steady run leaves the invariants to `audit`.
+        let node = self.cluster.nodes()[index].as_ref();
         if !self.plan.is_steady() {
-            self.invariants.check_turn(index, &**node)?;
+            self.invariants.check_turn(index, node)?;
         }
-        let now = self.cluster.now();
-        if let Some(timer) = node.poll_timeout().filter(|&timer| timer <= now) {
-            return Err(format!(
-                "n{index} has set a timer to {timer} s, which is not in the future"
-            ));
+
+        // A timer that is still due after a turn would wake the node again and again.
+        if let Some(timer) = node.poll_timeout()
+            && timer <= self.cluster.now()
+        {
+            return Err(Violation::TimerNotInFuture { node: index, timer });
         }
+
         self.check_links(index)
+    }
+
+    /// Makes a node compact its journal, with the plan's probability.
+    fn compact_at_random(&mut self, index: usize) {
+        if self.compaction_rng.chance(self.plan.compaction_chance) {
+            let is_compacted = self.cluster.compact_journal(index);
+            self.statistics[Counter::ForcedCompactions] += u64::from(is_compacted);
+        }
     }
 
     /// Checks invariants and sizes on every running node. Steady runs use this because their states
     /// are too large to check after every turn.
-    pub(super) fn audit(&mut self) -> Result<(), String> {
+    pub(super) fn audit(&mut self) -> Result<(), Violation> {
         for index in 0..self.plan.nodes {
             if self.plan.is_steady() && !self.cluster.is_down(index) {
-                let node = &*self.cluster.nodes()[index];
+                let node = self.cluster.nodes()[index].as_ref();
                 self.invariants.check_turn(index, node)?;
                 self.check_sizes(index)?;
             }
@@ -60,22 +78,36 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Checks a node's new events. It must not reject any message from another node.
-    fn check_events(&mut self, index: usize) -> Result<(), String> {
+    /// Counts a node's new events, and checks that it has not rejected a valid message.
+    fn check_events(&mut self, index: usize) -> Result<(), Violation> {
         while let Some(event) = self.cluster.poll_event(index) {
-            let may_reject = || !self.plan.has_large_state || self.has_several_clusters();
-            match event {
+            match &event {
                 Event::Torn(..) => self.statistics[Counter::DamagedJournals] += 1,
                 Event::Raised(..) => self.statistics[Counter::RaisedEpochs] += 1,
-                // The client gets an error and decides whether it was justified.
-                Event::Ignored(_, from, _) if cluster::index(&from).is_none() && may_reject() => {}
-                Event::Ignored(_, from, _) if self.may_have_other_list(index, &from) => {}
+                Event::Ignored(_, sender, _) if self.may_ignore(index, sender) => {}
                 Event::Ignored(..) | Event::Refused(..) => {
-                    return Err(format!("n{index} rejects a message: {event}"));
+                    return Err(Violation::MessageRejected { node: index, event });
                 }
                 _ => {}
             }
         }
+        Ok(())
+    }
+
+    /// Whether a node may have a good reason to ignore a message from `sender`.
+    fn may_ignore(&self, index: usize, sender: &str) -> bool {
+        let is_from_node = cluster::index(sender).is_some();
+        if is_from_node {
+            return self.may_have_other_list(index, sender);
+        }
+
+        // A client gets an error, and decides whether it was justified. But nobody waits for the
+        // replies to the requests that build a large state, so their rejection has to show here.
+        !self.plan.has_large_state || self.has_several_clusters()
+    }
+
+    /// Counts what a node has reported about meeting another cluster or discarding its log.
+    fn record_cluster_error(&mut self, index: usize) {
         match self.cluster.poll_cluster_error(index) {
             Some(ClusterError::SetAside { .. }) => {
                 self.statistics[Counter::JournalsSetAside] += 1;
@@ -85,24 +117,22 @@ impl Run<'_> {
             Some(_) => self.statistics[Counter::Conflicts] += 1,
             None => {}
         }
-        Ok(())
     }
 
     /// Records the state of a node's links, and checks those that have changed.
-    fn check_links(&mut self, index: usize) -> Result<(), String> {
+    fn check_links(&mut self, index: usize) -> Result<(), Violation> {
         let mut links = BTreeMap::new();
         for (peer, link) in self.cluster.nodes()[index].links() {
-            let peer = cluster::index(peer).ok_or("a neighbour is not a node")?;
+            let peer = cluster::index(peer).ok_or(Violation::UnknownNeighbour)?;
             links.insert(peer, link);
         }
-
         let before = std::mem::replace(&mut self.links[index], links);
-        for &peer in before
-            .keys()
-            .filter(|peer| !self.links[index].contains_key(peer))
-        {
-            // The node has forgotten an unused link, and with it the neighbour's epoch.
-            if before[&peer].epochs.0 == self.epochs[index] {
+
+        // A node that forgets an unused link forgets the neighbour's epoch with it.
+        for (&peer, old_link) in &before {
+            let (own_epoch, _) = old_link.epochs;
+            let is_gone = !self.links[index].contains_key(&peer);
+            if is_gone && own_epoch == self.epochs[index] {
                 self.seen_epochs.remove(&(index, peer));
             }
         }
@@ -110,18 +140,20 @@ impl Run<'_> {
         self.check_received_counts(index, &before)
     }
 
-    /// Checks that none of a node's links has received more items than were sent.
-    /// `before` holds the links as they were after its previous turn.
+    /// Checks that none of a node's links has received more items than its peer has sent. Such a
+    /// link would acknowledge items that it does not have.
+    ///
+    /// `before` holds the links as they were after the node's previous turn.
     fn check_received_counts(
         &self,
         index: usize,
         before: &BTreeMap<usize, LinkState>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Violation> {
         let own_name = cluster::name(index);
         for (&peer, link) in &self.links[index] {
             let is_unchanged = before
                 .get(&peer)
-                .is_some_and(|old| (old.epochs, old.received) == (link.epochs, link.received));
+                .is_some_and(|old| old.epochs == link.epochs && old.received == link.received);
             if link.received == 0 || is_unchanged {
                 continue;
             }
@@ -133,19 +165,20 @@ impl Run<'_> {
                 continue;
             };
 
-            // The counts are only comparable if both ends agree on both epochs.
-            let is_same_connection = link.epochs == (peer_link.epochs.1, peer_link.epochs.0);
-            if is_same_connection && link.received > peer_link.nxt {
-                return Err(format!(
-                    "between n{index} and n{peer}, more items were received than sent"
-                ));
+            // The counts are only comparable if both ends agree on both epochs. Each end lists its
+            // own epoch first.
+            let (own_epoch, peer_epoch) = link.epochs;
+            let is_same_connection = peer_link.epochs == (peer_epoch, own_epoch);
+            let sent = peer_link.nxt;
+            if is_same_connection && link.received > sent {
+                return Err(Violation::ReceivedMoreThanSent { node: index, peer });
             }
         }
         Ok(())
     }
 
     /// Checks the connected components just before connectivity changes.
-    pub(super) fn check_components(&mut self) -> Result<(), String> {
+    pub(super) fn check_components(&mut self) -> Result<(), Violation> {
         let since = std::mem::replace(&mut self.last_change, self.cluster.now());
         self.check_split_cost(since)?;
         self.check_convergence(since)
@@ -161,21 +194,27 @@ impl Run<'_> {
     /// node has anything to send, so none notices that its hub is silent.
     ///
     /// Once the network has healed, it always holds: only dead nodes are missing, and a dead hub's
-    /// guards notice its silence.
-    pub(super) fn check_convergence(&mut self, since: Instant) -> Result<(), String> {
+    /// guards (the neighbours that watch it) notice its silence.
+    pub(super) fn check_convergence(&mut self, since: Instant) -> Result<(), Violation> {
         let now = self.cluster.now();
         let (limit, counter) = if self.is_healed {
             (Some(self.plan.survivors_limit()), Counter::Survivors)
         } else {
             (self.plan.component_sync_limit(since), Counter::Components)
         };
-        let Some(limit) = limit.filter(|&limit| now >= since + limit) else {
+
+        let Some(limit) = limit else {
+            // This plan promises nothing during its faults.
             return Ok(());
         };
+        if now < since + limit {
+            return Ok(());
+        }
         if self.has_several_clusters() {
             // Some nodes are waiting to hear from a majority.
             return Ok(());
         }
+
         for component in self.components() {
             let is_idle = component
                 .iter()
@@ -183,16 +222,18 @@ impl Run<'_> {
             let has_new_item = component
                 .iter()
                 .any(|&node| self.last_new_item[node] > since);
-            if !(self.is_healed || is_idle && has_new_item) {
+            let must_have_converged = self.is_healed || (is_idle && has_new_item);
+            if !must_have_converged {
                 continue;
             }
+
             self.statistics[counter] += 1;
             if !self.invariants.is_synced(self.cluster.nodes(), &component) {
-                return Err(format!(
-                    "the nodes {component:?} have been connected since {since} s, but their \
-                     states differ; item counts: {:?}",
-                    self.count_items(&component)
-                ));
+                return Err(Violation::ComponentDiverged {
+                    item_counts: self.count_items(&component),
+                    component,
+                    since,
+                });
             }
         }
         Ok(())
@@ -216,90 +257,111 @@ impl Run<'_> {
             .collect()
     }
 
-    /// Checks the cluster once it is idle. `complete` is when the nodes converged.
-    pub(super) fn check_quiet(&mut self, complete: Option<Instant>) -> Result<(), String> {
+    /// Checks a cluster that has no timer set and no message in flight, and records how long it
+    /// took to recover.
+    pub(super) fn check_quiet(&mut self, converged_at: Option<Instant>) -> Result<(), Violation> {
         for (index, node) in self.cluster.nodes()[..self.size].iter().enumerate() {
             if let Some((peer, _)) = node.links().into_iter().find(|(_, link)| !link.is_quiet) {
-                return Err(format!(
-                    "n{index} has items that {peer} has not acknowledged, but no timer"
-                ));
+                let peer = peer.to_string();
+                return Err(Violation::UnackedWithoutTimer { node: index, peer });
             }
         }
-        let Some(complete) = complete else {
-            let reason = self.describe_incomplete();
-            return Err(format!("the cluster is quiet, but {reason}"));
+
+        let Some(converged_at) = converged_at else {
+            return Err(Violation::QuietTooEarly(self.find_shortfall()));
         };
+
         if self.plan.is_steady() {
             // Audits are too rare to time a recovery.
             return Ok(());
         }
-        let recovery =
-            (complete - self.recovery_start).div_duration_f64(self.plan.recovery_limit());
-        self.statistics.recovery = self.statistics.recovery.max(recovery);
+        let recovery_time = converged_at - self.recovery_start;
+        let share_of_limit = recovery_time.div_duration_f64(self.plan.recovery_limit());
+        self.statistics.recovery = self.statistics.recovery.max(share_of_limit);
         Ok(())
     }
 
     /// Checks all replies at the end of the run, and records the final statistics.
-    pub(super) fn check_end(&mut self) -> Result<(), String> {
+    pub(super) fn check_end(&mut self) -> Result<(), Violation> {
         // Streams increment the counter behind the checker's back.
         let has_unknown_sum = self.plan.is_steady() && self.plan.is_counter();
         if !self.invariants.is_loss_possible() && !has_unknown_sum {
             self.clients.check()?;
         }
-        let is_jvm = self.plan.network.latency_dist == Distribution::Jvm;
-        let links = self.cluster.nodes().iter().flat_map(|node| node.links());
-        let statistics = &mut self.statistics;
-        statistics[Counter::RunsWithComponents] = statistics[Counter::Components].min(1);
-        statistics[Counter::GossipRuns] = u64::from(!self.plan.has_replicated_log());
-        statistics[Counter::LostValues] = self.invariants.lost_values();
-        statistics[Counter::DiskErrors] = self.cluster.disk_errors();
-        statistics[Counter::SkippedCompactions] = self.cluster.skipped_compactions();
-        statistics[Counter::RunsWithStalls] = u64::from(!self.plan.max_stall.is_zero());
-        statistics[Counter::RunsWithJvmDelays] = u64::from(is_jvm);
-        statistics[Counter::RunsWithBandwidth] = u64::from(self.plan.bandwidth.is_some());
-        statistics[Counter::RunsWithSmallLimits] = u64::from(!self.plan.small_limits.is_empty());
-        statistics[Counter::RunsWithChangingLinks] = u64::from(self.plan.has_changing_links);
-        statistics[Counter::SteadyRuns] = u64::from(self.plan.is_steady());
-        let count = |&limit: &Limit| (limit, self.limits.times_reached(limit));
-        statistics.limits = Limit::ALL.iter().map(count).collect();
-        statistics[Counter::Retransmissions] =
-            links.map(|(_, link)| link.stats.retransmitted).sum();
+
+        self.record_kind_of_run();
+        self.record_totals();
         Ok(())
     }
 
-    /// Lists the links that still have a timer set for `next` after the nodes converged.
-    pub(super) fn describe_activity(&self, next: Instant) -> String {
-        let mut timers = Vec::new();
-        for (index, node) in self.cluster.nodes()[..self.size].iter().enumerate() {
-            if node.poll_timeout() != Some(next) {
-                continue;
-            }
-            let due = node
-                .links()
-                .into_iter()
-                .filter(|(_, link)| link.due == Some(next));
-            let count = timers.len();
-            timers.extend(due.map(|(peer, link)| format!("n{index} to {peer}: {link:?}")));
-            if timers.len() == count {
-                timers.push(format!("n{index}, for no link"));
-            }
+    /// Counts this run once in each of the counters of runs that apply to it.
+    fn record_kind_of_run(&mut self) {
+        let plan = self.plan;
+        let has_checked_components = self.statistics[Counter::Components] > 0;
+        let has_jvm_delays = plan.network.latency_dist == Distribution::Jvm;
+
+        for (counter, applies) in [
+            (Counter::RunsWithComponents, has_checked_components),
+            (Counter::GossipRuns, !plan.has_replicated_log()),
+            (Counter::RunsWithStalls, !plan.max_stall.is_zero()),
+            (Counter::RunsWithJvmDelays, has_jvm_delays),
+            (Counter::RunsWithBandwidth, plan.bandwidth.is_some()),
+            (Counter::RunsWithSmallLimits, !plan.small_limits.is_empty()),
+            (Counter::RunsWithChangingLinks, plan.has_changing_links),
+            (Counter::SteadyRuns, plan.is_steady()),
+        ] {
+            self.statistics[counter] = u64::from(applies);
         }
-        format!(
-            "all nodes have everything, but the cluster is not quiet: at {next} s there are timers for {timers:?}"
-        )
     }
 
-    /// Explains what is still missing: some of a node's state, or a reply to a client.
-    pub(super) fn describe_incomplete(&self) -> String {
-        if self.has_several_clusters() {
-            return "the nodes still belong to several clusters".into();
+    /// Copies the counts that the checker, the disks, the links and the limits have kept.
+    fn record_totals(&mut self) {
+        let statistics = &mut self.statistics;
+        statistics[Counter::LostValues] = self.invariants.lost_values();
+        statistics[Counter::DiskErrors] = self.cluster.disk_errors();
+        statistics[Counter::SkippedCompactions] = self.cluster.skipped_compactions();
+
+        let links = self.cluster.nodes().iter().flat_map(|node| node.links());
+        statistics[Counter::Retransmissions] =
+            links.map(|(_, link)| link.stats.retransmitted).sum();
+
+        let count = |&limit: &Limit| (limit, self.limits.times_reached(limit));
+        statistics.limits = Limit::ALL.iter().map(count).collect();
+    }
+
+    /// Lists the timers that are set for `due`.
+    pub(super) fn list_timers(&self, due: Instant) -> Vec<Timer> {
+        let mut timers = Vec::new();
+        for (index, node) in self.cluster.nodes()[..self.size].iter().enumerate() {
+            if node.poll_timeout() != Some(due) {
+                continue;
+            }
+
+            let mut due_links = node.links();
+            due_links.retain(|(_, link)| link.due == Some(due));
+            if due_links.is_empty() {
+                timers.push(Timer::Other { node: index });
+            }
+            timers.extend(due_links.iter().map(|(peer, link)| Timer::Link {
+                node: index,
+                peer: peer.to_string(),
+                state: format!("{link:?}"),
+            }));
         }
-        let missing = self.invariants.find_missing(self.cluster.nodes());
-        let Some((index, missing)) = missing else {
-            return self.clients.describe_waiting();
+        timers
+    }
+
+    /// Finds out why the cluster has not converged.
+    pub(super) fn find_shortfall(&self) -> Shortfall {
+        if self.has_several_clusters() {
+            return Shortfall::SeveralClusters;
+        }
+        let Some(lack) = self.invariants.find_missing(self.cluster.nodes()) else {
+            return Shortfall::Reply(self.clients.oldest_request());
         };
+
         let nodes: Vec<usize> = (0..self.size).collect();
-        let items = self.count_items(&nodes);
-        format!("n{index} does not have {missing}; item counts: {items:?}")
+        let item_counts = self.count_items(&nodes);
+        Shortfall::State { lack, item_counts }
     }
 }

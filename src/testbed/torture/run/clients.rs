@@ -17,6 +17,7 @@ use crate::run::options::{Job, Options};
 use crate::sim::nodes::cluster;
 use crate::support::rng::Rng;
 use crate::torture::plan::{Plan, Substitutes};
+use crate::torture::violation::{PendingRequest, Violation};
 use crate::workloads::{Kind, Load, LocalEnd, Mark, Operation, Rule};
 
 /// The maximum number of final operations per client. In `lin-kv` each reads a different key, and
@@ -67,6 +68,19 @@ struct Group {
     time_rejected: Duration,
 }
 
+impl Group {
+    /// The first two clients of `node`, in a cluster of this many `nodes`.
+    fn new(node: usize, nodes: usize) -> Group {
+        Group {
+            node: cluster::name(node),
+            clients: 2,
+            idle: BTreeSet::from([node, node + nodes]),
+            final_operations: 0,
+            time_rejected: Duration::ZERO,
+        }
+    }
+}
+
 /// A request in flight.
 #[derive(Debug)]
 struct Request {
@@ -92,12 +106,30 @@ pub struct Clients {
     needs_majority: bool,
     /// Whether the network is too slow or lossy for the workload's deadline.
     may_time_out: bool,
-    /// Whether a node may let a request expire without an error.
-    may_be_silent: bool,
-    /// The minimum time before a request can expire silently.
-    silent_wait: Duration,
+    /// The minimum time before a request can expire without an error. `None` if a node must reply
+    /// to every request.
+    silent_expiry: Option<Duration>,
     /// Whether the final operations have begun.
     is_final: bool,
+}
+
+/// Whether the network is so slow or lossy that even a healthy cluster may miss the workload's
+/// deadline again and again.
+fn may_time_out(plan: &Plan) -> bool {
+    match plan.config.workload {
+        Name::LinKv => plan.network.latency >= SLOW_LATENCY || plan.network.loss > 0.0,
+        _ => plan.network.latency >= VERY_SLOW_LATENCY,
+    }
+}
+
+/// How soon a node may let a request expire without an error, or `None` if it never may. A node
+/// with a replicated log stays silent if its error could arrive after the client's timeout.
+fn find_silent_expiry(plan: &Plan) -> Option<Duration> {
+    let (is_error_timely, wait) = match plan.config.workload {
+        Name::LinKv => (plan.has_fast_network(), MIN_WAIT),
+        _ => (plan.has_round_trips_below(SAFE_ROUND_TRIP), MAX_WAIT),
+    };
+    (plan.has_replicated_log() && !is_error_timely).then_some(wait)
 }
 
 impl Clients {
@@ -106,41 +138,29 @@ impl Clients {
         let mut options = Options::new(Job::Test);
         options.workload = plan.config.workload;
         options.nodes.count = plan.nodes;
-        let group = |node| Group {
-            node: cluster::name(node),
-            clients: 2,
-            idle: BTreeSet::from([node, node + plan.nodes]),
-            final_operations: 0,
-            time_rejected: Duration::ZERO,
-        };
-        let is_lin_kv = plan.config.workload == Name::LinKv;
-        let (may_time_out, is_error_timely) = if is_lin_kv {
-            let is_slow = plan.network.latency >= SLOW_LATENCY;
-            (is_slow || plan.network.loss > 0.0, plan.has_fast_network())
-        } else {
-            let is_slow = plan.network.latency >= VERY_SLOW_LATENCY;
-            (is_slow, plan.has_round_trips_below(SAFE_ROUND_TRIP))
-        };
+
         Clients {
             load: options.create_load(),
             substitutes: plan.substitutes.clone(),
-            groups: (0..plan.nodes).map(group).collect(),
+            groups: (0..plan.nodes)
+                .map(|node| Group::new(node, plan.nodes))
+                .collect(),
             waiting: BTreeMap::new(),
             requests: 0,
             marks: 0,
             needs_majority: plan.has_replicated_log(),
-            may_time_out,
-            may_be_silent: plan.has_replicated_log() && !is_error_timely,
-            silent_wait: if is_lin_kv { MIN_WAIT } else { MAX_WAIT },
+            may_time_out: may_time_out(plan),
+            silent_expiry: find_silent_expiry(plan),
             is_final: false,
         }
     }
 
     /// Whether any client still expects a reply.
     pub fn is_waiting(&self, now: Instant) -> bool {
-        self.waiting.values().next_back().is_some_and(|request| {
-            !self.may_be_silent || now - request.operation.begun.time < MAX_WAIT
-        })
+        let Some(newest) = self.waiting.values().next_back() else {
+            return false;
+        };
+        self.silent_expiry.is_none() || now - newest.operation.begun.time < MAX_WAIT
     }
 
     /// Times out the requests that have expired silently. The cluster must be quiet, so that no
@@ -149,52 +169,61 @@ impl Clients {
     /// # Errors
     ///
     /// Fails if a final operation times out too many times.
-    pub fn time_out(&mut self) -> Result<bool, String> {
-        if !self.may_be_silent || self.waiting.is_empty() {
+    pub fn time_out(&mut self) -> Result<bool, Violation> {
+        let (Some(wait), Some(oldest)) = (self.silent_expiry, self.oldest_request()) else {
             return Ok(false);
-        }
-        let description = self.describe_waiting();
+        };
+
         for Request { operation, .. } in std::mem::take(&mut self.waiting).into_values() {
-            let expiry = operation.begun.time + self.silent_wait;
-            self.handle_error(expiry, &operation, ErrorCode::Timeout as i64)
-                .map_err(|reason| format!("{description}: {reason}"))?;
+            let expiry = operation.begun.time + wait;
+            let handled = self.handle_error(expiry, &operation, ErrorCode::Timeout as i64);
+            if let Err(violation) = handled {
+                let violation = Box::new(violation);
+                return Err(Violation::SilentExpiry { oldest, violation });
+            }
             self.end(operation.client);
         }
         Ok(true)
     }
 
-    /// Names the node that has kept a client waiting longest.
-    pub fn describe_waiting(&self) -> String {
-        let Some(request) = self.waiting.values().next() else {
-            return "no client waits".into();
-        };
-        let (node, kind) = (&request.operation.node, request.kind.name());
-        let since = request.operation.begun.time;
-        format!("{node} has not answered {kind}, which it received at {since} s")
+    /// The request that has been waiting longest, if any is waiting.
+    pub fn oldest_request(&self) -> Option<PendingRequest> {
+        let request = self.waiting.values().next()?;
+        Some(PendingRequest {
+            node: request.operation.node.clone(),
+            kind: request.kind,
+            since: request.operation.begun.time,
+        })
     }
 
     /// Starts an operation on `node` that adds `value` or is derived from it. Returns the request
     /// line.
     pub fn begin_operation(&mut self, now: Instant, node: usize, value: i64) -> Vec<u8> {
         let rng = &mut Rng::new(value as u64, "operation");
+        let client = self.draw_idle_client(node, rng);
+        let operation = self
+            .load
+            .add_value(value)
+            .unwrap_or_else(|| self.load.next_operation(client, rng));
+        self.begin(now, client, operation)
+    }
+
+    /// Draws one of a node's first two idle clients. Adds a client if all are busy.
+    fn draw_idle_client(&mut self, node: usize, rng: &mut Rng) -> usize {
         let nodes = self.groups.len();
         let group = &mut self.groups[node];
         if group.idle.is_empty() {
             group.idle.insert(node + group.clients * nodes);
             group.clients += 1;
         }
+
         // Using every idle client would leave `lin-kv` with fewer operations per key.
         let drawn = rng.below(group.idle.len().min(2) as u64) as usize;
-        let client = *group
+        *group
             .idle
             .iter()
             .nth(drawn)
-            .expect("a random index into the idle clients should be in range");
-        let operation = self
-            .load
-            .add_value(value)
-            .unwrap_or_else(|| self.load.next_operation(client, rng));
-        self.begin(now, client, operation)
+            .expect("a random index into the idle clients should be in range")
     }
 
     /// Returns the next round of final requests to the first `nodes` nodes, each with its target.
@@ -210,33 +239,19 @@ impl Clients {
         if nodes.iter().any(|&node| is_behind(node)) {
             nodes.retain(|&node| is_behind(node));
         }
+
         nodes
             .into_iter()
             .filter_map(|node| Some((node, self.begin_final_operation(now, node)?)))
             .collect()
     }
 
-    /// Starts the next final operation, if any, on a node's first client, whose number matches the
-    /// node's. With a replicated log, it starts with a normal operation that must succeed.
+    /// Starts the next final operation on a node's first client, whose number matches the node's.
+    /// Returns its request line, or `None` if the client has finished.
     fn begin_final_operation(&mut self, now: Instant, client: usize) -> Option<Vec<u8>> {
+        // Some operations end in the client, without a request. Go on until one has a request.
         loop {
-            let count = self.groups[client].final_operations;
-            if count == MAX_FINAL_OPERATIONS {
-                return None;
-            }
-            // The checker must not mistake the normal operation for a final one: a poll may show
-            // messages that were not known when the others chose what to read.
-            let count = count.checked_sub(usize::from(self.needs_majority));
-            let operation = match count {
-                Some(count) => Operation {
-                    is_final: true,
-                    ..self.load.final_operation(client, count)?
-                },
-                None => {
-                    let rng = &mut Rng::new(client as u64, "final operation");
-                    self.load.next_operation(client, rng)
-                }
-            };
+            let operation = self.create_final_operation(client)?;
             self.groups[client].final_operations += 1;
             match operation.local_end {
                 None => return Some(self.begin(now, client, operation)),
@@ -246,14 +261,42 @@ impl Clients {
         }
     }
 
+    /// A client's next final operation, if any. With a replicated log, the first is a normal
+    /// operation that must succeed.
+    fn create_final_operation(&mut self, client: usize) -> Option<Operation> {
+        let started = self.groups[client].final_operations;
+        if started == MAX_FINAL_OPERATIONS {
+            return None;
+        }
+
+        // The checker must not mistake the normal operation for a final one: a poll may show
+        // messages that were not known when the others chose what to read.
+        let normal_operations = usize::from(self.needs_majority);
+        if started < normal_operations {
+            let rng = &mut Rng::new(client as u64, "final operation");
+            return Some(self.load.next_operation(client, rng));
+        }
+
+        let operation = self
+            .load
+            .final_operation(client, started - normal_operations)?;
+        Some(Operation {
+            is_final: true,
+            ..operation
+        })
+    }
+
+    /// Makes `client` start an operation. Returns the line of its first request.
     fn begin(&mut self, now: Instant, client: usize, mut operation: Operation) -> Vec<u8> {
         let nodes = self.groups.len();
         let group = &mut self.groups[client % nodes];
         group.idle.remove(&client);
+
         operation.client = client;
         operation.node.clone_from(&group.node);
         operation.begun = self.create_mark(now);
         self.load.handle_begin(&operation);
+
         let line = self.write_request(client, &operation);
         self.wait_for(operation.kind, operation, None);
         line
@@ -302,63 +345,83 @@ impl Clients {
         &mut self,
         now: Instant,
         body: Fields<'_>,
-    ) -> Result<Option<Vec<u8>>, String> {
-        let request = self
-            .waiting
-            .remove(&body.int("in_reply_to")?)
-            .ok_or("no client waits for this answer")?;
-        let (kind, mut operation) = (request.kind.name(), request.operation);
-        let reply_type = body.text("type")?;
+    ) -> Result<Option<Vec<u8>>, Violation> {
+        let msg_id = body
+            .int("in_reply_to")
+            .map_err(Violation::MalformedMessage)?;
+        let Some(request) = self.waiting.remove(&msg_id) else {
+            return Err(Violation::UnexpectedReply);
+        };
+
+        let reply_type = body.text("type").map_err(Violation::MalformedMessage)?;
         if reply_type == "error" {
-            self.handle_error(now, &operation, body.int("code")?)?;
-            self.end(operation.client);
+            let code = body.int("code").map_err(Violation::MalformedMessage)?;
+            self.handle_error(now, &request.operation, code)?;
+            self.end(request.operation.client);
             return Ok(None);
         }
-        if reply_type.strip_suffix("_ok") != Some(kind) {
-            return Err(format!("the client has sent {kind}"));
+
+        if reply_type.strip_suffix("_ok") != Some(request.kind.name()) {
+            return Err(Violation::WrongReplyType {
+                request: request.kind,
+            });
         }
+        let Fields(reply) = body;
+        self.handle_ok(now, request, reply)
+    }
+
+    /// Handles a successful reply. Returns the operation's follow-up request if it has one, and
+    /// otherwise ends the operation.
+    fn handle_ok(
+        &mut self,
+        now: Instant,
+        request: Request,
+        reply: &Json<'_>,
+    ) -> Result<Option<Vec<u8>>, Violation> {
+        let mut operation = request.operation;
         if request.first_reply.is_none()
-            && let Some(next) = self.load.next_request(&operation, body.0)
+            && let Some(follow_up) = self.load.next_request(&operation, reply)
         {
-            let line = self.write_request(operation.client, &next);
-            self.wait_for(next.kind, operation, Some(body.0.to_static()));
+            let line = self.write_request(operation.client, &follow_up);
+            self.wait_for(follow_up.kind, operation, Some(reply.to_static()));
             return Ok(Some(line));
         }
+
+        // An operation's result is the reply to its first request.
         operation.ended = self.create_mark(now);
-        let reply = request.first_reply.as_ref().unwrap_or(body.0);
+        let result = request.first_reply.as_ref().unwrap_or(reply);
         self.load
-            .handle_ok(&operation, &self.substitutes.translate(reply))?;
+            .handle_ok(&operation, &self.substitutes.translate(result))
+            .map_err(Violation::InvalidReply)?;
         self.end(operation.client);
         Ok(None)
     }
 
-    /// Handles an error reply, given that clients send only valid requests.
+    /// Checks an error reply, given that clients send only valid requests, and passes it to the
+    /// checker.
     fn handle_error(
         &mut self,
         now: Instant,
         operation: &Operation,
         code: i64,
-    ) -> Result<(), String> {
+    ) -> Result<(), Violation> {
         use ErrorCode::{KeyDoesNotExist, PreconditionFailed, TemporarilyUnavailable, Timeout};
-        let is_one_of = |codes: [ErrorCode; 2]| codes.map(|code| code as i64).contains(&code);
-        if self.needs_majority && is_one_of([Timeout, TemporarilyUnavailable]) {
-            if self.is_final {
-                let group = &mut self.groups[operation.client];
-                group.time_rejected += if code == Timeout as i64 {
-                    (now - operation.begun.time).min(MAX_WAIT)
-                } else {
-                    MAX_WAIT
-                };
-                if group.time_rejected <= MAX_WAIT * MAX_REJECTIONS {
-                    group.final_operations -= 1;
-                } else if !(self.may_time_out && code == Timeout as i64) {
-                    return Err("all nodes were connected and quiet before the request".into());
-                }
-            }
-        } else if !is_one_of([KeyDoesNotExist, PreconditionFailed]) {
-            return Err("the request was valid".into());
+        let is = |error: ErrorCode| code == error as i64;
+
+        // A missing key and a failed comparison are ordinary results. Any other error needs the
+        // excuse that the node could not reach a majority.
+        let is_result = is(KeyDoesNotExist) || is(PreconditionFailed);
+        let lacks_majority = self.needs_majority && (is(Timeout) || is(TemporarilyUnavailable));
+        if !is_result && !lacks_majority {
+            return Err(Violation::ValidRequestRejected);
         }
-        if code == Timeout as i64 {
+
+        // The final operations go to a cluster that has recovered, where that excuse wears out.
+        if lacks_majority && self.is_final {
+            self.handle_final_rejection(now, operation, code)?;
+        }
+
+        if is(Timeout) {
             // The operation may still take effect.
             self.load.handle_replacement(operation.client);
         } else {
@@ -367,29 +430,64 @@ impl Clients {
         Ok(())
     }
 
+    /// Has the next round retry a final operation that failed for lack of a majority, unless its
+    /// node has used up its [`MAX_REJECTIONS`].
+    fn handle_final_rejection(
+        &mut self,
+        now: Instant,
+        operation: &Operation,
+        code: i64,
+    ) -> Result<(), Violation> {
+        let is_timeout = code == ErrorCode::Timeout as i64;
+        let group = &mut self.groups[operation.client];
+        group.time_rejected += if is_timeout {
+            (now - operation.begun.time).min(MAX_WAIT)
+        } else {
+            MAX_WAIT
+        };
+
+        if group.time_rejected <= MAX_WAIT * MAX_REJECTIONS {
+            group.final_operations -= 1;
+            return Ok(());
+        }
+
+        // On a slow network, no number of retries may be enough. The client then moves on.
+        if is_timeout && self.may_time_out {
+            return Ok(());
+        }
+        Err(Violation::FinalRequestRejected)
+    }
+
     fn end(&mut self, client: usize) {
         let nodes = self.groups.len();
         self.groups[client % nodes].idle.insert(client);
     }
 
     /// Makes a killed node's clients stop waiting.
-    pub fn handle_kill(&mut self, now: Instant, node: usize, is_memory_lost: bool) {
+    pub fn handle_kill(&mut self, node: usize) {
         let nodes = self.groups.len();
-        let mut clients = Vec::new();
-        self.waiting.retain(|_, request| {
-            let client = request.operation.client;
-            let is_killed = client % nodes == node;
-            clients.extend(is_killed.then_some(client));
-            !is_killed
-        });
-        for client in clients {
+        let is_affected = |client: usize| client % nodes == node;
+
+        let waiting_clients = self
+            .waiting
+            .values()
+            .map(|request| request.operation.client);
+        let affected: Vec<usize> = waiting_clients
+            .filter(|&client| is_affected(client))
+            .collect();
+        self.waiting
+            .retain(|_, request| !is_affected(request.operation.client));
+
+        for client in affected {
             self.load.handle_replacement(client);
             self.end(client);
         }
-        if is_memory_lost {
-            let name = cluster::name(node);
-            self.groups[node].node = format!("{name} (without its memory from {now} s on)");
-        }
+    }
+
+    /// Makes the checker take a node for a new one, which may have forgotten what it has returned.
+    pub fn handle_memory_loss(&mut self, now: Instant, node: usize) {
+        let name = cluster::name(node);
+        self.groups[node].node = format!("{name} (without its memory from {now} s on)");
     }
 
     /// Runs the checker on the whole history.
@@ -397,7 +495,7 @@ impl Clients {
     /// # Errors
     ///
     /// Lists the problems found.
-    pub fn check(&self) -> Result<(), String> {
+    pub fn check(&self) -> Result<(), Violation> {
         let mut verdict = self.load.verdict();
         // Maelstrom fails runs where almost nothing happens, but torture generates some on purpose.
         verdict.problems.ignore_inconclusive();
@@ -411,7 +509,7 @@ impl Clients {
         if problems.is_empty() {
             Ok(())
         } else {
-            Err(problems.join("; "))
+            Err(Violation::WrongHistory { problems })
         }
     }
 }
@@ -441,7 +539,8 @@ mod tests {
         assert_eq!(clients.check(), Ok(()));
         clients.begin_operation(Instant::ZERO, 3, 0);
         reply_to_all(&mut clients, 7);
-        assert_eq!(clients.check(), Err("n3 returned the id 7 twice".into()));
+        let problems = vec!["n3 returned the id 7 twice".into()];
+        assert_eq!(clients.check(), Err(Violation::WrongHistory { problems }));
     }
 
     #[test]
@@ -450,8 +549,8 @@ mod tests {
         for node in [3, 4] {
             clients.begin_operation(Instant::ZERO, node, 0);
             assert!(clients.is_waiting(Instant::ZERO));
-            clients.handle_kill(Instant::ZERO, node, false);
-            assert_eq!(clients.describe_waiting(), "no client waits");
+            clients.handle_kill(node);
+            assert_eq!(clients.oldest_request(), None);
         }
     }
 

@@ -19,6 +19,7 @@ use super::traffic::{KEY_FILLER, VALUE_FILLER};
 use crate::sim::nodes::cluster::downcast;
 use crate::torture::plan::{Call, Fault, REQUEST_BYTES, Stream};
 use crate::torture::statistics::Counter;
+use crate::torture::violation::{BulkData, Storage, Violation};
 
 /// How many copies of the state a node may hold: a snapshot, a log up to twice that size, and the
 /// messages `kafka` stores separately.
@@ -32,7 +33,8 @@ const BUFFERS: usize = 5;
 /// for the turn that crosses it.
 const JOURNAL_FACTOR: usize = 5;
 
-/// How many digests a link may carry in each direction while a node catches up.
+/// How many digests (summaries of what a node has) a link may carry in each direction while a node
+/// catches up. Each may list every key.
 const MAX_DIGESTS: usize = 5;
 
 /// A split has to last this long for the search to outweigh the failover.
@@ -45,33 +47,74 @@ const SPLIT_RATE_PER_NODE: f64 = 2.0;
 /// The same for each hub, for its round-robin probes.
 const SPLIT_RATE_PER_HUB: f64 = 4.0;
 
-/// Bytes of bulk data sent over a link since the fault ended.
+/// Bytes of bulk data: the long values and keys that make a steady run's state large.
 #[derive(Clone, Copy, Debug, Default)]
 struct BulkBytes {
     values: usize,
     keys: usize,
 }
 
-/// Catch-up traffic, by source and destination.
-#[derive(Debug, Default)]
-pub struct CatchUp(BTreeMap<(usize, usize), BulkBytes>);
+impl BulkBytes {
+    /// Measures the bulk data in a message. It consists of filler characters that appear nowhere
+    /// else.
+    fn in_line(line: &[u8]) -> BulkBytes {
+        let count = |filler: u8| line.iter().filter(|&&byte| byte == filler).count();
+        BulkBytes {
+            values: count(VALUE_FILLER),
+            keys: count(KEY_FILLER),
+        }
+    }
+}
 
-/// The size of a node's longest queue to a suspect neighbour, in bytes.
-fn longest_queue<W: Workload>(node: &dyn AnyNode) -> usize {
+/// The bulk data that has been sent since the fault ended.
+#[derive(Debug, Default)]
+pub struct CatchUp {
+    /// By source and destination.
+    carried: BTreeMap<(usize, usize), BulkBytes>,
+}
+
+impl CatchUp {
+    /// Adds a message's bulk data to the total from `src` to `dest`, and returns that total.
+    fn add(&mut self, src: usize, dest: usize, sent: BulkBytes) -> BulkBytes {
+        let total = self.carried.entry((src, dest)).or_default();
+        total.values += sent.values;
+        total.keys += sent.keys;
+        *total
+    }
+}
+
+/// What the requests so far amount to.
+struct RequestSizes {
+    /// An upper bound on the state that they have built.
+    state_bytes: usize,
+    /// The size of the largest stream request.
+    largest_bytes: usize,
+}
+
+/// The size of a node's longest queue to a suspect (unresponsive) neighbour, in bytes. `None` if it
+/// suspects nobody.
+fn longest_queue<W: Workload>(node: &dyn AnyNode) -> Option<usize> {
     downcast::<W>(node)
         .links()
         .map(|(_, link)| link)
         .filter(|link| link.is_suspect())
         .map(|link| link.queue_weight())
         .max()
-        .unwrap_or(0)
+}
+
+/// How many bytes a link may carry to deliver `bytes`: half as many again. That leaves room for
+/// some retransmissions, but not for sending everything twice.
+fn with_slack(bytes: usize) -> usize {
+    bytes * 3 / 2
 }
 
 impl Run<'_> {
     /// Checks that a long, clean split in two, which began at `since`, has cost messages in
     /// proportion to the nodes, not to the pairs of nodes.
-    pub(super) fn check_split_cost(&mut self, since: Instant) -> Result<(), String> {
-        let dropped = self.dropped_at.drain(..).filter(|at| *at >= since).count();
+    pub(super) fn check_split_cost(&mut self, since: Instant) -> Result<(), Violation> {
+        let dropped = self.dropped_at.iter().filter(|at| **at >= since).count();
+        self.dropped_at.clear();
+
         let length = self.cluster.now() - since;
         // Random drops cause failovers of their own, and voters have other reasons to retry.
         let is_comparable = self.plan.network.loss == 0.0 && !self.plan.has_replicated_log();
@@ -85,87 +128,123 @@ impl Run<'_> {
         let hubs = self.plan.hubs() + 1;
         let rate = SPLIT_RATE_PER_NODE * self.plan.nodes as f64 + SPLIT_RATE_PER_HUB * hubs as f64;
         let bound = (rate * length.as_secs_f64()) as usize;
+
         self.statistics[Counter::SplitsChecked] += 1;
         if dropped > bound {
-            return Err(format!(
-                "{dropped} messages have run into the split since {since} s; {bound} are allowed"
-            ));
+            return Err(Violation::CostlySplit {
+                dropped,
+                since,
+                bound,
+            });
         }
         Ok(())
     }
 
     /// Whether there are two sides, and exactly the links between them are cut.
     fn is_split_in_two(&self) -> bool {
-        let nodes = 0..self.plan.nodes;
-        let is_far: Vec<bool> = nodes
-            .clone()
+        let nodes = self.plan.nodes;
+        // The far side is the one without the first node.
+        let is_far: Vec<bool> = (0..nodes)
             .map(|node| self.network.is_cut(0, node))
             .collect();
+
+        let mut directions = (0..nodes).flat_map(|src| (0..nodes).map(move |dest| (src, dest)));
         is_far.contains(&true)
-            && nodes.clone().all(|a| {
-                nodes
-                    .clone()
-                    .all(|b| self.network.is_cut(a, b) == (is_far[a] != is_far[b]))
+            && directions.all(|(src, dest)| {
+                let crosses_sides = is_far[src] != is_far[dest];
+                self.network.is_cut(src, dest) == crosses_sides
             })
     }
 
-    /// Returns an upper bound on the state built so far, and the size of the largest request.
-    fn measure_requests(&self) -> (usize, usize) {
+    fn measure_requests(&self) -> RequestSizes {
+        // All of a stream's writes go to one key. A register keeps only one of them.
         let is_overwritten = matches!(self.plan.config.workload, Name::LinKv | Name::Txn);
-        let (mut state, mut largest) = (self.plan.requests.len() * REQUEST_BYTES, 0);
-        let mut hot = 0;
+        let mut register_bytes = 0;
+        let mut accumulated_bytes = self.plan.requests.len() * REQUEST_BYTES;
+        let mut largest_bytes = 0;
+
         for exchange in &self.traffic.exchanges {
             let bytes = exchange.call.bytes() + REQUEST_BYTES;
-            largest = largest.max(bytes);
+            largest_bytes = largest_bytes.max(bytes);
             match exchange.call {
                 Call::Read => {}
-                Call::Write(_) if is_overwritten => hot = hot.max(bytes),
-                _ => state += bytes,
+                Call::Write(_) if is_overwritten => register_bytes = register_bytes.max(bytes),
+                _ => accumulated_bytes += bytes,
             }
         }
-        (state + hot, largest)
+
+        RequestSizes {
+            state_bytes: accumulated_bytes + register_bytes,
+            largest_bytes,
+        }
     }
 
     /// Checks that a node's queues, log, journal and output are bounded by the state and the
     /// limits, however many requests there have been.
-    pub(super) fn check_sizes(&mut self, index: usize) -> Result<(), String> {
-        let (state, request) = self.measure_requests();
-        // The item that crosses a limit is still accepted.
-        let bound = STATE_COPIES * state + BUFFERS * (self.plan.largest_byte_limit() + request);
-        let node = &*self.cluster.nodes()[index];
-        // A queue holds all recent load until its link has noticed the fault.
-        let (plan, now) = (self.plan, self.cluster.now());
-        let is_fault_detected = plan
-            .faults
-            .iter()
-            .any(|fault| fault.start + plan.settle_time() <= now && now <= fault.end);
-        let queue = match self.plan.config.workload {
-            _ if !is_fault_detected => 0,
+    pub(super) fn check_sizes(&mut self, index: usize) -> Result<(), Violation> {
+        let RequestSizes {
+            state_bytes,
+            largest_bytes,
+        } = self.measure_requests();
+        // A buffer may exceed its limit by one request: the item that crosses it is still accepted.
+        let buffer_bytes = self.plan.largest_byte_limit() + largest_bytes;
+        let memory_bound = STATE_COPIES * state_bytes + BUFFERS * buffer_bytes;
+
+        self.statistics[Counter::SizesChecked] += 1;
+        for (storage, bound) in [
+            (Storage::SuspectQueue, memory_bound),
+            (Storage::Log, memory_bound),
+            (Storage::Journal, memory_bound * JOURNAL_FACTOR),
+            (Storage::TurnOutput, memory_bound),
+        ] {
+            if let Some(bytes) = self.measure_storage(index, storage)
+                && bytes > bound
+            {
+                return Err(Violation::StorageTooLarge {
+                    node: index,
+                    storage,
+                    bytes,
+                    state_bytes,
+                    bound,
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// The size of a node's `storage` in bytes, or `None` if there is nothing to check.
+    fn measure_storage(&self, index: usize, storage: Storage) -> Option<usize> {
+        let node = self.cluster.nodes()[index].as_ref();
+        match storage {
+            Storage::SuspectQueue => self.measure_suspect_queue(node),
+            Storage::Log => Some(node.short_form().map(|record| record.len()).sum()),
+            Storage::Journal => Some(self.cluster.journal_length(index)),
+            Storage::TurnOutput => {
+                // For other workloads, the driver can drain replies after each request.
+                let workload = self.plan.config.workload;
+                let is_service = matches!(workload, Name::LinKv | Name::TxnListAppend);
+                is_service.then(|| self.cluster.largest_output(index))
+            }
+        }
+    }
+
+    /// The size of a node's longest queue to a suspect neighbour, in bytes, if it has to be bounded
+    /// by now. A queue holds all recent load until its link has noticed the fault.
+    fn measure_suspect_queue(&self, node: &dyn AnyNode) -> Option<usize> {
+        let now = self.cluster.now();
+        let is_noticed =
+            |fault: &Fault| fault.start + self.plan.settle_time() <= now && now <= fault.end;
+        if !self.plan.faults.iter().any(is_noticed) {
+            return None;
+        }
+
+        match self.plan.config.workload {
             Name::Kafka => longest_queue::<Log>(node),
             Name::LinKv => longest_queue::<LinKv>(node),
             Name::TxnListAppend => longest_queue::<TxnListAppend>(node),
             Name::Txn => longest_queue::<Txn>(node),
-            _ => 0,
-        };
-        let log = node.short_form().map(|record| record.len()).sum();
-        let journal = self.cluster.journal_length(index);
-        // For other workloads, the driver can drain replies after each request.
-        let is_service = matches!(self.plan.config.workload, Name::LinKv | Name::TxnListAppend);
-        let output = usize::from(is_service) * self.cluster.largest_output(index);
-        self.statistics[Counter::SizesChecked] += 1;
-        for (what, bytes, bound) in [
-            ("queue for a suspect neighbour", queue, bound),
-            ("log with its snapshot", log, bound),
-            ("journal", journal, bound * JOURNAL_FACTOR),
-            ("output of one turn", output, bound),
-        ] {
-            if bytes > bound {
-                return Err(format!(
-                    "n{index}'s {what} has {bytes} bytes; a state of {state} bytes allows {bound}"
-                ));
-            }
+            _ => None,
         }
-        Ok(())
     }
 
     /// Counts the bulk data in a message after the fault, and checks that no link carries more than
@@ -175,7 +254,8 @@ impl Run<'_> {
         src: usize,
         dest: usize,
         line: &[u8],
-    ) -> Result<(), String> {
+    ) -> Result<(), Violation> {
+        // Only steady runs have bulk data, and they have at most one fault.
         let plan = self.plan;
         let bulk = plan.streams.iter().find(|stream| stream.call.is_bulk());
         let (Some(bulk), Some(fault)) = (bulk, plan.faults.first()) else {
@@ -185,32 +265,36 @@ impl Run<'_> {
             return Ok(());
         }
 
-        let values = line.iter().filter(|&&byte| byte == VALUE_FILLER).count();
-        let keys = line.iter().filter(|&&byte| byte == KEY_FILLER).count();
-        self.statistics[Counter::CatchUpBytes] += (values + keys) as u64;
+        let sent = BulkBytes::in_line(line);
+        self.statistics[Counter::CatchUpBytes] += (sent.values + sent.keys) as u64;
+        let carried = self.catch_up.add(src, dest, sent);
 
-        let state = plan.bulk_bytes();
-        let missing = if self.needs_bulk_transfer(bulk, fault) {
-            state
+        let state_bytes = plan.bulk_bytes();
+        let missing_bytes = if self.needs_bulk_transfer(bulk, fault) {
+            state_bytes
         } else {
             0
         };
         // A `kafka` voter gets each message as a command, and again with its offset.
         let is_kafka = plan.config.workload == Name::Kafka;
         let copies = if is_kafka { 2 } else { 1 };
+        let value_bound = with_slack(missing_bytes * copies);
+        let key_bound = with_slack(missing_bytes) + state_bytes * MAX_DIGESTS;
 
-        let carried = self.catch_up.0.entry((src, dest)).or_default();
-        carried.values += values;
-        carried.keys += keys;
-        for (what, bytes, bound) in [
-            ("values", carried.values, missing * copies * 3 / 2),
-            ("keys", carried.keys, missing * 3 / 2 + state * MAX_DIGESTS),
+        for (data, bytes, bound) in [
+            (BulkData::Values, carried.values, value_bound),
+            (BulkData::Keys, carried.keys, key_bound),
         ] {
             if bytes > bound {
-                return Err(format!(
-                    "n{src} has sent n{dest} {bytes} bytes of {what} since the fault ended; \
-                     {missing} of {state} bytes were missing, which allows {bound}"
-                ));
+                return Err(Violation::CostlyCatchUp {
+                    src,
+                    dest,
+                    data,
+                    bytes,
+                    missing_bytes,
+                    state_bytes,
+                    bound,
+                });
             }
         }
         Ok(())

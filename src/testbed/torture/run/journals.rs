@@ -11,10 +11,12 @@ use hubcast::workload::Name;
 use super::Run;
 use crate::torture::plan::{Kill, is_majority};
 use crate::torture::statistics::Counter;
+use crate::torture::violation::Violation;
 
 impl Run<'_> {
+    /// What a node says about its cluster. `None` if it knows of none.
     pub(super) fn claim(&self, node: usize) -> Option<Claim> {
-        self.invariants.claim(&*self.cluster.nodes()[node])
+        self.invariants.claim(self.cluster.nodes()[node].as_ref())
     }
 
     fn cluster_of(&self, node: usize) -> Option<ClusterId> {
@@ -27,18 +29,24 @@ impl Run<'_> {
             .collect()
     }
 
+    /// Whether the nodes hold different cluster IDs, as they can after journals were lost or
+    /// replaced.
     pub(super) fn has_several_clusters(&self) -> bool {
         self.plan.has_replicated_log() && self.cluster_ids().len() > 1
     }
 
     /// Whether a majority of voters are running, admitted and in the same cluster.
     fn has_majority(&self) -> bool {
-        self.cluster_ids().into_iter().any(|id| {
-            is_majority(self.plan.nodes.min(MAX_VOTERS), |&voter| {
-                let claim = self.claim(voter).filter(|_| !self.cluster.is_down(voter));
-                claim.is_some_and(|claim| claim.id == id && claim.has_vote)
-            })
-        })
+        let voters = self.plan.nodes.min(MAX_VOTERS);
+        self.cluster_ids()
+            .into_iter()
+            .any(|id| is_majority(voters, |&voter| self.has_vote_in(voter, id)))
+    }
+
+    /// Whether a voter is running, and counts towards the majority of this cluster.
+    fn has_vote_in(&self, voter: usize, id: ClusterId) -> bool {
+        let claim = self.claim(voter);
+        !self.cluster.is_down(voter) && claim.is_some_and(|claim| claim.id == id && claim.has_vote)
     }
 
     /// Whether a node would serve polls from the earlier cluster's log. It has no way of knowing
@@ -49,65 +57,93 @@ impl Run<'_> {
             && self.cluster_of(node) == self.stale_id
     }
 
-    /// Replaces these stopped nodes' journals with the earlier cluster's, as of `time`. Does
-    /// nothing unless the other voters form a majority in the current cluster.
+    /// Keeps a copy of a node's journal as it is at `time`, which is now, for a later fault.
+    pub(super) fn copy_journal(&mut self, node: usize, time: Instant) {
+        let seed = self.plan.seed ^ node as u64;
+        let copy = self.cluster.copy_journal(node, seed);
+        self.copies.insert((node, time), copy);
+    }
+
+    /// Gives these stopped nodes *stale* journals: those of an earlier cluster on the same
+    /// machines, as of `time`. Does nothing unless the other voters form a majority in the current
+    /// cluster.
     pub(super) fn restore_stale_journals(
         &mut self,
         nodes: &[usize],
         time: Instant,
-    ) -> Result<(), String> {
+    ) -> Result<(), Violation> {
         if !self.has_majority() {
             return Ok(());
         }
+
+        // The journals come from a second simulation.
         let plan = self.plan.earlier_cluster();
         let mut earlier = Run::new(&plan);
         while earlier.cluster.due().is_some_and(|due| due <= time) {
             earlier
                 .take_step()
-                .map_err(|reason| format!("in the earlier cluster: {reason}"))?;
+                .map_err(|violation| Violation::InEarlierCluster(Box::new(violation)))?;
         }
+
         for &node in nodes {
-            // A node that is down may have known more than its journal records.
-            let id = earlier.cluster_of(node);
-            let is_other_id = id.zip(self.stale_id).is_some_and(|(id, stale)| id != stale);
-            if earlier.cluster.is_down(node) || is_other_id {
-                continue;
-            }
-            self.statistics[Counter::StaleJournals] += 1;
-            self.stale_id = self.stale_id.or(id);
-            let copy = earlier.cluster.copy_whole_journal(node);
-            self.cluster.restore_journal(node, copy);
-            self.clients.handle_kill(self.cluster.now(), node, true);
-            match id {
-                Some(id) => self.invariants.handle_stale_journal(node, id),
-                // With no ID, this is indistinguishable from an early copy of the node's own
-                // journal.
-                None => self.invariants.handle_old_copy(node),
-            }
+            self.restore_stale_journal(node, &mut earlier);
         }
         Ok(())
+    }
+
+    /// Gives a node the journal that it has in the `earlier` run, unless the checks could not tell
+    /// what to expect of it then.
+    fn restore_stale_journal(&mut self, node: usize, earlier: &mut Run<'_>) {
+        // A node that is down may have known more than its journal records.
+        if earlier.cluster.is_down(node) {
+            return;
+        }
+        // The checks keep track of only one earlier cluster.
+        let id = earlier.cluster_of(node);
+        if let (Some(id), Some(stale_id)) = (id, self.stale_id)
+            && id != stale_id
+        {
+            return;
+        }
+
+        self.statistics[Counter::StaleJournals] += 1;
+        self.stale_id = self.stale_id.or(id);
+        let copy = earlier.cluster.copy_whole_journal(node);
+        self.cluster.restore_journal(node, copy);
+
+        self.clients.handle_kill(node);
+        self.clients.handle_memory_loss(self.cluster.now(), node);
+        match id {
+            Some(id) => self.invariants.handle_stale_journal(node, id),
+            // With no ID, this is indistinguishable from an early copy of the node's own journal.
+            None => self.invariants.handle_old_copy(node),
+        }
     }
 
     /// If journal losses have left several clusters and none has a majority, follows the advice in
     /// the nodes' error: keeps one cluster and restarts all other nodes without their journals.
     /// Returns whether there was a conflict.
-    pub(super) fn resolve_conflict(&mut self) -> Result<bool, String> {
-        if !self.plan.has_journals()
-            || !self.has_several_clusters()
-            || self.has_majority()
-            || !self.invariants.is_loss_possible()
-        {
+    pub(super) fn resolve_conflict(&mut self) -> Result<bool, Violation> {
+        let needs_operator = self.plan.has_journals()
+            && self.has_several_clusters()
+            && !self.has_majority()
+            && self.invariants.is_loss_possible();
+        if !needs_operator {
             return Ok(false);
         }
         self.statistics[Counter::ResolvedConflicts] += 1;
+
         let kept = (0..self.plan.nodes).find_map(|node| self.cluster_of(node));
-        let is_stale = |node: &usize| self.cluster_of(*node) != kept;
+        let is_outside = |node: &usize| self.cluster_of(*node) != kept;
         let kill = Kill {
-            nodes: (0..self.plan.nodes).filter(is_stale).collect(),
+            nodes: (0..self.plan.nodes).filter(is_outside).collect(),
             is_journal_lost: true,
             ..Kill::default()
         };
-        kill.nodes.iter().for_each(|&node| self.kill(node, &kill));
+
+        for &node in &kill.nodes {
+            self.kill(node, &kill);
+        }
         for &node in &kill.nodes {
             self.restart(node, &kill)?;
         }

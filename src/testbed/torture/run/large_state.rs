@@ -3,7 +3,7 @@
 //! The run's clients do not know these keys, and nobody waits for the replies. The invariants check
 //! that the voters keep them.
 
-use hubcast::json::Json;
+use hubcast::json::{Json, Object};
 use hubcast::workload::Name;
 
 use crate::sim::nodes::cluster;
@@ -22,33 +22,50 @@ const VALUE_BYTES: usize = 64 << 10;
 
 /// Returns the request lines, with the long keys and values spread evenly among them.
 pub fn requests(workload: Name) -> Vec<Vec<u8>> {
-    let length = match workload {
+    let long_bytes = match workload {
         Name::Kafka => MAX_KEY,
         _ => VALUE_BYTES,
     };
-    let gap = REQUESTS * length / TOTAL_BYTES;
-    let request = |index: usize| {
-        let is_long = index.is_multiple_of(gap);
-        let key = format!("large {}", if is_long { index } else { 0 });
-        let long_text = || format!("{index:09}/").repeat(length / 10);
-        let text = if is_long { long_text() } else { "short".into() };
-        cluster::line("c0", &cluster::name(0), |body| match workload {
-            Name::Kafka => {
-                body.word("type", "send");
-                body.text("key", &text);
-                body.int("msg", index as i64);
-            }
-            Name::LinKv => {
-                body.word("type", "write");
-                body.text("key", &key);
-                body.text("value", &text);
-            }
-            _ => {
-                let append = ["append", "large", &text].map(|text| Json::String(text.into()));
-                body.word("type", "txn");
-                body.value("txn", &Json::Array(vec![Json::Array(append.into())]));
-            }
-        })
-    };
-    (0..REQUESTS).map(request).collect()
+    let requests_per_long_one = REQUESTS * long_bytes / TOTAL_BYTES;
+
+    let mut lines = Vec::new();
+    for index in 0..REQUESTS {
+        let (key, text) = if index.is_multiple_of(requests_per_long_one) {
+            (format!("large {index}"), long_text(index, long_bytes))
+        } else {
+            ("large 0".into(), "short".into())
+        };
+        lines.push(cluster::line("c0", &cluster::name(0), |body| {
+            write_request(workload, index, &key, &text, body);
+        }));
+    }
+    lines
+}
+
+/// A string of nearly `bytes` bytes that is unique to `index`, such as `000000006/000000006/...`.
+fn long_text(index: usize, bytes: usize) -> String {
+    let unit = format!("{index:09}/");
+    unit.repeat(bytes / unit.len())
+}
+
+/// Writes a request that puts `text` into the voters' state. Only `lin-kv` stores it under `key`:
+/// `kafka` uses the text itself as a key, and `txn-list-append` appends all texts to one list.
+fn write_request(workload: Name, index: usize, key: &str, text: &str, body: &mut Object<'_>) {
+    match workload {
+        Name::Kafka => {
+            body.word("type", "send");
+            body.text("key", text);
+            body.int("msg", index as i64);
+        }
+        Name::LinKv => {
+            body.word("type", "write");
+            body.text("key", key);
+            body.text("value", text);
+        }
+        _ => {
+            let append = ["append", "large", text].map(|text| Json::String(text.into()));
+            body.word("type", "txn");
+            body.value("txn", &Json::Array(vec![Json::Array(append.into())]));
+        }
+    }
 }

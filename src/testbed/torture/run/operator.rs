@@ -1,4 +1,7 @@
 //! An operator who replaces disks and changes the node list, and follows the manual in doing so.
+//!
+//! A voter *counts* if it counts towards a majority. One that has lost its disk does not, until it
+//! has caught up.
 
 use hubcast::consensus::MAX_VOTERS;
 
@@ -6,6 +9,7 @@ use super::{Planned, Run};
 use crate::sim::nodes::cluster;
 use crate::torture::plan::{Kill, is_majority};
 use crate::torture::statistics::Counter;
+use crate::torture::violation::Violation;
 
 impl Run<'_> {
     /// Whether a node's disk may be replaced: no resize is in progress, and the other voters that
@@ -23,14 +27,18 @@ impl Run<'_> {
             && is_majority(voters, counts)
     }
 
+    /// Whether a node is on the node list that it was last given. If not, it stays down.
+    pub(super) fn is_on_own_list(&self, node: usize) -> bool {
+        node < self.lists[node]
+    }
+
     /// Whether a message to `node` may have been sent with a node list other than the receiver's.
     pub(super) fn may_have_other_list(&self, node: usize, sender: &str) -> bool {
-        cluster::index(sender).is_some_and(|sender| {
-            let mut lists = self.former_lists[sender]
-                .iter()
-                .chain([&self.lists[sender]]);
-            lists.any(|list| *list != self.lists[node])
-        })
+        let Some(sender) = cluster::index(sender) else {
+            return false;
+        };
+        let differs = |list: usize| list != self.lists[node];
+        differs(self.lists[sender]) || self.former_lists[sender].is_some_and(differs)
     }
 
     /// Schedules a resize's restarts, unless a voter does not count yet.
@@ -40,12 +48,13 @@ impl Run<'_> {
         if resize.nodes == self.size || !(0..self.size.min(MAX_VOTERS)).all(counts) {
             return;
         }
+
         self.statistics[Counter::Resizes] += 1;
         self.size = resize.nodes;
         self.invariants.handle_resize(self.size);
-        for (node, [stop, restart]) in resize.outages.iter().enumerate() {
-            self.cluster.schedule(*stop, Planned::Stop(node));
-            self.cluster.schedule(*restart, Planned::Relist(node));
+        for (node, outage) in resize.outages.iter().enumerate() {
+            self.cluster.schedule(outage.stop, Planned::Stop(node));
+            self.cluster.schedule(outage.restart, Planned::Relist(node));
         }
     }
 
@@ -55,12 +64,14 @@ impl Run<'_> {
     }
 
     /// Gives a stopped node the current list, and restarts it unless a fault keeps it down.
-    pub(super) fn relist(&mut self, node: usize) -> Result<(), String> {
-        self.former_lists[node] = Some(std::mem::replace(&mut self.lists[node], self.size));
-        self.kills[node] -= 1;
+    pub(super) fn relist(&mut self, node: usize) -> Result<(), Violation> {
+        self.former_lists[node] = Some(self.lists[node]);
+        self.lists[node] = self.size;
         if node >= self.size {
             self.invariants.handle_removal(node);
         }
+
+        self.kills[node] -= 1;
         if self.kills[node] > 0 {
             return Ok(());
         }

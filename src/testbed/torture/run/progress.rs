@@ -8,10 +8,11 @@ use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use super::traffic::Exchange;
+use super::traffic::{Exchange, Reply};
 use crate::sim::world::network::Distribution;
 use crate::torture::plan::{CLIENT_TIMEOUT, Call, Fault, FaultEffect, Plan, is_majority};
 use crate::torture::statistics::{Counter, Statistics};
+use crate::torture::violation::{Circumstances, Violation};
 
 /// Up to one in `TOLERANCE` requests may be slow, or fail during a fault. A node cannot tell a slow
 /// route from a broken one, and must try the better route again now and then.
@@ -28,62 +29,94 @@ pub struct Progress<'a> {
     pub terms: &'a BTreeMap<u64, Instant>,
 }
 
+/// How long a node's successful writes took in some period.
+struct Latencies {
+    /// The fastest tenth took at most this long.
+    fastest_tenth: Duration,
+    median: Duration,
+}
+
 impl Progress<'_> {
-    /// Runs all checks that apply to the plan, and counts them.
-    pub fn check(&self, statistics: &mut Statistics) -> Result<(), String> {
+    /// Runs all checks that apply to the plan, and counts them. The more the plan asks of the
+    /// nodes, the fewer checks apply.
+    pub fn check(&self, statistics: &mut Statistics) -> Result<(), Violation> {
         let plan = self.plan;
         self.check_errors_are_timely()?;
+
+        // An overloaded node may reject or delay any request.
         if !plan.is_within_limits() {
             return Ok(());
         }
         self.check_elections()?;
+
+        // On a network this slow, even a correct node lets requests expire.
         if !plan.can_reply_in_time() {
             return Ok(());
         }
+
+        // A steady run has at most one fault.
         let fault = plan.faults.first();
-        let before = plan.warm_up_end()..fault.map_or(plan.heal, |fault| fault.start);
+        let healthy_until = fault.map_or(plan.heal, |fault| fault.start);
+        let before = plan.warm_up_end()..healthy_until;
         for node in 0..plan.nodes {
             statistics[Counter::HealthyRequests] += self.check_healthy(node, &before)?;
         }
-        let Some(fault) = fault else {
-            return Ok(());
-        };
-        let during = fault.start + plan.settle_time()..fault.end;
-        let after = fault.end + plan.settle_time()..plan.heal;
-        for node in 0..plan.nodes {
-            if must_be_served(plan, &fault.effect, node) {
-                let when = "while it was connected to a voter with a majority";
-                statistics[Counter::RequestsInFaults] += self.check_served(node, &during, when)?;
+
+        if let Some(fault) = fault {
+            for node in 0..plan.nodes {
+                self.check_fault(node, fault, &before, statistics)?;
             }
-            // Only links to the returning node are busy, unless that node is the hub.
-            let returning = plan.bandwidth.and(fault.effect.victim(plan.nodes));
-            if returning.is_some_and(|returning| ![0, node].contains(&returning)) {
-                let (period, when) = (fault.end..after.start, "while another node caught up");
-                statistics[Counter::RequestsInCatchUps] +=
-                    self.check_served(node, &period, when)?;
-            }
-            statistics[Counter::HealthyRequests] += self.check_healthy(node, &after)?;
-            statistics[Counter::LatenciesCompared] += self.check_latency(node, &before, &after)?;
         }
+        Ok(())
+    }
+
+    /// Checks how a node serves during `fault` and after it. `before` is the healthy period that
+    /// precedes the fault. The nodes get time to settle when the fault starts, and when it ends.
+    fn check_fault(
+        &self,
+        node: usize,
+        fault: &Fault,
+        before: &Range<Instant>,
+        statistics: &mut Statistics,
+    ) -> Result<(), Violation> {
+        let plan = self.plan;
+        let during = fault.start + plan.settle_time()..fault.end;
+        let catching_up = fault.end..fault.end + plan.settle_time();
+        let after = catching_up.end..plan.heal;
+
+        if must_be_served(plan, &fault.effect, node) {
+            let checked = self.check_served(node, during, Circumstances::ConnectedToMajority)?;
+            statistics[Counter::RequestsInFaults] += checked;
+        }
+
+        if is_bystander_of_catch_up(plan, &fault.effect, node) {
+            let checked =
+                self.check_served(node, catching_up, Circumstances::OtherNodeCatchingUp)?;
+            statistics[Counter::RequestsInCatchUps] += checked;
+        }
+
+        statistics[Counter::HealthyRequests] += self.check_healthy(node, &after)?;
+        let is_compared = self.check_latency(node, before, &after)?;
+        statistics[Counter::LatenciesCompared] += u64::from(is_compared);
         Ok(())
     }
 
     /// Checks that a healthy cluster keeps its leader, even on a network too slow for any client.
     /// Leadership may still be handed back once.
-    fn check_elections(&self) -> Result<(), String> {
+    fn check_elections(&self) -> Result<(), Violation> {
         let plan = self.plan;
-        let settled = plan
+        let healthy_from = plan
             .faults
             .first()
-            .map(|fault| fault.end)
-            .unwrap_or(plan.warm_up_end())
-            + plan.settle_time();
-        match self.terms.values().filter(|&&time| time >= settled).count() {
-            0 | 1 => Ok(()),
-            count => Err(format!(
-                "a healthy cluster has held {count} elections since {settled} s"
-            )),
+            .map_or(plan.warm_up_end(), |fault| fault.end);
+        let since = healthy_from + plan.settle_time();
+
+        // Each election starts a new term.
+        let count = self.terms.values().filter(|&&time| time >= since).count();
+        if count > 1 {
+            return Err(Violation::NeedlessElections { count, since });
         }
+        Ok(())
     }
 
     /// The writes a node received during `period`, early enough to reply before it ends.
@@ -102,27 +135,29 @@ impl Progress<'_> {
 
     /// Checks that a healthy cluster serves every request, nearly all within the response time.
     /// Returns the number of requests.
-    fn check_healthy(&self, node: usize, period: &Range<Instant>) -> Result<u64, String> {
+    fn check_healthy(&self, node: usize, period: &Range<Instant>) -> Result<u64, Violation> {
         let writes = self.writes(node, period);
         if let Some(failed) = writes.iter().find(|write| write.latency().is_none()) {
-            let outcome = match failed.reply {
-                Some((_, Some(code))) => format!("error {code}"),
-                _ => "no reply".into(),
-            };
-            return Err(format!(
-                "in a healthy cluster, a write to n{node} at {} s got {outcome}",
-                failed.sent
-            ));
+            return Err(Violation::HealthyWriteFailed {
+                node,
+                sent: failed.sent,
+                error: failed.reply.and_then(|reply| reply.error),
+            });
         }
+
         let limit = self.plan.response_time();
-        let slow = writes.iter().filter(|write| write.latency() > Some(limit));
-        let (slow, all) = (slow.count(), writes.len());
+        let latencies = writes.iter().filter_map(|write| write.latency());
+        let slow = latencies.filter(|&latency| latency > limit).count();
+        let all = writes.len();
         if slow > all.div_ceil(TOLERANCE) {
-            return Err(format!(
-                "in a healthy cluster, {slow} of {all} writes to n{node} from {} s on took over \
-                 {limit:?}",
-                period.start
-            ));
+            let since = period.start;
+            return Err(Violation::HealthyWritesSlow {
+                node,
+                slow,
+                all,
+                since,
+                limit,
+            });
         }
         Ok(all as u64)
     }
@@ -132,89 +167,128 @@ impl Progress<'_> {
     fn check_served(
         &self,
         node: usize,
-        period: &Range<Instant>,
-        when: &str,
-    ) -> Result<u64, String> {
-        let writes = self.writes(node, period);
-        let failed = writes.iter().filter(|write| write.latency().is_none());
-        let (failed, all) = (failed.count(), writes.len());
+        period: Range<Instant>,
+        circumstances: Circumstances,
+    ) -> Result<u64, Violation> {
+        let writes = self.writes(node, &period);
+        let failed = writes
+            .iter()
+            .filter(|write| write.latency().is_none())
+            .count();
+        let all = writes.len();
+
         if failed > all.div_ceil(TOLERANCE) {
-            return Err(format!(
-                "{failed} of {all} writes to n{node} failed from {} s to {} s, {when}",
-                period.start, period.end
-            ));
+            return Err(Violation::WritesNotServed {
+                node,
+                failed,
+                all,
+                period,
+                circumstances,
+            });
         }
         Ok(all as u64)
     }
 
-    /// Checks that median latency after a fault is at most 1.5 times what it was before; a detour
-    /// through another voter would double it. Writes may also wait up to a round trip for the
-    /// previous batch, if the fastest tenth show that there is no detour. Returns the number of
-    /// comparisons, 0 if latency varies.
+    /// Checks that a node does not keep using a detour after the fault. Returns whether the
+    /// latencies `before` and `after` the fault could be compared.
     fn check_latency(
         &self,
         node: usize,
         before: &Range<Instant>,
         after: &Range<Instant>,
-    ) -> Result<u64, String> {
+    ) -> Result<bool, Violation> {
         let plan = self.plan;
-        if plan.network.latency_dist != Distribution::Constant || plan.bandwidth.is_some() {
-            return Ok(0);
+        let does_latency_vary =
+            plan.network.latency_dist != Distribution::Constant || plan.bandwidth.is_some();
+        if does_latency_vary {
+            return Ok(false);
         }
-        let quantile = |period, divisor: usize| {
-            let mut latencies: Vec<Duration> = self
-                .writes(node, period)
-                .into_iter()
-                .filter_map(Exchange::latency)
-                .collect();
-            latencies.sort();
-            latencies.get(latencies.len() / divisor).copied()
+        let before = self.measure_latencies(node, before);
+        let after = self.measure_latencies(node, after);
+        let (Some(before), Some(after)) = (before, after) else {
+            return Ok(false);
         };
-        let fastest = quantile(after, TOLERANCE);
-        let (Some(before), Some(after)) = (quantile(before, 2), quantile(after, 2)) else {
-            return Ok(0);
-        };
-        let limit = before * 3 / 2 + LATENCY_SLACK + plan.batching_time();
-        if fastest > Some(limit) || after > limit + plan.max_latency() * 2 {
-            return Err(format!(
-                "writes to n{node} took {before:?} before the fault, and still {after:?} long \
-                 after it"
-            ));
+
+        // A detour through another voter would double the latency, so 1.5 times is allowed.
+        let limit = before.median * 3 / 2 + LATENCY_SLACK + plan.batching_time();
+        // A detour slows down even the fastest writes. The others may also have waited for the
+        // previous batch, which takes up to a round trip.
+        let round_trip = plan.max_latency() * 2;
+        if after.fastest_tenth > limit || after.median > limit + round_trip {
+            return Err(Violation::LatencyNotRecovered {
+                node,
+                before: before.median,
+                after: after.median,
+            });
         }
-        Ok(1)
+        Ok(true)
+    }
+
+    /// Measures a node's writes during `period`. Returns `None` if none succeeded.
+    fn measure_latencies(&self, node: usize, period: &Range<Instant>) -> Option<Latencies> {
+        let writes = self.writes(node, period);
+        let mut latencies: Vec<Duration> =
+            writes.into_iter().filter_map(Exchange::latency).collect();
+        latencies.sort();
+
+        Some(Latencies {
+            fastest_tenth: *latencies.get(latencies.len() / TOLERANCE)?,
+            median: *latencies.get(latencies.len() / 2)?,
+        })
     }
 
     /// Checks that no error reaches a client after its timeout, which would make Maelstrom stop
-    /// reading the node. Maelstrom may delay a request by one latency before the node sees it.
-    ///
-    /// A node can only allow for that once it has measured the network, and paused nodes are
-    /// exempt.
-    fn check_errors_are_timely(&self) -> Result<(), String> {
+    /// reading the node.
+    fn check_errors_are_timely(&self) -> Result<(), Violation> {
         let plan = self.plan;
         if !matches!(plan.config.workload, Name::Kafka | Name::TxnListAppend) || plan.nodes == 1 {
             return Ok(());
         }
-        let is_excused = |exchange: &Exchange, fault: &Fault| {
-            !matches!(fault.effect, FaultEffect::Partition(..))
-                && fault.effect.victim(plan.nodes) == Some(exchange.node)
-                && exchange.sent + CLIENT_TIMEOUT > fault.start
-                && exchange.sent < fault.end + plan.settle_time()
-        };
+
         for exchange in self.exchanges {
-            if let Some((time, Some(code))) = exchange.reply
-                && time + plan.network.latency > CLIENT_TIMEOUT
-                && exchange.sent >= plan.warm_up_end()
-                && !plan.faults.iter().any(|fault| is_excused(exchange, fault))
-            {
-                return Err(format!(
-                    "n{} sent error {code} after {time:?} for a request from {} s, too late for \
-                     its client",
-                    exchange.node, exchange.sent
-                ));
+            let Some(Reply {
+                delay,
+                error: Some(code),
+            }) = exchange.reply
+            else {
+                continue;
+            };
+
+            // Maelstrom may delay a request by one latency before the node sees it. A node can only
+            // allow for that once it has measured the network.
+            let is_late = delay + plan.network.latency > CLIENT_TIMEOUT;
+            let has_measured_network = exchange.sent >= plan.warm_up_end();
+            if is_late && has_measured_network && !self.is_held_up_by_fault(exchange) {
+                return Err(Violation::LateError {
+                    node: exchange.node,
+                    code,
+                    sent: exchange.sent,
+                    delay,
+                });
             }
         }
         Ok(())
     }
+
+    /// Whether a request's node was paused or killed while the client waited, or had not yet
+    /// settled after that. A partition is no excuse, because the node's timers keep running.
+    fn is_held_up_by_fault(&self, exchange: &Exchange) -> bool {
+        let plan = self.plan;
+        plan.faults.iter().any(|fault| {
+            !matches!(fault.effect, FaultEffect::Partition(..))
+                && fault.effect.victim(plan.nodes) == Some(exchange.node)
+                && exchange.sent + CLIENT_TIMEOUT > fault.start
+                && exchange.sent < fault.end + plan.settle_time()
+        })
+    }
+}
+
+/// Whether another node catches up over slow links after the fault, and must not hold up `node`.
+/// Only the links to the returning node are busy. If that is the hub, all nodes depend on them.
+fn is_bystander_of_catch_up(plan: &Plan, effect: &FaultEffect, node: usize) -> bool {
+    let hub = 0;
+    let returning = effect.victim(plan.nodes);
+    plan.bandwidth.is_some() && returning.is_some_and(|other| other != hub && other != node)
 }
 
 /// Whether a node must serve clients during a fault: it can reach a voter that can reach a

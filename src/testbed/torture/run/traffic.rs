@@ -6,13 +6,14 @@
 use std::time::Duration;
 
 use hubcast::json::{Json, Object};
-use hubcast::message::{ErrorCode, Message};
+use hubcast::message::{ErrorCode, Fields, Message};
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use crate::sim::nodes::cluster;
 use crate::support::rng::Rng;
 use crate::torture::plan::{BULK_KEY_BYTES, Call, Plan};
+use crate::torture::violation::Violation;
 
 /// The filler character for bulk values. It appears nowhere else, so copies can be counted.
 pub const VALUE_FILLER: u8 = b'#';
@@ -44,15 +45,23 @@ pub struct Exchange {
     pub node: usize,
     pub call: Call,
     msg_id: i64,
-    /// How long the reply took, and its error code, if any.
-    pub reply: Option<(Duration, Option<i64>)>,
+    pub reply: Option<Reply>,
+}
+
+/// What the progress checks need to know about a reply.
+#[derive(Clone, Copy, Debug)]
+pub struct Reply {
+    /// How long after its request it came.
+    pub delay: Duration,
+    /// Its code, if it is an error.
+    pub error: Option<i64>,
 }
 
 impl Exchange {
     /// How long the request took, if it succeeded.
     pub fn latency(&self) -> Option<Duration> {
-        let (time, error) = self.reply?;
-        error.is_none().then_some(time)
+        let reply = self.reply?;
+        reply.error.is_none().then_some(reply.delay)
     }
 }
 
@@ -67,8 +76,11 @@ impl Traffic {
     pub fn begin(&mut self, plan: &Plan, now: Instant, node: usize, call: Call) -> Vec<u8> {
         let number = self.exchanges.len();
         let rng = &mut Rng::new(plan.seed ^ number as u64, "edges");
-        let mut edge = || EDGES[rng.below(EDGES.len() as u64) as usize];
-        let msg_id = if call == Call::Edge { edge() } else { 1 };
+        let msg_id = if call == Call::Edge {
+            draw_edge(rng)
+        } else {
+            1
+        };
         self.exchanges.push(Exchange {
             sent: now,
             node,
@@ -76,10 +88,11 @@ impl Traffic {
             msg_id,
             reply: None,
         });
+
         cluster::line(&format!("s{number}"), &cluster::name(node), |body| {
             body.int("msg_id", msg_id);
             match call {
-                Call::Edge => write_edge(plan.config.workload, number, edge, body),
+                Call::Edge => write_edge(plan.config.workload, number, rng, body),
                 _ => write_call(plan.config.workload, number, call, body),
             }
         })
@@ -90,33 +103,59 @@ impl Traffic {
     /// # Errors
     ///
     /// Explains why a correct node would never send this reply.
-    pub fn handle_reply(&mut self, now: Instant, reply: &Message<'_>) -> Result<bool, String> {
-        use ErrorCode::*;
-        let Some(number) = reply.dest.strip_prefix('s') else {
+    pub fn handle_reply(&mut self, now: Instant, reply: &Message<'_>) -> Result<bool, Violation> {
+        let Some(client_number) = reply.dest.strip_prefix('s') else {
             return Ok(false);
         };
-        let number: Option<usize> = number.parse().ok();
-        let exchange = number.and_then(|number| self.exchanges.get_mut(number));
-        let msg_id = reply.body.int("in_reply_to")?;
-        let exchange = exchange
-            .filter(|exchange| exchange.reply.is_none() && exchange.msg_id == msg_id)
-            .ok_or("no client waits for this reply")?;
-        let is_error = reply.body.text("type")? == "error";
-        let error = is_error.then(|| reply.body.int("code")).transpose()?;
-        exchange.reply = Some((now - exchange.sent, error));
-        let allowed: &[ErrorCode] = match exchange.call {
-            // These may exceed the limits on what a client can store or read.
-            Call::Edge | Call::HugeRead => return Ok(true),
-            Call::Read => &[Timeout, TemporarilyUnavailable, KeyDoesNotExist],
-            _ => &[Timeout, TemporarilyUnavailable],
-        };
-        match error {
-            Some(code) if allowed.iter().all(|&allowed| allowed as i64 != code) => {
-                Err("the request was valid".into())
-            }
-            _ => Ok(true),
+        let msg_id = reply
+            .body
+            .int("in_reply_to")
+            .map_err(Violation::MalformedMessage)?;
+        let exchange = self
+            .find_waiting(client_number, msg_id)
+            .ok_or(Violation::UnexpectedStreamReply)?;
+
+        let error = read_error_code(reply.body).map_err(Violation::MalformedMessage)?;
+        let delay = now - exchange.sent;
+        exchange.reply = Some(Reply { delay, error });
+
+        if error.is_some_and(|code| !is_error_allowed(exchange.call, code)) {
+            return Err(Violation::ValidRequestRejected);
         }
+        Ok(true)
     }
+
+    /// This client's exchange, if it is still waiting for a reply to `msg_id`.
+    fn find_waiting(&mut self, client_number: &str, msg_id: i64) -> Option<&mut Exchange> {
+        let index: usize = client_number.parse().ok()?;
+        let exchange = self.exchanges.get_mut(index)?;
+        let is_waiting = exchange.reply.is_none() && exchange.msg_id == msg_id;
+        is_waiting.then_some(exchange)
+    }
+}
+
+/// A reply's error code, or `None` if it is not an error. Fails if a field is missing.
+fn read_error_code(body: Fields<'_>) -> Result<Option<i64>, String> {
+    if body.text("type")? != "error" {
+        return Ok(None);
+    }
+    body.int("code").map(Some)
+}
+
+/// Whether a correct node may reply to `call` with this error.
+fn is_error_allowed(call: Call, code: i64) -> bool {
+    use ErrorCode::{KeyDoesNotExist, TemporarilyUnavailable, Timeout};
+    let allowed: &[ErrorCode] = match call {
+        // These may exceed the limits on what a client can store or read.
+        Call::Edge | Call::HugeRead => return true,
+        Call::Read => &[Timeout, TemporarilyUnavailable, KeyDoesNotExist],
+        _ => &[Timeout, TemporarilyUnavailable],
+    };
+    allowed.iter().any(|&allowed| allowed as i64 == code)
+}
+
+fn draw_edge(rng: &mut Rng) -> i64 {
+    EDGES[rng.below(EDGES.len() as u64) as usize]
 }
 
 fn text(text: String) -> Json<'static> {
@@ -160,82 +199,108 @@ fn key_and_value(number: usize, call: Call) -> (String, Option<String>) {
     }
 }
 
-/// Writes a call by client `number` as a request of this workload.
+/// Writes a call by client `number` as a request of this workload. For example, `Call::Write(3)`
+/// becomes `"type":"send","key":"hot","msg":"xxx"` in `kafka`.
 fn write_call(workload: Name, number: usize, call: Call, body: &mut Object<'_>) {
+    if let Call::BulkKeys(count) = call {
+        write_bulk_keys(number, count, body);
+        return;
+    }
+
+    // A call with a value is a write, and one without is a read.
     let (key, value) = key_and_value(number, call);
-    match (workload, call, value.map(text)) {
-        (_, Call::BulkKeys(keys), _) => {
-            // The two numbers that make a key unique take up eight bytes.
-            let prefix = filled(KEY_FILLER, BULK_KEY_BYTES - 8);
-            body.word("type", "commit_offsets");
-            body.object("offsets", |offsets| {
-                for key in 0..keys {
-                    let key = format!("{prefix}{number:04}{key:04}");
-                    offsets.any_field(&key).push(b'1');
-                }
-            });
-        }
-        (Name::Kafka, _, Some(value)) => {
+    match (workload, value.map(text)) {
+        (Name::Kafka, Some(value)) => {
             body.word("type", "send");
             body.text("key", &key);
             body.value("msg", &value);
         }
-        (Name::Kafka, _, None) => {
+        (Name::Kafka, None) => {
             body.word("type", "poll");
             body.object("offsets", |offsets| offsets.any_field(&key).push(b'0'));
         }
-        (Name::Txn | Name::TxnListAppend, _, value) => {
+        (Name::LinKv, Some(value)) => {
+            body.word("type", "write");
+            body.text("key", &key);
+            body.value("value", &value);
+        }
+        (Name::LinKv, None) => {
+            body.word("type", "read");
+            body.text("key", &key);
+        }
+        (Name::Txn | Name::TxnListAppend, value) => {
             let reads = match call {
                 Call::HugeRead => HUGE_READS,
-                _ if value.is_none() => 1,
+                Call::Read => 1,
                 _ => 0,
             };
             write_txn(workload, &text(key), value, reads, body);
-        }
-        (Name::LinKv, _, value) => {
-            body.word("type", if value.is_some() { "write" } else { "read" });
-            body.text("key", &key);
-            if let Some(value) = value {
-                body.value("value", &value);
-            }
         }
         // Counter increments are always sent as `Call::Edge`.
         _ => body.word("type", "read"),
     }
 }
 
-fn write_edge(workload: Name, number: usize, mut edge: impl FnMut() -> i64, body: &mut Object<'_>) {
-    // The workload's own clients number their keys from 0.
-    let key = match edge() {
+/// Writes a request by client `number` that commits offset 1 for `count` new `kafka` keys.
+fn write_bulk_keys(number: usize, count: usize, body: &mut Object<'_>) {
+    // The two numbers that make a key unique take up eight bytes.
+    let prefix = filled(KEY_FILLER, BULK_KEY_BYTES - 8);
+    body.word("type", "commit_offsets");
+    body.object("offsets", |offsets| {
+        for index in 0..count {
+            let key = format!("{prefix}{number:04}{index:04}");
+            offsets.any_field(&key).push(b'1');
+        }
+    });
+}
+
+/// Writes a request of this workload whose integers are drawn from [`EDGES`]. Clients take turns
+/// among the workload's types of request, by their `number`.
+fn write_edge(workload: Name, number: usize, rng: &mut Rng, body: &mut Object<'_>) {
+    // The workload's own clients number their keys from 0, so that key is taken.
+    let key = match draw_edge(rng) {
         0 => -2,
         key => key,
     };
-    match (workload, number % 4) {
-        (Name::Kafka, 0) => {
-            body.word("type", "send");
-            body.text("key", "edge");
-            body.int("msg", edge());
-        }
-        (Name::Kafka, kind) => {
-            body.word("type", if kind == 1 { "poll" } else { "commit_offsets" });
-            body.object("offsets", |offsets| offsets.int("edge", edge()));
-        }
-        (Name::LinKv, kind) => {
-            let (kind, fields): (_, &[_]) = match kind {
-                0 => ("read", &[]),
-                1 => ("cas", &["from", "to"]),
-                _ => ("write", &["value"]),
-            };
-            body.word("type", kind);
-            body.int("key", key);
-            fields.iter().for_each(|field| body.int(field, edge()));
-        }
-        (Name::Txn | Name::TxnListAppend, _) => {
-            write_txn(workload, &Json::Int(key), Some(Json::Int(edge())), 1, body);
+
+    match workload {
+        Name::Kafka => write_kafka_edge(number, rng, body),
+        Name::LinKv => write_lin_kv_edge(number, key, rng, body),
+        Name::Txn | Name::TxnListAppend => {
+            let value = Json::Int(draw_edge(rng));
+            let reads = 1;
+            write_txn(workload, &Json::Int(key), Some(value), reads, body);
         }
         _ => {
             body.word("type", "add");
-            body.int("delta", edge());
+            body.int("delta", draw_edge(rng));
         }
+    }
+}
+
+fn write_kafka_edge(number: usize, rng: &mut Rng, body: &mut Object<'_>) {
+    let types = ["send", "poll", "commit_offsets", "commit_offsets"];
+    let turn = number % types.len();
+    body.word("type", types[turn]);
+
+    let is_send = turn == 0;
+    if is_send {
+        body.text("key", "edge");
+        body.int("msg", draw_edge(rng));
+    } else {
+        body.object("offsets", |offsets| offsets.int("edge", draw_edge(rng)));
+    }
+}
+
+fn write_lin_kv_edge(number: usize, key: i64, rng: &mut Rng, body: &mut Object<'_>) {
+    let (kind, fields): (_, &[_]) = match number % 4 {
+        0 => ("read", &[]),
+        1 => ("cas", &["from", "to"]),
+        _ => ("write", &["value"]),
+    };
+    body.word("type", kind);
+    body.int("key", key);
+    for field in fields {
+        body.int(field, draw_edge(rng));
     }
 }
