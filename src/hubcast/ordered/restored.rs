@@ -33,12 +33,19 @@ impl<M: StateMachine> RestoredRecords<M> {
 
     /// Takes what this node's voter starts from.
     pub fn take(&mut self, node: NodeInfo) -> Past<M::Command, M> {
-        if std::mem::take(&mut self.has_lost_memory) {
+        let mut restored = std::mem::take(self);
+        if restored.has_lost_memory || restored.was_killed_while_joining() {
             return Past::MemoryLoss;
         }
 
-        self.drop_duplicate_entries(node);
-        Past::Journal(std::mem::take(&mut self.records))
+        restored.drop_duplicate_entries(node);
+        Past::Journal(restored.records)
+    }
+
+    /// Whether these are the records of a voter that never finished joining. In journal format 6,
+    /// such a voter wrote term 0 and nothing else.
+    fn was_killed_while_joining(&self) -> bool {
+        matches!(self.records[..], [consensus::Record::Term(0)])
     }
 
     /// Drops the entries that duplicate the end of the snapshot.
@@ -91,4 +98,30 @@ fn uncommitted_as_leader<M: StateMachine>(
 
     let committed = commit.saturating_sub(log.start) as usize;
     log.entries.get(committed..)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::log::Offsets;
+
+    fn past(records: &[Record<Offsets>]) -> Past<<Offsets as StateMachine>::Command, Offsets> {
+        let mut restored = RestoredRecords::<Offsets>::default();
+        records.iter().for_each(|record| restored.add(record));
+        restored.take(NodeInfo {
+            index: 1,
+            nodes: 3,
+            is_root: false,
+            epoch: 7,
+        })
+    }
+
+    #[test]
+    fn a_format_6_voter_killed_while_joining_has_lost_its_memory() {
+        use consensus::Record::{Commit, Term};
+
+        assert!(matches!(past(&[Term(0)]), Past::MemoryLoss));
+        assert!(matches!(past(&[Term(0), Commit(0)]), Past::Journal(_)));
+        assert!(matches!(past(&[]), Past::Journal(_)));
+    }
 }
