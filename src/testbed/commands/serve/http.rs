@@ -84,11 +84,23 @@ pub fn respond(stream: &mut TcpStream, handler: impl Fn(&Request) -> Response) -
 }
 
 /// Why a request could not be read.
+#[derive(Debug)]
 enum ReadError {
     /// The request is malformed or too long, and gets this status in response.
     Invalid(Status),
     Connection(io::Error),
 }
+
+impl std::fmt::Display for ReadError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            ReadError::Invalid(status) => f.write_str(status.line()),
+            ReadError::Connection(error) => write!(f, "{error}"),
+        }
+    }
+}
+
+impl std::error::Error for ReadError {}
 
 /// Reads into `received` until it holds the blank line that ends a request's head. Returns the
 /// head's length in bytes. Whatever follows it is the start of the body.
