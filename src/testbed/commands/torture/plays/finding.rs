@@ -155,7 +155,7 @@ fn collect_evidence(
     stderr: Vec<Part>,
     layout: Layout,
 ) -> Vec<Part> {
-    let indented = |text: &str| Rank::Cause.of(layout.paragraph(2, 2, text));
+    let indented = |text: &str| Rank::Cause.of(layout.indented(text));
     let mut evidence = Vec::new();
 
     if let Some(explanation) = explanation {

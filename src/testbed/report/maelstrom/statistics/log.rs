@@ -5,10 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::recording::event::{array_of, read_pair};
 use crate::report::maelstrom::Edn;
 use crate::report::maelstrom::history::{Op, OpKind, Operation};
+use crate::workloads::kafka::checker::BEFORE_FIRST_OFFSET;
 use hubcast::json::Json;
-
-/// The position just before a log's first offset, which is 0.
-const BEFORE_START: i64 = -1;
 
 /// How many unseen messages are listed per key.
 const MAX_UNSEEN: usize = 32;
@@ -30,7 +28,7 @@ struct Topic {
 struct Process {
     /// When its operation started, in nanoseconds.
     begun: i64,
-    /// The highest offset polled for each assigned key, or [`BEFORE_START`].
+    /// The highest offset polled for each assigned key, or [`BEFORE_FIRST_OFFSET`].
     offsets: BTreeMap<Key, i64>,
 }
 
@@ -79,7 +77,7 @@ impl KafkaStats {
     fn handle_assign(&mut self, process: usize, line: &Json<'_>) {
         let process = self.processes.entry(process).or_default();
         let keys = array_of(line, "keys").iter().filter_map(Json::as_str);
-        let offset = |key: &str| process.offsets.get(key).copied().unwrap_or(BEFORE_START);
+        let offset = |key: &str| *process.offsets.get(key).unwrap_or(&BEFORE_FIRST_OFFSET);
         process.offsets = keys.map(|key| (key.to_owned(), offset(key))).collect();
     }
 
@@ -111,7 +109,7 @@ impl KafkaStats {
     /// Records that a process polled these entries.
     fn handle_entries(&mut self, process: usize, time: i64, key: &str, entries: &[Json<'_>]) {
         let topic = self.topics.entry(key.to_owned()).or_default();
-        let mut highest = BEFORE_START;
+        let mut highest = BEFORE_FIRST_OFFSET;
         for (offset, message) in entries.iter().filter_map(read_pair) {
             highest = highest.max(offset);
             topic.polled.insert(message);
@@ -122,7 +120,7 @@ impl KafkaStats {
         let offset = process
             .offsets
             .entry(key.to_owned())
-            .or_insert(BEFORE_START);
+            .or_insert(BEFORE_FIRST_OFFSET);
         *offset = highest.max(*offset);
     }
 
@@ -192,7 +190,10 @@ impl KafkaStats {
 impl Topic {
     /// Records an offset seen in a reply.
     fn record_offset(&mut self, offset: Option<i64>, time: i64) {
-        let end = self.ends.last().map_or(BEFORE_START, |(end, _)| *end);
+        let end = self
+            .ends
+            .last()
+            .map_or(BEFORE_FIRST_OFFSET, |(end, _)| *end);
         if let Some(offset) = offset.filter(|offset| *offset > end) {
             self.ends.push((offset, time));
         }
