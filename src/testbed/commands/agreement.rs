@@ -8,7 +8,7 @@ use super::{job, open_run_dir, own_program, print};
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::result::{Outcome, RunResult};
-use crate::run::run;
+use crate::run::{ProgressLine, run};
 use crate::support::failure::Failure;
 
 /// How long the nodes get between the load and the final reads. It exceeds every latency target in
@@ -84,8 +84,7 @@ fn compare(dir: &Path) -> Result<bool, Failure> {
 fn measure_processes(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, Failure> {
     let recording = Recording::create(dir)?;
     let mut nodes = job::start_nodes(options, program, dir)?;
-    let show_progress = false;
-    let (result, _) = run(options, &mut nodes, recording, show_progress)?;
+    let (result, _) = run(options, &mut nodes, recording, ProgressLine::Hidden)?;
     nodes.stop();
     Ok(result)
 }

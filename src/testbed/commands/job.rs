@@ -16,7 +16,7 @@ use crate::report::summary::Layout;
 use crate::report::{self, page, settings};
 use crate::run::options::{Job, OPTIONS, Options};
 use crate::run::result::{Ranking, RunResult};
-use crate::run::{run, run_virtual};
+use crate::run::{ProgressLine, run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::program::Kind;
 use crate::sim::nodes::{file_limit, log_warnings, signals};
@@ -287,7 +287,7 @@ pub fn with_maelstrom(mut options: Options) -> Result<Options, Failure> {
 /// Executes a run in `dir`, and links its report to the list of runs, which calls it `command`.
 pub fn execute(options: &Options, command: &str, dir: &RunDir) -> Result<ExplainedRun, Failure> {
     let result = execute_in(options, command, &dir.path);
-    let linked = dir.link_report("");
+    let linked = dir.link_report(None);
 
     // The run's own failure matters more than a failure to list it.
     let result = result.map_err(|failure| match failure.node {
@@ -370,7 +370,7 @@ fn run_on_testbed(
     let mut explained = match program {
         Some(program) => run_processes(&options, program, recording, journal_warning, dir)?,
         None => {
-            let finished = run_virtual(&options, recording, Some(dir), needs_progress(&options))?;
+            let finished = run_virtual(&options, recording, Some(dir), progress_line(&options))?;
             explain(finished, dir)
         }
     };
@@ -397,7 +397,7 @@ fn run_processes(
     super::handle_signals();
     let _node_files = NodeFiles::watch(dir);
     let mut nodes = start_nodes(options, program, dir)?;
-    let finished = run(options, &mut nodes, recording, needs_progress(options));
+    let finished = run(options, &mut nodes, recording, progress_line(options));
     if let Err(failure) = &finished {
         write_early_end(options, failure, warning, dir);
     }
@@ -410,8 +410,8 @@ fn run_processes(
 }
 
 /// Whether to draw a progress line. It would overwrite anything else that goes to stderr.
-fn needs_progress(options: &Options) -> bool {
-    is_interactive(&io::stderr()) && !options.logs_to_stderr()
+fn progress_line(options: &Options) -> ProgressLine {
+    ProgressLine::shown_if(is_interactive(&io::stderr()) && !options.logs_to_stderr())
 }
 
 /// Adds to a finished run's result what the recording and the logs in `dir` can explain.

@@ -6,16 +6,16 @@ use super::is_interactive;
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
-use crate::run::run_virtual;
+use crate::run::{ProgressLine, run_virtual};
 use crate::support::failure::Failure;
 
 /// Messages per operation, and the median, p95 and maximum stable latency in milliseconds. All are
 /// 0 for a run without operations.
 pub fn metrics(result: &RunResult) -> (f64, [u64; 3]) {
-    let [_, median, p95, _, max] = result.stable_latency.unwrap_or_default();
+    let latency = result.stable_latency.unwrap_or_default();
     (
         result.messages_per_op.unwrap_or_default(),
-        [median, p95, max],
+        [latency.median, latency.p95, latency.max],
     )
 }
 
@@ -33,8 +33,8 @@ pub fn efficient(node_options: &str) -> Options {
 ///
 /// [`Failure`] if the run fails or its files cannot be written.
 pub fn measure(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
-    let show_progress = is_interactive(&std::io::stderr());
+    let progress = ProgressLine::shown_if(is_interactive(&std::io::stderr()));
     let recording = Recording::create(dir)?;
-    let (result, _) = run_virtual(options, recording, None, show_progress)?;
+    let (result, _) = run_virtual(options, recording, None, progress)?;
     Ok(result)
 }

@@ -36,7 +36,7 @@ pub fn print_abort(text: &str, used: usize) {
             part.text = wrap_for_terminal(&part.text);
         }
     }
-    let _ = io::stderr().write_all(screen::fit(&parts, used, false).as_bytes());
+    let _ = io::stderr().write_all(screen::fit(&parts, used).as_bytes());
 }
 
 fn add_prefix(text: &str) -> String {

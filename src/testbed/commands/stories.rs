@@ -8,7 +8,7 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use crate::explain::ExplainedRun;
-use crate::explain::causes::{self, Cause};
+use crate::explain::causes;
 use crate::explain::transcript;
 use crate::recording::reader::Recorded;
 use crate::run::options::Options;
@@ -131,14 +131,10 @@ fn hubcast_args(story: &Story, program: Option<&Program>, dir: &Path) -> Vec<Str
 
 /// Finds an item that shows why the story failed, if there is one.
 pub fn find_failed_item(result: &ExplainedRun, run: &Recorded<'_>) -> Option<String> {
-    let has_rows = |cause: &Cause| cause.timeline.iter().any(|it| !it.rows.is_empty());
-    let cause = result
-        .causes
-        .first()
-        .cloned()
-        .or_else(|| causes::causes(run, &[], "").into_iter().next())
-        .or_else(|| causes::unsuccessful_operations(run, "").filter(has_rows));
-    Some(cause?.item)
+    let reported = result.causes.first().map(|cause| cause.item.clone());
+    reported
+        .or_else(|| causes::find_failed_items(run).into_iter().next())
+        .or_else(|| causes::find_unsuccessful_item(run))
 }
 
 /// The maximum number of items explained automatically. Each explanation scans the whole run.
@@ -159,8 +155,7 @@ pub fn list_items(story: &Story, run: &Recorded<'_>) -> Items {
 
     // If some must be left out, the items that show a problem move to the front.
     if names.len() > MAX_EXPLAINED {
-        let causes = causes::causes(run, &[], "");
-        names.splice(..0, causes.into_iter().map(|cause| cause.item));
+        names.splice(..0, causes::find_failed_items(run));
     }
     let mut seen = BTreeSet::new();
     names.retain(|name| seen.insert(name.clone()));

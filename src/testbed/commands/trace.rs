@@ -146,7 +146,7 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
         Ok(played) => played.outcome.map_or(Status::Finished, Status::from),
         Err(failure) => job::status_after_failure(failure),
     };
-    let recorded = dir.set_status("", status);
+    let recorded = dir.set_status(None, status);
     let Played { text, outcome } = played?;
     recorded?;
 
@@ -273,6 +273,6 @@ fn write_report(
 ) -> Result<(), Failure> {
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let html = saved_page(story, program, source, note, &files, sentences);
-    let html = dir.add_links("", html);
+    let html = dir.add_links(None, html);
     fs::write(dir.path.join("report.html"), html).map_err(Failure::cannot_write)
 }

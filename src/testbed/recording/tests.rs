@@ -148,8 +148,11 @@ fn times_are_relative_to_the_story_start() {
                  {\"t\":8,\"event\":\"input-end\"}\n{\"t\":9,\"eve";
     let files = Files::from_text(lines, "");
     let shifted = r#"[{"t":0,"event":"heal"},{"t":0,"event":"begin"},{"t":3,"event":"input-end"}]"#;
-    assert_eq!(files.events_as_json(u64::MAX), shifted);
-    assert_eq!(files.events_as_json(30), r#"[{"t":0,"event":"heal"}]"#);
+    assert_eq!(files.events_as_json(None), shifted);
+    assert_eq!(
+        files.events_as_json(Some(30)),
+        r#"[{"t":0,"event":"heal"}]"#
+    );
     let ended = files.parse().input_ended.map(|at| at.time);
     assert_eq!(ended, Some(Instant::from_micros(3)));
 }

@@ -20,8 +20,10 @@ use crate::recording::writer::{MAX_FILE, Recording};
 use crate::sim::nodes::Host;
 use crate::sim::nodes::lesson;
 use crate::sim::nodes::simulation::Simulation;
+use crate::sim::world::stalls::StallTimes;
 use crate::support::failure::Failure;
 use engine::Engine;
+pub use engine::ProgressLine;
 use engine::interactive_steps::InteractiveSteps;
 use options::Options;
 use result::RunResult;
@@ -31,10 +33,10 @@ pub fn run(
     options: &Options,
     nodes: &mut dyn Host,
     recording: Recording,
-    show_progress: bool,
+    progress: ProgressLine,
 ) -> Result<(RunResult, Recording), Failure> {
     let load = options.create_load();
-    let engine = Engine::new(options, load, nodes, recording, show_progress);
+    let engine = Engine::new(options, load, nodes, recording, progress);
     let (mut result, recording) = engine.run()?;
     if recording.is_truncated() {
         result.verdict.warnings.push(format!(
@@ -53,7 +55,8 @@ pub fn run_live(
     recording: Recording,
     steps: &InteractiveSteps,
 ) -> Result<(), Failure> {
-    let mut engine = Engine::new(options, options.create_load(), nodes, recording, false);
+    let load = options.create_load();
+    let mut engine = Engine::new(options, load, nodes, recording, ProgressLine::Hidden);
     engine.interactive_steps = Some(steps);
     engine.run().map(drop)
 }
@@ -69,19 +72,24 @@ pub fn run_virtual(
     options: &Options,
     recording: Recording,
     dir: Option<&Path>,
-    show_progress: bool,
+    progress: ProgressLine,
 ) -> Result<(RunResult, Recording), Failure> {
     if let Some(program) = &options.nodes.bin
         && let Some(mut nodes) = lesson::create_cluster(program.kind, options.nodes.count)
     {
-        return run(options, &mut nodes, recording, show_progress);
+        return run(options, &mut nodes, recording, progress);
     }
     let config =
         options::node_config(&options.program_args()).map_err(|e| Failure::new(e.to_string()))?;
     let mut nodes = Simulation::new(options.node_ids(), &config, dir)?;
-    let stalls = [options.faults.stall, options.faults.stall_every];
-    nodes.cluster.set_stalls(stalls, options.seed);
-    run(options, &mut nodes, recording, show_progress)
+    if !options.faults.stall.is_zero() {
+        let times = StallTimes {
+            max_stall: options.faults.stall,
+            mean_gap: options.faults.stall_every,
+        };
+        nodes.cluster.set_stalls(times, options.seed);
+    }
+    run(options, &mut nodes, recording, progress)
 }
 
 #[cfg(test)]
@@ -98,7 +106,7 @@ mod tests {
         options.nodes.bin = Some(crate::sim::nodes::program::Program::resolve("flood"));
         let (result, _) = in_scratch_dir(|dir| {
             let recording = Recording::create(dir).unwrap();
-            run_virtual(&options, recording, None, false).unwrap()
+            run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap()
         });
         result
     }

@@ -76,13 +76,14 @@ pub fn height(text: &str) -> usize {
     terminal::strip_controls(text).lines().map(rows).sum()
 }
 
-/// Joins the parts, in order, so that they fit below the `used` lines that are already on the
-/// screen. The most important parts get their room first. `is_verbose` keeps everything.
-pub fn fit(parts: &[Part], used: usize, is_verbose: bool) -> String {
-    if is_verbose {
-        return parts.iter().map(|part| part.text.as_str()).collect();
-    }
+/// Joins the parts in full, however many screens they take.
+pub fn join_all(parts: &[Part]) -> String {
+    parts.iter().map(|part| part.text.as_str()).collect()
+}
 
+/// Joins the parts, in order, so that they fit below the `used` lines that are already on the
+/// screen. The most important parts get their room first.
+pub fn fit(parts: &[Part], used: usize) -> String {
     let rows = parts.iter().filter(|part| part.rank == Rank::Rows);
     let reserved_for_rows = MIN_ROWS.min(rows.map(|part| height(&part.text)).sum());
 
@@ -160,11 +161,11 @@ mod tests {
             Rank::Rows.of("row\n".repeat(12)),
             Rank::Quote.of("  log:\n    one\n    two\n"),
         ];
-        fit(&parts, LINES - 7, false).assert_ends_with("row\n  log:\n    one\n    two\n");
-        fit(&parts, LINES - 6, false).assert_ends_with("row\n  log:\n");
+        fit(&parts, LINES - 7).assert_ends_with("row\n  log:\n    one\n    two\n");
+        fit(&parts, LINES - 6).assert_ends_with("row\n  log:\n");
 
         let parts = [parts[0].clone(), Rank::ErrorQuote.of(&parts[1].text)];
-        assert_eq!(fit(&parts, LINES - 3, false), parts[1].text);
+        assert_eq!(fit(&parts, LINES - 3), parts[1].text);
     }
 
     #[test]
@@ -179,12 +180,12 @@ mod tests {
             Rank::Cause.of("cause\n"),
             Rank::Verdict.of("x".repeat(81) + "\n"),
         ];
-        let text = fit(&parts, LINES - 9, false);
+        let text = fit(&parts, LINES - 9);
         let expected = format!("0\n{CONTINUATION}more\n  ...\n8\n{CONTINUATION}more\ncause\nxx");
         text.assert_starts_with(&expected);
         assert_eq!(height(&text), 8, "the height of:\n{text}");
         let details = vec![Rank::Detail.of("one\ntwo\n"); 20];
-        assert_eq!(height(&fit(&details, 0, false)), 22);
-        assert_eq!(height(&fit(&parts, LINES, true)), 24);
+        assert_eq!(height(&fit(&details, 0)), 22);
+        assert_eq!(height(&join_all(&parts)), 24);
     }
 }

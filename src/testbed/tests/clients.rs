@@ -11,6 +11,7 @@ use crate::cli::run_options;
 use crate::explain::ExplainedRun;
 use crate::recording::reader::{Files, Party, Recorded};
 use crate::recording::writer::Recording;
+use crate::run::ProgressLine;
 use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::test_text::Text;
 
@@ -114,7 +115,8 @@ fn run_and_inspect(habit: Habit, workload: &str, inspect: fn(&Recorded<'_>)) -> 
     });
 
     in_scratch_dir(|dir| {
-        let ended = crate::run::run(&options, &mut host, Recording::create(dir).unwrap(), false);
+        let recording = Recording::create(dir).unwrap();
+        let ended = crate::run::run(&options, &mut host, recording, ProgressLine::Hidden);
         inspect(&Files::read(dir).unwrap().parse());
 
         let (result, _) = ended.map_err(|failure| failure.text)?;
@@ -216,7 +218,8 @@ fn each_of_the_observers_clients_counts_from_1() {
 
     in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
-        let (result, _) = crate::run::run(&options, &mut host, recording, false).unwrap();
+        let (result, _) =
+            crate::run::run(&options, &mut host, recording, ProgressLine::Hidden).unwrap();
         assert!(!result.counts.faults.is_empty(), "only faults are observed");
     });
 }

@@ -15,7 +15,7 @@ use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::report::{maelstrom, page};
 use crate::run::options::Options;
-use crate::run::run;
+use crate::run::{ProgressLine, run};
 use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::support::rng::Rng;
 use crate::tests::lines::{addresses, field, send, text};
@@ -191,7 +191,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
         })
     });
     let recording = Recording::create(dir).unwrap();
-    let (result, _) = match run(&options, &mut nodes, recording, false) {
+    let (result, _) = match run(&options, &mut nodes, recording, ProgressLine::Hidden) {
         Ok(finished) => finished,
         Err(failure) => {
             assert!(

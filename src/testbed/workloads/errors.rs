@@ -8,27 +8,35 @@ pub struct ErrorCode {
     pub is_definite: bool,
 }
 
-const fn error(code: i64, name: &'static str, is_definite: bool) -> ErrorCode {
+const fn definite(code: i64, name: &'static str) -> ErrorCode {
     ErrorCode {
         code,
         name,
-        is_definite,
+        is_definite: true,
+    }
+}
+
+const fn indefinite(code: i64, name: &'static str) -> ErrorCode {
+    ErrorCode {
+        code,
+        name,
+        is_definite: false,
     }
 }
 
 /// The predefined codes. Codes from 1000 up are application-defined, and indefinite.
 pub const ERRORS: [ErrorCode; 11] = [
-    error(0, "timeout", false),
-    error(1, "node-not-found", true),
-    error(10, "not-supported", true),
-    error(11, "temporarily-unavailable", true),
-    error(12, "malformed-request", true),
-    error(13, "crash", false),
-    error(14, "abort", true),
-    error(20, "key-does-not-exist", true),
-    error(21, "key-already-exists", true),
-    error(22, "precondition-failed", true),
-    error(30, "txn-conflict", true),
+    indefinite(0, "timeout"),
+    definite(1, "node-not-found"),
+    definite(10, "not-supported"),
+    definite(11, "temporarily-unavailable"),
+    definite(12, "malformed-request"),
+    indefinite(13, "crash"),
+    definite(14, "abort"),
+    definite(20, "key-does-not-exist"),
+    definite(21, "key-already-exists"),
+    definite(22, "precondition-failed"),
+    definite(30, "txn-conflict"),
 ];
 
 pub fn find_error(code: i64) -> Option<&'static ErrorCode> {

@@ -272,8 +272,8 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
 
     let link_report = |run: &Challenge, summary: &Summary| {
         // The parent records the verdict too, in case the child was killed before it could.
-        dir.set_status(run.id, summary.outcome.into())?;
-        dir.link_report(run.id)?;
+        dir.set_status(Some(run.id), summary.outcome.into())?;
+        dir.link_report(Some(run.id))?;
         let report_path = dir.path.join(run.id).join(report);
         Ok(report_path.exists().then_some(report_path))
     };

@@ -67,10 +67,11 @@ pub fn run(
     let has_passed = !runs.is_empty() && results.iter().all(Finished::has_passed);
     if has_passed {
         print(&describe_success(challenges, &results, all_reports));
+    } else if challenges.verbose {
+        print(&screen::join_all(&describe_failure(challenges, &results)));
     } else {
         let parts = describe_failure(challenges, &results);
-        let used_lines = count_lines_to_keep(&table);
-        print(&screen::fit(&parts, used_lines, challenges.verbose));
+        print(&screen::fit(&parts, count_lines_to_keep(&table)));
     }
     Ok(has_passed)
 }

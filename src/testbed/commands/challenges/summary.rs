@@ -31,7 +31,7 @@ fn figures(result: &ExplainedRun) -> [String; 3] {
     let latency = if result.options.is_broadcast() {
         result
             .stable_latency
-            .map(|[_, median, _, _, max]| [median, max].map(|time| format!("{time} ms")))
+            .map(|latency| [latency.median, latency.max].map(|time| format!("{time} ms")))
     } else {
         result
             .client_latency()

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::*;
 use crate::explain::ExplainedRun;
 use crate::run::options::{Concurrency, Job, Options};
-use crate::run::result::{Counts, KindCounts, RunResult, StallEffect, Timeout, limits};
+use crate::run::result::{Counts, KindCounts, Quantiles, RunResult, StallEffect, Timeout, limits};
 use crate::support::screen;
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
@@ -99,7 +99,7 @@ pub fn show_as_challenge(number: &str, result: &Result<ExplainedRun, Failure>) -
 /// A result that exceeds 3d's latency limits, on a machine that stalled throughout.
 fn stalled(options: &Options) -> Result<RunResult, Failure> {
     Ok(RunResult {
-        stable_latency: Some([0, 420, 700, 740, 752]),
+        stable_latency: Some(Quantiles::from_array([0, 420, 700, 740, 752])),
         stall_effect: Some(StallEffect {
             longest: Duration::from_millis(119),
             share: 1.0,
@@ -123,7 +123,7 @@ fn result(options: &Options) -> Result<RunResult, Failure> {
     }
     Ok(RunResult {
         messages_per_op: Some(1.25),
-        stable_latency: Some([0, 90, 95, 99, 100]),
+        stable_latency: Some(Quantiles::from_array([0, 90, 95, 99, 100])),
         ..RunResult::new(options, counts, Verdict::default())
     })
 }

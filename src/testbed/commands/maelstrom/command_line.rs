@@ -75,10 +75,9 @@ impl CommandLine {
 
         // By default, `efficient` requires every operation to succeed. That is the testbed's own
         // rule, which it applies to the results itself.
-        let required_fraction = options.rules.availability;
-        let is_own_rule = options.job == Job::Efficient && required_fraction == 1.0;
-        if required_fraction > 0.0 && !is_own_rule {
-            self.add("--availability", options.availability_name());
+        let is_own_rule = options.job == Job::Efficient && options.rules.availability == 1.0;
+        if !is_own_rule && let Some(availability) = options.availability_name() {
+            self.add("--availability", availability);
         }
         if let Some(models) = options.consistency() {
             // Maelstrom only splits on commas surrounded by spaces.

@@ -7,7 +7,7 @@ use hubcast::message::clip;
 
 use super::{rejected, unread};
 use crate::run::options::Options;
-use crate::sim::nodes::diagnosis::Diagnosis;
+use crate::sim::nodes::diagnosis::{Diagnosis, ProcessState};
 use crate::support::failure::Failure;
 
 /// The error if Maelstrom rejects the `kill` or `pause` nemesis.
@@ -124,8 +124,7 @@ fn find_crashed_node(options: &Options, log: &str, dir: &Path) -> Option<Failure
         diagnosis.read(stderr.trim_start().as_bytes());
     }
 
-    let has_ended = true;
-    let last_lines = diagnosis.describe_last_lines(has_ended);
+    let last_lines = diagnosis.describe_last_lines(ProcessState::Ended);
     let file = file.display();
     let mut text =
         format!("{name} crashed with exit status {status}{last_lines}\nfull log: {file}");

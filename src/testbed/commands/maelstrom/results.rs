@@ -4,7 +4,7 @@ use super::history::History;
 use crate::recording::event::array_of;
 use crate::run::engine::CLIENT_TIMEOUT;
 use crate::run::options::Options;
-use crate::run::result::{Counts, Finding, KindCounts, RunResult, Validity};
+use crate::run::result::{Counts, Finding, KindCounts, Quantiles, RunResult, Validity};
 use crate::workloads::{FindingKind, Kind, Profile, Role, Verdict};
 use hubcast::json::Json;
 use hubcast::message::clip;
@@ -97,12 +97,12 @@ fn invalid_section<'a>(results: &'a Json<'a>, name: &str) -> Option<&'a Json<'a>
     (*section.get("valid?")? != Json::Bool(true)).then_some(section)
 }
 
-fn read_latencies(results: &Json<'_>) -> Option<[u64; 5]> {
+fn read_latencies(results: &Json<'_>) -> Option<Quantiles> {
     let mut latencies = [0; 5];
     for (latency, quantile) in latencies.iter_mut().zip(["0", "0.5", "0.95", "0.99", "1"]) {
         *latency = number_at(results, &["workload", "stable-latencies", quantile])? as u64;
     }
-    Some(latencies)
+    Some(Quantiles::from_array(latencies))
 }
 
 /// The outcomes of each kind of operation; empty if Maelstrom did not count them.
@@ -343,7 +343,8 @@ mod tests {
         let result = read(RESULTS).unwrap();
         assert_eq!(result.validity, Validity::Valid);
         assert_eq!(result.messages_per_op, Some(1.7200606));
-        assert_eq!(result.stable_latency, Some([0, 768, 976, 1080, 1099]));
+        let latencies = result.stable_latency.map(Quantiles::to_array);
+        assert_eq!(latencies, Some([0, 768, 976, 1080, 1099]));
         assert_eq!((result.availability, result.stall_effect), (None, None));
     }
 

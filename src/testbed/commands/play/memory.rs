@@ -6,7 +6,7 @@ use crate::explain::transcript::{self, star};
 use crate::recording::reader::Files;
 use crate::recording::scratch::Scratch;
 use crate::recording::writer::Recording;
-use crate::run::run_virtual;
+use crate::run::{ProgressLine, run_virtual};
 use crate::sim::nodes::program::Program;
 use crate::sim::story::Story;
 use crate::support::failure::Failure;
@@ -29,7 +29,7 @@ pub fn run(story: &Story, program: Option<&Program>) -> Result<(Files, Vec<Sente
     let mut recording = Recording::create(dir.path()).map_err(|failure| failure.text)?;
     recording.has_values = true;
     let options = story_options(story, program, dir.path())?;
-    run_virtual(&options, recording, None, false).map_err(|failure| failure.text)?;
+    run_virtual(&options, recording, None, ProgressLine::Hidden).map_err(|failure| failure.text)?;
 
     let files = Files::read(dir.path())?;
     let transcript = program.and_then(|program| star::narrate(story, program, &files.parse()));

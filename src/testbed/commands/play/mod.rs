@@ -294,7 +294,7 @@ impl Site {
             Some(live) => live.restart(story).map(|()| "null".into())?,
             None => {
                 let (files, sentences) = memory::run(&parse_story(story)?, self.program.as_ref())?;
-                let json = page::run_as_json(&files, &sentences, u64::MAX);
+                let json = page::run_as_json(&files, &sentences, None);
                 *locked(&self.last_run) = Some(files);
                 json
             }

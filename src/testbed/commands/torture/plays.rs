@@ -15,7 +15,7 @@ use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
-use crate::run::{run, run_virtual};
+use crate::run::{ProgressLine, run, run_virtual};
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::{file_limit, locked};
 use crate::support::failure::{Failure, FailureKind};
@@ -224,15 +224,15 @@ impl Player<'_> {
         recording.has_begun = Arc::clone(has_begun);
 
         // `play_all` shows the progress of all plays together.
-        let shows_progress = false;
+        let progress = ProgressLine::Hidden;
         let explain = |(result, _recording)| ExplainedRun::new(result, dir);
         let ended = if options.virtual_time {
-            run_virtual(options, recording, None, shows_progress).map(explain)
+            run_virtual(options, recording, None, progress).map(explain)
         } else {
             let program = job::find_program(Some(self.program))?;
             let _node_files = NodeFiles::watch(dir);
             let mut nodes = job::start_nodes(options, &program, dir)?;
-            let ended = run(options, &mut nodes, recording, shows_progress).map(explain);
+            let ended = run(options, &mut nodes, recording, progress).map(explain);
             if ended.is_ok() {
                 nodes.stop();
             }

@@ -104,8 +104,7 @@ impl<'a> Report<'a> {
         // yet, so a sample stands in for it.
         let sample = describe_verdict(Verdict::Broken(Tally::default()), story, finding);
         let reserved = 1 + screen::height(&sample);
-        let keeps_everything = false;
-        self.print(&screen::fit(&parts, self.used + reserved, keeps_everything));
+        self.print(&screen::fit(&parts, self.used + reserved));
         Ok(())
     }
 
@@ -156,14 +155,17 @@ impl<'a> Report<'a> {
 
     /// Prints all parts, and a verdict that no story failed. No evidence competes for the screen.
     pub fn finish_in_full(self, verdict: &str) {
-        let (used_lines, keeps_everything) = (0, true);
-        print(&(screen::fit(&self.parts, used_lines, keeps_everything) + verdict));
+        print(&(screen::join_all(&self.parts) + verdict));
     }
 
     /// Prints the parts that fit, and the verdict.
     pub fn finish(mut self, verdict: String) {
         self.parts.push(Rank::Verdict.of(verdict));
-        print(&screen::fit(&self.parts, self.used, self.is_verbose));
+        if self.is_verbose {
+            print(&screen::join_all(&self.parts));
+        } else {
+            print(&screen::fit(&self.parts, self.used));
+        }
     }
 
     /// Saves a story, and returns the commands that replay it.

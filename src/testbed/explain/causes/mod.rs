@@ -179,7 +179,7 @@ pub fn explanations<'a>(run: &'a Recorded<'a>) -> Result<Box<dyn Explainer + 'a>
 ///
 /// If the workload has no explanations, or the run has no such item.
 pub fn explain(run: &Recorded<'_>, item: Option<&str>) -> Result<Explanation, String> {
-    let cause = || Some(causes(run, &[], "").into_iter().next()?.item);
+    let cause = || find_failed_items(run).into_iter().next();
     let item = item.map(String::from).or_else(cause);
     explain_each(run)(item.as_deref())
 }
@@ -255,6 +255,20 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     found.sort_by_key(|cause| cause.kind.may_be_slowness());
     found.truncate(MAX_CAUSES);
     found
+}
+
+/// One item for each of the run's [`causes`], in their order, found without the checker's verdict.
+pub fn find_failed_items(run: &Recorded<'_>) -> Vec<String> {
+    // Only the items are kept, so any trace command will do.
+    let causes = causes(run, &[], "trace");
+    causes.into_iter().map(|cause| cause.item).collect()
+}
+
+/// The item that stands for the unsuccessful operations; `None` if its timeline would have no rows.
+pub fn find_unsuccessful_item(run: &Recorded<'_>) -> Option<String> {
+    let explanation = availability::explain(run)?;
+    let has_rows = !explanation.timeline().rows.is_empty();
+    has_rows.then_some(explanation.item)
 }
 
 /// The contradictions between operations that correct nodes cannot show, however slow they are.

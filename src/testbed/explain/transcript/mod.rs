@@ -46,7 +46,7 @@ use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
 use crate::explain::causes::ending::Findings;
 use crate::recording::writer::Recording;
-use crate::run::engine::Engine;
+use crate::run::engine::{Engine, ProgressLine};
 use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::RunResult;
 use crate::sim::nodes::simulation::Simulation;
@@ -292,7 +292,7 @@ fn run(
         }
     }
 
-    let mut engine = Engine::new(options, load, nodes, recording, false);
+    let mut engine = Engine::new(options, load, nodes, recording, ProgressLine::Hidden);
     engine.has_transcript = true;
     engine.run().map(|(result, _)| result)
 }

@@ -61,15 +61,16 @@ impl Files {
             .unwrap_or(Instant::ZERO)
     }
 
-    /// The events in the first `max` bytes of `messages.jsonl` as a JSON array, with times relative
-    /// to the story's start.
-    pub fn events_as_json(&self, max: u64) -> String {
+    /// The events in `messages.jsonl`, or only in its first `max` bytes, as a JSON array. Times are
+    /// relative to the story's start.
+    pub fn events_as_json(&self, max: Option<u64>) -> String {
         let begin = self.find_begin();
+        let is_within_max = |end: u64| max.is_none_or(|max| end <= max);
         let lines: Vec<String> = self
             .messages
             .lines(0)
             .map_while(Result::ok)
-            .take_while(|line| line.span.offset + line.text.len() as u64 <= max)
+            .take_while(|line| is_within_max(line.span.offset + line.text.len() as u64))
             .filter(|line| line.text.ends_with(b"\n"))
             .map(|line| line.text_since(begin).trim_end().to_owned())
             .collect();

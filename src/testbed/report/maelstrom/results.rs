@@ -236,8 +236,7 @@ fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
 mod tests {
     use super::*;
     use crate::run::options::{Job, Options};
-    use crate::run::result::Counts;
-    use crate::run::result::Finding;
+    use crate::run::result::{Counts, Finding, Quantiles};
     use crate::test_text::Text;
     use crate::workloads::FindingKind;
     use crate::workloads::{AnomalyKind, Verdict};
@@ -287,7 +286,7 @@ mod tests {
                 .iter()
                 .map(|text| Finding::new(FindingKind::WrongReply, *text))
                 .collect(),
-            stable_latency: Some([0; 5]),
+            stable_latency: Some(Quantiles::default()),
             ..RunResult::new(&options, counts, Verdict::default())
         }
     }

@@ -24,10 +24,10 @@ const HEADER: &str = "// The runs that hubcast keeps here.";
 /// What an older version listed about a run, or about part of one, such as a challenge.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Listed {
-    /// `PASS`, `INCONCLUSIVE`, `FAIL` or `INTERRUPTED`; empty for a story, which has no verdict.
-    pub verdict: String,
-    /// The node program; empty for stories and in the oldest lists.
-    pub program: String,
+    /// `PASS`, `INCONCLUSIVE`, `FAIL` or `INTERRUPTED`; `None` for a story, which has no verdict.
+    pub verdict: Option<String>,
+    /// The node program; `None` for stories and in the oldest lists.
+    pub program: Option<String>,
 }
 
 /// The path of the list, which may not exist yet.
@@ -86,7 +86,7 @@ fn parse(line: &str) -> Option<(String, Listed)> {
     let json = Json::parse(arguments.as_bytes()).ok()?;
     let mut strings = json.as_array()?.iter().filter_map(Json::as_str);
     let (dir, _) = strings.next()?.rsplit_once('/')?;
-    let mut next = || strings.next().unwrap_or_default().to_owned();
+    let mut next = || strings.next().filter(|it| !it.is_empty()).map(String::from);
     let (verdict, program) = (next(), next());
     Some((dir.to_owned(), Listed { verdict, program }))
 }
@@ -97,15 +97,15 @@ mod tests {
 
     #[test]
     fn parses_entries_with_and_without_a_program() {
-        let listed = |verdict: &str, program: &str| Listed {
-            verdict: verdict.into(),
-            program: program.into(),
+        let listed = |verdict: &str, program: Option<&str>| Listed {
+            verdict: Some(verdict.into()),
+            program: program.map(String::from),
         };
         let run = "echo/20261218T051822.123Z";
         let line = format!(r#"hubcastPage("{run}/report.html", "FAIL", "my \"node\".py");"#);
-        let expected = listed("FAIL", "my \"node\".py");
+        let expected = listed("FAIL", Some("my \"node\".py"));
         assert_eq!(parse(&line), Some((run.into(), expected)));
         let older = "hubcastPage(\"echo/20261218T051822.123Z/report.html\", \"PASS\");";
-        assert_eq!(parse(older), Some((run.into(), listed("PASS", ""))));
+        assert_eq!(parse(older), Some((run.into(), listed("PASS", None))));
     }
 }

@@ -115,8 +115,8 @@ impl RunDir {
         })
     }
 
-    /// Adds an "all runs" link to a report in the subdirectory `part`.
-    pub fn add_links(&self, part: &str, html: String) -> String {
+    /// Adds an "all runs" link to a report in the run's directory, or in its subdirectory `part`.
+    pub fn add_links(&self, part: Option<&str>, html: String) -> String {
         let index = self.list.as_ref().and_then(|_| index_path(self.store()));
         let name = index.as_deref().and_then(Path::file_name);
         let (Some(name), Some((before, after))) = (name, html.rsplit_once("</body>")) else {
@@ -125,9 +125,14 @@ impl RunDir {
         format!(
             "{before}<script data-index=\"{}\" data-depth=\"{}\">\n{}</script>\n</body>{after}",
             name.display(),
-            usize::from(!part.is_empty()),
+            usize::from(part.is_some()),
             include_str!("link.js")
         )
+    }
+
+    /// The subdirectory of one `part` of the run, such as a challenge, or else the run's directory.
+    fn dir_of(&self, part: Option<&str>) -> PathBuf {
+        self.path.join(part.unwrap_or_default())
     }
 
     fn store(&self) -> &Path {
@@ -140,8 +145,8 @@ impl RunDir {
     /// # Errors
     ///
     /// [`Failure`] if the files cannot be written.
-    pub fn link_report(&self, part: &str) -> Result<(), Failure> {
-        let report = self.path.join(part).join("report.html");
+    pub fn link_report(&self, part: Option<&str>) -> Result<(), Failure> {
+        let report = self.dir_of(part).join("report.html");
         let is_ours = report.exists() && !report.with_file_name(MAELSTROM_LOG).exists();
         if self.list.is_some() && is_ours {
             let text = fs::read_to_string(&report)
@@ -158,8 +163,8 @@ impl RunDir {
     /// # Errors
     ///
     /// [`Failure`] if the entry cannot be written.
-    pub fn set_status(&self, part: &str, status: Status) -> Result<(), Failure> {
-        let dir = self.path.join(part);
+    pub fn set_status(&self, part: Option<&str>, status: Status) -> Result<(), Failure> {
+        let dir = self.dir_of(part);
         // A reused directory may still hold the previous command's run.
         match Entry::read(&dir).filter(|entry| entry.started >= self.opened) {
             Some(entry) => entry.write(&dir, status),

@@ -20,11 +20,10 @@ pub fn entry(store: &Path, run: &str, listed: Option<&Listed>) -> Entry {
     let dir = store.join(run);
     let results = fs::read(dir.join("results.json")).unwrap_or_default();
     let results = Json::parse(&results).unwrap_or(Json::Null);
-    let program = listed.map(|listed| listed.program.clone());
 
     Entry {
         command: command(&dir, run, &results),
-        program: program.filter(|name| !name.is_empty()),
+        program: listed.and_then(|listed| listed.program.clone()),
         started: start_time(&dir, run).unwrap_or_default(),
         status: status(&dir, run, &results, listed),
     }
@@ -76,9 +75,9 @@ fn status(dir: &Path, run: &str, results: &Json<'_>, listed: Option<&Listed>) ->
         Kind::Story | Kind::Test => {}
     }
 
-    let listed = listed.map(|listed| listed.verdict.as_str());
+    let listed = listed.and_then(|listed| listed.verdict.as_deref());
     let recorded = results.get("verdict").and_then(Json::as_str);
-    if let Some(label) = listed.filter(|label| !label.is_empty()).or(recorded) {
+    if let Some(label) = listed.or(recorded) {
         return Status::from_label(label);
     }
 

@@ -201,7 +201,7 @@ impl ExplainedRun {
             return Json::Null;
         };
         let names = QUANTILES.iter().map(|(name, _)| *name);
-        object(names.zip(latencies.map(int)))
+        object(names.zip(latencies.to_array().map(int)))
     }
 
     /// The share of operations that succeeded, or `null` if it is unknown. It is rounded down, so

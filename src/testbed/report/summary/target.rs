@@ -20,15 +20,14 @@ impl ExplainedRun {
     /// The [target's rows](Self::target_rows) if the target is impossible, or if it is checked and
     /// a value took longer. Otherwise there are none.
     pub fn notable_target_rows(&self) -> Vec<TargetRow> {
-        let (Some(target), Some([.., max])) = (self.options.latency_target(), self.stable_latency)
+        let (Some(target), Some(latency)) = (self.options.latency_target(), self.stable_latency)
         else {
             return Vec::new();
         };
 
         let is_checked = target.allowed.is_some();
-        let is_exceeded = is_checked && u128::from(max) > target.within.as_millis();
-        let is_impossible = target.within < target.network;
-        if is_impossible || is_exceeded {
+        let is_exceeded = is_checked && u128::from(latency.max) > target.within.as_millis();
+        if target.is_impossible() || is_exceeded {
             self.target_rows()
         } else {
             Vec::new()
@@ -54,9 +53,8 @@ impl ExplainedRun {
         };
 
         let checks = self.check_target();
-        let is_impossible = target.within < target.network;
         match checks[..] {
-            [] if is_impossible => {
+            [] if target.is_impossible() => {
                 let network = millis(target.network);
                 vec![target_row(format!(
                     "impossible: the network takes {network}"

@@ -7,7 +7,9 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::unanalysed_flood;
 use crate::recording::flood::{Flood, Pattern};
 use crate::run::options::{Job, Options};
-use crate::run::result::{Counts, Fault, KindCounts, Outcome, RunResult, Timeout, Validity};
+use crate::run::result::{
+    Counts, Fault, KindCounts, Outcome, Quantiles, RunResult, Timeout, Validity,
+};
 use crate::sim::nodes::diagnosis::Diagnosis;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::{FaultType, Shape};
@@ -30,7 +32,7 @@ impl ExplainedRun {
 fn result(max: u64, options: &Options) -> ExplainedRun {
     ExplainedRun::from(RunResult {
         messages_per_op: Some(1.0),
-        stable_latency: Some([0, 250, 350, 390, max]),
+        stable_latency: Some(Quantiles::from_array([0, 250, 350, 390, max])),
         availability: Some(1.0),
         ..RunResult::new(options, Counts::default(), Verdict::default())
     })
@@ -139,7 +141,7 @@ fn stalled(options: &Options, stalls: &[(u64, u64)]) -> ExplainedRun {
 fn measured(stalls: &[(u64, u64)], messages: f64, median: u64, max: u64) -> ExplainedRun {
     let mut run = stalled(&Options::new(Job::Efficient), stalls);
     run.result.messages_per_op = Some(messages);
-    run.result.stable_latency = Some([0, median, max, max, max]);
+    run.result.stable_latency = Some(Quantiles::from_array([0, median, max, max, max]));
     run
 }
 
@@ -347,7 +349,7 @@ fn a_node_that_batches_for_650_ms_never_passes_3d() {
         for count in 0..10 {
             let stalls: Vec<_> = (0..count).map(|k| (9300 - k * 1000, length)).collect();
             let mut run = stalled(&options, &stalls);
-            run.result.stable_latency = Some([0, 420, 700, 740, 752]);
+            run.result.stable_latency = Some(Quantiles::from_array([0, 420, 700, 740, 752]));
             assert!(!run.passes(), "should fail despite the stalls {stalls:?}");
         }
     }

@@ -3,7 +3,7 @@
 use super::Layout;
 use crate::explain::ExplainedRun;
 use crate::run::options::Job;
-use crate::run::result::{KindCounts, Limits, limits};
+use crate::run::result::{KindCounts, Limits, Quantiles, limits};
 use crate::support::screen::{self, Rank};
 use crate::support::terminal::Style;
 use crate::support::words::plural;
@@ -48,13 +48,15 @@ impl ExplainedRun {
         }
         sections.extend(self.verdict_parts(layout));
 
-        let is_whole = layout.is_verbose || self.exits_successfully();
+        if layout.is_verbose || self.exits_successfully() {
+            return screen::join_all(&sections);
+        }
         let ending = if self.options.job == Job::Test {
             MAELSTROM_ENDING
         } else {
             0
         };
-        screen::fit(&sections, SURROUNDING_LINES + ending, is_whole)
+        screen::fit(&sections, SURROUNDING_LINES + ending)
     }
 
     /// The metrics, next to the limits that apply. Scripts look for the labels of the first three
@@ -91,7 +93,7 @@ impl ExplainedRun {
             let cells = limit_cells(count, |limits| limits.messages_per_op, "");
             text += &row("messages per operation", &shown, &cells);
         }
-        if let Some([_, median, _, _, max]) = self.stable_latency {
+        if let Some(Quantiles { median, max, .. }) = self.stable_latency {
             let cells = limit_cells(median as f64, |limits| limits.median as f64, "ms");
             text += &row("stable latency, median", &format!("{median} ms"), &cells);
             let cells = limit_cells(max as f64, |limits| limits.maximum as f64, "ms");

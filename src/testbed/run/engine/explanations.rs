@@ -59,7 +59,8 @@ impl Engine<'_> {
             return self.counts.flood.as_ref().map(ToString::to_string);
         };
 
-        let last_line = String::from_utf8_lossy(&self.faults.slots[node].last_line);
+        let last_line = self.faults.slots[node].last_line.as_deref();
+        let last_line = String::from_utf8_lossy(last_line.unwrap_or_default());
         Some(format!(
             "{} stopped reading stdin and left {} unread, ending with {}",
             self.node_ids[node],
@@ -138,7 +139,6 @@ impl Engine<'_> {
     fn describe_likely_causes(&self, node: usize, failure: &Failure, exit_report: &str) -> String {
         let mut text = String::new();
         let slot = &self.faults.slots[node];
-        let last_line = &slot.last_line;
         let longest = slot.longest_line;
 
         // A node may well ignore a reply that it did not ask for. So that reply is blamed only if
@@ -154,7 +154,10 @@ impl Engine<'_> {
         let may_have_crashed = failure.kind != FailureKind::NoReply || self.has_exception(node);
         let stopped_readers = &self.counts.stopped_readers;
         let has_stopped_reading = stopped_readers.iter().any(|stop| stop.node == node);
-        if may_have_crashed && !has_stopped_reading && !last_line.is_empty() {
+        if may_have_crashed
+            && !has_stopped_reading
+            && let Some(last_line) = &slot.last_line
+        {
             let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
             text += &format!("\nthe last message sent to it was {quoted}");
         }

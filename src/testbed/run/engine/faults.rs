@@ -57,7 +57,7 @@ pub struct NodeSlot {
     /// How many requests it got before its `init`.
     pub early_requests: usize,
     /// The last line sent to it.
-    pub last_line: Vec<u8>,
+    pub last_line: Option<Vec<u8>>,
     /// The length of the longest line sent to it, in bytes.
     pub longest_line: usize,
     /// Messages buffered while the node is not up.

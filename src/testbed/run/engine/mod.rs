@@ -66,6 +66,7 @@ use interactive_steps::InteractiveSteps;
 use lines::Outputs;
 use observations::Observations;
 use progress::Progress;
+pub use progress::ProgressLine;
 use transport::Transport;
 
 /// How long a client waits for a reply, as in Maelstrom.
@@ -130,7 +131,7 @@ impl<'a> Engine<'a> {
         load: Box<dyn Load>,
         host: &'a mut dyn Host,
         recording: Recording,
-        show_progress: bool,
+        progress: ProgressLine,
     ) -> Engine<'a> {
         Engine {
             options,
@@ -152,7 +153,7 @@ impl<'a> Engine<'a> {
             interactive_steps: None,
             waits_for_input: false,
             has_transcript: false,
-            progress: Progress::new(show_progress),
+            progress: Progress::new(progress),
         }
     }
 

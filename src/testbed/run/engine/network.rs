@@ -164,7 +164,7 @@ impl Engine<'_> {
         let numbered = self.transport.number_line(line);
         self.log_recv(self.host.now(), &numbered);
         let slot = &mut self.faults.slots[node];
-        slot.last_line.clone_from(&numbered);
+        slot.last_line.get_or_insert_default().clone_from(&numbered);
         slot.longest_line = slot.longest_line.max(numbered.len());
         self.host.send(node, &numbered)?;
         self.snapshot_built_in(node)

@@ -4,6 +4,23 @@ use super::{Engine, PROGRESS_INTERVAL, Phase};
 use crate::support::terminal;
 use crate::support::words::plural;
 
+/// Whether a run draws a progress line on stderr.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProgressLine {
+    Shown,
+    Hidden,
+}
+
+impl ProgressLine {
+    pub fn shown_if(condition: bool) -> ProgressLine {
+        if condition {
+            ProgressLine::Shown
+        } else {
+            ProgressLine::Hidden
+        }
+    }
+}
+
 /// Whether and when the progress line is drawn.
 #[derive(Debug)]
 pub struct Progress {
@@ -13,9 +30,9 @@ pub struct Progress {
 }
 
 impl Progress {
-    pub fn new(is_shown: bool) -> Progress {
+    pub fn new(line: ProgressLine) -> Progress {
         Progress {
-            is_shown,
+            is_shown: line == ProgressLine::Shown,
             last_drawn: None,
         }
     }

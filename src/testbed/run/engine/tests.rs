@@ -84,7 +84,8 @@ fn run(node: ServiceUser, words: &str) -> Result<RunResult, Failure> {
     let options = options(Job::Workload, words);
     let mut nodes = SansIoHost::new(options.nodes.count, move || Box::new(node.clone()));
     in_scratch_dir(|dir| {
-        Ok(crate::run::run(&options, &mut nodes, Recording::create(dir)?, false)?.0)
+        let recording = Recording::create(dir)?;
+        Ok(crate::run::run(&options, &mut nodes, recording, ProgressLine::Hidden)?.0)
     })
 }
 

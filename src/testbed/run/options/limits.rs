@@ -29,6 +29,13 @@ pub struct LatencyTarget {
     pub allowed_at_first: Option<Duration>,
 }
 
+impl LatencyTarget {
+    /// Whether the network alone takes longer than the target.
+    pub fn is_impossible(&self) -> bool {
+        self.within < self.network
+    }
+}
+
 impl Options {
     /// Whether the network settings differ from the challenges', in which case their limits do not
     /// apply.

@@ -58,12 +58,12 @@ impl Options {
         join(self.faults.types.iter().map(|it| it.name()), separator)
     }
 
-    /// The value of `--availability`; empty if availability is not checked.
-    pub fn availability_name(&self) -> String {
+    /// The value of `--availability`; `None` if availability is not checked.
+    pub fn availability_name(&self) -> Option<String> {
         match self.rules.availability {
-            0.0 => String::new(),
-            1.0 => "total".into(),
-            share => share.to_string(),
+            0.0 => None,
+            1.0 => Some("total".into()),
+            share => Some(share.to_string()),
         }
     }
 }

@@ -84,7 +84,7 @@ impl RunResult {
         let options = &self.options;
         let rule = match options.job {
             Job::Efficient => "efficient".into(),
-            _ => format!("--availability {}", options.availability_name()),
+            _ => format!("--availability {}", options.availability_name()?),
         };
 
         let text = format!(

@@ -30,6 +30,34 @@ pub const QUANTILES: [(&str, f64); 5] = [
     ("p100", 1.0),
 ];
 
+/// The [`QUANTILES`] of some latencies, in milliseconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Quantiles {
+    pub min: u64,
+    pub median: u64,
+    pub p95: u64,
+    pub p99: u64,
+    pub max: u64,
+}
+
+impl Quantiles {
+    /// Names latencies that are in the order of [`QUANTILES`].
+    pub fn from_array([min, median, p95, p99, max]: [u64; 5]) -> Quantiles {
+        Quantiles {
+            min,
+            median,
+            p95,
+            p99,
+            max,
+        }
+    }
+
+    /// The latencies in the order of [`QUANTILES`].
+    pub fn to_array(self) -> [u64; 5] {
+        [self.min, self.median, self.p95, self.p99, self.max]
+    }
+}
+
 /// Whether the nodes met the workload's guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Validity {
@@ -51,7 +79,7 @@ pub struct RunResult {
     /// Messages between servers per client operation; `None` if there was no operation.
     pub messages_per_op: Option<f64>,
     /// The [`QUANTILES`] of the stable latency in milliseconds; `None` if no value became stable.
-    pub stable_latency: Option<[u64; 5]>,
+    pub stable_latency: Option<Quantiles>,
     /// The possible impact of stalls; `None` if they could not have delayed any value, or if the
     /// nodes caused a flood.
     pub stall_effect: Option<StallEffect>,
@@ -199,6 +227,10 @@ fn ratio(numerator: u64, denominator: u64) -> Option<f64> {
 }
 
 /// The [`QUANTILES`] of sorted values; `None` if there are no values.
-fn quantiles(sorted: &[u64]) -> Option<[u64; 5]> {
-    (!sorted.is_empty()).then(|| QUANTILES.map(|(_, p)| quantile(sorted, p).unwrap_or_default()))
+fn quantiles(sorted: &[u64]) -> Option<Quantiles> {
+    if sorted.is_empty() {
+        return None;
+    }
+    let latencies = QUANTILES.map(|(_, fraction)| quantile(sorted, fraction).unwrap_or_default());
+    Some(Quantiles::from_array(latencies))
 }

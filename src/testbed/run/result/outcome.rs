@@ -135,8 +135,8 @@ impl RunResult {
             Some(self.check(metric, measured?, strictest))
         };
 
-        let median = self.stable_latency.map(|[_, median, ..]| median as f64);
-        let max = self.stable_latency.map(|[.., max]| max as f64);
+        let median = self.stable_latency.map(|latency| latency.median as f64);
+        let max = self.stable_latency.map(|latency| latency.max as f64);
         [
             check(Metric::Messages, self.messages_per_op, |limits| {
                 limits.messages_per_op

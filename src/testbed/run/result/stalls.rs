@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::{Finding, Metric, Outcome, RunResult, Source, Timeout, quantiles};
+use super::{Finding, Metric, Outcome, Quantiles, RunResult, Source, Timeout, quantiles};
 use crate::run::options::Options;
 use crate::sim::nodes::stalls::{
     LONG_DELAY, Stall, explains_timeout, suspended_time, time_held_up,
@@ -94,7 +94,7 @@ pub struct StallEffect {
     /// The fraction of values that a stall may have delayed, in (0, 1].
     pub share: f64,
     /// Latency quantiles for the other values; `None` if there are too few to be representative.
-    pub unaffected: Option<[u64; 5]>,
+    pub unaffected: Option<Quantiles>,
 }
 
 impl StallEffect {
@@ -122,9 +122,9 @@ impl StallEffect {
     fn best_latency(&self, metric: Metric, measured: f64) -> f64 {
         let longest = self.longest.as_millis() as f64;
         match (metric, self.unaffected) {
-            (Metric::Median, Some([_, median, ..])) => median as f64,
+            (Metric::Median, Some(unaffected)) => unaffected.median as f64,
             (Metric::Median, None) => measured - longest * MAX_MEDIAN_STALLS,
-            (_, Some([.., max])) => max as f64,
+            (_, Some(unaffected)) => unaffected.max as f64,
             // Even a short stall can make one value miss its batch, or wait for a retransmission.
             (_, None) => 0.0,
         }

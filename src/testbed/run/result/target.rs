@@ -13,7 +13,7 @@ impl RunResult {
     /// Compares the latencies with hubcast's latency target; empty if that is not checked. The first
     /// round trip is checked separately only if it needs its higher limit.
     pub fn check_target(&self) -> Vec<Check> {
-        let (Some(target), Some([.., max])) = (self.options.latency_target(), self.stable_latency)
+        let (Some(target), Some(latency)) = (self.options.latency_target(), self.stable_latency)
         else {
             return Vec::new();
         };
@@ -22,7 +22,7 @@ impl RunResult {
         };
         let (first, later) = self.split_at_first_round_trip();
         if at_first == allowed || slowest(first.iter().copied()) <= millis(allowed) {
-            return vec![self.check(Metric::Target, max as f64, millis(allowed))];
+            return vec![self.check(Metric::Target, latency.max as f64, millis(allowed))];
         }
         [
             (Metric::FirstRoundTrip, first, at_first),

@@ -84,7 +84,8 @@ impl Simulation {
             .chain(notices.map(|notice| notice.to_string()))
             .chain(error.map(|error| error.to_string()));
         for line in lines {
-            log.write(now, format!("{line}\n").as_bytes(), true)
+            let starts_line = true;
+            log.write(now, format!("{line}\n").as_bytes(), starts_line)
                 .map_err(Failure::cannot_write)?;
         }
         Ok(events)

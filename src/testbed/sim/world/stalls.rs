@@ -10,23 +10,29 @@ use std::time::Duration;
 use crate::support::rng::Rng;
 use hubcast::time::Instant;
 
+/// How long and how often a node stalls.
+#[derive(Clone, Copy, Debug)]
+pub struct StallTimes {
+    /// Stall lengths are uniform from 0 to this.
+    pub max_stall: Duration,
+    /// The gaps between stalls are uniform from 0 to twice this, which must not be 0.
+    pub mean_gap: Duration,
+}
+
 /// One node's stall schedule.
 #[derive(Clone, Debug)]
 pub struct Processor {
-    max_stall: Duration,
-    mean_gap: Duration,
+    times: StallTimes,
     rng: Rng,
     /// The current or next stall.
     stall: Range<Instant>,
 }
 
 impl Processor {
-    /// Stall lengths are uniform from 0 to `max_stall`, and the gaps between them from 0 to twice
-    /// `mean_gap`, which must not be 0.
-    pub fn new(node: usize, [max_stall, mean_gap]: [Duration; 2], seed: u64) -> Processor {
+    /// Creates a node's schedule, and draws its first stall.
+    pub fn new(node: usize, times: StallTimes, seed: u64) -> Processor {
         let mut processor = Processor {
-            max_stall,
-            mean_gap,
+            times,
             rng: Rng::new(seed, &format!("stalls of n{node}")),
             stall: Instant::ZERO..Instant::ZERO,
         };
@@ -37,8 +43,9 @@ impl Processor {
     /// Draws the next stall, given that the node is running at `now`.
     pub fn draw_next_stall(&mut self, now: Instant) {
         // 1 - fraction is never 0.
-        let start = now + self.mean_gap.mul_f64(2.0 * (1.0 - self.rng.fraction()));
-        let length = self.max_stall.mul_f64(self.rng.fraction());
+        let gap_factor = 2.0 * (1.0 - self.rng.fraction());
+        let start = now + self.times.mean_gap.mul_f64(gap_factor);
+        let length = self.times.max_stall.mul_f64(self.rng.fraction());
         self.stall = start..start + length;
     }
 
@@ -58,7 +65,10 @@ mod tests {
     #[test]
     fn stalls_match_the_configuration_and_differ_per_node() {
         let stalls = |node| {
-            let times = [Duration::from_millis(25), Duration::from_secs(2)];
+            let times = StallTimes {
+                max_stall: Duration::from_millis(25),
+                mean_gap: Duration::from_secs(2),
+            };
             let mut processor = Processor::new(node, times, 1);
             let mut stalls: Vec<(Instant, Duration)> = (0..2_000_000)
                 .map(Instant::from_millis)

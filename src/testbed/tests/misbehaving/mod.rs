@@ -39,7 +39,7 @@ use crate::commands::challenges::tests::show_as_challenge;
 use crate::explain::ExplainedRun;
 use crate::recording::writer::Recording;
 use crate::run::options::{self, Options};
-use crate::run::run;
+use crate::run::{ProgressLine, run};
 use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::support::failure::Failure;
 use crate::tests::{in_scratch_dir, parse_run, words};
@@ -126,7 +126,7 @@ fn run_nodes(
     let mut nodes = SansIoHost::new(options.nodes.count, start);
     let result = in_scratch_dir(|dir| {
         let recording = Recording::create(dir)?;
-        let (result, _) = run(options, &mut nodes, recording, false)?;
+        let (result, _) = run(options, &mut nodes, recording, ProgressLine::Hidden)?;
         let result = ExplainedRun::new(result, dir);
         replay::check_recording(options, &result, dir);
         agreement::check_headline(&result);

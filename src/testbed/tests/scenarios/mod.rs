@@ -30,7 +30,7 @@ use hubcast::workload::json_set::JsonBroadcast;
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
-use crate::run::run_virtual;
+use crate::run::{ProgressLine, run_virtual};
 use crate::sim::nodes::cluster::{self, Cluster, Next};
 use crate::sim::world::nemesis::FaultType;
 use crate::sim::world::network::{Distribution, Network};
@@ -379,7 +379,7 @@ const HUB: usize = 0;
 fn run_options(options: &Options) -> RunResult {
     let (result, _) = in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
-        run_virtual(options, recording, None, false).unwrap()
+        run_virtual(options, recording, None, ProgressLine::Hidden).unwrap()
     });
     let seed = options.seed;
     assert_eq!(result.verdict.lost, [], "values were lost with seed {seed}");

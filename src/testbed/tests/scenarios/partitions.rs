@@ -13,7 +13,7 @@ use crate::report::summary::Layout;
 use crate::run::engine::Engine;
 use crate::run::options::{Job, Options};
 use crate::run::result::{RunResult, Validity};
-use crate::run::run_virtual;
+use crate::run::{ProgressLine, run_virtual};
 use crate::sim::nodes::sans_io::{Node, SansIoHost};
 use crate::test_size::full_or_reduced;
 use crate::tests::lines::{addresses, field, list, send, text};
@@ -65,14 +65,15 @@ fn run_with(run: impl Fn(Recording) -> (RunResult, Recording)) -> ExplainedRun {
 }
 
 fn run_built_in(options: &Options) -> ExplainedRun {
-    run_with(|recording| run_virtual(options, recording, None, false).unwrap())
+    run_with(|recording| run_virtual(options, recording, None, ProgressLine::Hidden).unwrap())
 }
 
 /// Runs [`SendOnce`] in place of the program in `options`.
 fn run_send_once(options: &Options) -> ExplainedRun {
     run_with(|recording| {
         let mut nodes = SansIoHost::new(options.nodes.count, || Box::new(SendOnce::default()));
-        let engine = Engine::new(options, options.create_load(), &mut nodes, recording, false);
+        let load = options.create_load();
+        let engine = Engine::new(options, load, &mut nodes, recording, ProgressLine::Hidden);
         engine.run().unwrap()
     })
 }

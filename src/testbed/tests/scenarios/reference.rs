@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
-use crate::run::run_virtual;
+use crate::run::{ProgressLine, run_virtual};
 use crate::tests::in_scratch_dir;
 use crate::workloads::errors::ERRORS;
 use hubcast::json::Json;
@@ -62,7 +62,8 @@ fn types_in_run(workload: Name) -> Types {
     let options = options.with(&[]).unwrap();
     let recording = in_scratch_dir(|dir| {
         let recording = Recording::create(dir).unwrap();
-        let (_, mut recording) = run_virtual(&options, recording, None, false).unwrap();
+        let (_, mut recording) =
+            run_virtual(&options, recording, None, ProgressLine::Hidden).unwrap();
         recording.flush().unwrap();
         std::fs::read_to_string(dir.join("messages.jsonl")).unwrap()
     });

@@ -13,6 +13,7 @@ use super::statistics::{Counter, Statistics};
 use super::violation::{RunError, Violation};
 use crate::sim::nodes::cluster::{Cluster, Next};
 use crate::sim::world::network::Network;
+use crate::sim::world::stalls::StallTimes;
 use crate::support::rng::Rng;
 use clients::Clients;
 use cost::CatchUp;
@@ -197,7 +198,13 @@ fn start_cluster(plan: &Plan, size: usize, limits: Limits) -> Cluster<Planned> {
         cluster.kill(node, 0);
     }
 
-    cluster.set_stalls([plan.max_stall, plan.mean_stall_gap], plan.seed);
+    if !plan.max_stall.is_zero() {
+        let times = StallTimes {
+            max_stall: plan.max_stall,
+            mean_gap: plan.mean_stall_gap,
+        };
+        cluster.set_stalls(times, plan.seed);
+    }
     cluster
 }
 

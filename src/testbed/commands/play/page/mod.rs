@@ -58,7 +58,7 @@ pub fn saved_page(
     }
 
     let note = string(note.trim_start());
-    let run = run_as_json(files, sentences, MAX_SAVED);
+    let run = run_as_json(files, sentences, Some(MAX_SAVED));
     let fields = format!(r#""isLive":false,"note":{note},"whys":{whys},"run":{run}"#);
     fill(story, program, source, &fields)
 }
@@ -119,9 +119,9 @@ fn commands_as_json(source: Source<'_>, program: Option<&Program>) -> String {
     )
 }
 
-/// Returns a run as JSON for the page, with the first `max` bytes of its recording.
-pub fn run_as_json(files: &Files, sentences: &[Sentence], max: u64) -> String {
-    let lines = strip_controls(&files.events_as_json(max));
+/// Returns a run as JSON for the page, with all of its recording or only the first `max_bytes`.
+pub fn run_as_json(files: &Files, sentences: &[Sentence], max_bytes: Option<u64>) -> String {
+    let lines = strip_controls(&files.events_as_json(max_bytes));
     let sentences = list(sentences.iter().map(sentence_as_json));
     format!(r#"{{"lines":{lines},"sentences":{sentences}}}"#)
 }

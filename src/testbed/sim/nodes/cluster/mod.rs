@@ -30,7 +30,7 @@ use hubcast::workload::Workload;
 
 use crate::sim::nodes::disk::Disk;
 use crate::sim::nodes::queue::Queue;
-use crate::sim::world::stalls::Processor;
+use crate::sim::world::stalls::{Processor, StallTimes};
 
 /// One second in epoch units (microseconds).
 const SECOND: u64 = 1_000_000;
@@ -165,15 +165,11 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// Makes each node stall occasionally, as if paused. `times` holds the longest stall (0 for
-    /// none) and the mean gap between stalls.
-    pub fn set_stalls(&mut self, times: [Duration; 2], seed: u64) {
-        let [longest_stall, _] = times;
-        if !longest_stall.is_zero() {
-            self.processors = (0..self.nodes.len())
-                .map(|node| Processor::new(node, times, seed))
-                .collect();
-        }
+    /// Makes each node stall occasionally, as if paused.
+    pub fn set_stalls(&mut self, times: StallTimes, seed: u64) {
+        self.processors = (0..self.nodes.len())
+            .map(|node| Processor::new(node, times, seed))
+            .collect();
     }
 
     pub fn skipped_compactions(&self) -> u64 {

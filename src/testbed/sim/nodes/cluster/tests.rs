@@ -97,7 +97,11 @@ fn one_value_takes_24_deltas_24_acks_and_4_monitoring_messages() {
 /// end time.
 fn cluster_with_a_stall() -> (TestCluster, Instant) {
     let mut cluster = cluster(2, &Config::default());
-    cluster.set_stalls([Duration::from_millis(40), Duration::from_secs(2)], 1);
+    let times = StallTimes {
+        max_stall: Duration::from_millis(40),
+        mean_gap: Duration::from_secs(2),
+    };
+    cluster.set_stalls(times, 1);
     while !cluster.is_held(0) {
         cluster.advance_clock(cluster.now() + Duration::from_millis(1));
     }

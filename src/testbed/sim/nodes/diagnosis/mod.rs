@@ -52,6 +52,13 @@ const FOOTERS: [&str; 3] = [
     "note: run with `RUST_BACKTRACE",
 ];
 
+/// Whether a node's process had ended when it was examined. If so, its stderr may say why.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProcessState {
+    Running,
+    Ended,
+}
+
 /// The findings in one node's stderr.
 #[derive(Clone, Debug, Default)]
 pub struct Diagnosis {
@@ -204,7 +211,7 @@ impl Diagnosis {
     ///   thread 'main' panicked at src/main.rs:3:5:
     ///   no peers
     /// ```
-    pub fn describe_last_lines(&self, has_ended: bool) -> String {
+    pub fn describe_last_lines(&self, process: ProcessState) -> String {
         let bytes = [&self.tail[..], &self.partial].concat();
         let text = strip_controls(&String::from_utf8_lossy(bytes.trim_ascii_end()));
         if text.is_empty() {
@@ -212,6 +219,7 @@ impl Diagnosis {
         }
 
         let lines = quotable_lines(&text);
+        let has_ended = process == ProcessState::Ended;
         let survived = self.describe_survived_exception(has_ended);
         if lines.is_empty() {
             return format!("; its stderr ends with copies of messages only{survived}");

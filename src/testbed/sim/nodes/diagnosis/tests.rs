@@ -84,7 +84,7 @@ fn a_fatal_error_is_quoted_however_many_stacks_follow() {
     let first = stack(7, "running", &["runtime.throw@4", "main.store@31"]);
     let others = stack(8, "sleep", &["main.retry@58"]).repeat(2000);
     let stderr = format!("fatal error: concurrent map writes\n{first}{others}");
-    let text = diagnose(&stderr).describe_last_lines(true);
+    let text = diagnose(&stderr).describe_last_lines(ProcessState::Ended);
     text.assert_starts_with("; fatal error: concurrent map writes (at node.go:31)\n");
 }
 
@@ -214,7 +214,7 @@ fn a_stack_trace_is_reduced_to_its_error_and_the_users_line() {
         let found = found.exception().expect(expected);
         assert_eq!(format!("{:?}: {found}", found.severity()), expected);
 
-        let crash = diagnose(trace).describe_last_lines(true);
+        let crash = diagnose(trace).describe_last_lines(ProcessState::Ended);
         assert_eq!(crash.lines().next(), Some(&*format!("; {found}")));
         crash.assert_lacks("stack backtrace:");
         for library in ["/lib/python", "java.base", "node:internal", "core::"] {
@@ -228,7 +228,7 @@ fn a_crash_also_quotes_the_panic_that_led_to_it() {
     let stderr = "thread 'a' panicked at src/a.rs:3:5:\nno peers\n\
                   thread 'main' panicked at src/main.rs:9:1:\npoisoned\n";
     diagnose(stderr)
-        .describe_last_lines(true)
+        .describe_last_lines(ProcessState::Ended)
         .assert_starts_with(
             "; panic: poisoned (at src/main.rs:9)\nit had logged panic: no peers (at src/a.rs:3)\n",
         );
@@ -331,7 +331,7 @@ fn the_standard_library_of_go_is_recognised_by_its_path() {
     let is_skipped = |function: &str, path: &str| {
         let stack = format!("{function}()\n\t{path}:7\nmain.list()\n\t/me/list.go:15\n");
         let stderr = format!("panic: oops\n\ngoroutine 1 [running]:\n{stack}");
-        let text = diagnose(&stderr).describe_last_lines(true);
+        let text = diagnose(&stderr).describe_last_lines(ProcessState::Ended);
         text.starts_with("; panic: oops (at list.go:15)")
     };
 
@@ -365,8 +365,8 @@ fn the_standard_library_of_go_is_recognised_by_its_path() {
 
 #[test]
 fn a_thrown_object_is_quoted_as_a_whole() {
-    let text =
-        diagnose("{\n  code: 13,\n  text: 'no'\n}\n\nNode.js v20.1.0\n").describe_last_lines(true);
+    let text = diagnose("{\n  code: 13,\n  text: 'no'\n}\n\nNode.js v20.1.0\n")
+        .describe_last_lines(ProcessState::Ended);
     text.assert_starts_with("; it last logged: { code: 13, text: 'no' }\n");
 }
 

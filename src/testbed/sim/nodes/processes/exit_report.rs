@@ -6,6 +6,7 @@ use super::Processes;
 use super::hints::script_hint;
 use super::process::{End, Process};
 use crate::sim::nodes::cpu::{self, advise_flushing};
+use crate::sim::nodes::diagnosis::ProcessState;
 use crate::sim::nodes::stalls::describe_waits;
 use crate::sim::nodes::{Host, Overdue, is_reply, locked, log_warnings, memory_limit};
 use crate::support::words::duration;
@@ -101,10 +102,11 @@ impl Processes {
 
     /// Kills a node unless it has exited, and describes its status and the end of its stderr.
     fn end_and_describe(&mut self, index: usize, partial_line: &str, has_output: bool) -> String {
-        let (mut end, has_ended) = match self.nodes[index].end() {
-            End::Exited(status) => (status, true),
-            End::Killed => ("the process is still running".into(), false),
+        let (mut end, state) = match self.nodes[index].end() {
+            End::Exited(status) => (status, ProcessState::Ended),
+            End::Killed => ("the process is still running".into(), ProcessState::Running),
         };
+        let has_ended = state == ProcessState::Ended;
 
         let mut hints = self.log_hint(index);
         if !locked(&self.nodes[index].pipes.diagnosis).has_crash_site() {
@@ -121,7 +123,7 @@ impl Processes {
             hints += &format!("\n{limit}");
         }
 
-        let last_lines = locked(&self.nodes[index].pipes.diagnosis).describe_last_lines(has_ended);
+        let last_lines = locked(&self.nodes[index].pipes.diagnosis).describe_last_lines(state);
         end + partial_line + &last_lines + &hints
     }
 

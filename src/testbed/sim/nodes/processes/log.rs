@@ -98,6 +98,7 @@ mod tests {
     use std::fs;
 
     use super::*;
+    use crate::sim::nodes::diagnosis::ProcessState;
     use crate::sim::nodes::log_path;
     use crate::test_text::Text;
     use crate::tests::in_scratch_dir;
@@ -118,7 +119,7 @@ mod tests {
             let text = fs::read(log_path(dir, "n0")).unwrap();
             assert!(text.len() <= 16 << 20);
             assert!(text.ends_with(&flood.as_bytes()[flood.len() - READ_SIZE..]));
-            let quoted = locked(&last).describe_last_lines(true);
+            let quoted = locked(&last).describe_last_lines(ProcessState::Ended);
             quoted.assert_starts_with("; panic: the end\n");
         });
     }

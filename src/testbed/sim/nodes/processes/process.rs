@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use super::log::StderrSink;
 use super::{EXIT_DELAY, EXIT_TIMEOUT, wait_for};
-use crate::sim::nodes::diagnosis::Diagnosis;
+use crate::sim::nodes::diagnosis::{Diagnosis, ProcessState};
 use crate::sim::nodes::intake::Intake;
 use crate::sim::nodes::locked;
 use crate::sim::nodes::signals::{self, Group};
@@ -249,8 +249,7 @@ impl Process {
 
     /// Formats the last lines of stderr for an error message about a node that is still running.
     pub fn last_log_lines(&self) -> String {
-        let has_ended = false;
-        locked(&self.pipes.diagnosis).describe_last_lines(has_ended)
+        locked(&self.pipes.diagnosis).describe_last_lines(ProcessState::Running)
     }
 }
 
