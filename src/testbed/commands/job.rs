@@ -15,7 +15,7 @@ use crate::report::store::entry::{Entry, Status};
 use crate::report::summary::Layout;
 use crate::report::{self, page, settings};
 use crate::run::options::{Job, OPTIONS, Options};
-use crate::run::result::{Ranking, RunResult};
+use crate::run::result::Ranking;
 use crate::run::{ProgressLine, run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::program::Kind;
@@ -370,8 +370,9 @@ fn run_on_testbed(
     let mut explained = match program {
         Some(program) => run_processes(&options, program, recording, journal_warning, dir)?,
         None => {
-            let finished = run_virtual(&options, recording, Some(dir), progress_line(&options))?;
-            explain(finished, dir)
+            let (result, _recording) =
+                run_virtual(&options, recording, Some(dir), progress_line(&options))?;
+            ExplainedRun::new(result, dir)
         }
     };
     let warnings = log_warnings(dir, &options.node_ids());
@@ -404,7 +405,9 @@ fn run_processes(
 
     // Read the logs before stopping the nodes. Whatever they log when their stdin closes is not
     // part of the run.
-    let explained = explain(finished?, dir);
+    let (result, recording) = finished?;
+    let explained = ExplainedRun::new(result, dir);
+    drop(recording);
     nodes.stop();
     Ok(explained)
 }
@@ -412,11 +415,6 @@ fn run_processes(
 /// Whether to draw a progress line. It would overwrite anything else that goes to stderr.
 fn progress_line(options: &Options) -> ProgressLine {
     ProgressLine::shown_if(is_interactive(&io::stderr()) && !options.logs_to_stderr())
-}
-
-/// Adds to a finished run's result what the recording and the logs in `dir` can explain.
-fn explain((result, _recording): (RunResult, Recording), dir: &Path) -> ExplainedRun {
-    ExplainedRun::new(result, dir)
 }
 
 /// Reports a run up to the point where it ended. As in Maelstrom, there is no results file. Errors

@@ -177,8 +177,8 @@ fn has_passed(outcome: Option<Outcome>) -> bool {
     outcome.is_none_or(|outcome| outcome == Outcome::Pass)
 }
 
-/// Runs a story against hubcast and writes its report. The text is the transcript, which describes
-/// every message.
+/// Runs a story against hubcast and writes its report. The text is the transcript, followed by the
+/// verdict.
 fn transcribe(story: &Story, source: Source<'_>, dir: &RunDir) -> Result<Played, Failure> {
     let entry = Entry::new(&source.trace_command(None), None);
     let transcript = transcript::run_story(story, &dir.path)?;

@@ -146,6 +146,8 @@ pub fn headline(options: &Options, layout: Layout) -> String {
     if !faults.stall.is_zero() {
         parts.push(format!("stalls of {}", stalls(options)));
     }
+
+    // `partition` and `crash` always have faults, and list them.
     let is_command_about_faults = matches!(options.job, Job::Partition | Job::Crash);
     if !faults.types.is_empty() && !is_command_about_faults {
         let names = faults.types.iter().map(|it| format!("{}s", it.name()));

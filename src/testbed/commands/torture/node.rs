@@ -289,15 +289,11 @@ fn list_symptoms(findings: &[Finding]) -> Vec<Symptom> {
 /// if needed. It is not listed in the store, so it never evicts a run.
 fn claim_dir(workload: Name) -> Result<(PathBuf, File), Failure> {
     let parent = caller::runs_dir().join("torture");
-    let mut name = workload.name().to_owned();
-    let mut number = 1;
-    loop {
-        match store::lock(&parent, &name) {
-            Ok(lock) => return Ok((parent.join(name), lock)),
-            Err(failure) if number == MAX_COMMANDS => return Err(failure),
-            Err(_) => {}
-        }
-        number += 1;
-        name = format!("{}-{number}", workload.name());
+    let claim = |name: &str| store::lock(&parent, name).map(|lock| (parent.join(name), lock));
+
+    let mut claimed = claim(workload.name());
+    for number in 2..=MAX_COMMANDS {
+        claimed = claimed.or_else(|_| claim(&format!("{}-{number}", workload.name())));
     }
+    claimed
 }

@@ -210,8 +210,8 @@ impl Player<'_> {
         self.attempt(story, &options, dir, has_begun)
     }
 
-    /// Runs a story once, and checks its recording. A node that fails during the story yields a
-    /// finding, but one that fails during its setup yields an error.
+    /// Runs a story once, and checks its recording. A node's failure yields a finding once this or
+    /// an earlier attempt has got past the setup, and an error before that.
     fn attempt(
         &self,
         story: &BuiltIn,

@@ -69,7 +69,7 @@ impl Verdict {
         match symptom {
             // No replay can excuse these.
             Symptom::WrongReply | Symptom::Abort => Verdict::Broken(tally),
-            // The remaining verdicts claim that all replays passed.
+            // The verdicts further down claim that all replays passed, which a delayed one did not.
             _ if tally.delayed > 0 => Verdict::Delayed,
             Symptom::Delayed => Verdict::Delayed,
             Symptom::Incomplete => Verdict::Late,

@@ -470,8 +470,8 @@ impl<'a> Requests<'a> {
         })
     }
 
-    /// Detects replies that only appeared once the node's stdin was closed. Either the node was
-    /// slow, or they sat in its output buffer until it exited.
+    /// Detects replies that only appeared once the node's stdin was closed. The node may have been
+    /// slow, have held them back, or have left them in its output buffer until it exited.
     fn find_unflushed(&self) -> Option<Silence> {
         let closed = self.run.input_ended?;
         let late_replies: BTreeSet<_> = self

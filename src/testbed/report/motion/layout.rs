@@ -24,8 +24,8 @@ pub struct Layout {
 /// Infers the network's shape from its messages, given as (source, destination). It is the first
 /// shape that most messages fit: a star, one of Maelstrom's grid and trees, or else a circle.
 pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
-    // Two nodes have no centre.
     let hub = busiest(nodes, messages);
+    // Two nodes have no centre.
     if nodes > 2 && is_true_of_most(messages, |src, dest| src == hub || dest == hub) {
         return Layout {
             points: star(nodes, hub),

@@ -30,8 +30,8 @@ impl ExplainedRun {
             return bugs.map(|text| paragraph(Rank::Cause, text)).collect();
         }
 
-        // Stderr is the main evidence if the recording shows no cause, or only that requests timed
-        // out. Otherwise it may be beside the point, and is then a detail that can be left out.
+        // Stderr is the main evidence if the recording shows no cause, or if the first cause is
+        // that requests timed out. Otherwise it may be beside the point, and is then only a detail.
         let is_main_evidence = self.causes.first().is_none_or(|cause| cause.is_hang);
         let rank_of = |is_relevant: bool| {
             if is_main_evidence || is_relevant {

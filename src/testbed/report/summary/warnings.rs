@@ -69,8 +69,8 @@ impl ExplainedRun {
     fn is_covered(&self, warning: &str) -> bool {
         let mut unread_nodes = self.counts.unread_nodes.iter();
         let is_about_unread_node = unread_nodes.any(|it| it.text == warning);
-        let has_explanation = self.has_timeouts_from_stalls() || !self.causes.is_empty();
-        self.is_ranked(warning) || (is_about_unread_node && has_explanation)
+        let has_explanation = || self.has_timeouts_from_stalls() || !self.causes.is_empty();
+        self.is_ranked(warning) || (is_about_unread_node && has_explanation())
     }
 
     /// One warning for each violation of a rule that is stricter than Maelstrom's.

@@ -25,25 +25,27 @@ enum Kind {
 impl Pending {
     /// Returns `None` unless the action is a `lose` or a `cut`.
     fn new(at: Duration, action: &Action, nodes: usize) -> Option<Pending> {
-        let event = match *action {
-            Action::Lose(src, dest, 1) => format!("lose n{src} n{dest}"),
-            Action::Lose(src, dest, number) => format!("lose n{src} n{dest} {number}"),
-            Action::LoseEither(one, other) => format!("lose n{one} n{other} either"),
-            Action::Isolate(node) => format!("cut n{node}"),
-            Action::Cut(src, dest) => format!("cut n{src} n{dest}"),
-            Action::CutLink(one, other) => format!("cut n{one} n{other} both"),
+        let cut = |event| (event, action.directions(nodes), Kind::Cut);
+        let (event, links, kind) = match *action {
+            Action::Lose(src, dest, countdown) => {
+                let event = match countdown {
+                    1 => format!("lose n{src} n{dest}"),
+                    _ => format!("lose n{src} n{dest} {countdown}"),
+                };
+                (event, vec![(src, dest)], Kind::Lose { countdown })
+            }
+            Action::LoseEither(one, other) => {
+                let event = format!("lose n{one} n{other} either");
+                let both_ways = vec![(one, other), (other, one)];
+                (event, both_ways, Kind::Lose { countdown: 1 })
+            }
+            Action::Isolate(node) => cut(format!("cut n{node}")),
+            Action::Cut(src, dest) => cut(format!("cut n{src} n{dest}")),
+            Action::CutLink(one, other) => cut(format!("cut n{one} n{other} both")),
             _ => return None,
         };
-        let line = format!("{} {event}", at.as_millis());
 
-        let (links, kind) = match *action {
-            Action::Lose(src, dest, countdown) => (vec![(src, dest)], Kind::Lose { countdown }),
-            Action::LoseEither(one, other) => {
-                let both_ways = vec![(one, other), (other, one)];
-                (both_ways, Kind::Lose { countdown: 1 })
-            }
-            _ => (action.directions(nodes), Kind::Cut),
-        };
+        let line = format!("{} {event}", at.as_millis());
         Some(Pending { line, links, kind })
     }
 

@@ -28,8 +28,8 @@ impl Engine<'_> {
             return self.send_step(client, &action);
         }
 
-        // The other steps begin or end faults. Each is labelled with the kind of random fault that
-        // it resembles, such as "one" for a fault that hits one node.
+        // Of the other steps, only cuts, heals, kills and restarts act here. Each is labelled with
+        // the kind of random fault that it resembles, such as "one" for a fault that hits one node.
         match action {
             Action::Cut(..) => self.change_cuts(now, Kind::OneWay, &action),
             Action::Isolate(_)

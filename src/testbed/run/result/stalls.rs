@@ -159,10 +159,13 @@ impl RunResult {
 
         // Only trouble near the end can cost data, since a correct node catches up otherwise.
         let is_near_end = |it: &Timeout| it.period.end + MIN_RECOVERY >= counts.final_start;
+
+        // Without such timeouts, the machine is blamed only if it held up the end of the run.
+        let is_end_held_up = self.is_end_held_up();
         Delays {
-            replies: self.are_held_up(|_| true),
-            final_replies: self.are_held_up(|timeout| timeout.is_final),
-            data: self.are_held_up(is_near_end),
+            replies: self.are_held_up(|_| true).unwrap_or(is_end_held_up),
+            final_replies: self.are_held_up(|it| it.is_final).unwrap_or(is_end_held_up),
+            data: self.are_held_up(is_near_end).unwrap_or(is_end_held_up),
         }
     }
 
@@ -179,15 +182,15 @@ impl RunResult {
         }
     }
 
-    /// Whether the machine explains all the timeouts that `is_relevant` selects. If there are none,
-    /// it is blamed only if it [held up the end](Self::is_end_held_up) of the run.
-    fn are_held_up(&self, is_relevant: impl Fn(&Timeout) -> bool) -> bool {
+    /// Whether the machine explains all the timeouts that `is_relevant` selects; `None` if there
+    /// are none.
+    fn are_held_up(&self, is_relevant: impl Fn(&Timeout) -> bool) -> Option<bool> {
         let timeouts = self.counts.timeouts.iter();
         let relevant: Vec<&Timeout> = timeouts.filter(|timeout| is_relevant(timeout)).collect();
         if relevant.is_empty() {
-            return self.is_end_held_up();
+            return None;
         }
-        relevant.iter().all(|timeout| self.is_held_up(timeout))
+        Some(relevant.iter().all(|timeout| self.is_held_up(timeout)))
     }
 
     /// Whether the machine held up a request for long enough to explain its timeout.

@@ -46,8 +46,8 @@ impl Plan {
         }
     }
 
-    /// Cuts the link between one node and its parent. Half of the time, that node is drawn from the
-    /// hubs, which are the first nodes.
+    /// Cuts the link between one node and its parent. Half of the time, that node is a hub other
+    /// than the root, or node 1 if there is only one hub.
     fn draw_cut_tree_link(&self, rng: &mut Rng) -> FaultEffect {
         let hubs = self.hubs().max(2).min(self.nodes);
         let candidates = pick(rng, &[hubs, self.nodes]);

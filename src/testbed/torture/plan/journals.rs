@@ -174,7 +174,8 @@ impl Plan {
         end: Instant,
         rng: &mut Rng,
     ) {
-        // All other journals and all clocks stay intact, so no committed entry may be lost.
+        // Until the network heals, all other journals and all clocks stay intact, so no committed
+        // entry may be lost.
         for kill in self.kills_mut() {
             kill.is_journal_lost = false;
             kill.earlier_epoch = None;

@@ -175,7 +175,8 @@ impl Search<'_> {
                 ItemEvent::Sent { message } => {
                     let sender = self.party_index(self.run.messages[message].src);
                     for range in &self.found[message] {
-                        let unknown = range.items().filter(|&item| !knows[sender][item]).count();
+                        let is_known = &knows[sender][range.items()];
+                        let unknown = is_known.iter().filter(|is_known| !**is_known).count();
                         impossible[range.field()] += unknown * range.times as usize;
                     }
                 }

@@ -131,7 +131,8 @@ impl<'a> Items<'a> for Transactions<'a> {
         slowest.map(|(name, _)| (*name).into())
     }
 
-    /// The smallest contradiction that the transaction is part of, or the transaction on its own.
+    /// The transaction's smallest contradiction under the weakest model that it violates, or else
+    /// the transaction on its own.
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let Some(&transaction) = self.by_name.get(item) else {
             let last = self.last;

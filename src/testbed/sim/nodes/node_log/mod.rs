@@ -155,8 +155,12 @@ impl NodeLog {
 
     /// Notes in the index that the log from byte `start` on was written at this time.
     fn add_entry(&mut self, start: u64, at: Instant) -> io::Result<()> {
-        let omitted = 0;
-        let line = Entry { start, at, omitted }.to_string();
+        let entry = Entry {
+            start,
+            at,
+            omitted: 0,
+        };
+        let line = entry.to_string();
         self.times.write_all(line.as_bytes())?;
         self.times_length += line.len() as u64;
         Ok(())

@@ -120,8 +120,11 @@ impl Sampler<'_> {
             sample.time = interval;
 
             let time = watched.add_sample(sample, &self.totals, self.processors);
-            let node = Some(index);
-            stalls.push(Stall { node, end, time });
+            stalls.push(Stall {
+                node: Some(index),
+                end,
+                time,
+            });
         }
         stalls
     }
@@ -136,8 +139,11 @@ impl Sampler<'_> {
         } else {
             return None;
         };
-        let node = None;
-        Some(Stall { node, end, time })
+        Some(Stall {
+            node: None,
+            end,
+            time,
+        })
     }
 }
 

@@ -7,8 +7,8 @@ use super::{HistoryAnalysis, Value, format_value};
 use crate::workloads::{FindingKind, Rule};
 
 impl HistoryAnalysis<'_> {
-    /// Reports final reads that disagree, and any lost writes they reveal. Fills `newest` with the
-    /// versions of the remaining keys.
+    /// Reports final reads that disagree, and any lost writes they reveal. Fills `newest` for each
+    /// key whose final reads agree and have lost no write.
     pub(super) fn check_final_reads(&mut self) {
         let agreed = self.compare_final_reads();
         self.newest.clone_from(&agreed);

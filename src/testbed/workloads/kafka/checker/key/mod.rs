@@ -232,18 +232,21 @@ impl KeyLog {
             .expect("a message at an offset should have recorded that offset")
             .reporter;
         let send = self.send_of(message);
-        let other_source = Source::of(other_reporter, self.send_of(other));
-        let source = Source::of(reporter, send);
 
-        let text = if other_source == Source::SendOk && source == Source::SendOk {
+        // Each message's offset was given either by the reply to its own send, or by a poll.
+        let is_other_from_send = other_reporter == self.send_of(other);
+        let is_from_send = reporter == send;
+        let source = |is_from_send| if is_from_send { "a send_ok" } else { "a poll" };
+
+        let text = if is_other_from_send && is_from_send {
             format!(
                 "offset {offset} of key {key} was assigned twice: to messages {other} and {message}"
             )
         } else {
             format!(
                 "offset {offset} of key {key} has two messages: {other} in {}, and {message} in {}",
-                other_source.name(),
-                source.name()
+                source(is_other_from_send),
+                source(is_from_send)
             )
         };
         let (item, kind) = (item(key, message), AnomalyKind::SharedOffset);
@@ -309,30 +312,5 @@ impl KeyLog {
         let offsets = usize::try_from(highest.saturating_add(1)).unwrap_or(0);
         let occupied = self.entries.range(0..).count();
         offsets.saturating_sub(occupied)
-    }
-}
-
-/// The kind of reply that gave a message's offset.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Source {
-    SendOk,
-    Poll,
-}
-
-impl Source {
-    /// The kind of `reporter`, given the operation that sent the message.
-    fn of(reporter: OperationId, send: OperationId) -> Source {
-        if reporter == send {
-            Source::SendOk
-        } else {
-            Source::Poll
-        }
-    }
-
-    fn name(self) -> &'static str {
-        match self {
-            Source::SendOk => "a send_ok",
-            Source::Poll => "a poll",
-        }
     }
 }
