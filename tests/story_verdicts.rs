@@ -148,6 +148,18 @@ fn a_forgotten_commit_fails_on_its_own_node_but_warns_on_others() {
 }
 
 #[test]
+fn a_poll_in_a_story_commits_nothing() {
+    let story = "nodes 2\nexpect all\n0 send n0 11\n500 read n0\n1000 committed n0\n1500 end";
+    trace("polls", story, None).assert(0, "returns no committed offset");
+
+    let invents = r#"*'"send"'*) body='"type":"send_ok","offset":0' ;;
+        *'"poll"'*) body='"type":"poll_ok","msgs":{"0":[[0,11]]}' ;;
+        *) body='"type":"list_committed_offsets_ok","offsets":{"0":0}' ;;"#;
+    let story = story.replace("nodes 2", "nodes 1");
+    trace("invents", &story, Some(invents)).assert(1, "no client had committed one");
+}
+
+#[test]
 fn a_story_with_nothing_to_check_fails() {
     let trace = |story| trace("vacuous", &format!("nodes 2\nexpect all\n{story}"), None);
     trace("0 read n1").assert(1, "FAIL: the story has no broadcast, send or add");

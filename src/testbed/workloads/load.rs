@@ -138,6 +138,9 @@ pub trait Load: Debug {
     /// Called when a client sends an operation's first request, whether or not a reply follows.
     fn handle_begin(&mut self, _operation: &Operation) {}
 
+    /// Makes every operation a single request, as it is in a story. Called before the first one.
+    fn disable_follow_ups(&mut self) {}
+
     /// Returns the operation's follow-up request, if any, given the successful reply `body`.
     fn next_request(&mut self, _operation: &Operation, _body: &Json<'_>) -> Option<Operation> {
         None

@@ -29,6 +29,9 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
     // A load is the workload's source of requests, together with its checker.
     let keys = KeyDistribution::default();
     let mut load = workloads::create(workload, consistency, keys, run.nodes.len());
+    if run.is_story {
+        load.disable_follow_ups();
+    }
     let final_reads = find_final_reads(run, load.as_ref());
 
     // Operations overlap, and the checker must see them begin and end in the original order.

@@ -183,7 +183,10 @@ impl<'a> Recorded<'a> {
             }
 
             // The bounds of the run.
-            RunEvent::Begin => self.began = now,
+            RunEvent::Begin => {
+                self.is_story = true;
+                self.began = now;
+            }
             RunEvent::InputEnd => self.input_ended = Some(now),
             RunEvent::Truncated => self.is_truncated = true,
             _ => {}

@@ -64,6 +64,8 @@ pub struct Recorded<'a> {
     pub flood: Option<Flood>,
     /// Indices into [`Recorded::operations`] where the testbed replaced a client.
     pub replaced_clients: Vec<usize>,
+    /// Whether the run played a story rather than a random load.
+    pub is_story: bool,
     /// Where the story begins. Anything earlier is its setup and warm-up.
     pub began: Mark,
     /// When the nodes' stdin was closed. Any later output was slow, or stuck in a buffer.

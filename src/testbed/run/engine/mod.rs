@@ -128,11 +128,16 @@ impl<'a> Engine<'a> {
     /// Prepares a run of `load` on the nodes of `host`. Nothing is sent until [`Engine::run`].
     pub fn new(
         options: &'a Options,
-        load: Box<dyn Load>,
+        mut load: Box<dyn Load>,
         host: &'a mut dyn Host,
         recording: Recording,
         progress: ProgressLine,
     ) -> Engine<'a> {
+        let is_story = recording.has_values;
+        if is_story {
+            load.disable_follow_ups();
+        }
+
         Engine {
             options,
             host,

@@ -113,12 +113,7 @@ impl Engine<'_> {
             return self.complete(now, operation, body);
         }
 
-        // A story sends no follow-ups, but still asks for one: that is when a poll advances its
-        // client's offsets.
-        let next_request = self.load.next_request(&operation, body);
-        if let Some(follow_up) = next_request
-            && !self.is_story()
-        {
+        if let Some(follow_up) = self.load.next_request(&operation, body) {
             let client = operation.client;
             let request = Request::FollowUp {
                 follow_up,

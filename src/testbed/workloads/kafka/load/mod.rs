@@ -78,6 +78,8 @@ pub struct Kafka {
     /// A snapshot of `accepted` taken when a fault ends. A node with these entries also has all
     /// earlier ones.
     required: Offsets,
+    /// Whether a poll ends with its reply, instead of committing the entries that it returned.
+    is_poll_uncommitted: bool,
     checker: KafkaChecker,
 }
 
@@ -160,7 +162,7 @@ impl Kafka {
         Ok(())
     }
 
-    /// Handles a poll that succeeded, which means that the commit of its entries did too. `body` is
+    /// Handles a poll that succeeded, together with the commit that followed it, if any. `body` is
     /// the `poll_ok`.
     fn handle_poll_ok(&mut self, poll: &Operation, body: &Json<'_>) -> Result<(), String> {
         let returned = read_entries(body).ok_or_else(|| describe_malformed_poll(body))?;
@@ -170,8 +172,10 @@ impl Kafka {
             self.checker.handle_unknown_item(&poll.node, &item);
         }
         self.checker.handle_poll_ok(poll, &requested, &returned);
-        let committed = offsets_to_commit(&returned);
-        self.checker.handle_commit_ok(poll, &committed);
+        if !self.is_poll_uncommitted {
+            let committed = offsets_to_commit(&returned);
+            self.checker.handle_commit_ok(poll, &committed);
+        }
 
         // The client's final polls go on until they have reached the target offset of every key.
         let highest = highest_offsets(&returned);
@@ -336,6 +340,10 @@ impl Load for Kafka {
         }
     }
 
+    fn disable_follow_ups(&mut self) {
+        self.is_poll_uncommitted = true;
+    }
+
     fn next_request(&mut self, operation: &Operation, body: &Json<'_>) -> Option<Operation> {
         if operation.kind != Kind::Poll {
             return None;
@@ -346,8 +354,9 @@ impl Load for Kafka {
         for (key, offset) in highest_offsets(&returned) {
             raise(positions, key, offset.saturating_add(1));
         }
+
         let offsets = offsets_to_commit(&returned);
-        if offsets.is_empty() {
+        if offsets.is_empty() || self.is_poll_uncommitted {
             return None;
         }
         self.checker.begin_commit(&offsets);
