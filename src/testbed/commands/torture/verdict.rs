@@ -180,6 +180,14 @@ mod tests {
     }
 
     #[test]
+    fn a_slow_seed_does_not_hide_another_seeds_crash() {
+        for slow in [Symptom::Incomplete, Symptom::Timeouts] {
+            let verdict = Verdict::new(slow.min(Symptom::Abort), Tally::default());
+            assert_eq!(verdict, Verdict::Broken(Tally::default()));
+        }
+    }
+
+    #[test]
     fn a_replay_that_was_delayed_or_timed_out_has_not_passed() {
         let delayed = Tally::of(&[Symptom::Delayed, Symptom::Warning]);
         assert_eq!(delayed.describe(8), "A busy machine spoilt 1 of 8 replays.");

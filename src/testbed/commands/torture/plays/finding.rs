@@ -37,16 +37,18 @@ pub struct Finding {
 }
 
 /// The most serious problem seen in a play. The variants are sorted from most to least serious.
+/// Only a story's most serious symptom is replayed, so those that a replay can excuse must come
+/// after those that it cannot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Symptom {
     /// A wrong reply that waiting longer could not fix.
     WrongReply,
+    /// A crash, or anything else that ends the story early.
+    Abort,
     /// A final read was incomplete, which more time might fix.
     Incomplete,
     /// Only timeouts and indefinite errors, which the story's latency might cause.
     Timeouts,
-    /// A crash, or anything else that ends the story early.
-    Abort,
     /// A definite error, or anything else.
     Other,
     /// Replies or values were missing, but the machine was too busy to tell why.
