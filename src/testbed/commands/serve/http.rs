@@ -21,7 +21,8 @@ pub enum Status {
     Forbidden,
     NotFound,
     MethodNotAllowed,
-    TooLarge,
+    BodyTooLarge,
+    HeadersTooLarge,
     Unavailable,
 }
 
@@ -33,7 +34,8 @@ impl Status {
             Status::Forbidden => "403 Forbidden",
             Status::NotFound => "404 Not Found",
             Status::MethodNotAllowed => "405 Method Not Allowed",
-            Status::TooLarge => "431 Request Header Fields Too Large",
+            Status::BodyTooLarge => "413 Content Too Large",
+            Status::HeadersTooLarge => "431 Request Header Fields Too Large",
             Status::Unavailable => "503 Service Unavailable",
         }
     }
@@ -49,7 +51,7 @@ impl Status {
             }
             Status::NotFound => "There is no such file in store/.",
             Status::MethodNotAllowed => "This server is read-only: use GET or HEAD.",
-            Status::TooLarge => "The request is too long.",
+            Status::BodyTooLarge | Status::HeadersTooLarge => "The request is too long.",
             Status::Unavailable => "The server is busy. Try again.",
         }
     }
@@ -83,6 +85,15 @@ pub fn respond(stream: &mut TcpStream, handler: impl Fn(&Request) -> Response) -
     }
 }
 
+/// Tells a client to try again later, without reading its request.
+///
+/// # Errors
+///
+/// If the connection fails.
+pub fn reject_as_busy(stream: &mut impl Write) -> io::Result<()> {
+    Response::error(Status::Unavailable).write(stream)
+}
+
 /// Why a request could not be read.
 #[derive(Debug)]
 enum ReadError {
@@ -111,7 +122,7 @@ fn read_past_head(stream: &mut impl Read, received: &mut Vec<u8>) -> Result<usiz
             return Ok(at + END.len());
         }
         if received.len() > MAX_HEADERS {
-            return Err(ReadError::Invalid(Status::TooLarge));
+            return Err(ReadError::Invalid(Status::HeadersTooLarge));
         }
         read_more(stream, received)?;
     }
@@ -157,7 +168,7 @@ impl Request {
         if is_post {
             let length = header(&head, "content-length").parse().unwrap_or(0);
             if length > MAX_BODY {
-                return Err(ReadError::Invalid(Status::TooLarge));
+                return Err(ReadError::Invalid(Status::BodyTooLarge));
             }
             while body.len() < length {
                 read_more(stream, &mut body)?;
@@ -260,11 +271,7 @@ impl Response {
     }
 
     /// Writes the status line and the headers, which include `Connection: close`, but not the body.
-    ///
-    /// # Errors
-    ///
-    /// If the connection fails.
-    pub fn write_head(&self, stream: &mut impl Write) -> io::Result<()> {
+    fn write_head(&self, stream: &mut impl Write) -> io::Result<()> {
         let length = match &self.body {
             Body::Text(text) => text.len() as u64,
             Body::File(_, length) => *length,

@@ -108,7 +108,7 @@ fn serve(listener: &TcpListener, site: &Site) {
     thread::scope(|scope| {
         for mut stream in http::connections(listener) {
             if running.load(Ordering::Relaxed) >= MAX_REQUESTS {
-                let _ = Response::error(Status::Unavailable).write_head(&mut stream);
+                let _ = http::reject_as_busy(&mut stream);
                 continue;
             }
             running.fetch_add(1, Ordering::Relaxed);

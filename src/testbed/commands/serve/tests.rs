@@ -93,7 +93,25 @@ fn rejects_writes_foreign_hosts_and_malformed_requests() {
         ("POST / HTTP/1.1", "localhost", "405"),
         ("GET /%zz HTTP/1.1", "localhost", "400"),
         ("hello", "localhost", "400"),
+        (
+            "POST / HTTP/1.1\r\nContent-Length: 9999999",
+            "localhost",
+            "413",
+        ),
     ] {
         send(request_line, host).assert_starts_with(&format!("HTTP/1.1 {status} "));
     }
+}
+
+#[test]
+fn a_busy_server_sends_the_body_that_it_announces() {
+    let mut response = Vec::new();
+    http::reject_as_busy(&mut response).unwrap();
+
+    let response = String::from_utf8(response).unwrap();
+    response.assert_contains_all(&[
+        "HTTP/1.1 503 ",
+        "Content-Length: 31\r\n",
+        "\r\n\r\nThe server is busy. Try again.\n",
+    ]);
 }
