@@ -148,6 +148,15 @@ fn a_forgotten_commit_fails_on_its_own_node_but_warns_on_others() {
 }
 
 #[test]
+fn a_transcript_counts_one_node_and_one_message_in_the_singular() {
+    let alone = trace("alone", "nodes 1\n0 broadcast n0 11", None);
+    alone.assert(0, "n0 is the hub and has no leaves;");
+
+    let story = "nodes 2\n0 broadcast n1 11\n50 end";
+    trace("single", story, None).assert(0, "after 1 message:");
+}
+
+#[test]
 fn a_poll_in_a_story_commits_nothing() {
     let story = "nodes 2\nexpect all\n0 send n0 11\n500 read n0\n1000 committed n0\n1500 end";
     trace("polls", story, None).assert(0, "returns no committed offset");

@@ -55,7 +55,7 @@ use crate::sim::story::{Action, Story};
 use crate::sim::world::network::NetworkConfig;
 use crate::support::failure::Failure;
 use crate::support::terminal::{self, Style};
-use crate::support::words::join;
+use crate::support::words::{join, plural};
 use crate::workloads::Operation;
 use batches::Announcement;
 use packet::Packet;
@@ -359,7 +359,7 @@ impl Tracer<'_> {
             "the nodes are still active"
         };
 
-        let messages = self.transcript.messages.len();
+        let messages = plural(self.transcript.messages.len(), "message");
         let result = if self.story.is_log() {
             self.logs()
         } else {
@@ -367,7 +367,7 @@ impl Tracer<'_> {
             let is_down = |node| self.is_down(node);
             text::describe_values(self.story, &self.accepted, is_down, has_value)
         };
-        let words = format!("{reason} after {messages} messages: {result}");
+        let words = format!("{reason} after {messages}: {result}");
         self.line(Style::Bold, &[], &words);
     }
 

@@ -20,6 +20,7 @@ pub(super) fn has_lanes(story: &Story) -> bool {
 pub(super) fn heading(story: &Story, remark: &str) -> String {
     let roles = match story.nodes {
         _ if story.is_log() => " and the leader of term 0".into(),
+        1 => " and has no leaves".into(),
         2 => ", n1 is its leaf".into(),
         3 => ", n1 and n2 are its leaves".into(),
         nodes => format!(", n1 to n{} are its leaves", nodes - 1),
