@@ -15,7 +15,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
-use std::time::Duration;
 
 use hubcast::cluster::ClusterError;
 use hubcast::config::Config;

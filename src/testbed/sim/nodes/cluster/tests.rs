@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use super::*;
 use crate::test_text::Text;
 use hubcast::json::Json;
