@@ -1,4 +1,7 @@
 //! Operations that did not succeed: which errors, on which nodes, and during which partitions.
+//!
+//! Like Maelstrom, the testbed sometimes *replaces* a client on purpose, as if it had crashed. The
+//! history lists each replacement as an unsuccessful operation, although no request was sent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,15 +22,16 @@ const MAX_REASONS: usize = 3;
 /// The maximum length of a quoted error text, in characters.
 const MAX_ERROR_TEXT: usize = 60;
 
-/// Counts the unsuccessful operations by reason, and shows an example of the most common. Returns
-/// `None` if all succeeded.
+/// Explains the unsuccessful operations with one sentence for each of the first few reasons, and
+/// shows the messages around one operation that failed for the main reason. The main reason is an
+/// unusable reply if there was one, and otherwise the most common. Returns `None` if all succeeded.
 pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     let mut groups = group_by_reason(run);
     let (main_reason, example) = groups
         .first()
         .map(|(reason, operations)| (*reason, operations[0]))?;
 
-    // The testbed routinely replaces clients, so that only matters if it is the main reason.
+    // Replacements of clients are routine, so they are only mentioned if they are the main reason.
     if main_reason != Reason::Replaced {
         groups.retain(|(reason, _)| *reason != Reason::Replaced);
     }
@@ -59,8 +63,9 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     })
 }
 
-/// The operations that did not succeed, grouped by reason. As in a verdict, unusable replies come
-/// first, because a slow machine cannot explain them. The other groups follow, largest first.
+/// The operations that did not succeed, grouped by reason. Those whose reply the client could not
+/// use come first, because that is a bug in the node however slow the machine is. The other groups
+/// follow, largest first.
 fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<'a>>)> {
     let mut groups: BTreeMap<Reason, Vec<&Operation<'_>>> = BTreeMap::new();
     let replaced: BTreeSet<&usize> = run.replaced_clients.iter().collect();
@@ -77,14 +82,18 @@ fn group_by_reason<'a>(run: &'a Recorded<'a>) -> Vec<(Reason, Vec<&'a Operation<
             // The client timed out, but only because the reply had the wrong `in_reply_to`.
             Reason::Unusable
         } else if let Some((_, Some(reply))) = run.find_exchange(operation) {
+            // A reply came in time, so it was either an error with a code or unusable.
             let code = reply.body.get("code").and_then(Json::as_int);
             code.map_or(Reason::Unusable, Reason::Error)
         } else {
+            // No reply came. The testbed may have killed, paused or ignored the node meanwhile, or
+            // the machine may have been overloaded.
             run.find_interference(operation).unwrap_or(Reason::Timeout)
         };
         groups.entry(reason).or_default().push(operation);
     }
 
+    // `finding_kind` sorts unusable replies first, and is the same for all other reasons.
     let mut groups: Vec<_> = groups.into_iter().collect();
     groups.sort_by_key(|(reason, operations)| {
         (reason.finding_kind(), std::cmp::Reverse(operations.len()))

@@ -1,4 +1,8 @@
 //! Checks the end state of a [story](crate::sim::story) that says `expect all`.
+//!
+//! A story is a script of client requests and faults. Its *writes* are broadcasts, additions to a
+//! counter, or messages sent to a `kafka` log. When it ends, a client reads from each node once
+//! more: that is the node's *final read*.
 
 use std::collections::BTreeSet;
 
@@ -42,8 +46,10 @@ impl Findings {
 }
 
 /// Checks `expect all`: every running node's final read must have every acknowledged write.
-/// `checked` is what the workload's checker found. Returns the story's problems, ranked, and its
-/// warnings.
+/// `checked` is what the workload's checker found, and this function adds to it.
+///
+/// Returns the problems in the order in which they are reported (none if the story passes), and
+/// the warnings, which do not fail the story.
 pub fn check_ending(
     story: &Story,
     run: &Recorded<'_>,
@@ -55,7 +61,8 @@ pub fn check_ending(
         delays,
     } = checked;
 
-    // The log's checker assumes that messages are unique, so its verdict is void if they are not.
+    // The `kafka` checker assumes that no message is sent twice. If the story does send one twice,
+    // discard the problems, except for the minor ones that Maelstrom would tolerate.
     let values: BTreeSet<i64> = story.values().collect();
     let has_duplicates = values.len() < story.values().count();
     if story.is_log() && has_duplicates {
@@ -71,11 +78,13 @@ pub fn check_ending(
         let text = "the story has no broadcast, send or add, so there is nothing to check";
         problems = vec![Finding::new(FindingKind::Unchecked, text)];
     } else if acknowledged == 0 {
+        // Even empty reads would pass, so report that nothing was acknowledged as the main problem.
         lead_with_no_acknowledgement(&mut problems);
     } else {
         check_final_reads(story, run, &mut problems);
     }
 
+    // Warn if a node did not list a `kafka` offset that had been committed on another node.
     warnings.extend(find_stale_commit(run));
     if 0 < acknowledged && acknowledged < writes {
         warnings.push(format!(
@@ -85,8 +94,9 @@ pub fn check_ending(
         ));
     }
 
-    // Do not repeat as a warning what the ranking already says.
+    // Sort the problems, worst first. `delays` says which of them a busy machine can have caused.
     let ranking = Ranking::new(problems, &delays);
+    // Do not repeat as a warning what the ranking already says.
     let is_ranked = |text: &String| ranking.findings.iter().any(|it| it.finding.text == *text);
     warnings.retain(|warning| !is_ranked(warning));
     (ranking, warnings)
@@ -236,9 +246,12 @@ enum Defect {
     Missing(Vec<i64>),
 }
 
-/// Describes what is missing from each running node's final read: "n4 is missing 11". Nodes with
-/// the same defect share a clause.
+/// Describes each running node's final read that failed, has a wrong sum or lacks values: "n4 is
+/// missing 11". Nodes with the same defect share a clause, and after [`MAX_CLAUSES`] clauses the
+/// remaining nodes are only counted. The result is empty if all the reads are correct.
 pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
+    // For a counter, rerun the checker to learn which sums are valid, and what the acknowledged
+    // increments add up to. Other workloads have no `sums`, and use neither result.
     let sums = replay(run, Consistency::default()).sums;
     let ranges = sums.as_ref().map_or(&[][..], |sums| &sums.ranges);
     let expected = sums.as_ref().map_or(0, |sums| sums.acknowledged);

@@ -53,8 +53,8 @@ fn timeouts<'a>(run: &'a Recorded<'a>) -> impl Iterator<Item = &'a Operation<'a>
 }
 
 /// Explains a node that stopped reading its stdin: "n0 stopped reading stdin at 0.100 s, after it
-/// sent gossip to n1; n1's reply is unread." Returns `None` if it may only be slow, or if no
-/// request to it timed out afterwards.
+/// sent gossip to n1; n1's reply is unread." Returns `None` if the node may only be slow, or if no
+/// request to the node timed out after `stop.read_until`, when the last line that it read arrived.
 fn explain_stop(exchanges: &Exchanges<'_>, stop: &StoppedReader) -> Option<Explanation> {
     let run = exchanges.run;
     if may_be_slow(run, stop) {
@@ -65,11 +65,12 @@ fn explain_stop(exchanges: &Exchanges<'_>, stop: &StoppedReader) -> Option<Expla
     })?;
 
     // A node that waits for a reply without reading its stdin is deadlocked. So the evidence is the
-    // last thing that it sent, the reply that it never read, and the request that timed out.
-    let action = find_last_action(exchanges, stop);
-    let reply = action.and_then(|call| find_unread_reply(exchanges, call));
+    // message that the node sent when it stopped reading, the reply that it never read, and the
+    // client's request that timed out. All three are indices into the run's messages.
+    let sent = find_last_action(exchanges, stop);
+    let reply = sent.and_then(|call| find_unread_reply(exchanges, call));
     let [request, _] = exchanges.of_operation(timeout);
-    let shown = [action, reply, request].into_iter().flatten().collect();
+    let shown = [sent, reply, request].into_iter().flatten().collect();
 
     let name = &run.nodes[stop.node];
     let message = |index: usize| &run.messages[index];
@@ -78,7 +79,7 @@ fn explain_stop(exchanges: &Exchanges<'_>, stop: &StoppedReader) -> Option<Expla
         title: format!("requests to {name}"),
         sentences: Timeline::rows_of(exchanges, &Focus::on(vec![timeout]), &shown),
         nodes: vec![stop.node],
-        conclusion: describe_stop(run, stop, action.map(message), reply.map(message)),
+        conclusion: describe_stop(run, stop, sent.map(message), reply.map(message)),
         failure: Some(STOPPED),
         kind: FindingKind::StoppedReading,
         is_hang: true,

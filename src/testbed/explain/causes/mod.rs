@@ -5,6 +5,11 @@
 //! and the cause of any failure. The nodes' protocol is unknown, so [`fields`] infers where their
 //! messages carry items. An explanation claims only what the run has shown.
 //!
+//! A [`Cause`] is what the report of a failed run prints. It stands for all items that failed in
+//! the same way, and has the first one's conclusion, a *timeline* of the messages that support the
+//! conclusion, and a `trace` command that prints the whole explanation. A cause is *known* if the
+//! recording shows why its items failed.
+//!
 //! | file | content |
 //! |---|---|
 //! | [`fields`] | the fields of an unknown protocol that carry items |
@@ -184,9 +189,12 @@ pub fn explain(run: &Recorded<'_>, item: Option<&str>) -> Result<Explanation, St
     explain_each(run)(item.as_deref())
 }
 
-/// Returns a function that explains any item (or an example, given `None`), analysing the run only
-/// once. Besides the workload's own items, it accepts the name of a node that stopped replying and
-/// the items of [`explain_errors`].
+/// Returns a function that explains any item, with the nodes' log lines. Its calls share one
+/// analysis of the run. It accepts, in this order of precedence:
+///
+/// - the name of a node that stopped replying;
+/// - `errors`, for all unsuccessful operations, or a name such as `op12`, for one operation;
+/// - one of the workload's own items, or `None` to have an instructive one picked.
 pub fn explain_each<'a>(
     run: &'a Recorded<'a>,
 ) -> impl Fn(Option<&str>) -> Result<Explanation, String> + 'a {
@@ -194,13 +202,13 @@ pub fn explain_each<'a>(
     let explainer = std::cell::LazyCell::new(|| explanations(run));
 
     move |item| {
-        // If a node does not reply, that is what needs explaining.
         let silence = silent.iter().find(|each| Some(each.item.as_str()) == item);
         let mut explanation = if let Some(silence) = silence {
             silence.clone()
         } else if let Some(errors) = item.and_then(|item| explain_errors(run, item)) {
             errors
         } else if item == Some(availability::ITEM) {
+            // The item is `errors`, but `explain_errors` found none.
             return Err("every operation succeeded".into());
         } else {
             let explainer = explainer.as_ref()?;
@@ -209,7 +217,7 @@ pub fn explain_each<'a>(
             explainer.explain(&item)?
         };
 
-        // A timeline already includes outages.
+        // Add the kills and pauses of nodes, unless the explanation already lists its faults.
         if !explanation.sentences.iter().any(|row| row.is_fault) {
             explanation.add_outages(run);
         }
@@ -224,17 +232,19 @@ pub fn silent_nodes(run: &Recorded<'_>) -> Vec<Explanation> {
     silences.map(|silence| silence.explanation).collect()
 }
 
-/// The causes of a failed run. Those that a slow machine cannot explain come first, then
-/// unresponsive nodes, then the most frequent item failures. A truncated recording has no causes.
+/// Finds up to [`MAX_CAUSES`] causes of a failed run, or none if the recording is truncated. First
+/// come failures that prove a bug, because correct nodes would not show them even on a slow
+/// machine. Then come unresponsive nodes, and then the most frequent failures of items.
 ///
-/// `items` are the ones that the checker flagged, if its verdict is available. `command` is the
-/// trace command, minus the item.
+/// `items` are the ones that the checker flagged; the list may be empty if they are not at hand.
+/// `command` is the `trace` command line, to which each cause appends its item.
 pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause> {
     if run.is_truncated {
         return Vec::new();
     }
 
-    // Start with the nodes whose replies did not reach their clients.
+    // Start with the *silences*: nodes whose replies did not reach their clients. A silence is
+    // total if it could account for every later failure, as when a node stops replying for good.
     let silences = unanswered::find_silences(run);
     let has_total_silence = silences.iter().any(|silence| silence.is_total);
     let silences = silences.into_iter().map(|silence| silence.explanation);
@@ -248,7 +258,7 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
         found.extend(explainer.find_causes(items, command));
     }
 
-    // Keep an unknown cause only if there is no known one: it still shows what the nodes saw.
+    // An unknown cause only shows what the nodes saw, so drop those if there is a known cause.
     if found.iter().any(Cause::is_known) {
         found.retain(Cause::is_known);
     }
@@ -320,11 +330,12 @@ pub fn unanalysed_flood(counts: &Counts, command: &str) -> Option<Cause> {
     Some(Cause::new(explanation, command))
 }
 
-/// Makes one cause of each group of explanations with the same failure. Causes that a slow machine
-/// cannot explain come first. Apart from that, known ones come first, sorted by frequency.
+/// Makes one cause of each group of explanations with the same failure. Causes that prove a bug,
+/// however slow the machine was, come first. Among equals, known causes precede unknown ones, and
+/// frequent causes precede rare ones. Only the first cause keeps its timeline.
 ///
 /// `describe_others` is given a group's items, and describes all but the first: ", and 2 more like
-/// it". `command` is the trace command, minus the item.
+/// it". `command` is the `trace` command line, to which each cause appends its item.
 fn group_by_failure(
     explanations: impl Iterator<Item = Explanation>,
     command: &str,

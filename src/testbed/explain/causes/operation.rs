@@ -35,33 +35,35 @@ pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
     Some(format!("{PREFIX}{number}"))
 }
 
-/// Shows an operation alongside the latest successful ones on its key: one of the same type on the
-/// same node, one of that type on another node, and one of a different type. Returns `None` if
-/// there is no such item.
+/// Shows the messages around the operation that `item` names, or returns `None` if there is no such
+/// operation. The checker does not say what the operation conflicts with, so the latest successful
+/// operations on its key are shown too: one of a different type, one of the same type on another
+/// node, and one of the same type on the same node.
 pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     let number: usize = item.strip_prefix(PREFIX)?.parse().ok()?;
-    let last = run.operations.get(number.checked_sub(1)?)?;
-    let key = last.request.get("key");
+    let trigger = run.operations.get(number.checked_sub(1)?)?;
+    let key = trigger.request.get("key");
     let earlier = || {
         run.operations
             .iter()
             .filter(|it| it.outcome == Completion::Ok)
-            .filter(|it| it.ended < last.ended && it.request.get("key") == key)
+            .filter(|it| it.ended < trigger.ended && it.request.get("key") == key)
     };
 
     let operations = [
-        earlier().rfind(|it| it.kind != last.kind),
-        earlier().rfind(|it| it.kind == last.kind && it.node != last.node),
-        earlier().rfind(|it| it.kind == last.kind && it.node == last.node),
-        Some(last),
+        earlier().rfind(|it| it.kind != trigger.kind),
+        earlier().rfind(|it| it.kind == trigger.kind && it.node != trigger.node),
+        earlier().rfind(|it| it.kind == trigger.kind && it.node == trigger.node),
+        Some(trigger),
     ];
+    // The focus selects the messages to show: those around these operations and about this key.
     let mut focus = Focus::on(operations.into_iter().flatten().collect());
     focus.keys.extend(key.map(unquoted));
     Some(Explanation {
         item: item.into(),
-        title: format!("operation {number} ({})", last.kind),
+        title: format!("operation {number} ({})", trigger.kind),
         failure: Some("broke a rule"),
-        conclusion: format!("{}.", outcome(run, last)),
+        conclusion: format!("{}.", outcome(run, trigger)),
         ..Explanation::around(&Exchanges::new(run), &focus)
     })
 }

@@ -21,17 +21,23 @@ pub fn replay(run: &Recorded<'_>, consistency: Consistency) -> Verdict {
     replay_until(run, consistency, None)
 }
 
-/// Like [`replay`], but ignores everything after `limit`.
+/// Feeds the recorded operations to a new checker, and returns its verdict, which is empty if the
+/// run has no workload. If there is a `limit`, everything after that point in the run is ignored.
+/// Transactions are checked against `consistency`.
 pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<Mark>) -> Verdict {
     let Some(workload) = run.workload() else {
         return Verdict::default();
     };
-    // A load is the workload's source of requests, together with its checker.
+    // A load is the workload's source of requests, together with its checker. The requests come
+    // from the recording here, so any distribution of keys will do.
     let keys = KeyDistribution::default();
     let mut load = workloads::create(workload, consistency, keys, run.nodes.len());
+    // In a scripted run (a story), every operation is a single request. In other runs, a `kafka`
+    // poll can be followed by a commit.
     if run.is_story {
         load.disable_follow_ups();
     }
+    // For each client, the index of the read that it made after all other requests had ended.
     let final_reads = find_final_reads(run, load.as_ref());
 
     // Operations overlap, and the checker must see them begin and end in the original order.

@@ -1,4 +1,7 @@
 //! Renders an explanation as text, along with the nodes' log lines.
+//!
+//! An [`Explanation`] says what happened to one thing, such as a broadcast value. It has a timed
+//! *sentence* for each event, a *conclusion*, and *facts*, which are further notes such as totals.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -130,7 +133,8 @@ impl Explanation {
         lanes.into_iter().collect()
     }
 
-    /// Adds the kills, pauses and restarts within the explanation's time span.
+    /// Adds a sentence for each time that nodes were killed, restarted, paused or resumed between
+    /// the explanation's first and last events.
     pub(super) fn add_outages(&mut self, run: &Recorded<'_>) {
         let times = self.sentences.iter().map(|sentence| sentence.at);
         let Some((first, last)) = times.clone().min().zip(times.max()) else {
@@ -235,12 +239,16 @@ impl Recorded<'_> {
         }
     }
 
-    /// Describes any interference by the testbed or the host, one paragraph each, to precede this
-    /// `explanation`.
+    /// Writes the notes that precede `explanation`, one paragraph each, on what may have affected
+    /// the run apart from the nodes: the testbed ignoring a node's output, an overloaded machine,
+    /// clients that the testbed replaced as if they had crashed, and an incomplete recording.
     pub fn describe_interference(&self, explanation: &Explanation) -> String {
+        // `self.unread` lists the periods in which the testbed ignored a node's output.
         let describe = |unread| self.describe_unread(unread);
         let mut notes: Vec<String> = self.unread.iter().map(describe).collect();
 
+        // In a stall, a node or the testbed waited for a CPU, and `time` is how long it waited.
+        // Stalls are only mentioned if slowness could have caused what is being explained.
         if let Some(longest) = self.stalls.iter().max_by_key(|stall| stall.time)
             && self.may_stalls_matter(explanation)
         {

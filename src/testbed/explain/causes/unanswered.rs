@@ -1,11 +1,16 @@
 //! Explains requests that got no reply. They are reported before any broken rule because they have
 //! knock-on effects: a node that hangs also stops forwarding values.
 //!
-//! The testbed's own actions come first. Once it stops reading a node, that node and any nodes
-//! waiting on it appear silent, so nothing else is reported. A request that timed out during a
-//! kill, a pause or a long stall of the machine is not held against the node either.
+//! The result for one node is a [`Silence`]: a sentence on what is wrong with its replies, and a
+//! *timeline* of a few messages as evidence. A silence is *total* if it could account for every
+//! later failure in the run.
 //!
-//! What happened to the nodes' [`input`] replaces all that, since it is why the replies were late.
+//! A timeout is *excused* if the testbed had killed, paused or stopped reading the node, or if the
+//! machine was overloaded for long enough. Any other timeout is *unexcused*. Once the testbed stops
+//! reading a node, that node and any nodes waiting on it appear silent, so only that is reported.
+//!
+//! If a node stopped reading its stdin or was flooded, that is why the replies were late, and the
+//! explanation from [`input`] is reported instead.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -279,7 +284,8 @@ impl<'a> Recorded<'a> {
 }
 
 impl<'a> Requests<'a> {
-    /// Collects the clients' requests to `node`, and what became of each.
+    /// Collects the clients' requests to `node`, and for each one its reply or whether it timed
+    /// out. `exchanges` is a cache that all nodes share, and is filled when a timeline is needed.
     fn new(run: &'a Recorded<'a>, exchanges: &'a OnceCell<Exchanges<'a>>, node: usize) -> Self {
         let mut all = Vec::new();
         for operation in run.operations.iter().filter(|it| it.node == Some(node)) {
@@ -289,12 +295,13 @@ impl<'a> Requests<'a> {
             let has_given_up = operation.outcome != Completion::Ok && operation.ended.is_some();
             // A node cannot reply to a request that was dropped on its way.
             let is_unanswered = has_given_up && reply.is_none() && message.dropped.is_none();
+            let is_excused = || run.find_interference(operation).is_some();
             all.push(Request {
                 message,
                 operation,
                 reply,
                 is_unanswered,
-                is_unexcused: is_unanswered && run.find_interference(operation).is_none(),
+                is_unexcused: is_unanswered && !is_excused(),
             });
         }
 
@@ -329,8 +336,9 @@ impl<'a> Requests<'a> {
             .or_else(|| self.find_gaps())
     }
 
-    /// Builds a [total](Silence::is_total) silence that began with the first unexcused timeout. Its
-    /// evidence is a timeline that shows `requests` with their replies, and the `others`.
+    /// Builds the node's [`Silence`] from the sentence `conclusion` and a timeline, which shows the
+    /// clients' `requests` with their replies, and the extra messages in `others`. The silence is
+    /// total, and begins with the first unexcused timeout; a caller may override either.
     fn report(
         &self,
         symptom: Symptom,
@@ -338,6 +346,8 @@ impl<'a> Requests<'a> {
         requests: &[&Request<'a>],
         others: impl IntoIterator<Item = &'a Message<'a>>,
     ) -> Silence {
+        // The focus says what the timeline must show. It names messages by their index in the run's
+        // messages, which are sorted by when they were sent.
         let messages = &self.run.messages;
         let index_of =
             |message: &Message<'_>| messages.partition_point(|each| each.sent < message.sent);
@@ -364,12 +374,14 @@ impl<'a> Requests<'a> {
     }
 
     /// Explains why the testbed stopped reading the node's output: like Maelstrom, it does so after
-    /// a malformed line, or a reply to a client that has given up.
+    /// a malformed line, or a *late reply* to a client that has given up. `unread` is the period in
+    /// which the output was ignored, and its start is added to the timeline.
     fn explain_unread(&self, unread: &Unread) -> Silence {
         let (name, at) = (self.name, unread.start.time);
         let (late_request, late_reply) = self.run.find_late_reply(unread).unzip();
 
-        // If ids were wrong before, the reply that looked late may just have had a wrong id too.
+        // If the node has sent replies with a wrong `in_reply_to`, this reply may only look late
+        // because its id is wrong too. In that case, report the wrong ids.
         let wrong_ids = late_reply.and_then(|_| self.find_wrong_id());
         let mut silence = if let Some(mut silence) = wrong_ids {
             silence.is_total = true;
@@ -414,7 +426,7 @@ impl<'a> Requests<'a> {
             })
         };
 
-        // No stall makes an id wrong, so this looks at the requests that were held up, too.
+        // Excused timeouts are examined too, because a wrong id is a bug even on a slow machine.
         let unanswered = self.all.iter().filter(|each| each.is_unanswered);
         unanswered
             .filter_map(|request| {
@@ -448,7 +460,8 @@ impl<'a> Requests<'a> {
             "{name} replied to {client}'s {kind} with {found}, but the request had msg_id {expected}."
         );
 
-        // The node may have mixed up the request with a message of its own.
+        // The wrong id may be the `msg_id` of a message that the node itself sent while it handled
+        // the request. If so, point out that message.
         if let Some(found) = id(reply, "in_reply_to")
             && let Some(own) = self
                 .sent_after(request.sent)
@@ -470,8 +483,9 @@ impl<'a> Requests<'a> {
         })
     }
 
-    /// Detects replies that only appeared once the node's stdin was closed. The node may have been
-    /// slow, have held them back, or have left them in its output buffer until it exited.
+    /// Detects replies that only appeared once the testbed closed the node's stdin at the end of
+    /// the run. The sentence depends on whether the node was slow, held the replies back while it
+    /// sent other messages, or may have left them in its output buffer until it exited.
     fn find_unflushed(&self) -> Option<Silence> {
         let closed = self.run.input_ended?;
         let late_replies: BTreeSet<_> = self
@@ -484,7 +498,8 @@ impl<'a> Requests<'a> {
             .collect();
         let first = *late.first()?;
 
-        // Any output long after the request would have flushed the buffer, so it rules that out.
+        // If other output appeared long after the request, a buffered reply would have appeared
+        // with it. The output buffer is then not the reason.
         let asked = first.message.sent;
         let was_writing = self
             .sent_after(asked)
@@ -503,7 +518,8 @@ impl<'a> Requests<'a> {
             let advice = cpu::advise_flushing("flush each line", cpu::is_measurable());
             format!("{symptom}: {advice}.")
         };
-        Some(self.report(Symptom::Unflushed, text, &[first], None))
+        let no_other_messages = None;
+        Some(self.report(Symptom::Unflushed, text, &[first], no_other_messages))
     }
 
     /// Detects a node that stopped replying for good: "n0 last answered a request in time at 0.100
@@ -516,7 +532,8 @@ impl<'a> Requests<'a> {
             .max_by_key(|each| each.operation.ended);
         let last_reply = last_answered.and_then(|request| request.reply);
 
-        // The claim only holds if every later request timed out, and none has an excuse.
+        // The node has only stopped if several requests came after its last reply, and each of them
+        // ended in an unexcused timeout.
         let later: Vec<&Request<'a>> = self
             .all
             .iter()
@@ -543,6 +560,8 @@ impl<'a> Requests<'a> {
         let period = since.time..=first.message.sent.time;
         text += &self.run.describe_error(self.node, period);
 
+        // The timeline shows the last answered request and the first unanswered one. It also shows
+        // the node's last message from or to a peer or service before the unanswered request.
         let requests: Vec<&Request<'a>> = last_answered.into_iter().chain([first]).collect();
         others.extend(self.last_contact(first));
         Some(self.report(Symptom::Stopped, text, &requests, others))
@@ -558,11 +577,13 @@ impl<'a> Requests<'a> {
         })
     }
 
-    /// Says what the node sent after `since`. If it fell silent, also returns its last message and
-    /// the next one that it received.
+    /// Returns a sentence on whether the node kept sending messages after `since`, when it stopped
+    /// replying to clients. If it stopped sending too, also returns two messages for the timeline:
+    /// the last that it sent, and the next that it received from a peer or service.
     fn describe_activity(&self, since: Mark) -> (String, Vec<&'a Message<'a>>) {
-        let Some(last) = self.sent_after(Mark::default()).last() else {
-            return Default::default();
+        let start_of_run = Mark::default();
+        let Some(last) = self.sent_after(start_of_run).last() else {
+            return (String::new(), Vec::new());
         };
 
         let has_kept_sending = last.sent.time > since.time + LONG_DELAY;

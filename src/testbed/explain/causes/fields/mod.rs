@@ -198,9 +198,13 @@ enum ItemEvent {
 }
 
 impl<'a> Search<'a> {
-    /// Scans the run's messages, and lists what happened to the items. No field is a candidate yet.
+    /// Prepares a search: collects every field that occurs in the run's messages, and lists in time
+    /// order the events that the rules replay. These are a client giving an item to a node, a
+    /// message with items being sent or arriving, and a read beginning. No rule is applied yet.
     fn new(run: &'a Recorded<'a>, items: &'a [Item], reads: &'a [Read]) -> Search<'a> {
         let numbers = || items.iter().map(|item| item.number);
+        // The fields form a tree, in which the root's children are the message types.
+        let root = Field::default();
         let mut search = Search {
             run,
             items,
@@ -208,7 +212,7 @@ impl<'a> Search<'a> {
             by_number: numbers().zip(0..).collect(),
             below_items: numbers().min().unwrap_or(0).saturating_sub(1),
             above_items: numbers().max().unwrap_or(0).saturating_add(1),
-            fields: vec![Field::default()],
+            fields: vec![root],
             found: Vec::with_capacity(run.messages.len()),
             events: Vec::new(),
         };
@@ -291,8 +295,11 @@ impl<'a> Search<'a> {
         index
     }
 
-    /// The messages that carry items in the remaining candidates. There are none if the candidates
-    /// leave too much of the final reads unexplained.
+    /// Ends the search, and returns the messages that carry each item in a *candidate*: a field
+    /// that has passed all the rules.
+    ///
+    /// An item is *unexplained* if a node's final read has it, although neither a client nor a
+    /// candidate delivered it to that node. If too many are, the result lists no messages.
     fn carriers(mut self) -> Carriers {
         let mut has_arrived = vec![vec![false; self.items.len()]; self.run.nodes.len()];
         for (_, node, item) in self.deliveries() {
@@ -311,11 +318,12 @@ impl<'a> Search<'a> {
             }
         }
 
-        let fields = self.fields.iter().filter(|field| field.is_candidate);
+        let candidates = self.fields.iter().filter(|field| field.is_candidate);
+        let message_type = |field: &Field| self.fields[field.kind].name.clone();
         Carriers {
             by_item: self.find_messages(|field| field.is_candidate),
             mentions: self.find_messages(|field| field.is_candidate || field.is_mention),
-            kinds: fields.map(|it| self.fields[it.kind].name.clone()).collect(),
+            kinds: candidates.map(message_type).collect(),
             unexplained,
         }
     }

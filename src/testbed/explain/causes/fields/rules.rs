@@ -1,5 +1,9 @@
 //! Narrows a run's fields down to those that carry items, by [the four rules](super). A field that
 //! has passed the rules so far is a *candidate*.
+//!
+//! An *item* is a number that a client sent, such as a broadcast value. A *field* is a JSON path in
+//! one message type, such as `gossip.values[]`. Fields, items, nodes and messages are all
+//! identified by their indices.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -155,11 +159,13 @@ impl Search<'_> {
         }
     }
 
-    /// For each field, the fraction of its numbers that the sender could not have known if only the
-    /// candidates carry items. For example, n1 may send `"seq":5` before anyone has sent it item 5.
+    /// For each field, the fraction of its numbers that are items which the sender had not yet
+    /// received, from a client or in a candidate field. For example, if n1 sends `"seq":5` before
+    /// it has received item 5, then that 5 cannot be the item, and counts against `seq`.
     fn find_impossible(&self) -> Vec<f64> {
         let mut impossible = vec![0; self.fields.len()];
-        // Replay the run, tracking whether each party knows each item.
+        // Replay the run, tracking whether each party knows each item. The parties are the nodes,
+        // the key-value services, and one more that stands for all clients.
         let parties = self.run.nodes.len() + services::NAMES.len() + 1;
         let mut knows = vec![vec![false; self.items.len()]; parties];
 
@@ -174,6 +180,7 @@ impl Search<'_> {
                 }
                 ItemEvent::Sent { message } => {
                     let sender = self.party_index(self.run.messages[message].src);
+                    // A range holds consecutive items, which each occur `times` times in one field.
                     for range in &self.found[message] {
                         let is_known = &knows[sender][range.items()];
                         let unknown = is_known.iter().filter(|is_known| !**is_known).count();
@@ -218,9 +225,12 @@ impl Search<'_> {
         }
     }
 
-    /// Rule 3: removes the fields whose new items do not show up in the receiver's next read. A
-    /// faulty node misses items whichever field brings them, so each field is compared with the
-    /// best one rather than with perfection.
+    /// Rule 3: removes the fields whose new items do not show up in the receiver's next read. A new
+    /// item that shows up is a *hit* for the field, and one that does not is a *miss*.
+    ///
+    /// A faulty node loses items whichever field brings them, so even the right field may have
+    /// misses. A field is therefore removed if its hit rate is below half of the best field's. If
+    /// the best rate is poor too, the reads prove nothing, and all fields stay.
     pub(super) fn remove_ineffective(&mut self) {
         let candidates = self.candidates();
         if candidates.len() < 2 || self.reads.is_empty() {
@@ -243,8 +253,8 @@ impl Search<'_> {
             let effect = effects[field];
             let trials = effect.hits + effect.misses;
             let is_ineffective = if trials == 0 {
-                // If another field certainly carries items, assume that a field without evidence
-                // does not, unless none of its messages ever arrived.
+                // No read tested this field. Remove it if another field certainly carries items,
+                // but only if it had a chance: at least one of its messages must have arrived.
                 has_certain_field && self.fields[field].has_arrived
             } else {
                 let is_conclusive = trials >= MIN_TRIALS || effect.hits == 0;
@@ -254,10 +264,12 @@ impl Search<'_> {
         }
     }
 
-    /// Replays the run to find each field's [`Effect`]. A field that really carries items makes
-    /// them show up in the receiver's next read.
+    /// Replays the run to count each field's hits and misses. If a field brings a node an item that
+    /// is new to the node, and the node's next read returns the item, that is a hit. If the read
+    /// lacks the item, that is a miss. A field that really carries items has mostly hits.
     fn count_effects(&self) -> Vec<Effect> {
         let mut effects = vec![Effect::default(); self.fields.len()];
+        // A node's inbox tracks the items that it knows, and which are `new` since its last read.
         let new_inbox = |_| Inbox::new(self.items.len());
         let mut inboxes: Vec<Inbox> = (0..self.run.nodes.len()).map(new_inbox).collect();
 
@@ -276,7 +288,8 @@ impl Search<'_> {
                     let read = &self.reads[read];
                     let new_items = std::mem::take(&mut inboxes[read.node].new);
                     for (item, Delivery { fields, .. }) in new_items {
-                        // If several fields carried the item, none gets the credit.
+                        // If several fields of one message held the item, the read cannot show
+                        // which of them the node used, so each of them counts a miss.
                         let is_returned = read.shown.contains(self.items[item].number);
                         if is_returned && let [only] = fields[..] {
                             effects[only].hits += 1;

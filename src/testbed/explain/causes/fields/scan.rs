@@ -202,14 +202,16 @@ impl Search<'_> {
         }
     }
 
-    /// Scans a string that holds a number, JSON, a list such as `1,2,3`, or a few words.
+    /// Finds the numbers in `text`, a string in `field` that may hold one number, JSON, a list such
+    /// as `1,2,3`, or a few words. Adds them to `out` as (field, number) pairs. Each pair's field
+    /// is nested in `field` under a segment from the table above, and is created on first use.
     fn scan_string(&mut self, text: &str, field: usize, out: &mut Numbers) {
         if let Ok(number) = text.parse() {
             let quoted_number = self.ensure_child(field, "\"\"");
             out.push((quoted_number, number));
             return;
         }
-        // The 1 in `n1` is not an item.
+        // The 1 in `n1` is part of a name, not a value that a client sent.
         if self.is_node_name(text) {
             return;
         }

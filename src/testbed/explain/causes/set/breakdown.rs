@@ -33,10 +33,15 @@ pub struct MessageBreakdown {
 }
 
 impl MessageBreakdown {
-    /// Breaks down a `broadcast` or `g-set` run. `None` unless its values are recognised in
-    /// messages.
+    /// Counts the messages between the servers of a `broadcast` or `g-set` run by purpose. A
+    /// message with values is useful, dropped or redundant. A message without values is a reply, or
+    /// else is counted by its type.
+    ///
+    /// The testbed has to infer which messages carry values. Returns `None` if it finds no such
+    /// message, or if a node returned a value that none of them delivered (an *unexplained* value).
     pub fn new(run: &Recorded<'_>) -> Option<MessageBreakdown> {
         let values = Values::new(run);
+        // The indices of the messages that carry at least one value.
         let carriers: BTreeSet<usize> = values.carriers.by_item.messages().collect();
         if carriers.is_empty() || values.carriers.unexplained > 0 {
             return None;
@@ -51,6 +56,7 @@ impl MessageBreakdown {
 
         let mut breakdown = MessageBreakdown {
             values: values.items.len(),
+            // The redundant messages per value that are due to cycles in the topology.
             flooding_waste: count_flooding_waste(&values),
             ..MessageBreakdown::default()
         };
@@ -65,7 +71,7 @@ impl MessageBreakdown {
             } else if message.body.get("in_reply_to").is_some() || message.kind().ends_with("_ok") {
                 breakdown.replies += 1;
             } else {
-                // The star's acks are deltas without values.
+                // Hubcast's own node sends an acknowledgement as a `delta` message without values.
                 let is_ack = message.kind() == "delta" && message.body.get("ack").is_some();
                 let kind = if is_ack { "ack" } else { message.kind() };
                 *breakdown.others.entry(kind.into()).or_default() += 1;

@@ -1,8 +1,13 @@
 //! Finds where a lost value stopped spreading.
 //!
-//! Every sentence is a fact from the recording. Before claiming that a value was never sent, we
-//! search all messages for it, including those that only
-//! [mention](crate::explain::causes::fields::Carriers::mentions) it.
+//! The methods here are about one value. Its *origin* is the node that a client sent it to, and it
+//! is *missing* from each node whose last read lacks it. Its `carriers` are the messages that hold
+//! it in a field which the nodes take values from. Its `mentions` also include messages that hold
+//! it in a field which the nodes may ignore, such as a digest.
+//!
+//! Every sentence is a fact from the recording, so we search all the mentions before claiming that
+//! a value was never sent. Each sentence comes with a *failure*: a short phrase, such as "not
+//! passed on", by which the report groups lost values.
 
 use std::collections::BTreeSet;
 
@@ -57,20 +62,22 @@ impl<'a> Spread<'a> {
 
         // A node may have the value, but return it in another form, such as "6" for 6.
         for node in missing {
-            if let Some(element) = &self.last_reads[node].other {
+            if let Some(non_integer) = &self.last_reads[node].other {
                 let name = self.name(*node);
-                let text = format!("{name} returned {element}, but clients sent integers.");
+                let text = format!("{name} returned {non_integer}, but clients sent integers.");
                 return fail("shown in another form", text);
             }
         }
 
-        // The origin needs no message to have the value, so the network is not to blame.
+        // The origin got the value straight from the client. If the origin lacks it without having
+        // been killed, then the origin itself lost it.
         let origin_kill = self.run.next_kill(self.origin, self.operation.begun);
         if missing.contains(&self.origin) && origin_kill.is_none() {
             return self.explain_received(self.origin).explanation;
         }
 
-        // An ignored node's output is missing from the recording.
+        // If the testbed stopped reading the output of a node that had the value, that node may
+        // have tried to forward the value, and the recording would not show it.
         if let Some(unread) = self.find_ignored_holder() {
             let name = self.name(unread.node);
             let at = seconds(unread.start.time);
@@ -86,9 +93,11 @@ impl<'a> Spread<'a> {
             return fail("no messages between nodes", text);
         }
 
-        // If values travel in an encoding that we cannot read, "never sent" could be false.
+        // If values travel in an encoding that we cannot read, "never sent" could be false. So
+        // only quote the next message that the origin sent.
         if !self.values.are_recognised() {
-            let next = self.describe_next(self.origin, None, self.operation.begun);
+            let to_any_node = None;
+            let next = self.describe_next(self.origin, to_any_node, self.operation.begun);
             let text = format!(
                 "it is missing from {names}. Its path is unknown, because the testbed cannot \
                  find the values in these nodes' messages.{next}"
@@ -100,6 +109,7 @@ impl<'a> Spread<'a> {
             return fail("killed with all nodes that had it", text);
         }
 
+        // Follow the messages towards each node that lacks the value, and report the clearest case.
         self.explain_best_lead(&names)
     }
 
@@ -176,7 +186,8 @@ impl<'a> Spread<'a> {
             .min_by_key(|(at, _)| *at)
     }
 
-    /// Traces how far the value got towards one node that is missing it.
+    /// Explains why one `node` is missing the value. The resulting [`Lead`] also says how far the
+    /// value got towards that node and when, so that the caller can choose among several nodes.
     fn follow_to(&self, node: usize) -> Lead {
         let received = self.last_receipt(node, &self.carriers);
         let killed = received.and_then(|at| self.run.next_kill(node, at));
@@ -184,12 +195,14 @@ impl<'a> Spread<'a> {
             return self.explain_received(node);
         }
 
-        // A kill wipes the node's memory, so after one, only later attempts to send it count.
+        // Collect the attempts to send the value to the node. A kill wipes the node's memory, so
+        // the attempts count from the kill if there was one, and otherwise from the run's start.
         let since = killed.unwrap_or_default();
         let attempts: Vec<&Message<'_>> = self
             .messages_to(node, &self.mentions)
             .filter(|each| each.sent >= since)
             .collect();
+        // The explanation points to the sender of the last attempt, or else to the node itself.
         let last_link = attempts.last().and_then(|last| last.link());
         let last_sender = last_link.map_or(node, |(src, _)| src);
         let lead = |progress, at: Mark, failure, text| Lead {
@@ -198,7 +211,8 @@ impl<'a> Spread<'a> {
             explanation: conclude(Some(failure), text, &[last_sender]),
         };
 
-        // An attempt arrived, but in a field that the node may ignore.
+        // An attempt arrived, but had the value in a field that the node may ignore. For
+        // comparison, also say how many of the values that the node received it did return.
         if let Some((at, message)) = self.find_mention(node, since) {
             let (failure, mut text) = self.describe_delivery(node, at, Some(message));
             text += &self.values.describe_returned(node, Receipt::Mentioned);
@@ -275,8 +289,10 @@ impl<'a> Spread<'a> {
             }
         };
 
-        // If the node certainly had the value, a later message may have overwritten it.
-        let had_value = last_with.is_some() || message.is_none();
+        // The node certainly had the value if it returned it once, or got it from a client. A later
+        // message with values may then have replaced the node's set, so quote the newest one.
+        let is_from_client = message.is_none();
+        let had_value = last_with.is_some() || is_from_client;
         let traffic = &self.values.value_traffic;
         if had_value
             && let Some(read) = first_without
@@ -314,6 +330,9 @@ impl<'a> Spread<'a> {
 
     /// Explains the case where the value was never sent to this node: "n1 received it at 0.320 s in
     /// {"value":6}, but never sent it to any node."
+    ///
+    /// The sentence is about the first *peer* to get the value and keep it, where a peer is a node
+    /// that sends other values to `node`. Without such a peer, it says where the value did arrive.
     fn explain_never_sent(&self, node: usize) -> Lead {
         let Some((peer, arrival)) = self.find_first_peer_with_value(node) else {
             let (holders, name) = (self.run.names(self.arrivals.keys()), self.name(node));
@@ -325,13 +344,15 @@ impl<'a> Spread<'a> {
             };
         };
 
-        // A peer that sent the value to nobody did not skip this node in particular.
+        // If the peer forwarded the value to others, say that it skipped `node`. Otherwise, say
+        // that it never sent the value to any node.
         let is_from_peer = |each: &Message<'_>| each.src == Party::Node(peer);
         let was_forwarded = self.messages(&self.mentions).any(is_from_peer);
         let skipped = was_forwarded.then_some(node);
         let to = skipped.map_or("any node", |node| self.name(node));
 
-        // The payload may matter, for example if it has a hop count.
+        // Quote the message that brought the value to the peer, since something in it, such as a
+        // hop count, may be why the peer stopped. Then quote what the peer sent next.
         let body = arrival.message.map_or(String::new(), |index| {
             format!(" in {}", payload(&self.run.messages[index]))
         });
@@ -420,6 +441,8 @@ impl<'a> Spread<'a> {
         let Some(cause) = self.find_drop(last) else {
             return format!("{senders} sent it to {name} at {at}; it was in flight at the end.");
         };
+        // For example, the subject is "a partition", its verb in the past tense is "dropped", and
+        // `fault_ended` is "the partition healed".
         let DropCause { subject, past, .. } = &cause;
         let even_after = match &cause.end {
             Some((at, fault_ended)) => format!(", even after {fault_ended} at {}", seconds(*at)),
@@ -438,7 +461,8 @@ impl<'a> Spread<'a> {
             );
         }
 
-        // Either the nodes never retry, or they do and this sender did something else instead.
+        // `count_never_retried` counts the run's dropped messages if the nodes retried none of
+        // them. It returns `None` if the nodes do retry; then quote what this sender sent instead.
         let context = match (self.values.count_never_retried(), last.link()) {
             (Some(count @ 2..), _) => format!(" None of the {count} dropped messages was retried."),
             (None, Some((src, dest))) => self.describe_next(src, Some(dest), last.sent),

@@ -41,13 +41,15 @@ pub enum End {
     Dropped,
 }
 
-/// Finds the messages that carry the first `count` values of a `broadcast` or `g-set` run.
+/// Finds the messages that carry the first `count` values of a `broadcast` or `g-set` run, and
+/// the times at which each node first got those values. A *flight* is one such message's trip.
 ///
 /// # Errors
 ///
-/// If the run has no values, or none were recognised in its messages.
+/// If the run has no values, or the testbed cannot find them in the nodes' messages.
 pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String> {
     let values = Values::new(run);
+    // An item is a value's index. Keep the `count` values that clients sent first.
     let mut items: Vec<usize> = (0..values.items.len()).collect();
     items.sort_by_key(|item| values.operations[*item].begun);
     items.truncate(count);

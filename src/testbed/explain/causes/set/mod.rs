@@ -1,5 +1,10 @@
 //! Explains `broadcast` and `g-set` values: how each spread from node to node, and where a lost one
 //! stopped.
+//!
+//! An [`Item`] is one value, with when and to which nodes clients *gave* it. Its *origin* is the
+//! first of those nodes. The nodes' protocol is unknown, so the testbed infers which messages hold
+//! the value. These are its *carriers*. Its *mentions* also include messages that hold it in a
+//! field which the receiver may ignore, such as a digest.
 
 pub mod breakdown;
 mod cause;
@@ -80,7 +85,9 @@ struct Arrival {
 }
 
 impl<'a> Values<'a> {
-    /// Finds a run's values and the messages that carry them.
+    /// Collects the values that clients sent and the reads that succeeded, and infers from them
+    /// which messages carry each value. Also indexes the messages by sender and receiver: all of
+    /// them in `traffic`, and those of the types that carry values in `value_traffic`.
     pub fn new(run: &'a Recorded<'a>) -> Values<'a> {
         let mut by_number: BTreeMap<i64, (Item, &Operation<'_>)> = BTreeMap::new();
         let mut reads = Vec::new();
@@ -95,12 +102,14 @@ impl<'a> Values<'a> {
                 let (item, _) = by_number.entry(number).or_insert((new, operation));
                 item.given.push((operation.begun, node));
             } else if let (Some(shown), Some(ended)) = (operation.shown.clone(), operation.ended) {
+                // Only a successful read has `shown`, the integers that it returned.
+                let non_integer = operation.answer.get("other").map(Json::to_string);
                 reads.push(Read {
                     node,
                     begun: operation.begun,
                     ended,
                     shown,
-                    other: operation.answer.get("other").map(Json::to_string),
+                    other: non_integer,
                 });
             }
         }
@@ -145,7 +154,8 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// Works out how the value `self.items[index]` spread.
+    /// Works out how the value `self.items[index]` spread: which messages carried it, when it first
+    /// arrived at each node, and which nodes are `missing` it in their last read.
     fn spread(&'a self, index: usize) -> Spread<'a> {
         let item = &self.items[index];
         let operation = self.operations[index];

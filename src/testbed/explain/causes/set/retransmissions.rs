@@ -1,11 +1,12 @@
 //! Counts the messages that stalls can have caused, in any node's protocol.
 //!
-//! A stall delays a message or its ack, and the sender's timer fires. So only a *retransmission*
-//! can be put down to it: a message that says nothing new on its link, soon after a stall that
-//! began before it. The reply to it counts too.
+//! A *stall* is a period in which a node or the testbed was waiting for a CPU. It delays a message
+//! or its ack, so the sender's timer fires. The sender then sends a *retransmission*, or copy: a
+//! message that says nothing new on its link. Only copies sent soon after a stall began are
+//! counted, along with their replies.
 //!
-//! Without the stall, the sender would only have stopped sooner. So it is not to blame for copies
-//! that were sent before any ack could have arrived, or long before the last copy.
+//! Without the stall, the sender would have sent the same first copies, and only stopped sooner. So
+//! a copy is not counted if it was sent before any ack could arrive, or long before the last copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -22,8 +23,10 @@ use crate::sim::nodes::stalls::{Stall, time_held_up};
 const MAX_RETRY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How many of a `broadcast` run's messages its stalls can have caused, on a network with this
-/// `round_trip`. `ignored_since` is when a stall made the testbed ignore a node, after which the
-/// others retransmit for as long as they like.
+/// `round_trip`.
+///
+/// `ignored_since` is when the testbed stopped reading a node's output because of a stall, if it
+/// did. That node's acks no longer arrive, so every retransmission from then on is counted.
 pub fn count_caused_by_stalls(
     run: &Recorded<'_>,
     round_trip: Duration,

@@ -8,6 +8,11 @@
 //!   0.500 s  |    |    |     the partition heals
 //!   0.900 s  |    |    @     missing from the final read of n2
 //! ```
+//!
+//! The value's *origin* is the node that the client sent it to, and it is *missing* from each node
+//! whose last read lacks it. Its `mentions` are all the messages that hold it, as indices into the
+//! run's messages. A *hop* is one message's trip between two nodes, with the time `at` which the
+//! message arrived or was dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -113,9 +118,9 @@ impl Spread<'_> {
         })
     }
 
-    /// Describes the delivery of these messages, each followed by its `remark`. Nodes that got the
-    /// value from the same sender at the same time share a sentence: "n1 and n2 receive it from
-    /// n0".
+    /// Describes the delivery of these messages. Nodes that got the value from the same sender at
+    /// about the same time share a sentence: "n1 and n2 receive it from n0". `remark` is given the
+    /// sentence's first message, and returns a suffix such as " (attempt 2)".
     fn describe_deliveries(
         &self,
         messages: impl Iterator<Item = usize>,
@@ -124,6 +129,7 @@ impl Spread<'_> {
         let mut hops: Vec<Hop> = messages
             .filter_map(|index| self.find_delivered_hop(index))
             .collect();
+        // Hops sort by sender and then by time, so those that share a sentence become adjacent.
         hops.sort();
 
         let share_sentence = |hop: &Hop, next: &Hop| {
@@ -177,6 +183,7 @@ impl Spread<'_> {
             // A drop did no harm if the receiver had the value before the message was sent.
             let was_needed = self.arrived_at(dest).is_none_or(|at| at > message.sent);
             if was_needed && let Some(cause) = self.find_drop(message) {
+                // The reason is a subject with a verb in the present tense: "a partition drops".
                 let reason = format!("{} {}", cause.subject, cause.present);
                 by_reason.entry(reason).or_default().push(Hop {
                     src,
@@ -309,10 +316,12 @@ impl Spread<'_> {
         Some(Sentence::at_nodes(at, missing, LaneMark::Client, words))
     }
 
-    /// Finds the cause if the value was lost, and otherwise describes how it spread.
+    /// Writes the trace's conclusion: the cause if the value was lost, and otherwise its path to
+    /// the last node that it reached.
     pub(super) fn conclude(&self) -> Explanation {
         let origin = self.name(self.origin);
-        let harmless = |text| conclude(None, text, &[self.origin]);
+        let no_failure = None;
+        let harmless = |text| conclude(no_failure, text, &[self.origin]);
 
         if !self.missing.is_empty() {
             // Once a value is acknowledged, or one node returns it, all nodes must return it.
@@ -336,7 +345,8 @@ impl Spread<'_> {
             return self.explain_path_to(node);
         }
 
-        // The last node got the value from a client, so there is no path to show.
+        // The last known arrival came from a client and not in a node's message, so there is no
+        // path to show. Any other nodes must have got the value in a form that we cannot read.
         if self.run.nodes.len() == 1 {
             return harmless(format!("{origin} is the only node, and returned it."));
         }

@@ -1,8 +1,13 @@
 //! Scores the messages that compete for a timeline's spare rows. Messages are indices into the
 //! run's messages.
 //!
-//! A message scores for being sent during an operation in focus, for containing its key or value,
-//! and for reaching its node. A message's *owner* is the operation that it was sent for.
+//! A *timeline* shows a few messages as the evidence for a failure. Its *focus* lists the client
+//! operations in question, and the keys and values of interest. The last of those operations
+//! exposes the problem. A *call* is a message to a node or key-value service that is not a reply.
+//!
+//! A message scores for being sent during an operation in focus, for containing a key or value in
+//! focus, and for *informing* (bringing data to) such an operation's node. A message's *owner* is
+//! the operation in focus that it was sent for, if any, given as an index into the focus.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -60,7 +65,9 @@ struct Clues {
     is_rejected: bool,
 }
 
-/// Scores the messages that may matter between `first` and `last`, in the order they were sent.
+/// Scores the messages that have an owner, and the calls from or to a node in focus between the
+/// messages `first` and `last`. Returns the relevant ones, in the order they were sent. If there
+/// are very many calls, only the earliest and the latest are examined, to save time.
 pub fn find_candidates<'a>(
     exchanges: &Exchanges<'a>,
     focus: &Focus<'_>,
@@ -71,12 +78,12 @@ pub fn find_candidates<'a>(
     let nodes: Vec<Party> = focus.nodes().map(Party::Node).collect();
     let owners = find_owners(exchanges, focus);
 
-    // Besides the operations' own messages, consider exchanges that involve a node in focus.
     let nearby = (first..last).filter(|&index| {
         let message = &messages[index];
         let is_call = message.is_between_servers() && exchanges.request(index).is_none();
         let involves_focus = nodes.contains(&message.src) || nodes.contains(&message.dest);
-        // An exchange that was completed only after the last message cannot have affected it.
+        // A call ends with its reply, or with the call itself if it has none. To have affected the
+        // message `last`, that ending must have been dropped, or have arrived before `last` left.
         let ending = &messages[exchanges.reply(index).unwrap_or(index)];
         let is_in_time =
             ending.dropped.is_some() || ending.arrived.is_some_and(|at| at < messages[last].sent);
@@ -93,7 +100,8 @@ pub fn find_candidates<'a>(
         })
         .collect();
 
-    // The last message of a kind has the newest state, or is the attempt that counted.
+    // Similar messages, such as one node's retries of a `cas`, have the same `kind`. The last of
+    // them gets a bonus, because it has the newest state or is the attempt that decided the result.
     let mut seen = BTreeSet::new();
     for candidate in candidates.iter_mut().rev() {
         let is_last = seen.insert(candidate.kind);
@@ -182,8 +190,9 @@ fn score_message<'a>(
 }
 
 impl Clues {
-    /// Examines message `index` and its reply. Returns `None` if it is about a key that is not in
-    /// focus. `nodes` are the nodes of the operations in focus, in order.
+    /// Collects the facts about message `index` and its reply from which its score is computed.
+    /// Returns `None` if the message is about a key that is not in focus. `nodes` are the nodes of
+    /// the operations in focus, in order, so the last node is the one that exposed the problem.
     fn find(
         exchanges: &Exchanges<'_>,
         focus: &Focus<'_>,
@@ -201,11 +210,11 @@ impl Clues {
         let reply = exchanges.reply(index);
         let reply_body = reply.map_or(Json::Null, |reply| messages[reply].body.load());
 
-        // A request without content tells its receiver nothing: what matters is where the reply
-        // goes.
+        // A message usually informs its receiver. But if n0 sends n1 a bare request (only a type
+        // and ids) and the reply has data, then n0 is the one that is informed.
         let is_query = is_bare(&body) && !is_bare(&reply_body);
         let informed = if is_query { message.src } else { message.dest };
-        // A node also learns from the replies to the calls that it makes between operations.
+        // The last node is also informed by the reply to any call of its own that has no owner.
         let is_answered_call_from_last_node =
             owner.is_none() && reply.is_some() && nodes.last() == Some(&message.src);
 
@@ -220,12 +229,15 @@ impl Clues {
         })
     }
 
-    /// Whether `message` can have anything to do with the problem, whatever its score.
+    /// Whether `message`, which these clues describe, can have anything to do with the problem. An
+    /// irrelevant message gets no row, whatever its score. `has_value` and `has_key` mean that it
+    /// contains a value or key in focus, and `informs_focus` that it informs a node in focus.
     fn is_relevant(&self, message: &Message<'_>, focus: &Focus<'_>) -> bool {
         let is_to_service = matches!(message.dest, Party::Service(_));
 
         if let Some(owner) = self.owner {
-            // A service call after the operation's end may be for something else.
+            // An operation also owns what its node sends just after replying. A service call at
+            // that time may be for other work, so it must have a value in focus, if there are any.
             let ended = focus.operations[owner].ended;
             let is_after_end = ended.is_some_and(|ended| ended.time < message.sent.time);
             if is_to_service && is_after_end {
@@ -238,7 +250,8 @@ impl Clues {
             return !self.is_dropped || is_only_operation || self.informs_focus || self.has_value;
         }
 
-        // A message that was not sent for an operation in focus needs a closer tie to one.
+        // The message has no owner. A service call then only matters if it updates a key in focus
+        // with a value in focus, and a dropped message if a node in focus missed such a value.
         if is_to_service {
             self.has_value && self.has_key && message.kind() != "read"
         } else if self.is_dropped {

@@ -29,7 +29,9 @@ pub struct Exchanges<'a> {
 }
 
 impl<'a> Exchanges<'a> {
-    /// Pairs the messages in one pass, without loading their bodies.
+    /// Pairs each request with its reply, so that `partners` maps either message's index to the
+    /// other's. A reply's `in_reply_to` normally names its request's `msg_id`. The key-value
+    /// services also reply to requests without a `msg_id`, and those are paired by time instead.
     pub fn new(run: &'a Recorded<'a>) -> Exchanges<'a> {
         let mut partners = vec![None; run.messages.len()];
         // Only a request's first reply counts.
@@ -53,7 +55,8 @@ impl<'a> Exchanges<'a> {
             } else if let Some(id) = message.body.get("msg_id") {
                 open.insert((src, dest, id.to_string()), index);
             } else if let Party::Service(_) = src {
-                // A service replies as soon as a call arrives, so this is for the last to arrive.
+                // A service replies as soon as a call arrives, so this reply belongs to the last
+                // call that arrived from `dest`. The range starts at `None`, before all times.
                 let arrived_earlier = (dest, src, None)..(dest, src, Some(message.sent));
                 if let Some((_, &call)) = calls_without_id.range(arrived_earlier).next_back() {
                     pair(call, index);
@@ -176,7 +179,8 @@ impl<'a> Exchanges<'a> {
         self.totals.get_or_init(|| self.describe_totals())
     }
 
-    /// Writes the [totals](Self::totals), such as:
+    /// Writes one sentence that counts what the nodes sent to each other and to the key-value
+    /// services, and one for each type of call that a service rejected, up to [`MAX_KINDS`]:
     ///
     /// ```text
     /// In the whole run, the nodes sent 30 cas messages to seq-kv.
@@ -206,7 +210,7 @@ impl<'a> Exchanges<'a> {
         }
 
         if sent.is_empty() {
-            // That is only remarkable if there are several nodes.
+            // A single node is expected to send nothing, so only say this if there are several.
             let fact = "The nodes sent no messages to each other or to a service.";
             return Vec::from_iter((self.run.nodes.len() > 1).then(|| fact.into()));
         }

@@ -2,6 +2,9 @@
 //!
 //! The testbed runs the services, so it records which replies were stale. Current values are
 //! derived from the successful writes.
+//!
+//! A *call* is a node's request to a service, identified by its index in the run's messages. A
+//! *register* is one key's state: its latest value, and what each node has read and written.
 
 use std::collections::BTreeMap;
 
@@ -171,8 +174,9 @@ impl Register {
         })
     }
 
-    /// Looks for a lost update: `call` writes `new` over a value that it did not take into account.
-    /// Returns a note such as "replaces 7, which n1 had not read", or `None` for a harmless write.
+    /// Looks for a lost update: `call` writes `new` over a value that the writing node did not take
+    /// into account. Returns a note such as "replaces 7, which n1 had not read", which also points
+    /// to the write that was lost. Returns `None` for a harmless write.
     fn describe_overwrite(
         &self,
         exchanges: &Exchanges<'_>,
@@ -205,8 +209,8 @@ impl Register {
             });
         }
 
-        // A node knows what it wrote. It can still lose an update if it reads and then writes for
-        // two clients at once.
+        // The node wrote the old value itself, so it did not need to read it. It can still lose an
+        // update by serving two clients at once: it reads 5 for each, and then writes 6 and 7.
         let previous = &run.messages[latest.last_write];
         let has_raced_itself = previous.src == writer
             && !reads.is_empty()

@@ -134,7 +134,9 @@ impl Timeline {
     }
 
     /// Builds a timeline from the `shown` messages, which are indices into the run's messages.
-    /// `hidden_operations` counts the operations that did not fit.
+    /// It has a row for each of them and for up to [`MAX_FAULTS`] faults, followed by *facts*:
+    /// sentences with notes on the rows, the run's totals, and what was left out.
+    /// `hidden_operations` counts the operations that the caller left out for lack of room.
     fn from_messages(
         exchanges: &Exchanges<'_>,
         focus: &Focus<'_>,
@@ -154,7 +156,8 @@ impl Timeline {
         rows.extend(faults.into_iter().take(MAX_FAULTS));
         rows.sort_by_key(|row| row.at);
 
-        // The facts about these rows come first, then those about the whole run.
+        // The facts that are specific to these rows come first: that `seq-kv` may return old
+        // values, that a node replied without contacting anyone, and any that the caller supplied.
         let mut facts = Vec::new();
         if shown.iter().any(|&index| run.messages[index].is_stale) {
             facts.push(STALE_READS.into());
@@ -164,7 +167,8 @@ impl Timeline {
         let specific_facts = facts.len();
         facts.extend_from_slice(exchanges.totals());
 
-        // A reply without a row is noted on its request's row, so it does not count as hidden.
+        // Count the messages from `first` to `last` that are hidden. A reply that is only noted on
+        // its request's row still counts as shown.
         let noted_replies = shown
             .iter()
             .filter_map(|&index| exchanges.reply(index))

@@ -48,7 +48,9 @@ pub fn describe_message(
         words += &format!("  ({})", notes.join("; "));
     }
 
-    // In a diagram, the row marks its sender's lane, or its receiver's if the sender has none.
+    // A diagram has a column (a lane) for each node. The row puts a mark in its sender's lane, or
+    // in its receiver's if the sender is not a node. Every message that was not dropped gets the
+    // same mark as a client's request.
     let mark = if message.dropped.is_some() {
         LaneMark::Dropped
     } else {
@@ -112,7 +114,8 @@ fn describe_role(
     notes
 }
 
-/// Adds what became of message `index`: its effect on a service, its delivery and its reply.
+/// Adds `notes` on what became of message `index`: its effect on a key-value service, whether it
+/// was dropped or slow, and its reply. Also notes if it is itself a reply that matches no request.
 fn add_delivery_notes(
     notes: &mut Vec<String>,
     exchanges: &Exchanges<'_>,
@@ -123,7 +126,8 @@ fn add_delivery_notes(
     let run = exchanges.run;
     let message = &run.messages[index];
 
-    // The ledger annotates stale replies and suspicious writes: "replaces 7 with a lower number".
+    // The ledger tracks what the services stored. It has notes for replies with an outdated value
+    // and for suspicious writes: "replaces 7 with a lower number".
     let has_key_in_focus = || key_of(run, index).is_some_and(|key| focus.follows(&key));
     if message.is_stale || has_key_in_focus() {
         notes.extend(exchanges.ledger().note(index).map(|note| note.text.clone()));
@@ -137,7 +141,7 @@ fn add_delivery_notes(
     {
         let reply = &run.messages[reply];
         let (kind, at) = (body::clip(reply.kind()), seconds(reply.sent.time));
-        // On an annotated write, the reply time would only push the note out of sight.
+        // If a call for a key in focus already has a note, omit its reply to keep the row short.
         let is_annotated = !notes.is_empty() && has_key_in_focus();
         if reply.dropped.is_some() {
             notes.push(format!("{kind} at {at}, DROPPED"));

@@ -1,7 +1,10 @@
 //! Picks the messages to show in a timeline. Messages are indices into the run's messages.
 //!
-//! The operations' own requests and replies come first, with their *sources*: the service calls
-//! that produced their results. The remaining rows go to the exchanges that
+//! A *timeline* shows a few messages, one per row, as the evidence for a failure. Its *focus* lists
+//! the client operations in question, and the keys and values of interest.
+//!
+//! The operations' own requests and replies come first, with their *sources*: the nodes' calls to
+//! key-value services that produced their results. The remaining rows go to the messages that
 //! [score](super::candidates) highest. Each additional message of the same kind scores lower.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,6 +41,10 @@ struct ServiceCall {
 
 /// Picks the messages for the operations in `focus`. The last operation exposes the problem, and
 /// the earlier ones are what it contradicts.
+///
+/// The `required` messages are always shown. The `optional` ones are added in groups, such as a
+/// call with its reply, most informative first. A group is skipped if it would take the total above
+/// [`MAX_MESSAGES`].
 pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Selection {
     // The service calls that produced the last operation's result, most informative first.
     let last_sources = match focus.operations.last() {
@@ -49,7 +56,7 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Selection {
         optional: Vec::new(),
     };
 
-    // A contradiction has two sides, so next show where each earlier result came from.
+    // Add the main source of each earlier operation, and then the last operation's other sources.
     for earlier in focus.operations.iter().rev().skip(1) {
         if let Some(&call) = find_sources(exchanges, focus, earlier).first() {
             selection.add(rows_for(exchanges, focus, call));
@@ -67,14 +74,17 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Selection {
     selection
 }
 
-/// The messages that a timeline must show. `source` is the main service call behind the last
-/// operation's result, if there was one.
+/// The messages that a timeline must show, up to [`MAX_MESSAGES`]. In order of importance:
+///
+/// 1. each operation's request and reply;
+/// 2. `source`, the main service call behind the last operation's result, with related messages;
+/// 3. if the last operation is an unsuccessful `kafka` poll, the commit that followed it up;
+/// 4. the extra messages that `focus` asks for.
 fn find_required(
     exchanges: &Exchanges<'_>,
     focus: &Focus<'_>,
     source: Option<usize>,
 ) -> BTreeSet<usize> {
-    // In order of importance, in case they do not all fit.
     let mut wanted = Vec::new();
     for operation in &focus.operations {
         let [request, reply] = exchanges.of_operation(operation);
@@ -130,12 +140,13 @@ fn find_sources(
     operation: &Operation<'_>,
 ) -> Vec<usize> {
     let messages = &exchanges.run.messages;
+    // The service calls that the node completed before it replied to the client, newest first.
     let calls = find_answered_calls(exchanges, focus, operation);
     let is_read = |call: &ServiceCall| messages[call.request].kind() == "read";
     let has_value = |call: &ServiceCall| call.has_value_in_focus(exchanges, focus);
 
-    // An update has one source: its last attempt to change a key, or else its last read. Among
-    // those, a call with a value in focus is preferred.
+    // An operation that changes data has one source. Prefer a `write` or `cas` call to a `read`,
+    // then a call with a value in focus, and then the latest.
     if !READ_OPERATIONS.contains(&operation.kind.as_str()) {
         let best = calls
             .iter()
@@ -143,8 +154,8 @@ fn find_sources(
         return Vec::from_iter(best.map(|call| call.request));
     }
 
-    // A read's result comes from its last read of each key. Without any `read` calls, the node may
-    // be reading with a `cas`, so all calls count.
+    // The operation only reads, so its result comes from the node's last `read` call for each key.
+    // If there are no `read` calls, the node may be reading with a `cas`, so all calls count.
     let has_reads = calls.iter().any(is_read);
     let mut seen_keys = BTreeSet::new();
     let mut sources = Vec::new();

@@ -1,12 +1,14 @@
 //! Witnesses for `g-counter` and `pn-counter`. An item is either an increment's number (starting at
 //! 1) or a node's name, which selects that node's last read.
 //!
-//! A wrong sum does not say which increment is missing, so the checker names only the read. The
-//! witness follows the keys that the sum came from. Unless stale replies account for all of the
-//! error, it adds the increments at which the sum first diverged.
+//! A *witness* is the evidence for a wrong sum. Its *focus* lists the client operations and the
+//! messages to show. A wrong sum does not say which increment is missing, so the checker names only
+//! the read, and the rest is found by following the keys that the sum came from.
 //!
 //! A *call* is a node's request to a key-value service. Calls and other messages are identified by
-//! their indices in [`Recorded::messages`].
+//! their indices in [`Recorded::messages`]. The *ledger* lists each key's calls. It also flags
+//! *stale* replies, which have an outdated value, and writes over a value that the writer had not
+//! seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -87,6 +89,10 @@ struct StaleReads {
 /// Finds the first bad update among one key's `calls`, which are in the order they were served. An
 /// update is bad if it failed although its increment was acknowledged, changed the number by the
 /// wrong amount, or overwrote a value that the node had not seen.
+///
+/// `owners` lists the clients' increments that were in progress during each call. If there is just
+/// one, the call is taken to be for that increment. `suspects` says whether to examine only the
+/// writes that changed the number, or also those that stored the same number again.
 fn find_bad_call<'a>(
     exchanges: &Exchanges<'a>,
     owners: &Owners<'a>,
@@ -111,12 +117,14 @@ fn find_bad_call<'a>(
             last_read: find_last_read(messages, &calls[..position], messages[call].src),
         };
 
-        // A failed update loses its increment, unless the node went on to call this key again.
+        // A failed update loses its increment, unless the node retried before it replied to the
+        // client. A retry is any call for this key that was both sent and served later.
         if exchanges.error(call).is_some() {
+            let no_time_after_reply = Duration::ZERO;
             let is_retry = |later: &usize| *later > call && positions.get(later) > Some(&position);
             if let Some(add) = add
                 && !exchanges
-                    .sent_during(add, Duration::ZERO)
+                    .sent_during(add, no_time_after_reply)
                     .iter()
                     .any(is_retry)
             {
@@ -132,7 +140,7 @@ fn find_bad_call<'a>(
         }
 
         // Compare the change with the increment if both are known. Otherwise, ask the ledger
-        // whether the write was blind.
+        // whether the write replaced a value that the node had not seen.
         let is_bad = match (add, change) {
             (Some(add), Some(change)) => change != delta(add),
             _ => exchanges.ledger().overwrites.contains_key(&call),
@@ -248,8 +256,9 @@ impl<'a> Increments<'a> {
             .collect()
     }
 
-    /// Finds the `keys` whose number was stale when the node last read them for the client's
-    /// `read`.
+    /// Finds the stale replies that went into the sum that a client's `read` returned, by checking
+    /// the node's last `read` call for each of the `keys`. Returns the messages that show them, and
+    /// their total *lag*: if a key held 7 but the service returned 5, that reply's lag is 2.
     fn find_stale_reads(
         &self,
         exchanges: &Exchanges<'a>,
@@ -308,8 +317,10 @@ impl<'a> Increments<'a> {
         Some((update.add, update.evidence(exchanges, &owners)))
     }
 
-    /// Finds an increment made just after the node's last correct read, preferring one that
-    /// accounts for the error in the next read.
+    /// Guesses which increment the node missed. The suspects are the increments that ended between
+    /// the node's last correct read and its next read, which was wrong. Returns a suspect whose
+    /// size equals that read's error, or else the first. Returns `None` if the node's last read was
+    /// correct, or if there is no suspect.
     fn find_divergence(&self, node: usize) -> Option<&'a Operation<'a>> {
         let mut adds: Vec<&Operation<'_>> = self.acknowledged().collect();
         adds.sort_by_key(|add| add.ended);
@@ -318,6 +329,7 @@ impl<'a> Increments<'a> {
         // the first `counted`.
         let (mut counted, mut expected) = (0, 0);
         let mut counted_when_correct = 0;
+        // For the first wrong read since the last correct one: `counted`, and the error in its sum.
         let mut first_wrong = None;
         for read in self.reads(node) {
             while let Some(add) = adds.get(counted).filter(|add| add.ended < Some(read.begun)) {
@@ -333,8 +345,8 @@ impl<'a> Increments<'a> {
             }
         }
 
-        // If no increment ended between the two reads, suspect the one before them.
         let (counted_when_wrong, error) = first_wrong?;
+        // If no increment ended between the two reads, suspect the last increment before both.
         let start = counted_when_correct.min(counted_when_wrong.saturating_sub(1));
         let suspects = &adds[start..counted_when_wrong];
         let matching = suspects
@@ -408,9 +420,11 @@ impl<'a> Increments<'a> {
         let Some(&read) = focus.operations.first() else {
             return;
         };
+        // Show only the service calls for the keys that the sum came from.
         focus.followed = self.find_keys(exchanges, read);
 
-        // Stale replies are the cause only if they account for the whole error.
+        // Stale replies are the cause only if they account for the whole error. Their `lag` is how
+        // much higher the sum would have been with the keys' current numbers.
         let stale = self.find_stale_reads(exchanges, read, &focus.followed);
         let expected: i64 = self.acknowledged().map(delta).sum();
         let sum_without_lag = sum(read).and_then(|sum| sum.checked_add(stale.lag));
@@ -426,7 +440,8 @@ impl<'a> Increments<'a> {
             return;
         }
 
-        // No call is to blame, so show what the node last heard and where its sums went wrong.
+        // No call is to blame. Show the last messages that the node received from its peers, and
+        // the increment after which its sums became wrong.
         focus.messages = stale.messages;
         self.add_last_deliveries(focus, exchanges);
         if let Some(add) = self.find_divergence(node) {

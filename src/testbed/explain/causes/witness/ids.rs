@@ -1,4 +1,7 @@
 //! Witnesses for `unique-ids`. An item is an id.
+//!
+//! A *witness* is the evidence for what happened to an id. Its *focus* lists the client operations
+//! to show, the values to look for in the nodes' messages, and facts to print afterwards.
 
 use std::collections::BTreeMap;
 
@@ -99,12 +102,14 @@ impl<'a> Items<'a> for Ids<'a> {
             return Ok(Witness::new(title, summary, vec![only]));
         };
 
+        // The checker's contradiction names the id's first use, and then its first repetition.
         let found = &self.problems.contradictions()[duplicate.contradiction];
         let mut witness = Witness::from_contradiction(self.run, title, found);
         witness.focus.facts = vec![format!("This id was returned {}.", times(duplicate.count))];
         witness.focus.values.push(id.into());
 
         if let Some(&repetition) = witness.focus.operations.last() {
+            // The node's previous and next requests can show the pattern of its ids.
             self.add_neighbours(&mut witness, repetition);
             if may_be_rounded(repetition, id) {
                 let fact = "This id is above 2^53, where a 64-bit float cannot hold every integer.";

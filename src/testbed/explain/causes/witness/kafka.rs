@@ -1,4 +1,8 @@
 //! Witnesses for `kafka`. An item is a message, written `KEY/MESSAGE`.
+//!
+//! A *witness* is the evidence for what happened to a message, and is shown as a timeline of
+//! network traffic. Its *focus* lists the client operations to show, the keys and values to look
+//! for in the traffic, and facts to print afterwards.
 
 use std::collections::BTreeMap;
 
@@ -186,7 +190,9 @@ impl<'a> Logs<'a> {
         })
     }
 
-    /// The witness for a message that a client sent, or `None` if none sent `item`.
+    /// The witness for a message that a client sent, or `None` if no client sent `item`. If the
+    /// checker found an anomaly for the message, the witness has the operations that contradict
+    /// each other. Otherwise it has the send, and polls that returned or missed the message.
     fn witness_sent_message(&self, item: &str) -> Option<Witness<'a>> {
         let (key, message) = item.split_once('/')?;
         let message: i64 = message.parse().ok()?;
@@ -200,7 +206,8 @@ impl<'a> Logs<'a> {
             None => self.follow(title, key, sends[position]),
         };
 
-        // An adjacent send often explains a loss.
+        // A lost message may have been overwritten by another send to its key, so also show the
+        // previous send, or else the next.
         if let Some(AnomalyKind::LostMessage | AnomalyKind::UnseenMessage) = witness.anomaly {
             let (previous, next) = (sends[..position].last(), sends.get(position + 1));
             witness.add_context(previous.or(next).copied());

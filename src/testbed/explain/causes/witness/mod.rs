@@ -143,8 +143,12 @@ impl Explainer for Witnesses<'_> {
         Ok(self.describe(item, witness))
     }
 
-    /// One cause for each kind of anomaly. Only the first has a timeline, as the others often
-    /// follow from it.
+    /// Returns one [`Cause`], an entry for the failure report, for each kind of anomaly, up to
+    /// [`MAX_CAUSES`]. Only the first has a timeline of messages, as the others often follow from
+    /// it. `command` is the `trace` command line, to which each cause appends its item.
+    ///
+    /// An item is what a witness is about, such as a key or an id. The caller's list of items is
+    /// ignored in favour of the workload's own, of which the first [`MAX_ITEMS`] are examined.
     fn find_causes(&self, _: &[String], command: &str) -> Vec<Cause> {
         let wrong = self.items.wrong();
         let mut witnesses = Vec::new();
@@ -153,7 +157,7 @@ impl Explainer for Witnesses<'_> {
                 witnesses.push((item, witness));
             }
         }
-        // Anomalies that a slow machine cannot explain come first.
+        // Anomalies that prove a bug come before those that a slow machine could have caused.
         witnesses.sort_by_key(|(_, witness)| witness.kind().may_be_slowness());
 
         // The first witness of each kind becomes its cause, and the others are only counted.
@@ -165,6 +169,7 @@ impl Explainer for Witnesses<'_> {
             if let Some(cause) = causes.iter_mut().find(|cause| cause.failure == failure) {
                 cause.count += 1;
             } else if causes.len() < MAX_CAUSES {
+                // `Basis::Rule` says that the cause's text is the checker's own wording of a rule.
                 causes.push(Cause {
                     basis: Basis::Rule(witness.problem),
                     ..Cause::new(self.describe(item, witness), command)

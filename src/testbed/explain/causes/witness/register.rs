@@ -1,4 +1,8 @@
 //! Witnesses for `lin-kv`. An item is a key.
+//!
+//! A *witness* is the evidence for what happened to a key, and is shown as a timeline of messages.
+//! Its *focus* lists the client operations to show, the keys and values to look for in the nodes'
+//! messages, and facts to print afterwards.
 
 use std::collections::BTreeMap;
 
@@ -79,7 +83,8 @@ impl<'a> Items<'a> for Keys<'a> {
         busiest.map(|(key, _)| key.to_string())
     }
 
-    /// The last few operations of the key's first violation, or of its history if it has none.
+    /// Shows the last few of the operations that first violated linearizability on the key `item`.
+    /// If the checker found no violation, shows the key's last few operations instead.
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let Some(history) = item.parse().ok().and_then(|key| self.operations.get(&key)) else {
             return Err(format!("no client used the key {item}"));
@@ -96,7 +101,8 @@ impl<'a> Items<'a> for Keys<'a> {
             }
         };
 
-        // Keep the last few, and add the latest update that the very last one must come after.
+        // Keep only the last few operations. For context, add the latest successful `write` or
+        // `cas` that ended before the final operation began.
         let shown = &mut witness.focus.operations;
         shown.drain(..shown.len().saturating_sub(MAX_OPERATIONS));
         if let Some(&last) = shown.last() {

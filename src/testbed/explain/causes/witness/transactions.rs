@@ -131,8 +131,9 @@ impl<'a> Items<'a> for Transactions<'a> {
         slowest.map(|(name, _)| (*name).into())
     }
 
-    /// The transaction's smallest contradiction under the weakest model that it violates, or else
-    /// the transaction on its own.
+    /// Builds the *witness* for the transaction named `item`: the transactions to show as evidence,
+    /// and a summary. It shows the smallest contradictory group that `item` belongs to, under the
+    /// weakest model that `item` violates. If `item` violates no model, it is shown on its own.
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let Some(&transaction) = self.by_name.get(item) else {
             let last = self.last;
@@ -145,9 +146,10 @@ impl<'a> Items<'a> for Transactions<'a> {
             Some((model, found)) => {
                 let mut witness = Witness::from_contradiction(self.run, item.into(), found);
                 // The weakest model forbids only dirty writes. Anything else that its check finds,
-                // such as a value that nobody wrote, is wrong under every model.
+                // such as a value that nobody wrote, is wrong under every model, so none is named.
+                let weakest_model = MODELS[0];
                 let is_dirty_write = matches!(found.kind, AnomalyKind::Cycle(Cycle::DirtyWrite, _));
-                if model != MODELS[0] || is_dirty_write {
+                if model != weakest_model || is_dirty_write {
                     witness.summary += &format!(". This violates {model}");
                 }
                 witness
@@ -159,6 +161,7 @@ impl<'a> Items<'a> for Transactions<'a> {
             }
         };
 
+        // Of the nodes' messages, prefer to show those about the keys and values in conflict.
         focus_on_conflict(&mut witness.focus);
         Ok(witness)
     }
