@@ -19,8 +19,9 @@ const MAX_DROPPED: f64 = 0.01;
 /// read. Commands that keep Maelstrom's verdict only warn of them.
 pub fn require(result: &mut RunResult) {
     let options = &result.options;
-    // A story states its own expectations.
-    if result.validity != Validity::Valid || !options.load.steps.is_empty() {
+    // A scripted run is exempt, because its script says what the run must show.
+    let is_scripted = !options.load.steps.is_empty();
+    if result.validity != Validity::Valid || is_scripted {
         return;
     }
 
@@ -33,13 +34,13 @@ pub fn require(result: &mut RunResult) {
         return;
     }
 
-    // The checker warns of each check that it had to skip, and here that is a gap too.
+    // Each of the checker's warnings names a check that it had to skip. Turn those into gaps too.
     for skipped_check in std::mem::take(&mut result.verdict.warnings) {
         gaps.push(Finding::new(FindingKind::Unchecked, skipped_check));
     }
 
-    // A flood of messages is only a warning, unless it has cost replies. Then it fails even a run
-    // that has no other gap.
+    // If the nodes flooded each other with repeated messages, and requests timed out meanwhile, the
+    // run fails even if it has no other gap.
     if gaps.is_empty() && result.counts.timeouts_in_flood() > 0 {
         let text = "requests timed out during a flood";
         gaps.push(Finding::new(FindingKind::FewSuccesses, text));

@@ -129,7 +129,8 @@ impl Clients {
     pub fn new(options: &Options) -> Clients {
         let count = options.clients().max(options.nodes.count);
 
-        // Addresses are numbered as they are opened, so client 3 starts as `c3`.
+        // An address is the name in the `src` of a client's requests. `open` hands out `c0`, `c1`
+        // and so on, so client 3 starts as `c3`.
         let mut addresses = Addresses::default();
         let mut all = Vec::new();
         for client in 0..count {

@@ -1,4 +1,4 @@
-//! Engine events and their handlers.
+//! The events that the engine schedules for a later time, and their handlers.
 
 use super::addresses::RequestId;
 use super::{Engine, PROGRESS_INTERVAL, Phase};
@@ -79,13 +79,15 @@ impl Engine<'_> {
     fn handle_event(&mut self, due: Instant, event: Queued) -> Result<(), Failure> {
         let now = self.host.now();
         match event {
-            // The network.
+            // The network. `effects` tracks whether each scripted cut has met any message.
             Queued::Deliver(packet) => {
                 self.transport
                     .effects
                     .handle_arrival(packet.src, packet.dest);
                 self.deliver(now, packet)?;
             }
+
+            // A run that imitates Maelstrom queues each server's incoming messages in an inbox.
             Queued::LeaveInbox(packet) => self.leave_inbox(now, packet)?,
             Queued::WakeInbox(server) => self.wake_inbox(now, server)?,
 
@@ -107,7 +109,7 @@ impl Engine<'_> {
                 }
             }
 
-            // Stories.
+            // A *story* is a script of requests and faults. Its clock starts after a warm-up.
             Queued::StartOfStory => self.recording.record_begin(now)?,
             Queued::Step(action) => {
                 self.host.handle_step(&action);
@@ -117,7 +119,8 @@ impl Engine<'_> {
             }
             Queued::Poll => self.poll(now)?,
 
-            // The observer's reads during and after a fault, unless they would disturb the run.
+            // The testbed sends reads of its own, to time how values spread during a fault and how
+            // the nodes recover after it. It gives up if such reads could change the run's outcome.
             Queued::ObserveRecovery { fault } | Queued::ObserveSpread { fault }
                 if !self.may_observe() =>
             {
@@ -126,7 +129,7 @@ impl Engine<'_> {
             Queued::ObserveRecovery { fault } => self.observe_recovery(now, fault)?,
             Queued::ObserveSpread { fault } => self.observe_spread(now, fault)?,
 
-            // Restarts.
+            // Restarts. `incarnation` numbers the successive processes of one node.
             Queued::Init { node, incarnation } => {
                 self.send_init_after_restart(now, node, incarnation)?
             }
@@ -134,8 +137,9 @@ impl Engine<'_> {
                 self.handle_init_timeout(node, incarnation)?;
             }
 
-            // The end of the run.
-            Queued::EndOfLoad if self.has_transcript => self.end_story()?,
+            // The end of the run. A run that is described message by message (a *transcript*) ends
+            // with its load. Any other goes on to the clients' final requests.
+            Queued::EndOfLoad if self.has_transcript => self.end_transcript()?,
             Queued::EndOfLoad => self.end_load(now)?,
             Queued::FinalRequests => self.begin_final_phase(now)?,
             Queued::NextFinalRequest(client) => {
@@ -143,6 +147,7 @@ impl Engine<'_> {
                 self.begin_final_request(client)?;
             }
 
+            // This event only wakes the event loop, which redraws the progress line on every pass.
             Queued::Progress => {
                 self.queue
                     .schedule(now + PROGRESS_INTERVAL, Queued::Progress);

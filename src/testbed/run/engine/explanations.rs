@@ -69,8 +69,9 @@ impl Engine<'_> {
         ))
     }
 
-    /// Adds context to a node's failure: how it exited, what Maelstrom would do, and the first
-    /// problem that preceded it. `overdue` is what the node was doing, if the failure is a timeout.
+    /// Adds context to the failure with which a node aborted the run: the state of its process,
+    /// what Maelstrom would do, the likely causes, and the first earlier problem in the run.
+    /// `overdue` says whether the node was busy, late or silent, if the failure is a timeout.
     ///
     /// For example, "did not reply to init within 10 s" becomes "n0 did not reply to init within
     /// 10 s; the process is still running; ...".
@@ -101,8 +102,9 @@ impl Engine<'_> {
             text += &format!("\nthe first problem before that: {problem}");
         }
 
-        // An exit or a malformed line speaks for itself. Any other failure may just follow from
-        // unread input or a flood, so that comes first.
+        // The node may have stopped reading its stdin, or the nodes may have flooded each other
+        // with messages. Either can cause a failure such as a timeout, so it is mentioned first.
+        // But an exit or a malformed line is a bug in any case, and stays in front.
         if let Some(cause) = self.describe_unread_input_or_flood(node) {
             text = match failure.kind {
                 FailureKind::Died | FailureKind::MalformedLine => format!("{text}\n{cause}"),
@@ -138,25 +140,25 @@ impl Engine<'_> {
     /// includes the end of the node's stderr.
     fn describe_likely_causes(&self, node: usize, failure: &Failure, exit_report: &str) -> String {
         let mut text = String::new();
-        let slot = &self.faults.slots[node];
-        let longest = slot.longest_line;
+        let tracked = &self.faults.slots[node];
+        let longest = tracked.longest_line;
 
-        // A node may well ignore a reply that it did not ask for. So that reply is blamed only if
-        // the node's own error output mentions its type.
-        if let Some(reply) = &slot.unrequested_reply
+        // Many nodes harmlessly ignore a reply that they did not ask for. So such a reply is blamed
+        // only if the node's stderr mentions the reply's type.
+        if let Some(reply) = &tracked.unrequested_reply
             && exit_report.contains(&reply.kind)
         {
             text += &format!("\n{}", reply.explanation);
         }
 
-        // The last message may be what crashed the node. Quoting it adds nothing to a mere timeout,
-        // which names its request, or if the node stopped reading, which quotes that message too.
+        // If the node may have crashed, quote the last message that it was sent. If it has stopped
+        // reading its stdin, the caller quotes that message already.
         let may_have_crashed = failure.kind != FailureKind::NoReply || self.has_exception(node);
         let stopped_readers = &self.counts.stopped_readers;
         let has_stopped_reading = stopped_readers.iter().any(|stop| stop.node == node);
         if may_have_crashed
             && !has_stopped_reading
-            && let Some(last_line) = &slot.last_line
+            && let Some(last_line) = &tracked.last_line
         {
             let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
             text += &format!("\nthe last message sent to it was {quoted}");
@@ -169,11 +171,11 @@ impl Engine<'_> {
             );
         }
 
-        if slot.state == State::Starting && slot.early_requests > 0 {
+        if tracked.state == State::Starting && tracked.early_requests > 0 {
             text += &format!(
                 "\nit was restarted and received {} before init, as it can in Maelstrom: until \
                  init, a node must ignore messages or reply with error 11, and keep running",
-                plural(slot.early_requests, "message")
+                plural(tracked.early_requests, "message")
             );
         }
         text
@@ -190,7 +192,7 @@ impl Engine<'_> {
             return;
         }
 
-        // The first half: a message that expects no reply.
+        // If this is like n0's `gossip`, neither a reply nor expecting one, remember its type.
         let kind = type_of(body).unwrap_or_default();
         let Some(request_kind) = kind.strip_suffix("_ok") else {
             if ids::msg_id(body).is_none() {
@@ -199,7 +201,7 @@ impl Engine<'_> {
             return;
         };
 
-        // The second half: a reply to it.
+        // This is a reply, like n1's `gossip_ok`. Compare it with the type remembered for `dest`.
         let receiver = &mut self.faults.slots[dest];
         if receiver.last_type_without_id == request_kind && receiver.unrequested_reply.is_none() {
             let kind = clip(kind);

@@ -1,9 +1,12 @@
 //! Injects and ends faults, and measures recovery.
 //!
+//! A fault's *type* is partition, kill or pause. Its *kind* names how the links or nodes that it
+//! hits were chosen, such as `one` or `majorities-ring`.
+//!
 //! As in Maelstrom, a killed node is restarted with the same arguments and gets `init` again, but
-//! no `topology`, except in a story. While a node is down or paused, the first few messages sent
-//! to it are buffered until it runs again. A client request may arrive before `init`, and its reply
-//! counts. If a node is killed before it replies, the client times out.
+//! no `topology`, except in a scripted run (a *story*). While a node is down or paused, the first
+//! few messages sent to it are buffered until it runs again. A client request may arrive before
+//! `init`, and its reply counts. If a node is killed before it replies, the client times out.
 
 use std::time::Duration;
 
@@ -180,9 +183,10 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Injects a fault, and starts to observe how values spread while it lasts.
+    /// Injects a fault, and adds it to the run's list of faults for the report. Also schedules the
+    /// testbed's own reads, which measure how fast new values spread while the fault lasts.
     pub(super) fn begin_fault(&mut self, now: Instant, fault: FaultStart) -> Result<(), Failure> {
-        // What is being measured for an earlier fault would be distorted by this one.
+        // Stop any measurement for an earlier fault, because the new fault would distort it.
         self.observations.interrupt(now, &mut self.counts.faults);
 
         let index = self.counts.faults.len();
@@ -199,6 +203,7 @@ impl Engine<'_> {
             nodes,
             shape,
             start: now,
+            // The remaining fields are filled in later, as the fault is measured and ends.
             end: None,
             recovery: None,
             was_interrupted: false,
@@ -225,6 +230,7 @@ impl Engine<'_> {
                 };
                 self.recording.record(now, cut)?;
 
+                // Count the partitions that leave some node with no path to another, even indirect.
                 if separates_nodes(self.options.nodes.count, &directions) {
                     self.counts.separations += 1;
                 }
@@ -235,6 +241,8 @@ impl Engine<'_> {
                 for &node in &nodes {
                     self.host.kill(node)?;
                     self.faults.slots[node].state = State::Down;
+                    // The node's next process numbers the values that it sends from 0 again, and
+                    // those must not be counted as retransmissions.
                     self.transport.reset_streams(node);
                 }
                 self.recording

@@ -1,4 +1,10 @@
-//! Steps that the user enters during a run.
+//! Steps that the user enters during a run, such as sending a request or cutting a link.
+//!
+//! The user enters them in the *playground*, a web page. Its server passes each step to the engine
+//! over a channel, and follows the run by reading the *recording*, the run's log files.
+//!
+//! An interactive run is a *story*: it has explicit steps instead of a random load. *Story time* is
+//! the time since the end of the story's warm-up.
 
 use std::sync::mpsc::{Receiver, Sender};
 use std::time::Duration;
@@ -61,7 +67,10 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Executes one step, and returns what to tell the user. Only a [`Failure`] ends the run.
+    /// Executes one step, and returns what to tell the user: the story time at which the step ran,
+    /// or a [`StepReport::Err`] that says why it had no effect. The run goes on in both cases.
+    ///
+    /// A [`Failure`] ends the run, which is also how the step `End` takes effect.
     fn run_interactive_step(
         &mut self,
         now: Instant,
@@ -70,7 +79,8 @@ impl Engine<'_> {
         let story_time = (now - self.load_start).saturating_sub(self.options.load.warm_up);
         match step {
             InteractiveStep::Step(action) => {
-                // `perform` would end the run if no client is free, but the user can try again.
+                // A request to a node needs a free client. Without one, `perform` would end the
+                // run, so check first and let the user try again.
                 if let Some(node) = action.target_node()
                     && let Err(reason) = self.find_free_client(node)
                 {

@@ -104,7 +104,11 @@ impl Engine<'_> {
             .record(now, RunEvent::StopReading { node, trigger })
     }
 
-    /// Parses a line, checks its envelope, and passes the message on.
+    /// Parses a line that node `src` has written, checks the fields around the message's body (the
+    /// *envelope*), and routes the message. Fails if the line is malformed.
+    ///
+    /// A blank line is malformed, but is usually reported only when the next line arrives. If that
+    /// line is not JSON either, it is probably a log message, and is reported instead.
     fn read_line(&mut self, now: Instant, src: usize, line: &[u8]) -> Result<(), Failure> {
         if line.trim_ascii().is_empty() {
             return self.handle_blank_line(src, line);
@@ -122,8 +126,7 @@ impl Engine<'_> {
             }
         };
 
-        // This line is JSON, so a blank line before it was not the start of a log message. The
-        // blank line itself is what gets reported.
+        // This line is JSON, so if the node's previous line was blank, report that blank line now.
         let follows_blank_line = self.outputs.blank.remove(&src);
         if follows_blank_line {
             let what = "it is blank, but every line must be a message";
@@ -131,6 +134,7 @@ impl Engine<'_> {
         }
         check_envelope(src, line, &json)?;
 
+        // Maelstrom delivers a message between nodes that lacks a body with the body `{}`.
         match self.fill_in_missing_body(&json) {
             Some(filled) => self.handle_message(now, src, filled.to_string().as_bytes(), &filled),
             None => self.handle_message(now, src, line, &json),

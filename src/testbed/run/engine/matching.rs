@@ -2,7 +2,10 @@
 //!
 //! A client changes its [address](super::addresses), such as `c3`, over the course of a run.
 //! Maelstrom *closes* an address once it has no more use for it, and a reply to a closed one kills
-//! the thread that reads the node's output.
+//! the thread that reads the node's output. That is one of Maelstrom's *quirks*, the side effects
+//! of its implementation that a run may imitate.
+//!
+//! The testbed has some *stricter* rules than Maelstrom. Breaking one fails only a strict run.
 
 use super::addresses::{Address, Purpose, RequestId};
 use super::clients::{Abandoned, Doubt, Request};
@@ -26,7 +29,8 @@ struct Misdirected {
 }
 
 impl Engine<'_> {
-    /// Handles a message from node `src` to a client's address.
+    /// Handles a message from node `src` to a client's address, according to what that address is
+    /// used for. Notes a problem if the message is not a usable reply.
     pub(super) fn handle_reply(
         &mut self,
         now: Instant,
@@ -34,6 +38,7 @@ impl Engine<'_> {
         address: Address,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
+        // The run's last phase only collects the nodes' statistics for the report.
         if self.phase == Phase::Stats {
             self.add_link_counters(src, address, body);
             return Ok(());
@@ -49,6 +54,9 @@ impl Engine<'_> {
             | Purpose::Operations { client } => {
                 self.match_reply(now, src, client, id, body)?;
             }
+
+            // The *observer* sends the testbed's own reads. In a scripted run (a *story*), they
+            // show the report which values each node holds. In other runs, they measure a fault.
             Purpose::Observer { node } if node == src && self.is_story() => {
                 self.observations.open_polls.remove(&src);
                 self.record_snapshot(now, src, body)?;
@@ -56,6 +64,9 @@ impl Engine<'_> {
             Purpose::Observer { node } if node == src => {
                 self.handle_observation(now, src, msg_id, body);
             }
+
+            // This address has sent `init` to a restarted node. `incarnation` says which of the
+            // node's successive processes got it.
             Purpose::Restart { node, incarnation } if node == src => {
                 if self.clients.addresses.has_sent(id) {
                     self.handle_init_ok_after_restart(now, src, incarnation, body)?;
@@ -93,8 +104,9 @@ impl Engine<'_> {
         None
     }
 
-    /// Handles a reply to one of `client`'s addresses, present or past. It completes the pending
-    /// request, or comes too late for an abandoned one, or is a stray that fits neither.
+    /// Handles a reply to one of `client`'s addresses, present or past. `id` is the request that
+    /// the reply names. The reply either completes the client's pending request, or is late (the
+    /// client gave up on the request, and the address is closed), or else is a *stray*.
     fn match_reply(
         &mut self,
         now: Instant,
@@ -114,8 +126,9 @@ impl Engine<'_> {
         }
 
         if let Some(request) = self.clients.end_request(client, id) {
-            // A node that wrongly drops duplicates by `msg_id` alone would have ignored this one,
-            // since `init` had `msg_id` 1 too. So `probe.rs` need not test this node for that bug.
+            // Some nodes wrongly ignore any `msg_id` that they have seen before, from any client.
+            // A node that replies to `msg_id` 1 again after `init` does not have that bug, so note
+            // that the test for it after the run (`probe.rs`) can skip this node.
             let is_first_operation = id.msg_id == 1 && matches!(request, Request::Operation(_));
             if is_first_operation {
                 self.clients.first_requests.answered.insert(node);
@@ -129,8 +142,10 @@ impl Engine<'_> {
         self.handle_stray_reply(src, client, id, body)
     }
 
-    /// Handles a reply that nobody at its address is waiting for. Unless it is harmless, this notes
-    /// the node's most likely bug.
+    /// Handles a reply from node `src` that names the request `id`, which `client` is not waiting
+    /// for. Unless the reply is harmless, this notes the node's most likely bug as a problem.
+    ///
+    /// Fails only if the run imitates quirks and the reply goes to the address that sent `init`.
     fn handle_stray_reply(
         &mut self,
         src: usize,
@@ -146,7 +161,7 @@ impl Engine<'_> {
             return Ok(());
         }
 
-        // It may have the right address and the wrong `in_reply_to`.
+        // The reply may have the right address and the wrong `in_reply_to`.
         if let Some(text) = self.describe_wrong_in_reply_to(src, client, id) {
             self.note_unmatched_reply(Some(client), text);
             return Ok(());
@@ -254,9 +269,11 @@ impl Engine<'_> {
         }
     }
 
-    /// Handles a reply to a client that Maelstrom has closed. This kills Maelstrom's reader thread
-    /// for the node, so the node's later messages are all dropped. A run that imitates Maelstrom's
-    /// quirks drops them too. Any other run only notes the problem.
+    /// Handles a reply to a client that has given up on the `request` and has been closed.
+    ///
+    /// After such a reply, Maelstrom ignores all of the node's output. A run that imitates
+    /// Maelstrom's quirks does the same, and any other run only notes the problem. Nothing happens
+    /// if the reply is excused because the testbed itself had paused or killed the node.
     fn handle_late_reply(
         &mut self,
         now: Instant,
@@ -279,8 +296,8 @@ impl Engine<'_> {
             return Ok(());
         }
 
-        // The verdict asks whether a busy machine explains the first late reply. Later ones may be
-        // mere consequences of a node being ignored.
+        // Keep this reply's delay, so that the verdict can check whether a busy machine caused it.
+        // Skip that if another node is already ignored, which may itself have delayed the reply.
         let is_first_ignored_node = self.counts.unread_nodes.is_empty();
         if is_first_ignored_node {
             self.counts.late_reply = Some(Timeout {
@@ -289,8 +306,10 @@ impl Engine<'_> {
                 is_final: false,
             });
         }
-        let id = self.transport.last_id();
-        self.ignore_node(now, node, &text, Trigger::LateReply { id })
+
+        // The reply is the last message that was recorded.
+        let reply_id = self.transport.last_id();
+        self.ignore_node(now, node, &text, Trigger::LateReply { id: reply_id })
     }
 
     /// Whether a fault excuses the node's late reply to a request that was `sent` at this time.

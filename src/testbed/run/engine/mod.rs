@@ -8,7 +8,8 @@
 //! messages have the same latency and loss, and are counted in the same way. Faults do not affect
 //! them.
 //!
-//! **Phases.** A run initialises all nodes, generates load, and sends the final requests. See
+//! **Phases.** A run initialises all nodes, generates load, and sends the final requests. It may
+//! then send *extra* requests for checks that Maelstrom lacks, and fetch statistics. See
 //! `phases.rs`.
 //!
 //! **Stories.** A *story* is a script of requests and faults that replaces the random ones. A
@@ -133,6 +134,8 @@ impl<'a> Engine<'a> {
         recording: Recording,
         progress: ProgressLine,
     ) -> Engine<'a> {
+        // Only a story's recording tracks the values that each node holds. In a story, each
+        // operation is a single request: a `kafka` poll is not followed by a commit, for example.
         let is_story = recording.has_values;
         if is_story {
             load.disable_follow_ups();
@@ -173,11 +176,13 @@ impl<'a> Engine<'a> {
         let end = self.host.now();
         self.progress.clear();
 
-        // These may explain missing replies, so an aborted run needs them too.
+        // Record what may explain missing replies, even in an aborted run: times without CPU
+        // (*stalls*), a flood of repeated messages, and nodes that are busy or no longer read.
         self.record_stalls()?;
         self.record_flood()?;
         self.record_unresponsive_nodes(abort.as_ref())?;
 
+        // An aborted run has no result. Find out what the failed node was doing, and say that.
         if let Some(mut failure) = abort {
             self.recording.flush()?;
             let overdue = self.examine_timeout(&mut failure, end);
@@ -187,7 +192,8 @@ impl<'a> Engine<'a> {
 
         let mut result = self.build_result()?;
 
-        // These steps come last, because a dump or a closed stdin makes the nodes exit.
+        // Two more diagnostics come last, because they make the nodes exit. Go nodes dump their
+        // goroutines, and `record_late_replies` closes each node's stdin so that it flushes.
         if self.needs_goroutine_dumps(&result) {
             self.add_goroutine_dumps(&mut result);
         }
@@ -222,18 +228,23 @@ impl<'a> Engine<'a> {
         }
     }
 
-    /// The checker's verdict, with the warnings and notes that only the engine can add.
+    /// Returns the verdict of the workload's checker, and adds what only the engine knows, such as
+    /// which reads from the `seq-kv` service returned stale values.
     fn build_verdict(&mut self) -> Verdict {
         let mut verdict = self.load.verdict();
         self.explain_stale_reads(&mut verdict);
         if self.is_story() {
-            // Maelstrom tolerates these two anomalies, but a story does not.
+            // A story fails if a read returns a value that no client sent, or if a node forgets a
+            // committed offset. Maelstrom tolerates both.
             verdict
                 .problems
                 .enforce(&[AnomalyKind::UnknownValue, AnomalyKind::ForgottenCommit]);
         }
+
+        // Warn of each `lose` or `cut` step in a story that dropped no message.
         verdict.warnings.extend(self.transport.effects.warnings());
 
+        // `test` takes Maelstrom's command line, so say if its default consistency model differs.
         let options = self.options;
         let is_default_model = options.rules.consistency.is_none();
         if options.job == Job::Test
@@ -267,7 +278,11 @@ impl<'a> Engine<'a> {
         Ok(())
     }
 
-    /// The event loop. Each pass handles what is due, and then waits for a line or the next event.
+    /// Sends `init` to the nodes, and runs the event loop until the last phase is over.
+    ///
+    /// Each pass handles the events that are due and any steps that the user has entered. If no
+    /// client is waiting, the next phase may begin. The pass then waits until a node writes a line
+    /// or the next event is due.
     fn run_phases(&mut self) -> Result<(), Failure> {
         if self.progress.is_shown {
             self.queue.schedule(Instant::ZERO, Queued::Progress);
@@ -277,7 +292,8 @@ impl<'a> Engine<'a> {
         while self.phase != Phase::Over {
             self.draw_progress();
 
-            // A transcript describes one event at a time, so there `wait_and_handle` takes them.
+            // Most runs handle all due events here. A transcript describes each event separately,
+            // so a run with a transcript handles one event per pass, in `wait_and_handle`.
             if !self.has_transcript
                 && let Err(failure) = self.handle_due_events()
             {
@@ -285,13 +301,14 @@ impl<'a> Engine<'a> {
             }
             self.run_interactive_steps()?;
 
-            // A transcript does not wait for the time limit once there is nothing left to describe.
+            // A transcript ends early once the nodes are idle and no message or step is pending.
             if self.has_transcript && self.has_load_settled() {
-                self.end_story()?;
+                self.end_transcript()?;
             }
             if self.clients.is_idle() {
                 self.begin_next_phase()?;
-                // These phases may have sent no request, so there may be nothing to wait for.
+                // Skip the wait if the run is over, or if it has reached the extra requests: a
+                // workload may have none, and then no reply would come.
                 if matches!(self.phase, Phase::Extra | Phase::Over) {
                     continue;
                 }
@@ -300,6 +317,8 @@ impl<'a> Engine<'a> {
             if let Err(failure) = self.wait_and_handle() {
                 self.abort_if_fatal(failure)?;
             }
+
+            // Stamp the newly found problems with the current time.
             self.counts.problems.set_time(self.host.now());
         }
         Ok(())

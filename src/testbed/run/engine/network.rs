@@ -1,7 +1,11 @@
 //! Routes nodes' messages to other nodes, services and clients.
 //!
 //! A *service* is one of Maelstrom's built-in stores, such as `lin-kv`. Nodes and services are both
-//! *servers*, and the services are numbered after the nodes.
+//! *servers*, and the services are numbered after the nodes. A message's *envelope* is its fields
+//! around the body, such as `src` and `dest`.
+//!
+//! To *record* a message is to write it to the run's files. To *log* it is to print it for
+//! `--log-net-send` or `--log-net-recv`.
 
 use super::clients::Request;
 use super::events::{Packet, Queued};
@@ -24,7 +28,7 @@ use hubcast::time::Instant;
 #[derive(Clone, Copy)]
 struct Route {
     /// The node that has caused the message: its writer or, for a service's reply, the requester.
-    culprit: usize,
+    caused_by: usize,
     /// The server in the envelope's `src`. As in Maelstrom, partitions apply to this one, even if
     /// another node wrote the message.
     src: usize,
@@ -49,18 +53,20 @@ impl Engine<'_> {
             return Err(malformed("dest must be a string"));
         };
         let sender = json.get("src").and_then(Json::as_str).unwrap_or_default();
+        // As in Maelstrom, the network believes `src`, even if it names another server.
         let claimed_src = self.check_sender(node, sender, body).map_err(malformed)?;
 
+        // A message to a server is counted, inspected for common bugs, and sent over the network.
         if let Some(server) = self.transport.find(dest) {
             let route = Route {
-                culprit: node,
+                caused_by: node,
                 src: claimed_src,
                 dest: server,
             };
             self.log_send(now, line);
             self.inspect_message(now, route, body);
 
-            // The envelope gets an `id` on delivery, so remove the node's own.
+            // The testbed adds an `id` to the envelope on delivery, so remove any that is there.
             let line = if json.get("id").is_some() {
                 cluster::line(sender, dest, |out| write_members(body, out))
             } else {
@@ -79,6 +85,9 @@ impl Engine<'_> {
         // A message to a client arrives at once, and is never dropped.
         self.log_send(now, line);
         self.log_recv(now, line);
+
+        // Some addresses belong to no client: the testbed sends its own requests from them, such as
+        // the reads that time a recovery. Replies to those are not recorded.
         let is_for_testbed = self.clients.addresses.purpose(address).client().is_none();
         if !is_for_testbed {
             self.record_reply(now, node, dest, line, body)?;
@@ -88,11 +97,11 @@ impl Engine<'_> {
 
     /// Counts a node's message to a server, and looks in it for the signs of common bugs.
     fn inspect_message(&mut self, now: Instant, route: Route, body: &Json<'_>) {
-        let Route { culprit, src, dest } = route;
+        let Route { src, dest, .. } = route;
         self.count_message(now, src, dest, body);
-        self.watch_for_flood(now, culprit, dest, body);
+        self.watch_for_flood(now, route.caused_by, dest, body);
         self.note_misdirected_reply(src, dest, body);
-        self.note_unrequested_reply(culprit, dest, body);
+        self.note_unrequested_reply(route.caused_by, dest, body);
     }
 
     /// Checks the name that `node` has put in a message's `src`. Returns the server of that name,
@@ -115,7 +124,7 @@ impl Engine<'_> {
             });
         }
 
-        // Maelstrom lets a node use someone else's name, but the testbed's stricter rules do not.
+        // Maelstrom lets a node use someone else's name, so this problem fails only a strict run.
         let name = &self.node_ids[node];
         if sender != name {
             let text = format!("{name} sent a message with src set to {sender}");
@@ -131,7 +140,8 @@ impl Engine<'_> {
             .any(|(_, pending)| matches!(pending.request, Request::Init))
     }
 
-    /// Counts and records a reply to a client, in the workload's short form if it has one.
+    /// Counts and records a reply from node `src` to a client. The workload may abbreviate a body
+    /// that is too long to record in full, such as a read of all values.
     fn record_reply(
         &mut self,
         now: Instant,
@@ -140,6 +150,8 @@ impl Engine<'_> {
         line: &[u8],
         body: &Json<'_>,
     ) -> Result<(), Failure> {
+        // The requests of the last two phases are the testbed's additions. Maelstrom does not send
+        // them, so their replies are left out of the count.
         let is_maelstrom_request = !matches!(self.phase, Phase::Extra | Phase::Stats);
         if is_maelstrom_request {
             self.counts.client_messages += 1;
@@ -173,7 +185,7 @@ impl Engine<'_> {
     /// Records a message between servers and sends it over the network, which delays it and may
     /// drop or duplicate it. Fails if the nodes have put too much in flight.
     fn transmit(&mut self, now: Instant, route: Route, line: Vec<u8>) -> Result<(), Failure> {
-        let Route { culprit, src, dest } = route;
+        let Route { src, dest, .. } = route;
         let id = self.transport.next_id();
         self.recording.record_send(now, id, &line)?;
         let packet = Packet {
@@ -183,10 +195,13 @@ impl Engine<'_> {
             line,
         };
 
+        // The network draws a delay for each copy that will arrive: none, one or two.
         let [delay, duplicate_delay] = self.transport.send(&packet);
         if duplicate_delay.is_some() {
             self.counts.server.duplicated += 1;
         }
+
+        // Tell the host, which runs the nodes. The host of `trace` describes each message.
         let is_dropped = delay.is_none();
         self.host.handle_sending(id, src, &packet.line, is_dropped);
         if is_dropped {
@@ -195,7 +210,7 @@ impl Engine<'_> {
 
         if self.transport.is_overloaded() {
             let text = format!("sent too much: more than {MAX_IN_FLIGHT} bytes are in flight");
-            return Err(Failure::of(culprit, text));
+            return Err(Failure::of(route.caused_by, text));
         }
 
         for delay in [delay, duplicate_delay].into_iter().flatten() {
@@ -250,7 +265,8 @@ impl Engine<'_> {
         let reply_id = self.transport.upcoming_id();
         self.transmit_service_reply(now, &request, line)?;
 
-        // The recording marks a reply that came from an old state, since it may explain a failure.
+        // A service such as `seq-kv` may reply from an old state of its store. Mark such a reply in
+        // the recording, since it may explain a failure.
         if is_stale {
             self.recording
                 .record(now, RunEvent::Stale { id: reply_id })?;
@@ -266,7 +282,7 @@ impl Engine<'_> {
         line: Vec<u8>,
     ) -> Result<(), Failure> {
         let route = Route {
-            culprit: request.src,
+            caused_by: request.src,
             src: request.dest,
             dest: request.src,
         };

@@ -1,4 +1,9 @@
 //! Sends the observer's reads during and after faults, and handles the replies.
+//!
+//! The *observer* is the testbed's own client, which polls the nodes to measure two things. During
+//! a fault, it measures the *spread*: how long each new value takes to reach the connected nodes.
+//! After a fault, it measures the *recovery*: how long it takes until every node has all the values
+//! that were accepted before the fault ended.
 
 use std::collections::BTreeMap;
 
@@ -154,7 +159,8 @@ impl Engine<'_> {
         })
     }
 
-    /// Handles the reply to an observer's read. An error counts as no values.
+    /// Adds a node's reply to an observer's read to the measurement in progress, if there is one.
+    /// An error reply counts as a read that returned no values.
     pub(super) fn handle_observation(
         &mut self,
         now: Instant,
@@ -164,23 +170,27 @@ impl Engine<'_> {
     ) {
         let observer = &mut self.observations.observer;
 
-        // During a fault, new values keep coming, so no reply is the last one from its node.
+        // During a fault, clients keep adding values. So the observer is never told that the node
+        // has them all, which would make it stop polling the node.
         if let Some(spread) = &mut self.observations.spread {
-            observer.handle_reply(node, in_reply_to, None);
+            let has_all_values = None;
+            observer.handle_reply(node, in_reply_to, has_all_values);
             spread.handle_read(now, node, self.load.shown_values(body).unwrap_or_default());
             return;
         }
 
-        // After a fault, the recovery ends when the last node returns all required values.
-        let Some(index) = self.observations.recovering else {
+        // After a fault, the workload checks whether the reply has all the accepted values.
+        let Some(fault_index) = self.observations.recovering else {
             return;
         };
-        let recovery = self.load.recovery();
-        let has_all = recovery.and_then(|recovery| recovery.has_required(body));
-        let have_all_recovered = observer.handle_reply(node, in_reply_to, has_all);
+        let checker = self.load.recovery();
+        let has_all_values = checker.and_then(|checker| checker.has_required(body));
+        let have_all_recovered = observer.handle_reply(node, in_reply_to, has_all_values);
+
+        // If this was the last node to catch up, store how long the recovery took.
         if have_all_recovered {
             self.observations.recovering = None;
-            let fault = &mut self.counts.faults[index];
+            let fault = &mut self.counts.faults[fault_index];
             fault.recovery = fault.end.map(|end| now - end);
         }
     }

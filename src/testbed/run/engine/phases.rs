@@ -43,15 +43,17 @@ impl Engine<'_> {
         }
     }
 
-    /// Schedules the first operation and fault, a story's steps, and the end of the load.
+    /// Starts the load phase, and schedules its first random operation, its first random fault and
+    /// its end. If the run follows a *story*, a script of timed steps, this schedules those too.
     fn begin_load(&mut self) {
         let now = self.host.now();
         self.phase = Phase::Load;
         self.load_start = now;
+        // Only a suspension of the testbed (Ctrl-Z) from now on postpones the load's schedule.
         self.postponed = Duration::ZERO;
 
-        // If the script of an interactive run has only captions, nothing happens until the user
-        // acts. The story's clock then starts with the user's first step.
+        // A story's clock normally starts after a warm-up. But if the run is interactive and the
+        // script only shows captions, the clock starts when the user enters the first step.
         let steps = &self.options.load.steps;
         let has_only_captions = steps
             .iter()
@@ -102,7 +104,7 @@ impl Engine<'_> {
     }
 
     /// Ends a run with a transcript. The checker needs a final read from each running node.
-    pub(super) fn end_story(&mut self) -> Result<(), Failure> {
+    pub(super) fn end_transcript(&mut self) -> Result<(), Failure> {
         self.phase = Phase::Final;
         self.recording.record_end(self.host.now())?;
         self.clients.cancel_requests(|_| true);

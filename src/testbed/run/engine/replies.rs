@@ -1,4 +1,9 @@
 //! Completes a request, given the reply that [matches](super::matching) it.
+//!
+//! An *operation* is one unit of the workload, such as a read. Most are a single request, but some
+//! have a second one, the *follow-up*, such as the commit after a `kafka` poll. The *history* is
+//! the file that lists how each operation began and ended. After the load, each client sends
+//! *final* requests, which show the checker the state in which its node has ended up.
 
 use super::addresses::{Address, RequestId};
 use super::clients::{Doubt, Request};
@@ -45,10 +50,11 @@ impl Engine<'_> {
 
         match request {
             Request::Operation(operation) if is_ok => {
-                self.handle_first_reply(now, operation, body)?;
+                self.handle_operation_ok(now, operation, body)?;
             }
             Request::Operation(operation) => {
                 self.handle_error(now, &operation, body)?;
+                // If this was a final request, the client may have another one to send.
                 self.end_if_final(&operation, Ending::Failed)?;
             }
             Request::FollowUp {
@@ -62,6 +68,7 @@ impl Engine<'_> {
                     self.handle_follow_up_error(now, &follow_up, &first, body)?;
                 }
             }
+            // An extra request serves a check that the testbed has, and Maelstrom does not.
             Request::Extra(operation) => self.handle_extra_reply(now, operation, body),
 
             Request::Init | Request::Topology | Request::Stats if !is_ok => {
@@ -72,7 +79,7 @@ impl Engine<'_> {
             Request::Init | Request::Stats => {}
         }
 
-        // The client may be free now.
+        // The client may be free now, so begin any operation that was waiting for a free client.
         self.begin_waiting_operation()
     }
 
@@ -101,7 +108,7 @@ impl Engine<'_> {
     }
 
     /// Handles a successful reply to an operation's first request, and sends any follow-up.
-    fn handle_first_reply(
+    fn handle_operation_ok(
         &mut self,
         now: Instant,
         operation: Operation,
@@ -208,7 +215,7 @@ impl Engine<'_> {
         counts.outcomes.ok += 1;
         counts.latency.push(now - operation.begun.time);
 
-        // During a fault, the observer measures how long each new value takes to spread.
+        // During a fault, start timing how long the added value takes to reach the other nodes.
         if let Some(spread) = &mut self.observations.spread
             && let Some(value) = self.load.added_value(operation)
         {
@@ -228,9 +235,10 @@ impl Engine<'_> {
                 self.load.write_reply(body, line);
             })?;
 
-        // A story's report shows which values each node holds. Unless the testbed already looks at
-        // them after every message, this reply may be the only chance to see them.
-        if self.is_story() && !self.is_watching() {
+        // The report of a scripted run (a *story*) shows which values each node holds. So record
+        // the values in this reply, unless the testbed reads the node after every message anyway.
+        let reads_after_every_message = self.is_watching();
+        if self.is_story() && !reads_after_every_message {
             self.record_snapshot(now, node, body)?;
         }
         Ok(())
@@ -258,7 +266,8 @@ impl Engine<'_> {
             .record_operation(now, operation.client, Stage::Info, |_| ())
     }
 
-    /// Handles an error, or a reply of the wrong type.
+    /// Ends an operation whose reply is an error or has the wrong type. Counts the outcome, notes
+    /// any rule that the reply breaks, and records the end of the operation in the history.
     fn handle_error(
         &mut self,
         now: Instant,
@@ -269,16 +278,18 @@ impl Engine<'_> {
         let kind = operation.kind.name();
 
         // A reply that is neither an ok nor an error does not say whether the operation happened.
+        // So the client gives up on the operation, and the reply is noted as unusable.
         if type_of(body) != Some("error") {
             self.abandon(operation, Doubt::Reply);
             return self.handle_rejected_reply(now, operation, &wrong_type(kind, body), body);
         }
 
+        // The code decides the outcome: the operation has certainly failed, or may have happened.
         let code = body.get("code").and_then(Json::as_int);
-        let stage = self.count_error(operation, code, body);
+        let outcome = self.count_error(operation, code, body);
 
-        // A node may reply with an error. But the testbed's stricter rules require a code, and an
-        // error to a final request leaves the node's state unchecked.
+        // A node may reply with an error, but two errors fail a strict run: one without a code, and
+        // one in reply to a final request, which leaves the node's state unchecked.
         if code.is_none() {
             self.counts.problems.add_stricter(format!(
                 "{name} replied with an error that has no code: {body}"
@@ -292,7 +303,7 @@ impl Engine<'_> {
         }
 
         self.recording
-            .record_operation(now, operation.client, stage, |line| {
+            .record_operation(now, operation.client, outcome, |line| {
                 if let Some(code) = code {
                     line.int("code", code);
                 }

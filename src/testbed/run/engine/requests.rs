@@ -1,4 +1,9 @@
 //! Sends the clients' requests, and handles their timeouts.
+//!
+//! An *operation* is one unit of the workload, such as a read. Most are a single request, but some
+//! have a second one, the *follow-up*, such as the commit after a `kafka` poll. After the load,
+//! each client sends *final* requests, which show the checker the state that its node has reached.
+//! Last come the testbed's own *extra* checks and its request for statistics.
 
 use std::time::Duration;
 
@@ -285,13 +290,15 @@ impl Engine<'_> {
         };
         let node = self.clients.node_of(client);
         let kind = request.kind();
-        // If the node did reply, but say with the wrong `in_reply_to`, this sentence tells how.
+        // The node may have sent a reply that did not match the request, for example with the wrong
+        // `in_reply_to`. If so, `unmatched` is a sentence that describes the mistake.
         let unmatched = self.clients[client].unmatched.take();
 
         match request {
             Request::Operation(operation) => {
                 // `init` had `msg_id` 1 too, so the node may have taken this request for a
-                // duplicate. `probe.rs` tests that after the run.
+                // duplicate. Keep the request, so that `probe.rs` can test for that bug after the
+                // run. A scripted run (a *story*) skips that test.
                 let is_ignored_first_request = id.msg_id == 1 && unmatched.is_none();
                 if is_ignored_first_request && !self.is_story() {
                     let ignored = &mut self.clients.first_requests.ignored;
@@ -299,7 +306,7 @@ impl Engine<'_> {
                 }
                 self.time_out_operation(now, &operation, kind, unmatched)
             }
-            // The operation that a follow-up belongs to times out with it.
+            // When a follow-up times out, so does the operation `first` that it belongs to.
             Request::FollowUp {
                 follow_up, first, ..
             } => {
@@ -307,7 +314,9 @@ impl Engine<'_> {
                 self.time_out_operation(now, &first, kind, unmatched)
             }
             Request::Extra(_) => {
-                self.note_final_timeout(node, kind, "");
+                // This is reported like the timeout of a final request.
+                let no_likely_reason = "";
+                self.note_final_timeout(node, kind, no_likely_reason);
                 Ok(())
             }
             Request::Stats => Ok(()),
@@ -316,7 +325,9 @@ impl Engine<'_> {
         }
     }
 
-    /// Ends an operation whose request of type `kind` has timed out, which frees its client.
+    /// Counts and records the timeout of an operation's request of type `kind`. The client is then
+    /// free for another final request, or for an operation that was waiting for a client.
+    ///
     /// `unmatched` describes a reply that came, but could not be matched to the request.
     fn time_out_operation(
         &mut self,
@@ -336,7 +347,8 @@ impl Engine<'_> {
         });
         self.count_timeout(operation, unmatched.as_deref());
 
-        // Without its final reply, a node's state goes unchecked. That is a problem in itself.
+        // Without its final reply, a node's state goes unchecked, so note a problem. The likely
+        // reason is an unmatched reply, or else any output that the node left without a newline.
         if is_final {
             let likely_reason = match unmatched {
                 Some(reply) => format!(": {reply}"),

@@ -1,4 +1,5 @@
-//! Performs the steps of a [story](crate::sim::story), which replace the random load and faults.
+//! Performs the steps of a [story](crate::sim::story): a script of timed requests and faults, which
+//! replaces the random ones.
 
 use std::time::Duration;
 
@@ -11,14 +12,18 @@ use crate::support::failure::Failure;
 use hubcast::time::Instant;
 
 impl Engine<'_> {
-    /// Performs the step scheduled for story time `at`. `say` and `end` do nothing here.
+    /// Performs one step: sends a client's request, or begins or ends a fault. `at` is the step's
+    /// time in the script. Other steps, such as a caption (`say`), do nothing here.
+    ///
+    /// Fails if the step is a request and all of its node's clients are waiting for replies.
     pub(super) fn perform(
         &mut self,
         now: Instant,
         at: Duration,
         action: Action,
     ) -> Result<(), Failure> {
-        // This is all that a `lose` needs: `effects` drops its message when that is sent.
+        // `effects` tracks the steps that should drop messages, to warn of any that drops none. It
+        // also carries out a step like `lose n0 n1`, by dropping n0's next message to n1.
         let nodes = self.node_ids.len();
         self.transport.effects.add(at, &action, nodes);
 
@@ -28,8 +33,8 @@ impl Engine<'_> {
             return self.send_step(client, &action);
         }
 
-        // Of the other steps, only cuts, heals, kills and restarts act here. Each is labelled with
-        // the kind of random fault that it resembles, such as "one" for a fault that hits one node.
+        // The recording labels every fault with a kind, so a scripted fault gets the closest one:
+        // `OneWay` for a cut in one direction, and otherwise "one", as for a fault of one node.
         match action {
             Action::Cut(..) => self.change_cuts(now, Kind::OneWay, &action),
             Action::Isolate(_)

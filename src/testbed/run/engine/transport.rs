@@ -1,5 +1,5 @@
-//! Network state for traffic between servers. A *server* is a node or a service; services are
-//! numbered after the nodes.
+//! Network state for traffic between servers. A *server* is a node or a *service*, one of
+//! Maelstrom's built-in stores such as `lin-kv`. Services are numbered after the nodes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -52,12 +52,14 @@ impl Transport {
         let mut names = options.node_ids();
         names.extend(services::NAMES.map(String::from));
 
-        // A run may imitate two quirks of Maelstrom's services: `seq-kv` can show a node an older
-        // state than before, and the replicas of `lww-kv` never converge.
+        // A run may imitate the *quirks* of Maelstrom's implementation. One is that `seq-kv` can
+        // show a node an older state than before.
         let mut services = Services::new(options.seed);
         if options.has_quirks() {
             services.disable_monotonic_reads();
         }
+        // Another is that the replicas of `lww-kv` never converge. That can fail a correct node, so
+        // the user must ask for all quirks to get it.
         if options.has_all_quirks() {
             services.disable_merging();
         }

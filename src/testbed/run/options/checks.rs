@@ -33,7 +33,9 @@ impl Options {
     ///
     /// [`UsageError`] for an unknown option, a missing or bad value, or contradictory options.
     pub fn with(mut self, args: &[String]) -> Result<Options, UsageError> {
-        // Set the run's own options, and collect those that are meant for the nodes.
+        // Set the run's own options, and collect those that are passed on to the node program.
+        // Options such as `--nodes` and `--node-count` affect each other, so `naming` collects
+        // them, and applies them together afterwards.
         let mut naming = NodeNaming::default();
         let mut node_options = Vec::new();
         let (positional, after_dashes) = args::parse_with_words(&accepted(), args, |arg| {
@@ -47,7 +49,8 @@ impl Options {
         naming.apply(&mut self)?;
         self.set_node_args(&positional, &node_options, after_dashes)?;
 
-        // If a workload's clients work in groups, each node gets one group by default.
+        // Some workloads need their clients in groups of a fixed size. Unless `--concurrency` was
+        // given, each node then gets one group.
         if let Some(group) = workloads::entry(self.workload).group
             && !self.load.has_concurrency
         {
@@ -89,9 +92,11 @@ impl Options {
         Ok(())
     }
 
-    /// Checks the options that require either real or virtual time.
+    /// Rejects options that do not fit the run's clock. With `--virtual`, the nodes run in the
+    /// testbed's memory on a simulated clock. Otherwise they are processes, in real time.
     fn check_time(&self) -> Result<(), UsageError> {
-        // The lesson's own nodes run in memory, too, but only with `broadcast`.
+        // Without `--bin`, the node is hubcast, which can run in memory. So can the example nodes
+        // that are built into the testbed, but only with `broadcast`.
         let can_run_in_memory = self
             .nodes
             .bin
@@ -118,6 +123,10 @@ impl Options {
     }
 
     /// Rejects `--volatile` and `--nemesis-kind` if the run has no faults that they fit.
+    ///
+    /// `--volatile` makes killed nodes restart without their journals on disk. `--nemesis` enables
+    /// *types* of fault (partition, kill, pause), and `--nemesis-kind` picks their variant, such as
+    /// `majorities-ring` for partitions.
     fn check_faults(&self) -> Result<(), UsageError> {
         if self.nodes.volatile && !self.may_kill_nodes() {
             return reject(

@@ -113,8 +113,10 @@ pub struct Options {
 }
 
 impl Options {
-    /// Returns a job's default options. [`Job::Test`] has Maelstrom's: five nodes, `n1` to `n5`,
-    /// and no latency. The others have those of challenges 3d and 3e: 25 nodes and 100 ms.
+    /// Returns the default options of the command `job`.
+    ///
+    /// `test` has Maelstrom's defaults: five nodes, `n1` to `n5`, and no latency. The others
+    /// have the settings of the Gossip Glomers challenges 3d and 3e: 25 nodes and 100 ms.
     pub fn new(job: Job) -> Options {
         let is_test = job == Job::Test;
         Options {
@@ -137,7 +139,8 @@ impl Options {
                 ..NodeOptions::default()
             },
             rules: RuleOptions {
-                // In `efficient` no node is cut off, so every operation should succeed.
+                // This is the share of operations that must succeed. The command `efficient` cuts
+                // no node off, so it requires all of them.
                 availability: if job == Job::Efficient { 1.0 } else { 0.0 },
                 ..RuleOptions::default()
             },

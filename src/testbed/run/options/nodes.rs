@@ -70,10 +70,14 @@ impl NodeNaming {
         Ok(())
     }
 
-    /// Sets the run's nodes: first `--nodes-file`, then `--node-count` (or else `--nodes`), then
-    /// each `--node`. If none is given, the run keeps its default.
+    /// Sets the run's nodes by joining three lists of names: those in `--nodes-file`, those of
+    /// `--node-count` (or else `--nodes`), and each `--node`. So `--node-count 2 --node a`
+    /// gives `n0`, `n1` and `a`. If none of these options is given, the run keeps its default.
+    ///
+    /// Fails if there are too many nodes, or if two have the same name.
     pub fn apply(self, options: &mut Options) -> Result<(), UsageError> {
         let list = match self.count {
+            // A count alone needs no list: nodes without `names` are called `n0`, `n1` and so on.
             Some(count) if self.file.is_empty() && self.single_names.is_empty() => {
                 (options.nodes.count, options.nodes.names) = (count, None);
                 return Ok(());
@@ -84,6 +88,7 @@ impl NodeNaming {
         let sources = [self.file, list, self.single_names];
         let has_several_sources = sources.iter().filter(|names| !names.is_empty()).count() > 1;
         let names = sources.concat();
+
         if names.len() > MAX_NODES {
             return Err(UsageError(format!(
                 "{} nodes are too many; the limit is {MAX_NODES}",

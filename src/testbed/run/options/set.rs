@@ -56,9 +56,11 @@ pub const OPTIONS: &[Spec] = &[
 ];
 
 impl Options {
-    /// Sets one option. The numbers below are the lowest and highest values that each accepts.
+    /// Sets one option, and remembers it for the printed command that reproduces the run. The
+    /// numbers below are each option's minimum and, where there is a second, its maximum.
     ///
-    /// The options that name the nodes affect each other, so they are only collected in `nodes`.
+    /// The options that name the nodes affect each other, so they are only collected in `nodes`,
+    /// for the caller to apply together.
     pub(super) fn set(&mut self, arg: Arg<'_>, nodes: &mut NodeNaming) -> Result<(), UsageError> {
         match arg.name {
             "-w" => self.workload = arg.one_of(Name::ALL)?,

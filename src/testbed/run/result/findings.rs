@@ -1,4 +1,10 @@
-//! Collects what the checkers, the engine and the limits have found wrong with a run.
+//! Collects a run's *findings*. Each is one sentence about something that is wrong with the run.
+//!
+//! A run is *valid* if the nodes met the workload's guarantees. A valid run can still fail, by
+//! exceeding a *limit* on its latency or its messages per operation. A value's latency is the time
+//! until it is *stable*, which means that all later reads return it.
+//!
+//! A *strict* run enforces the testbed's own rules as well as Maelstrom's.
 
 use super::ranking::{Finding, Source};
 use super::{Check, Counts, KindCounts, Metric, Outcome, RunResult, Validity};
@@ -13,21 +19,22 @@ impl RunResult {
         let mut findings = self.problems.clone();
         findings.extend(self.find_low_availability());
 
-        // A run without findings passes, so an invalid one needs one even if no reason is known.
+        // A run without findings passes, so an invalid run gets a finding even without a reason.
         if self.validity != Validity::Valid && findings.is_empty() {
             findings.push(Finding::new(FindingKind::Unchecked, "the run is invalid"));
         }
 
-        // Nor may a run pass a latency limit just because there was nothing to measure.
+        // A run that has a latency limit must not pass just because there was nothing to measure.
+        // One finding that something went unchecked is enough to prevent that.
         let says_unchecked = findings.iter().any(|it| it.kind == FindingKind::Unchecked);
         if self.lacks_latency() && !says_unchecked {
             let text = "no value became stable, so there is no latency to check";
             findings.push(Finding::new(FindingKind::Unchecked, text));
         }
 
-        for check in self.checks() {
-            if check.outcome != Outcome::Pass {
-                findings.push(self.describe_excess(check));
+        for limit_check in self.checks() {
+            if limit_check.outcome != Outcome::Pass {
+                findings.push(self.describe_excess(limit_check));
             }
         }
 
@@ -111,10 +118,13 @@ impl RunResult {
             Metric::Maximum => {
                 format!("maximum latency of {measured} ms, over the limit of {limit} ms")
             }
+            // The *target* is the maximum latency that the hubcast node is configured to keep.
             Metric::Target => {
                 let target = self.describe_target(limit);
                 format!("a value took {measured} ms, over the latency target of {target}")
             }
+            // The run's earliest values may get a higher limit, because hubcast has to guess the
+            // network's latency until it has measured a round trip.
             Metric::FirstRoundTrip => format!(
                 "a value of the first round trip took {measured} ms, over the {limit} ms allowed"
             ),
@@ -143,16 +153,19 @@ impl RunResult {
 
 /// Lists why a run is invalid, with the likely causes first. Empty if it is valid.
 ///
-/// A run is invalid if it breaks a rule, or if a required kind of operation never succeeds. A
-/// strict run is also invalid if it has a reply that Maelstrom's clients could not use.
+/// A run is invalid if it breaks a rule, or if a required kind of operation, such as `read`, never
+/// succeeds. A strict run is also invalid if it has a reply that Maelstrom's clients could not use.
+///
+/// `counts` has the problems that showed during the run, and `verdict` has those that the
+/// workload's checker found.
 pub(super) fn find_violations(
     options: &Options,
     counts: &Counts,
     verdict: &Verdict,
 ) -> Vec<Finding> {
-    let rules = Rule::deciding(options.is_strict());
-    let mut broken_rules = list_problems(&verdict.problems, rules);
-    broken_rules.extend(list_problems(&counts.problems, rules));
+    let enforced_rules = Rule::deciding(options.is_strict());
+    let mut broken_rules = list_problems(&verdict.problems, enforced_rules);
+    broken_rules.extend(list_problems(&counts.problems, enforced_rules));
     let has_failed_kind = counts
         .kinds_with(Role::Required)
         .any(KindCounts::never_succeeded);
@@ -165,12 +178,15 @@ pub(super) fn find_violations(
         };
     }
 
-    // The run is invalid, so also list whatever may explain that: requests that never succeeded,
-    // unusable replies that those findings do not quote already, and nodes that never talk.
+    // The run is invalid. The likely causes begin with the kinds of request that never succeeded.
     let mut findings = find_failed_kinds(counts);
+
+    // Add the unusable replies, except those that a finding above already quotes as its reason.
     let mut unusable = find_unusable_replies(counts, verdict);
     unusable.retain(|reply| !findings.iter().any(|it| counts.is_quoted(reply, it)));
     findings.extend(unusable);
+
+    // Say so if the nodes had operations to replicate, but never sent each other a message.
     if counts.ops > 0 {
         findings.extend(find_silence(options, counts));
     }

@@ -92,8 +92,10 @@ pub struct RunResult {
 }
 
 impl RunResult {
-    /// Decides from a run's counts and its checker's verdict whether it is valid, and computes the
-    /// figures that the reports show.
+    /// Decides whether a run is valid, and computes the figures that the reports show. `counts` is
+    /// what was measured during the run, and `verdict` is what the workload's checker found.
+    ///
+    /// The run is *undecided* if it shows no violation, but the checker gave up on some check.
     pub fn new(options: &Options, counts: Counts, verdict: Verdict) -> RunResult {
         let mut problems = findings::find_violations(options, &counts, &verdict);
         let validity = if !problems.is_empty() {
@@ -108,7 +110,8 @@ impl RunResult {
             problems.push(Finding::new(FindingKind::Unchecked, text));
         }
 
-        // Nodes that flood each other make the machine busy themselves, so that excuses nothing.
+        // A *stall* is a time in which a node or the testbed got no CPU, and may excuse a high
+        // latency. But if the nodes flooded each other with messages, they caused the stalls.
         let stall_effect = match counts.flood {
             Some(_) => None,
             None => StallEffect::new(options, &counts.stalls, &verdict),

@@ -1,5 +1,8 @@
 //! Turns a run's findings and its measured stalls into the verdict. Every command prints from this.
 //!
+//! A *finding* is something that is wrong with the run. A *stall* is a time in which a node or the
+//! testbed got no CPU, because the machine was busy.
+//!
 //! 1. A finding is a `FAIL`, unless slowness [can cause](FindingKind::may_be_slowness) its kind and
 //!    the run's [stalls](Delays) explain it. Then it is `INCONCLUSIVE`. Stalls explain nothing that
 //!    a [bug in the same run](FindingKind::causes_absences) explains too.
@@ -122,16 +125,18 @@ impl Ranking {
     /// Picks the findings that decide a run, gives each its outcome, and sorts the worst first.
     /// `delays` says what the machine's stalls can have made late or missing.
     pub fn new(mut findings: Vec<Finding>, delays: &Delays) -> Ranking {
-        // If stalls explain a miss of hubcast's own latency target, the run simply passes. A busy
-        // machine must not fail the first command that a user runs.
+        // The hubcast node has its own latency target, apart from any challenge's limit. If stalls
+        // explain a miss of that target, drop the finding, so that a busy machine can still pass.
         let is_excused_miss = |it: &Finding| it.is_missed_target() && delays.explain(it);
         findings.retain(|it| !is_excused_miss(it));
 
-        // A bug such as a crash loses replies on any machine, so stalls then excuse none.
+        // A bug such as a crash loses replies or data even on an idle machine. If the run shows
+        // such a bug, the stalls no longer excuse anything that is missing.
         let has_bug = findings.iter().any(|it| it.kind.causes_absences());
-        let delays = if has_bug { Delays::default() } else { *delays };
+        let nothing_excused = Delays::default();
+        let delays = if has_bug { nothing_excused } else { *delays };
 
-        // Warnings count only if replies or data are missing, because they may be the reason.
+        // Keep the warnings only if replies or data are missing, since a warning may tell why.
         let is_something_missing = findings
             .iter()
             .any(|it| it.kind.is_absence() && !it.is_warning());

@@ -1,4 +1,4 @@
-//! Decides which findings the measured stalls can explain.
+//! Decides which of a run's failures can be blamed on a busy machine rather than on the nodes.
 //!
 //! A *stall* is a time in which a node or the testbed got no CPU. It may have delayed any value
 //! that was spreading then, or within [`MIN_RECOVERY`] after it (or the latency target, if that is
@@ -132,22 +132,24 @@ impl StallEffect {
 }
 
 impl RunResult {
-    /// What the run's stalls can have made late or missing.
+    /// Returns three flags, which say whether the run's stalls excuse missing replies, missing
+    /// replies to the final reads (those after the load), and data that the final reads lack.
     pub fn delays(&self) -> Delays {
         let counts = &self.counts;
         if self.options.maelstrom {
             return self.estimate_maelstrom_delays();
         }
 
-        // Suspending the testbed, as with Ctrl-Z, shifts a story's scripted steps against the
-        // nodes' timers, which can change anything.
-        let is_story = !self.options.load.steps.is_empty();
-        if is_story && !suspended_time(&counts.stalls).is_zero() {
+        // Suspending the testbed, as with Ctrl-Z, shifts a script's steps against the nodes'
+        // timers. That can change anything, so everything is excused.
+        let is_scripted = !self.options.load.steps.is_empty();
+        if is_scripted && !suspended_time(&counts.stalls).is_zero() {
             return Delays::ALL;
         }
 
-        // Like Maelstrom, the testbed has ignored a node since its late reply. Whatever is missing
-        // may follow from that, so all depends on why that one reply was late.
+        // If a node replied after its client had given up, the testbed may have ignored the node
+        // from then on, as Maelstrom does. Anything can go missing after that, so everything is
+        // excused if stalls made that one reply late, and nothing otherwise.
         if let Some(late) = &counts.late_reply {
             let is_excused = self.is_held_up(late);
             return if is_excused {
@@ -157,10 +159,12 @@ impl RunResult {
             };
         }
 
-        // Only trouble near the end can cost data, since a correct node catches up otherwise.
+        // Only the timeouts from shortly before the final reads onwards bear on missing data. After
+        // an earlier one, a correct node has time to catch up.
         let is_near_end = |it: &Timeout| it.period.end + MIN_RECOVERY >= counts.final_start;
 
-        // Without such timeouts, the machine is blamed only if it held up the end of the run.
+        // Each flag selects some of the timeouts, and is set if stalls explain all of those. If it
+        // selects none, the flag is set if stalls kept the nodes from converging in the end.
         let is_end_held_up = self.is_end_held_up();
         Delays {
             replies: self.are_held_up(|_| true).unwrap_or(is_end_held_up),

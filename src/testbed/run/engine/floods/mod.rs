@@ -1,17 +1,18 @@
-//! Detects a [`Flood`] during the run, because its recording may become too large to analyse.
+//! Detects a [`Flood`]: a bug makes nodes send the same message over and over, for example by
+//! forwarding it in a loop. This is checked during the run, because the recording of a flood may
+//! become too large to analyse.
 //!
-//! Volume proves nothing. Correct nodes repeat a message for each client request, or on a timer,
-//! and they retransmit all the more to a slow peer. So each rule looks for something that neither
-//! can cause. Rates count from the start of the run, so a starved testbed that reads many copies at
-//! once cannot inflate them.
+//! *Copies* are messages that differ only in their IDs. Correct nodes send copies too: one for each
+//! client request, or one for each tick of a timer. So a flood is *proven* only if a link carries
+//! far more copies than requests and ticks explain. Both are counted from the start of the run, so
+//! it does not matter if a testbed that is short of CPU reads many copies at once.
 //!
-//! On a busy machine, a loop may be slower than a timer, and shows only in the order of its copies.
-//! A timer can imitate that order, so such a flood counts only if requests time out during it.
-//!
-//! *Copies* are messages that differ only in their IDs. A *streak* is a run of copies of a request
-//! on a link that has already carried a newer request of that type: in `A B A A A`, the last three.
-//! A timer sends the newest state, or each pending message in turn, so it rarely causes streaks. A
-//! message that multiplies as it goes round a loop crowds out the newer ones, and causes many.
+//! On a busy machine, a loop may be slower than a timer, and then shows only in its streaks. A
+//! *streak* is a run of copies of a request on a link that has already carried a newer request of
+//! that type: in `A B A A A`, the last three. A message that multiplies as it goes round a loop
+//! causes many streaks. A timer sends the newest state, or each pending message in turn, so it
+//! rarely causes any. Still, a timer can, so such a flood is only *suspected*, and is reported only
+//! if client requests time out during it.
 
 mod content;
 #[cfg(test)]
@@ -154,8 +155,8 @@ impl Floods {
             .or(proven)
     }
 
-    /// Counts a message, and checks whether it starts or continues a flood. The clients have begun
-    /// `operations` so far, and each of those may explain one copy.
+    /// Counts a message, and starts or extends the proven or the suspected flood if the message
+    /// shows one. `operations` is how many operations the clients have begun so far.
     pub fn add(&mut self, sent: Sent<'_>, operations: u64) {
         // A node may drive its own work with messages to itself.
         if sent.src == sent.dest {
@@ -170,19 +171,21 @@ impl Floods {
         };
         let copies = self.count(key, sent, &content);
 
-        // Repeating a request proves nothing if it goes to a service, where a correct node may spin
-        // on a lock whose holder is slow, or if it has no data, since all heartbeats look alike.
+        // A correct node may repeat two sorts of request without limit: one to a service such as
+        // `lin-kv`, while it spins on a lock there, and one without data, such as a heartbeat.
         let may_repeat = self.is_service(sent.dest) || !content.has_data;
         if content.purpose == Purpose::Request && may_repeat {
             return;
         }
 
-        // Each tick of the fastest timer may explain one copy too. Far more copies prove a flood.
+        // Each client operation and each tick of the fastest plausible timer excuses one copy. That
+        // holds for replies too, since a node may gossip with a type like `read_ok`, but not for
+        // errors. In a *bounce*, two servers keep replying to each other's replies.
         let ticks = sent.at.as_micros() / FASTEST_TIMER.as_micros() as u64;
+        let (excused_errors, excused_replies) = (0, operations + ticks);
         let pattern = match content.purpose {
-            // Only a request explains an error, but a node may reuse a reply's type for its gossip.
-            Purpose::Error => self.find_bounce(key, copies, 0),
-            Purpose::Reply => self.find_bounce(key, copies, operations + ticks),
+            Purpose::Error => self.find_bounce(key, copies, excused_errors),
+            Purpose::Reply => self.find_bounce(key, copies, excused_replies),
             Purpose::Request => self.find_excess(key, copies, operations, ticks),
         };
         if let Some(pattern) = pattern {
@@ -190,7 +193,8 @@ impl Floods {
             self.proven = Some(self.extend_flood(known, pattern, key, sent));
         }
 
-        // A slow loop shows only in its streaks, which are just grounds for suspicion.
+        // Suspect a slow loop if the message has had many streaks (`is_multiplying`), has at least
+        // one copy per operation, and keeps coming back to its sender.
         let may_be_slow_loop =
             copies.is_multiplying && copies.count >= operations && self.comes_back(key, copies);
         if may_be_slow_loop {
@@ -199,7 +203,10 @@ impl Floods {
         }
     }
 
-    /// Adds a message to all counts, and returns those of its own copies.
+    /// Counts a message as one more copy of `key`, which identifies its content and its link, and
+    /// returns the updated count of copies and streaks for that key.
+    ///
+    /// To bound memory, the counts by message start afresh once [`MAX_TRACKED`] keys are known.
     fn count(&mut self, key: Key, sent: Sent<'_>, content: &Content) -> Copies {
         if self.copies.len() >= MAX_TRACKED {
             self.copies.clear();
@@ -217,7 +224,8 @@ impl Floods {
         });
         copies.count += 1;
 
-        // Look for streaks, except across a partition, where retries may come in any order.
+        // Look for streaks in the sequence of this type's requests on this link. A link that is cut
+        // by a partition is skipped, because a correct node's retries may come in any order.
         if content.purpose == Purpose::Request && !sent.is_cut_off {
             let type_on_link = Key {
                 fingerprint: content.kind,
@@ -226,10 +234,11 @@ impl Floods {
             let sequence = self.sequences.entry(type_on_link).or_default();
             sequence.add_request(key.fingerprint, copies);
 
-            // Many streaks suggest a loop. But a timer also keeps returning to one old message, the
-            // one that says "nothing new", so that is excused if no other message has as many.
-            let may_be_from_timer =
-                || sequence.with_streaks <= 1 && may_be_idle(sent.body, self.is_zero_data);
+            // Many streaks suggest a loop. But a timer that sends an empty list whenever it has no
+            // news causes streaks of that one message. So a message with an empty field is excused
+            // if it is the only one in the sequence with many streaks.
+            let is_only_one = sequence.with_streaks <= 1;
+            let may_be_from_timer = || is_only_one && may_be_idle(sent.body, self.is_zero_data);
             copies.is_multiplying = copies.streaks >= MIN_STREAKS && !may_be_from_timer();
         }
         *copies
