@@ -140,9 +140,11 @@ impl Results {
     }
 }
 
-/// Runs the torture test on all cores, and prints the result. Returns whether every run passed.
+/// Runs `test.runs` plans (random scenarios of requests and faults) on all cores, until one fails.
+/// Prints that failure, or else the statistics of all runs. Returns whether every run passed.
 fn run_random_plans(test: &Torture) -> bool {
     let started = std::time::Instant::now();
+    // If the build cannot catch a panic, a panic hook has to print the failing run's seed.
     if cfg!(panic = "abort") {
         report_panics(test.clone());
     }
@@ -154,7 +156,7 @@ fn run_random_plans(test: &Torture) -> bool {
     std::thread::scope(|scope| {
         // This thread is one of the workers.
         for _ in 1..workers {
-            // Under a tight ulimit, fewer threads do the same work.
+            // If a thread cannot start, as under a tight ulimit, the others do its share.
             let _ = std::thread::Builder::new().spawn_scoped(scope, work);
         }
         work();

@@ -1,4 +1,7 @@
-//! Decides what can be told while stories are still playing.
+//! Decides which failure to show the user while stories are still playing.
+//!
+//! A *story* is a script of requests and faults, and a *play* is one run of it. A play's *finding*
+//! says what went wrong, and its *symptom* classifies that. The most serious symptom sorts first.
 
 use super::plays::{Ended, Finding};
 use crate::torture::stories::BuiltIn;
@@ -13,9 +16,11 @@ pub struct News<'a> {
 }
 
 /// Picks the failure to tell the user about while other stories are still playing: that of the
-/// simplest story. Returns `None` if none has failed, or if one that is as simple is about to end.
+/// simplest story. Returns `None` if none has failed, or if a play that may give a better failure
+/// to show will end soon.
 ///
 /// `stories` are sorted simplest first. Those with the same name differ only in their seeds.
+/// `ended` maps the index of each story whose play has ended to its finding, if there is one.
 pub fn find_news<'a>(stories: &[BuiltIn], ended: &'a Ended) -> Option<News<'a>> {
     let failures: Vec<(usize, &Finding)> = ended
         .iter()
@@ -25,8 +30,8 @@ pub fn find_news<'a>(stories: &[BuiltIn], ended: &'a Ended) -> Option<News<'a>> 
     let &(simplest, _) = failures.first()?;
     let is_same_story = |index: usize| stories[index].name == stories[simplest].name;
 
-    // A rival is a play that has not ended and could still take this one's place: a simpler story,
-    // or another seed. It is worth waiting for only if it is no longer than the one that failed.
+    // A rival is an unfinished play of a simpler story, or of the failed story with another seed.
+    // Wait for a rival only if its story takes at most as long as the failed story.
     let shortest_rival = (0..stories.len())
         .filter(|&index| index < simplest || is_same_story(index))
         .filter(|index| !ended.contains_key(index))

@@ -1,7 +1,13 @@
 //! `torture --bin`: tries to break a user's node with the built-in [stories].
 //!
 //! A *story* is a script of requests and faults. A *play* is one run of a story, and a *replay* is
-//! a further play of one that failed.
+//! a further play of one that failed. Some stories are played with several random seeds.
+//!
+//! A play's *finding* says what went wrong, and its *symptom* classifies that: a wrong reply, a
+//! crash, timeouts and so on. The most serious symptom sorts first.
+//!
+//! Each part of the report has a [`Rank`], which decides whether the part is shown: always, only if
+//! it fits on the screen, or only with `--verbose`.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -33,8 +39,11 @@ struct Problem<'a> {
     finding: Finding,
 }
 
-/// Tortures `program` and prints the report. Returns whether it held up; late and slow nodes count
-/// as passing.
+/// Plays the workload's stories against `program`, and prints the report. Returns whether the
+/// program held up. One that only needs more time than a story allows counts as passing.
+///
+/// The plays are recorded in a directory that stays locked until this function returns. The plays
+/// that an earlier command left there are deleted first.
 ///
 /// # Errors
 ///
@@ -48,8 +57,10 @@ pub fn main(program: &Program, workload: Option<Name>, is_verbose: bool) -> Resu
         ));
     };
 
-    // Reject a bad program before creating a directory.
-    let options = story_options(&first.parsed, Some(program), Path::new(""));
+    // Before creating a directory, check that the program exists and that enough files may be open.
+    // A built-in node needs neither check, because it runs inside the testbed, in virtual time.
+    let no_dir = Path::new("");
+    let options = story_options(&first.parsed, Some(program), no_dir);
     let starts_processes = !options.map_err(Failure::usage)?.virtual_time;
     if starts_processes {
         job::find_program(Some(program))?;
@@ -84,6 +95,7 @@ fn torture_and_report(
     report.print(&fill(&intro));
 
     let worst = torture(player, stories, &mut report);
+    // Warn about plays that had to start over, because a busy machine may have caused timeouts.
     if let Some(text) = player.describe_repeats() {
         let warning = labeled(Style::Warning, "warning", &text);
         report.parts.push(Rank::Verdict.of(warning));
@@ -100,7 +112,7 @@ fn torture_and_report(
             report.finish(describe_verdict(verdict, story, &finding));
             Ok(verdict.is_pass())
         }
-        // A node that fails during a story yields a finding, so this one failed before.
+        // A node failed during setup. A failure later in a story would have been a finding.
         Err(failure) if failure.node.is_some() => {
             report.add_evidence(None, &Finding::abort(&failure).evidence);
             report.finish(describe_failed_setup(&failure));
@@ -180,7 +192,7 @@ fn summarize_round<'a>(
             .parts
             .push(Rank::Verbose.of(format_row(seeds, &failed)));
 
-        // One seed speaks for its story.
+        // Keep at most one warning and one failure for each story, however many seeds it has.
         let first_warning = warned.into_iter().next();
         let most_serious = failed
             .into_iter()
@@ -232,6 +244,9 @@ fn format_row(seeds: &[BuiltIn], failed: &[Problem<'_>]) -> String {
 
 /// Replays a failed story several times, to tell a broken node from a slow one or from a busy
 /// machine. Returns the verdict, and the finding to show with it.
+///
+/// If slowness can explain `finding`, the replays use an easier story: one with more time before
+/// the final reads, or without latency. A `--verbose` line in `report` says what was changed.
 fn replay_failure(
     player: &Player<'_>,
     story: &BuiltIn,
@@ -257,8 +272,8 @@ fn replay_failure(
         finding = replay;
     }
 
-    // Passing with more time makes a node late only if it keeps failing without. Otherwise it may
-    // lose data now and then, and have been lucky in the replays.
+    // `Late` means that the node passed when it had more time. To rule out luck, also replay the
+    // original story: a slow node fails most of those replays, unlike one that rarely loses data.
     let mut verdict = Verdict::new(finding.symptom, tally);
     if verdict == Verdict::Late {
         let unchanged = player.replay(story, count)?;

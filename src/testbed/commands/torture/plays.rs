@@ -1,4 +1,8 @@
-//! Plays stories against a user's node in parallel. A *play* is one run of a story.
+//! Plays stories against a user's node in parallel.
+//!
+//! A *story* is a script of requests and faults, and a *play* is one run of it. A play begins with
+//! the *setup*, in which the nodes start and reply to `init` and `topology`. A play's *finding*
+//! says what went wrong, if anything did.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
@@ -87,11 +91,12 @@ impl Player<'_> {
         Ok(findings.into_iter().flatten().collect())
     }
 
-    /// Plays all `stories` and returns each one's finding. `label` identifies the round in the
-    /// progress line and in directory names. `report` is called whenever a play ends.
+    /// Plays all `stories`, each on its own thread. Returns their findings in the same order, with
+    /// `None` where there is nothing to report. `label` appears in the progress line and in
+    /// directory names. Whenever a play ends, `report` is called with all plays that have ended.
     ///
-    /// Nodes mostly sleep, except at startup, so each story waits until the previous story's nodes
-    /// are set up.
+    /// Nodes need the CPU mostly at startup, so a play starts only when all running plays are past
+    /// their setup. It also waits until it fits within [`MAX_NODES`] and the limit on open files.
     ///
     /// # Errors
     ///
@@ -114,12 +119,12 @@ impl Player<'_> {
         let ended = thread::scope(|scope| {
             let mut running: Vec<Running<'_>> = Vec::new();
             while !(waiting.is_empty() && running.is_empty()) {
-                let is_ready = running
+                let is_every_play_set_up = running
                     .iter()
                     .all(|play| play.has_begun.load(Ordering::Relaxed));
                 let nodes = |index: usize| stories[index].parsed.nodes;
-                let busy: usize = running.iter().map(|play| nodes(play.index)).sum();
-                let plays = running.len();
+                let running_nodes: usize = running.iter().map(|play| nodes(play.index)).sum();
+                let running_plays = running.len();
 
                 for play in running.extract_if(.., |play| play.thread.is_finished()) {
                     let ended = play.thread.join();
@@ -131,13 +136,14 @@ impl Player<'_> {
 
                 // Start at most one play per poll.
                 if let Some(&index) = waiting.front()
-                    && is_ready
-                    && has_room_for(plays + 1, busy + nodes(index))
+                    && is_every_play_set_up
+                    && has_room_for(running_plays + 1, running_nodes + nodes(index))
                 {
                     waiting.pop_front();
                     running.push(self.start(scope, label, index, &stories[index])?);
                 }
 
+                // The plays overlap, so the longest story's duration estimates the total time.
                 let done = stories.len() - waiting.len() - running.len();
                 let fraction = started.elapsed().div_duration_f64(longest).min(0.99);
                 let details = format!("{done}/{} plays", stories.len());
@@ -177,7 +183,9 @@ impl Player<'_> {
     /// Plays one story in `dir`, and sets `has_begun` once its nodes are set up. Returns `None` if
     /// there is nothing to report.
     ///
-    /// An attempt whose timeouts a busy machine can explain is repeated, and its files are kept.
+    /// If a busy machine can explain an attempt's timeouts, the play starts over, for at most
+    /// [`MAX_ATTEMPTS`] in all. Each abandoned attempt's files move to a directory of their own,
+    /// and a note in `self.repeated` lets the report mention the attempt.
     fn play(
         &self,
         story: &BuiltIn,
@@ -190,7 +198,8 @@ impl Player<'_> {
         for attempt in 1..MAX_ATTEMPTS {
             let reason_to_repeat = match self.attempt(story, &options, dir, has_begun) {
                 Ok(Some(finding)) if finding.may_be_repeated => finding.summary,
-                // Other plays compete for the CPU, and macOS does not show a node's stalls.
+                // A setup that times out is always repeated: other plays compete for the CPU, and
+                // on macOS the testbed cannot see whether a node had to wait for the CPU.
                 Err(failure) if failure.kind == FailureKind::NoReply => {
                     "the setup timed out".into()
                 }
@@ -210,8 +219,11 @@ impl Player<'_> {
         self.attempt(story, &options, dir, has_begun)
     }
 
-    /// Runs a story once, and checks its recording. A node's failure yields a finding once this or
-    /// an earlier attempt has got past the setup, and an error before that.
+    /// Runs a story once, records the run in `dir`, and checks the recording. Returns `None` if
+    /// there is nothing to report. The run sets `has_begun` when the setup is over.
+    ///
+    /// A node may end the run early, for example by crashing. That is a finding if this attempt or
+    /// an earlier one has got past the setup, and an error otherwise.
     fn attempt(
         &self,
         story: &BuiltIn,
@@ -220,6 +232,7 @@ impl Player<'_> {
         has_begun: &Arc<AtomicBool>,
     ) -> Result<Option<Finding>, Failure> {
         let mut recording = Recording::create(dir)?;
+        // Also record how each node's values change.
         recording.has_values = true;
         recording.has_begun = Arc::clone(has_begun);
 
@@ -227,9 +240,12 @@ impl Player<'_> {
         let progress = ProgressLine::Hidden;
         let explain = |(result, _recording)| ExplainedRun::new(result, dir);
         let ended = if options.virtual_time {
-            run_virtual(options, recording, None, progress).map(explain)
+            // A built-in node runs inside the testbed. Any other program runs as processes.
+            let log_dir = None;
+            run_virtual(options, recording, log_dir, progress).map(explain)
         } else {
             let program = job::find_program(Some(self.program))?;
+            // When this guard is dropped, it lists the nodes' new files for a later cleanup.
             let _node_files = NodeFiles::watch(dir);
             let mut nodes = job::start_nodes(options, &program, dir)?;
             let ended = run(options, &mut nodes, recording, progress).map(explain);

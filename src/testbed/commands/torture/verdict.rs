@@ -1,4 +1,8 @@
 //! What the replays of a failed story say about a node.
+//!
+//! A *story* is a script of requests and faults, modelled on the Gossip Glomers *challenges*. It
+//! ends with a *silence*, in which no client sends anything, and then the final reads. If it fails,
+//! a *finding* says what went wrong, and *replays* run it again to see whether the failure recurs.
 
 use std::time::Duration;
 
@@ -111,7 +115,8 @@ pub fn count_replays(story: &BuiltIn) -> usize {
 /// The closing paragraph about a story that failed, such as
 /// `FAIL: in 'away' (partition), <summary>. It failed again in 8 of 8 replays.`
 pub fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> String {
-    // Do not point the user to a fault that dropped no message.
+    // The class, such as "partition", says what the story tests. It would mislead the user if the
+    // story's fault dropped no message.
     let class = if story.has_fault() && !finding.had_fault {
         "its fault had no effect"
     } else {
@@ -128,6 +133,7 @@ pub fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) ->
             "{what}, but all {replays} replays passed. Suspect a race, or a timeout that is too \
              short for a busy machine."
         ),
+        // The machine was too busy for the story's first run, so there is no failure to confirm.
         Verdict::Delayed if finding.symptom == Symptom::Delayed => format!("{what}."),
         Verdict::Delayed => format!(
             "{what}, but the machine was too busy for the replays to confirm that. Rerun on an \

@@ -33,14 +33,17 @@ pub struct VoterLog {
 }
 
 impl VoterLog {
-    /// Reads a node's log from the records of its snapshot. Returns `None` if that log is the same
-    /// as this one, which spares serialising its entries and its state.
+    /// Builds a node's current log from `records`, which the node would write to save its state.
+    /// `serialise_state` returns the state that results from the committed entries.
+    ///
+    /// `self` is the log that was last read from the same node. If the log has not changed since,
+    /// this returns `None` and skips the costly serialising of the entries and the state.
     pub fn read<C: Item, S>(
         &self,
         records: impl Iterator<Item = Record<C, S>>,
         serialise_state: impl FnOnce() -> String,
     ) -> Option<VoterLog> {
-        // Whatever has no record is as in an empty log.
+        // Start with an empty log, and let each record fill in its fields.
         let mut log = VoterLog::default();
         let mut entries = Vec::new();
         for record in records {
@@ -56,7 +59,8 @@ impl VoterLog {
             }
         }
 
-        // Within a term, a leader only appends, so the entries need not be compared.
+        // The position is the term and the commit index. Within a term, a leader only appends, so
+        // it is enough to compare the number of entries.
         let is_same = log.position() == self.position()
             && log.start == self.start
             && log.has_lost_memory == self.has_lost_memory
@@ -191,8 +195,12 @@ impl Voters {
         self.count = nodes.min(MAX_VOTERS);
     }
 
-    /// After a turn, checks node `index`'s log against all voter logs seen so far. `read` is given
-    /// the previous log and returns the new one, or `None` if nothing changed.
+    /// After node `index` has handled some input or a timer (a *turn*), checks its log against the
+    /// other voters' logs, and records it. `read` is given the node's previous log and returns the
+    /// new one, or `None` if nothing changed.
+    ///
+    /// Newly committed entries are compared too, unless the voters may disagree because the run's
+    /// faults can have lost a committed entry or created a second cluster.
     pub fn check_turn(
         &mut self,
         index: usize,
@@ -203,10 +211,12 @@ impl Voters {
             return Ok(());
         };
 
+        // A voter discards its log when it learns that it has lost its memory earlier.
         let has_discarded_log = log.has_lost_memory && !previous.has_lost_memory;
         if has_discarded_log {
-            // That is safe only if the voter had nothing that counts.
             *previous = VoterLog::default();
+            // From now on, excuse a lost entry if the faults have gone beyond what hubcast promises
+            // to survive (`is_unprotected`), and a majority now lacks some committed entry.
             self.is_loss_possible |= self.is_unprotected && self.is_any_at_risk();
         }
 
@@ -221,7 +231,8 @@ impl Voters {
     }
 
     /// Checks that a voter has committed the same entries as the others, and has reached the same
-    /// state (Raft's *state machine safety*). The first voter to commit an index sets the standard.
+    /// state (Raft's *state machine safety*). The first entry and the first state seen at each log
+    /// index are recorded, and later ones must equal them.
     fn check_committed(&mut self, index: usize, log: &VoterLog) -> Result<(), Violation> {
         for (at, entry) in log.committed_entries() {
             let first = self.committed.entry(at).or_insert_with(|| entry.clone());
@@ -250,10 +261,15 @@ impl Voters {
         Ok(())
     }
 
-    /// Checks that logs of the same term agree wherever they overlap (Raft's *log matching*). This
-    /// must survive any loss, because voters in the same term never compare their entries.
+    /// Checks that `log`, the new log of voter `index`, agrees with the other logs of the same term
+    /// wherever they overlap (Raft's *log matching*). That must hold even after data was lost:
+    /// voters in one term never compare their entries, so they would never repair a difference.
+    ///
+    /// Two cases are exempt, because a term can then have been used twice:
+    /// - A voter got the term from an old copy of its journal. The others may have reused the term.
+    /// - The logs are *rivals*: a leader lost its disk before the cluster's very first entry was
+    ///   committed, and then proposed another first entry.
     fn check_term(&self, index: usize, log: &VoterLog) -> Result<(), Violation> {
-        // A term that comes from an old copy of a journal may have been used twice.
         let term = log.term;
         let has_restored_term = |voter| self.restored_terms.get(&voter) == Some(&term);
         if has_restored_term(index) {
@@ -296,17 +312,18 @@ impl Voters {
         Some(Lack { node, missing })
     }
 
-    /// Checks that a restarted node's log still contains everything it had stored, whole or in
-    /// parts.
+    /// Checks the log that node `index` has `restored` from its journal against its log before the
+    /// restart. The entries must still be there, and the term and the commit index must not have
+    /// decreased.
     pub fn check_restart(&mut self, index: usize, restored: &VoterLog) -> Result<(), Violation> {
-        // Removing the old log makes the next turn compare the whole log and state against the
-        // other voters.
+        // Forget the old log, so that the next `check_turn` compares the node's whole log and state
+        // with those of the other voters.
         let Some(before) = self.logs.remove(&index) else {
             return Ok(());
         };
         if restored.has_lost_memory {
-            // During the turn it crashed in, the voter learned of an earlier memory loss and
-            // discarded its log.
+            // The voter has discarded its log on purpose. It may have learned of an earlier memory
+            // loss just before it crashed, so `before` can still have entries.
             return Ok(());
         }
 

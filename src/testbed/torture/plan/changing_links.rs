@@ -1,12 +1,14 @@
-//! Draws a long fault during which the [links change](Plan::has_changing_links).
+//! Draws a plan (a run's random scenario) in which the [working links
+//! change](Plan::has_changing_links) again and again. A *cycle* has three phases:
 //!
 //! ```text
 //! | any graph | some links added | sparse graph | any graph | some links added | ...
 //!     short           long            checked
 //! ```
 //!
-//! The first two phases leave the nodes with groups that are not the obvious ones for their links,
-//! and with probes that have become rare. In the third, every working link is needed.
+//! In the first phase, nodes that cannot reach their hub form groups over the links that work. In
+//! the second, more links work than those groups use, and the nodes probe for links less and less
+//! often. In the third, the nodes converge only if they find every working link.
 
 use std::time::Duration;
 
@@ -32,7 +34,8 @@ const REQUEST_DELAY: Duration = Duration::from_millis(1);
 type Links = Vec<(usize, usize)>;
 
 impl Plan {
-    /// Turns some `broadcast` plans into ones with changing links. Returns whether it did.
+    /// If this is a `broadcast` plan without journals, replaces it one time in four with a plan
+    /// whose links change. Returns whether it did.
     pub(super) fn draw_changing_links(&mut self, rng: &mut Rng) -> bool {
         if self.config.workload != Name::Broadcast || self.has_journals() || !rng.chance(0.25) {
             return false;

@@ -180,6 +180,7 @@ impl fmt::Display for Kill {
             }
         }
 
+        // A planned kill is an operator's disk replacement, which always loses the journal.
         if self.is_planned {
             f.write_str(", to replace its disk if the other voters allow")?;
         } else if self.is_journal_lost {

@@ -1,4 +1,6 @@
-//! Generates a random plan from a seed.
+//! Generates a random *plan* from a seed: the cluster, the network, the requests and the faults of
+//! one torture run. To *draw* is to choose at random. The network *heals*, or becomes reliable, at
+//! the time `heal`, and the nodes must then converge within a time limit.
 //!
 //! Each feature has its own random sequence, so that adding one does not change the rest of a plan.
 
@@ -126,8 +128,9 @@ impl Plan {
         let rng = &mut Rng::new(seed, "torture");
         let mut plan = Plan::draw_cluster(seed, rng);
 
-        // Three kinds of plan get no further faults, so that they can be held to tighter time
-        // limits: a steady load, a single partition, and links that keep changing.
+        // Three kinds of plan return early, so that no other faults loosen their time limits:
+        // continuous ("steady") load with at most one fault, a single partition, and links that
+        // keep changing.
         let is_steady = plan.draw_steady(workload, &mut Rng::new(seed, "steady"));
         if is_steady {
             return plan;
@@ -190,7 +193,9 @@ impl Plan {
         }
     }
 
-    /// Turns the plan into one with a [simple partition](Plan::is_simple_partition).
+    /// Turns the plan into one with a [simple partition](Plan::is_simple_partition): values arrive
+    /// at a regular rate, and the only fault cuts off the single hub, which relays all values. Such
+    /// a plan tests how quickly the nodes converge after a partition.
     fn make_simple_partition(&mut self, rng: &mut Rng) {
         self.is_simple_partition = true;
         self.nodes = self.nodes.max(3);
@@ -267,7 +272,9 @@ impl Plan {
     }
 
     /// Draws up to 200 arrivals before the network heals. Each is a single request, or a burst of
-    /// requests to one node.
+    /// requests to one node, with one kind of value.
+    ///
+    /// Workloads other than `broadcast` are slow to check, so they keep at most [`MAX_REQUESTS`].
     fn draw_requests(&mut self, rng: &mut Rng) {
         let arrivals = 1 + rng.below(200);
         let mut last_dense = 0;
@@ -275,10 +282,10 @@ impl Plan {
             let time = self.draw_time(rng);
             let node = self.draw_node(rng);
             let count = draw_burst_size(rng);
-            let values = pick(rng, &Values::ALL);
+            let kind_of_value = pick(rng, &Values::ALL);
 
             for _ in 0..count {
-                let value = match values {
+                let value = match kind_of_value {
                     Values::Sparse => rng.next() as i64,
                     Values::Negative => -(rng.below(100) as i64),
                     Values::Huge => pick(rng, &[i64::MIN, i64::MAX, i64::MIN + 1, 1 << 62]),
@@ -576,8 +583,8 @@ impl Plan {
         }
     }
 
-    /// Draws up to three nodes to die, each with its time. Most die within `spread_time` of the
-    /// `last` request.
+    /// Draws up to three nodes to kill and leave dead, and returns when each dies. Most die within
+    /// `spread_time` after the `last` request, while its value may have reached only some nodes.
     fn draw_times_of_death(
         &self,
         last: Request,
@@ -595,7 +602,8 @@ impl Plan {
             };
             deaths.insert(node, time);
 
-            // The survivors must be able to make progress, and have someone to agree with.
+            // Spare the node unless two survivors remain, whose states can be compared. If the
+            // workload uses consensus, the survivors must also include a majority of its voters.
             let is_alive = |node: &usize| !deaths.contains_key(node);
             let survivors = (0..self.nodes).filter(is_alive).count();
             if survivors < 2 || !self.has_majority(is_alive) {

@@ -11,9 +11,13 @@ use super::{FaultEffect, Plan};
 use crate::support::rng::Rng;
 
 impl Plan {
-    /// Draws a partial partition. In a small cluster it may cut nothing.
+    /// Draws a partial partition of a random shape. In a small cluster it may cut nothing.
+    ///
+    /// `cut_where` takes the shape's name, and a test of whether to drop the messages from one node
+    /// to another.
     pub(super) fn draw_graph(&self, rng: &mut Rng) -> FaultEffect {
-        // Each node gets a random position, and one voter a special role.
+        // Each node gets a random position. Several shapes also single out one voter, which is one
+        // of the first nodes: those that run consensus.
         let mut position: Vec<usize> = (0..self.nodes).collect();
         rng.shuffle(&mut position);
         let voters = self.nodes.min(MAX_VOTERS) as u64;
@@ -29,10 +33,11 @@ impl Plan {
             1 => self.cut_where("chain", |a, b| position[a].abs_diff(position[b]) > 1),
             // Only the voter's links work.
             2 => self.cut_where("star", |a, b| a != voter && b != voter),
-            // The root of the tree, node 0, reaches only the voter.
+            // Node 0, the root of the tree along which values spread, reaches only the voter.
             3 => self.cut_where("root-with-one-link", |a, b| {
                 a.min(b) == 0 && a.max(b) != voter
             }),
+            // One node cannot reach its parent in that tree.
             4 | 5 => self.draw_cut_tree_link(rng),
             // The voter either cannot receive or cannot send.
             6 => {

@@ -1,5 +1,9 @@
 //! Operator actions on replicated-log journals: restoring old copies, wiping a cluster, and
 //! bringing back journals from before a wipe.
+//!
+//! A *journal* is the file in which a node saves its state. The *voters* are the first nodes, which
+//! keep the replicated log. A [`Kill`] is a fault that stops some nodes, and says what they restart
+//! with.
 
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
@@ -69,7 +73,8 @@ impl Plan {
         }
     }
 
-    /// Stops some nodes from `start` to `end`, and replaces or deletes journals meanwhile.
+    /// Adds a fault that stops some nodes from `start` to `end`. Meanwhile a careless operator
+    /// replaces their journals with older copies, or deletes one voter's journal.
     fn draw_operator_error(&mut self, start: Instant, end: Instant, rng: &mut Rng) {
         let voters = self.nodes.min(MAX_VOTERS);
         let victim = rng.below(voters as u64) as usize;
@@ -91,7 +96,8 @@ impl Plan {
                 kill.nodes = (0..self.nodes).collect();
                 draw_copies(&mut kill, start, rng);
             }
-            // All nodes stop, and only the victim loses its journal. That takes two kills at once.
+            // All nodes stop, and only the victim loses its journal. `is_journal_lost` applies to
+            // all nodes of a kill, so the victim gets a second kill for the same period.
             _ => {
                 let lost = Kill {
                     is_journal_lost: true,
@@ -174,16 +180,16 @@ impl Plan {
         end: Instant,
         rng: &mut Rng,
     ) {
-        // Until the network heals, all other journals and all clocks stay intact, so no committed
-        // entry may be lost.
+        // Make the plan's other faults leave journals and clocks intact. The run can then demand
+        // that the stale journals cost no committed entry.
         for kill in self.kills_mut() {
             kill.is_journal_lost = false;
             kill.earlier_epoch = None;
             kill.copies.clear();
         }
 
-        // The journals are usually taken late in the earlier cluster's run. Some are taken within
-        // eight latencies of its first request, when the nodes may not know its ID yet.
+        // The journals are usually copied late in the earlier cluster's run, at `heal`. Some are
+        // copied just after the first request, when a node may not know its cluster's ID yet.
         let first_request = self.requests.first().map_or(start, |request| request.time);
         let taken_at = if rng.chance(0.2) {
             first_request + self.network.latency.mul_f64(8.0 * rng.fraction())

@@ -1,4 +1,5 @@
-//! Chooses the node [limits](hubcast::limits) for a plan.
+//! Chooses the node [limits](hubcast::limits) for a plan (a run's random scenario). A limit caps a
+//! queue, a buffer or a message, either in bytes or as a count.
 //!
 //! Only a random subset is made small (*swarm testing*; Groce et al., 2012). If every run shrank
 //! them all, the first limit a request hits would mask the rest.
@@ -138,9 +139,12 @@ impl Plan {
         }
     }
 
-    /// Draws limits that the load is likely to exceed. They only need to fit the final operations,
-    /// which all nodes send to the replicated log at once.
+    /// Shrinks random limits so far that the load is likely to exceed them, and stores them in
+    /// `small_limits`. They stay large enough for the final requests, which check the nodes at the
+    /// end of the run and must succeed.
     pub(super) fn draw_tight_limits(&mut self, rng: &mut Rng) {
+        // Leave room for the final requests that can meet in one node, and for one more. With a
+        // replicated log, every node's request goes to the leader at the same time.
         let requests = if self.has_replicated_log() {
             self.nodes + 1
         } else {
@@ -161,14 +165,17 @@ impl Plan {
             }
         };
 
-        self.draw_limits(shrink_chance, |limit| final_demand.tightest_limit(limit));
+        let lowest_value = |limit| final_demand.tightest_limit(limit);
+        self.draw_limits(shrink_chance, lowest_value);
 
-        // If this limit is small at all, it is as small as can be.
+        // Few runs reach the limit on the messages that a node buffers before it joins consensus.
+        // So if that limit was shrunk, lower it to one message.
         if let Some(count) = self.small_limits.get_mut(&Limit::EarlyMessages) {
             *count = 1;
         }
 
-        // Some limits only work if they are in proportion to others.
+        // Restore two proportions: a link's window must hold several segments (messages), and its
+        // queue must hold one part of a state transfer.
         self.fit_segments_in_windows();
         self.fit_part_in_queue();
     }

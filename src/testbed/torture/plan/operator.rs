@@ -1,5 +1,8 @@
 //! What the manual lets an operator do to a replicated log: replace disks, and change the node
-//! list. Neither may lose anything, whatever else fails meanwhile.
+//! list (a *resize*). Neither may lose anything, whatever else fails meanwhile.
+//!
+//! This module adds such work to a *plan*, a run's random scenario. The *voters* are the first
+//! nodes, which keep the replicated log. A *journal* is the file in which a node saves its state.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -88,26 +91,30 @@ fn draw_other_size(current: usize, sizes: &RangeInclusive<usize>, rng: &mut Rng)
 }
 
 impl Plan {
-    /// Turns some plans with a replicated log and journals into a small cluster that an operator
-    /// works on. No journal is lost or restored in any other way.
+    /// Adds resizes, disk replacements or both to some plans with a replicated log and journals.
+    /// Such a plan gets a small cluster and a longer run. Its other faults no longer lose or
+    /// restore journals, or leave nodes dead.
     pub(super) fn draw_operations(&mut self, rng: &mut Rng) {
         if !self.has_replicated_log() || !self.has_journals() || !rng.chance(0.35) {
             return;
         }
         self.remove_deaths_and_journal_faults();
 
-        // The plan has the nodes of the largest list, and no more hubs than fit in the smallest.
+        // Resizes stay within one range of cluster sizes. The plan needs the nodes of the largest
+        // size, and its hubs must fit in the smallest.
         let sizes = pick(rng, &SIZES);
         keep_nodes(self, *sizes.end());
         self.config.hubs = self.config.hubs.map(|hubs| hubs.min(*sizes.start()));
 
-        // Make time for several operations.
+        // Make time for several resizes or replacements.
         self.stretch_to(Instant::ZERO + draw_ms(rng, 20_000, 50_000));
 
-        // Mixed node lists only show with requests on both sides.
+        // During a resize, some nodes have the old node list and some the new one. A bug in that
+        // phase shows only if both groups get requests, so the plan needs many.
         self.top_up_requests(rng);
 
-        // Missing messages only show after a snapshot, so most plans take one every few commands.
+        // A voter that catches up can miss `kafka` messages only once a snapshot has replaced their
+        // log entries. So most plans take a snapshot every few commands.
         if rng.chance(0.6) {
             let commands = 1 + rng.below(6) as usize;
             self.small_limits
@@ -211,8 +218,10 @@ impl Plan {
         }
     }
 
-    /// May stop a voter briefly at `start`. It is back by `end`, in two of three cases with a new
-    /// disk.
+    /// May add a fault that stops `voter` at `start`, and restarts it soon after, by `end` at the
+    /// latest. One call in eight adds a plain restart, and two in eight a disk replacement.
+    ///
+    /// A replacement is marked `is_planned`, which makes the run skip it if it would be unsafe.
     fn draw_restart_or_replacement(
         &mut self,
         voter: usize,

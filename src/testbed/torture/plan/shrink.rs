@@ -106,7 +106,9 @@ impl Candidates<'_> {
     }
 }
 
-/// Keeps only the first `nodes` nodes. Requests and pauses for the removed ones are reassigned.
+/// Reduces a plan (a run's requests and faults) to its first `nodes` nodes. Requests, streams of
+/// requests and pauses move from the removed nodes to the remaining ones. Kills, partitions and
+/// rolling restarts just omit the removed nodes.
 pub(super) fn keep_nodes(plan: &mut Plan, nodes: usize) {
     plan.nodes = nodes;
     for request in &mut plan.requests {
@@ -127,11 +129,12 @@ pub(super) fn keep_nodes(plan: &mut Plan, nodes: usize) {
     }
     plan.faults.retain(|fault| fault.effect.has_effect());
 
-    // Nodes may stay dead after the network heals only if the survivors have a majority.
+    // Some kills last beyond `heal`, when all other faults have ended. Remove those kills if the
+    // survivors would now lack the majority that they need to make progress.
     if !plan.has_majority(|&node| !plan.stays_dead(node)) {
         plan.faults.retain(|fault| fault.end <= plan.heal);
     }
-    // Restarting the only node may lose everything.
+    // A step of a rolling restart erases one node's state, so another node must have a copy.
     plan.restarts
         .retain(|restart| nodes > 1 && restart.kill.nodes[0] < nodes);
 }

@@ -1,11 +1,16 @@
-//! Draws a [steady run](Plan::is_steady).
+//! Draws (chooses at random) the plan of a [steady run](Plan::is_steady): one with continuous load
+//! and at most one fault, which is simple enough to put bounds on latency and cost.
 //!
 //! ```text
 //! | warm-up | window | fault: settle, window | settle | window | last replies | heal
 //! ```
 //!
-//! The load never stops. The nodes get time to *settle* when the fault starts and when it ends. The
-//! checks look at the *windows*, each of which has several requests for every node.
+//! The load consists of *streams*, which send requests at regular intervals without waiting for
+//! replies. The nodes get time to *settle* when the fault starts and when it ends. At the time
+//! `heal`, the checks look back at the *windows*, each with several requests for every node.
+//!
+//! A run has one *focus*: that the nodes make progress, that a node catches up after the fault at a
+//! modest cost, or that overloaded nodes keep their memory use bounded.
 
 use std::time::Duration;
 
@@ -150,11 +155,12 @@ impl Plan {
         }
     }
 
-    /// Draws the fault, and the streams of requests that go on before, during and after it.
+    /// Adds the fault, and the requests that arrive before, during and after it. Sets `heal` to
+    /// when the last request has had time for its reply.
     fn draw_steady_load(&mut self, focus: Focus, rng: &mut Rng) {
-        let is_long = focus == Focus::CatchUp || rng.chance(0.7);
-        let timeline = self.draw_timeline(is_long, rng);
-        if let Some(effect) = self.draw_steady_fault(focus, is_long, rng) {
+        let is_fault_long = focus == Focus::CatchUp || rng.chance(0.7);
+        let timeline = self.draw_timeline(is_fault_long, rng);
+        if let Some(effect) = self.draw_steady_fault(focus, is_fault_long, rng) {
             self.faults.push(Fault {
                 start: timeline.fault_start,
                 end: timeline.fault_end,
@@ -164,13 +170,14 @@ impl Plan {
 
         let write = self.draw_write(focus, rng);
         if focus == Focus::CatchUp {
-            self.draw_bulk(&timeline, rng);
+            self.draw_large_catch_up(&timeline, rng);
         }
 
-        // The time to settle depends on the bandwidth, which `draw_bulk` may just have limited.
+        // The time to settle depends on the bandwidth, which a large catch-up has just limited.
         let load_end = timeline.fault_end + self.settle_time() + timeline.window;
         self.heal = load_end + CLIENT_TIMEOUT;
 
+        // The main stream sends `write` to every node in turn. The others go to one node each.
         self.add_main_stream(timeline.gap, load_end, write);
         if focus != Focus::CatchUp {
             self.draw_extra_streams(&timeline, write, rng);
@@ -178,6 +185,9 @@ impl Plan {
         if focus == Focus::Overload {
             self.draw_overload_streams(&timeline, load_end, write, rng);
         }
+
+        // The workload's checker does not see the streams, so it gets requests of its own. It
+        // cannot check a counter, whose sum the streams change.
         if !self.is_counter() {
             self.draw_checked_requests(load_end, rng);
         }
@@ -264,7 +274,8 @@ impl Plan {
         write: Call,
         rng: &mut Rng,
     ) {
-        // Writes in the middle of the fault, when they may pile up in the node's queues.
+        // Writes in the middle of the fault, when they may pile up in the node's queues. They
+        // overlap: each is sent before the reply to the previous one can arrive.
         let fault_length = timeline.fault_end - timeline.fault_start;
         self.streams.push(Stream {
             start: timeline.fault_start + fault_length / 2,
@@ -285,7 +296,7 @@ impl Plan {
             });
         }
 
-        // One transaction whose reply would not fit in a line.
+        // One transaction whose reply would exceed the maximum length of a message.
         let has_transactions = matches!(self.config.workload, Name::Txn | Name::TxnListAppend);
         if has_transactions && rng.chance(0.15) {
             self.streams.push(Stream {
@@ -357,9 +368,10 @@ impl Plan {
         effect.has_effect().then_some(effect)
     }
 
-    /// Builds up a large state in half a window, either before the fault or during it. Once the
-    /// fault ends, the links are too slow to transfer that state within their timeouts.
-    fn draw_bulk(&mut self, timeline: &Timeline, rng: &mut Rng) {
+    /// Makes it expensive for a node to catch up after the fault. Adds a stream of large (*bulk*)
+    /// writes that lasts half a window, either before the fault or during it. Also limits the
+    /// bandwidth from the end of the fault on, so that the written state is slow to transfer.
+    fn draw_large_catch_up(&mut self, timeline: &Timeline, rng: &mut Rng) {
         let settled = timeline.fault_start + self.settle_time();
         let start = pick(rng, &[timeline.warmed_up, settled]);
 
@@ -369,21 +381,24 @@ impl Plan {
         };
         self.bandwidth = Some(bandwidth);
 
-        // The state's size is chosen by how long a link takes to carry it.
+        // The state is either many keys, which a link carries in a third of a second, or long
+        // values, which take it two to four seconds. Each request adds about `BULK_VALUE_BYTES`.
         let rate = bandwidth.bytes_per_second as usize;
-        let (call, bytes) = if self.config.workload == Name::Kafka && rng.chance(0.5) {
-            (Call::BulkKeys(BULK_VALUE_BYTES / BULK_KEY_BYTES), rate / 3)
+        let (call, state_bytes) = if self.config.workload == Name::Kafka && rng.chance(0.5) {
+            let keys_per_request = BULK_VALUE_BYTES / BULK_KEY_BYTES;
+            (Call::BulkKeys(keys_per_request), rate / 3)
         } else {
             let seconds = 2 + rng.below(3) as usize;
             (Call::BulkValue(BULK_VALUE_BYTES), rate * seconds)
         };
 
-        let count = bytes.div_ceil(BULK_VALUE_BYTES) as u32;
+        let count = state_bytes.div_ceil(BULK_VALUE_BYTES) as u32;
+        let every_node_in_turn = None;
         self.streams.push(Stream {
             start,
             interval: timeline.window / 2 / count,
             count,
-            node: None,
+            node: every_node_in_turn,
             call,
         });
     }

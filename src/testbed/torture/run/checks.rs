@@ -19,16 +19,20 @@ use crate::torture::statistics::Counter;
 use crate::torture::violation::{Shortfall, Timer, Violation};
 
 impl Run<'_> {
-    /// Checks a node after its turn, which completes a step.
+    /// Checks a node after its turn: it has neither exited nor rejected a message without reason,
+    /// and its state, its timer and its links are consistent.
+    ///
+    /// Also updates the statistics, and now and then makes the node compact its journal first.
     pub(super) fn check_turn(&mut self, index: usize) -> Result<(), Violation> {
         if self.cluster.is_held(index) {
-            // The node is paused or stalled, so it has had no turn yet.
+            // A fault has frozen the node, so its turn has been postponed.
             return Ok(());
         }
         self.statistics[Counter::Steps] += 1;
         self.compact_at_random(index);
 
-        // The node may have crashed while it wrote to its disk.
+        // The node may be down only if a fault has crashed it, for example during a write, or if
+        // the operator has removed it from the node list. Either changes which nodes are connected.
         if self.cluster.is_down(index) {
             let should_be_running = self.kills[index] == 0 && self.is_on_own_list(index);
             if should_be_running {
@@ -41,7 +45,8 @@ impl Run<'_> {
         self.check_events(index)?;
         self.record_cluster_error(index);
 
-        // A steady run leaves the invariants to `audit`.
+        // A steady run (one with continuous load) has states that are too large to check after
+        // every turn. `audit` checks them now and then instead.
         let node = self.cluster.nodes()[index].as_ref();
         if !self.plan.is_steady() {
             self.invariants.check_turn(index, node)?;
@@ -141,9 +146,11 @@ impl Run<'_> {
     }
 
     /// Checks that none of a node's links has received more items than its peer has sent. Such a
-    /// link would acknowledge items that it does not have.
+    /// link would acknowledge items that it does not have. An *item* is one piece of data that a
+    /// link carries, such as a broadcast value.
     ///
-    /// `before` holds the links as they were after the node's previous turn.
+    /// `before` holds the links as they were after the node's previous turn. A link that has
+    /// received nothing since then is skipped.
     fn check_received_counts(
         &self,
         index: usize,
@@ -158,15 +165,15 @@ impl Run<'_> {
                 continue;
             }
 
-            // A node that is looking for a backup hub has links that the peer does not know about
-            // yet.
+            // Find the peer's end of the link. It may be missing, because nodes open and drop links
+            // on their own while they look for a route around a fault.
             let peer_links = self.cluster.nodes()[peer].links();
             let Some((_, peer_link)) = peer_links.iter().find(|(name, _)| *name == own_name) else {
                 continue;
             };
 
-            // The counts are only comparable if both ends agree on both epochs. Each end lists its
-            // own epoch first.
+            // A node's epoch changes when the node restarts. The counts are comparable only if both
+            // ends agree on both epochs, of which each end lists its own first.
             let (own_epoch, peer_epoch) = link.epochs;
             let is_same_connection = peer_link.epochs == (peer_epoch, own_epoch);
             let sent = peer_link.nxt;
@@ -184,17 +191,17 @@ impl Run<'_> {
         self.check_convergence(since)
     }
 
-    /// Checks that the components, unchanged `since` that time, have converged if they had to.
+    /// Checks that the nodes of each component have the same state, if they have had enough time. A
+    /// *component* is a group of running nodes that two-way links connect, directly or through each
+    /// other. `since` is when connectivity last changed. The statistics count the checks.
     ///
-    /// A component is the nodes that two-way links connect, directly or through each other.
-    /// They must converge once `Plan::component_sync_limit` has passed without a
-    /// connectivity change or a request to any of them.
+    /// During the faults, a component must converge only if:
+    /// - none of its nodes has had a request for the length of the time limit, and
+    /// - one of its nodes has got new data from a client after `since`. A node notices that its
+    ///   hub (the node that relays for it) is unreachable only when it has something to send.
     ///
-    /// This holds only if one of them has received a new item since the last change. Otherwise no
-    /// node has anything to send, so none notices that its hub is silent.
-    ///
-    /// Once the network has healed, it always holds: only dead nodes are missing, and a dead hub's
-    /// guards (the neighbours that watch it) notice its silence.
+    /// After the network has healed, only dead nodes are missing, and the survivors must converge
+    /// regardless of requests: some neighbours watch each hub, and notice if it dies.
     pub(super) fn check_convergence(&mut self, since: Instant) -> Result<(), Violation> {
         let now = self.cluster.now();
         let (limit, counter) = if self.is_healed {
@@ -204,14 +211,15 @@ impl Run<'_> {
         };
 
         let Some(limit) = limit else {
-            // This plan promises nothing during its faults.
+            // With random drops, or a workload that needs a majority, no time limit applies yet.
             return Ok(());
         };
         if now < since + limit {
             return Ok(());
         }
         if self.has_several_clusters() {
-            // Some nodes are waiting to hear from a majority.
+            // Lost or replaced journals have left the nodes with different cluster IDs. Some nodes
+            // rightly wait until a majority tells them which cluster to join.
             return Ok(());
         }
 

@@ -336,7 +336,9 @@ impl Clients {
         })
     }
 
-    /// Handles a reply to a client. Returns the operation's next request, if there is one.
+    /// Matches a reply with the request that is waiting for it, and passes the outcome to the
+    /// checker. Some operations take two requests: after the first reply, this returns the second
+    /// request's line. Otherwise the operation ends, and its client is idle again.
     ///
     /// # Errors
     ///
@@ -408,23 +410,26 @@ impl Clients {
         use ErrorCode::{KeyDoesNotExist, PreconditionFailed, TemporarilyUnavailable, Timeout};
         let is = |error: ErrorCode| code == error as i64;
 
-        // A missing key and a failed comparison are ordinary results. Any other error needs the
-        // excuse that the node could not reach a majority.
+        // A missing key and a failed comparison are ordinary results. The only other errors allowed
+        // are those of a node that needs a majority of the cluster, and could not reach one.
         let is_result = is(KeyDoesNotExist) || is(PreconditionFailed);
         let lacks_majority = self.needs_majority && (is(Timeout) || is(TemporarilyUnavailable));
         if !is_result && !lacks_majority {
             return Err(Violation::ValidRequestRejected);
         }
 
-        // The final operations go to a cluster that has recovered, where that excuse wears out.
+        // The final operations come after the faults, when a majority is reachable. One that fails
+        // is retried, and the run fails if its node keeps failing.
         if lacks_majority && self.is_final {
             self.handle_final_rejection(now, operation, code)?;
         }
 
         if is(Timeout) {
-            // The operation may still take effect.
+            // The operation may still take effect. Maelstrom replaces a client with a new one after
+            // such an unknown outcome, so tell the workload that this client has been replaced.
             self.load.handle_replacement(operation.client);
         } else {
+            // The other errors guarantee that the operation had no effect.
             self.load.handle_rejection(operation, code);
         }
         Ok(())

@@ -1,6 +1,9 @@
 //! Cost checks: how much a node stores, and how much it sends during a split and to catch up.
 //!
 //! The state size is computed from the requests, because the nodes' own accounting is under test.
+//!
+//! A *split* is a partition into two sides. The nodes form a tree, whose inner nodes are *hubs*.
+//! A node that cannot reach its hub sends *probes* to other nodes, to find another route.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -109,22 +112,25 @@ fn with_slack(bytes: usize) -> usize {
 }
 
 impl Run<'_> {
-    /// Checks that a long, clean split in two, which began at `since`, has cost messages in
-    /// proportion to the nodes, not to the pairs of nodes.
+    /// If the network has been split for a long time, ever `since` that instant, checks how many
+    /// messages the split has dropped. Their number must be in proportion to the nodes, not to the
+    /// pairs of nodes. In any case, clears the record of dropped messages for the next check.
     pub(super) fn check_split_cost(&mut self, since: Instant) -> Result<(), Violation> {
         let dropped = self.dropped_at.iter().filter(|at| **at >= since).count();
         self.dropped_at.clear();
 
         let length = self.cluster.now() - since;
-        // Random drops cause failovers of their own, and voters have other reasons to retry.
-        let is_comparable = self.plan.network.loss == 0.0 && !self.plan.has_replicated_log();
-        // Past this limit, members take their group for smaller than it is, and probe for it.
-        let is_scope_exact = self.limits.times_reached(Limit::UnreachedRanges) == 0;
-        if length < LONG_SPLIT || !is_comparable || !is_scope_exact || !self.is_split_in_two() {
+        // The bound does not allow for the extra messages that random drops or consensus cause.
+        let has_extra_messages = self.plan.network.loss != 0.0 || self.plan.has_replicated_log();
+        // Nodes tell each other which nodes they cannot reach. If that list has hit its size limit,
+        // it also covers reachable nodes, which causes extra probes.
+        let has_extra_probes = self.limits.times_reached(Limit::UnreachedRanges) != 0;
+        if length < LONG_SPLIT || has_extra_messages || has_extra_probes || !self.is_split_in_two()
+        {
             return Ok(());
         }
 
-        // The side without the root has a backup hub.
+        // The side without the tree's root chooses one more hub. The rate is in messages a second.
         let hubs = self.plan.hubs() + 1;
         let rate = SPLIT_RATE_PER_NODE * self.plan.nodes as f64 + SPLIT_RATE_PER_HUB * hubs as f64;
         let bound = (rate * length.as_secs_f64()) as usize;
@@ -179,18 +185,22 @@ impl Run<'_> {
         }
     }
 
-    /// Checks that a node's queues, log, journal and output are bounded by the state and the
-    /// limits, however many requests there have been.
+    /// Checks that a node's memory and disk use grow only with its state, not with the number of
+    /// requests. The bound allows for a few copies of the state, and a few full buffers.
+    ///
+    /// Four sizes are checked, where they apply: the longest queue to a suspect (unresponsive)
+    /// neighbour, the log with its snapshot, the journal file, and the most output written at once.
     pub(super) fn check_sizes(&mut self, index: usize) -> Result<(), Violation> {
         let RequestSizes {
             state_bytes,
             largest_bytes,
         } = self.measure_requests();
-        // A buffer may exceed its limit by one request: the item that crosses it is still accepted.
+        // A buffer still accepts the request that takes it over its configured limit.
         let buffer_bytes = self.plan.largest_byte_limit() + largest_bytes;
         let memory_bound = STATE_COPIES * state_bytes + BUFFERS * buffer_bytes;
 
         self.statistics[Counter::SizesChecked] += 1;
+        // A journal may be larger, because it grows to a multiple of its snapshot until compacted.
         for (storage, bound) in [
             (Storage::SuspectQueue, memory_bound),
             (Storage::Log, memory_bound),
@@ -247,15 +257,18 @@ impl Run<'_> {
         }
     }
 
-    /// Counts the bulk data in a message after the fault, and checks that no link carries more than
-    /// 1.5 times what the returning node was missing, plus some digests.
+    /// Checks that a node which returns from a fault is not sent the same data again and again.
+    ///
+    /// Some runs build a large state out of *bulk data*: long values or many keys, made of filler
+    /// characters that can be counted. Once the fault has ended, this adds the bulk data in the
+    /// message `line` to the total from `src` to `dest`, and fails if that total exceeds a bound.
     pub(super) fn check_catch_up(
         &mut self,
         src: usize,
         dest: usize,
         line: &[u8],
     ) -> Result<(), Violation> {
-        // Only steady runs have bulk data, and they have at most one fault.
+        // A run with bulk data has at most one fault.
         let plan = self.plan;
         let bulk = plan.streams.iter().find(|stream| stream.call.is_bulk());
         let (Some(bulk), Some(fault)) = (bulk, plan.faults.first()) else {
@@ -269,17 +282,21 @@ impl Run<'_> {
         self.statistics[Counter::CatchUpBytes] += (sent.values + sent.keys) as u64;
         let carried = self.catch_up.add(src, dest, sent);
 
+        // Allow for a transfer of the whole state, unless the returning node has kept all of the
+        // bulk data and can tell its neighbours so.
         let state_bytes = plan.bulk_bytes();
-        let missing_bytes = if self.needs_bulk_transfer(bulk, fault) {
+        let transfer_bytes = if self.needs_bulk_transfer(bulk, fault) {
             state_bytes
         } else {
             0
         };
-        // A `kafka` voter gets each message as a command, and again with its offset.
+        // In `kafka`, a node may get a value twice: in the replicated log, and with its offset.
         let is_kafka = plan.config.workload == Name::Kafka;
         let copies = if is_kafka { 2 } else { 1 };
-        let value_bound = with_slack(missing_bytes * copies);
-        let key_bound = with_slack(missing_bytes) + state_bytes * MAX_DIGESTS;
+        // The slack of 50% is for retransmissions.
+        let value_bound = with_slack(transfer_bytes * copies);
+        // Keys also travel in digests, the summaries in which a node may list every key it has.
+        let key_bound = with_slack(transfer_bytes) + state_bytes * MAX_DIGESTS;
 
         for (data, bytes, bound) in [
             (BulkData::Values, carried.values, value_bound),
@@ -291,7 +308,7 @@ impl Run<'_> {
                     dest,
                     data,
                     bytes,
-                    missing_bytes,
+                    missing_bytes: transfer_bytes,
                     state_bytes,
                     bound,
                 });

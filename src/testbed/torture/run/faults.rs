@@ -115,16 +115,22 @@ impl Run<'_> {
         self.restart(index, kill)
     }
 
-    /// Kills a node, does to its journal what `kill` says, and tells the clients and the invariants
-    /// what the node may have forgotten.
+    /// Kills a node. If `kill` says so, also deletes the node's journal (its saved state), or
+    /// replaces the journal with an older copy. Then tells the clients and the invariant checker
+    /// what the node may have forgotten, so that they do not report that as a bug.
     pub(super) fn kill(&mut self, index: usize, kill: &Kill) {
+        // The node may be down already, because a fault has made it crash during a write.
         let has_crashed = self.cluster.is_down(index);
+        // The seed decides which unsynced writes survive on the disk.
         self.cluster.kill(index, kill.disk_seed ^ index as u64);
 
         if kill.is_journal_lost {
             self.cluster.lose_journal(index);
         }
+        // The node's memory counts as lost if the node will restart with no saved state at all.
         let mut is_memory_lost = kill.is_journal_lost || !self.plan.has_journals();
+
+        // `kill.copies` says from which time the copy is, and `self.copies` holds its bytes.
         let old_copy = kill
             .copies
             .get(&index)
@@ -141,10 +147,12 @@ impl Run<'_> {
             self.clients.handle_memory_loss(self.cluster.now(), index);
         }
 
-        let has_lost_items = self
-            .invariants
-            .handle_kill(index, is_memory_lost, self.is_healed);
-        self.statistics[Counter::CrashesInWrite] += u64::from(has_crashed && has_lost_items);
+        // Once the network has healed, the checker assumes that other nodes have this node's state.
+        let is_state_on_other_nodes = self.is_healed;
+        let may_have_lost_data =
+            self.invariants
+                .handle_kill(index, is_memory_lost, is_state_on_other_nodes);
+        self.statistics[Counter::CrashesInWrite] += u64::from(has_crashed && may_have_lost_data);
     }
 
     /// Restarts a killed node, unless it has been removed, and checks the state it recovered from

@@ -1,5 +1,9 @@
 //! Restores journals from another cluster, and simulates the operator who steps in when no cluster
 //! has a majority.
+//!
+//! A *journal* is the file in which a node saves its state, including the ID of its *cluster*.
+//! Nodes that start without journals may agree on a new ID, so lost or replaced journals can leave
+//! the nodes of one run in several clusters.
 
 use std::collections::BTreeSet;
 
@@ -91,14 +95,16 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Gives a node the journal that it has in the `earlier` run, unless the checks could not tell
-    /// what to expect of it then.
+    /// Replaces a node's journal with a *stale* one: the node's journal in `earlier`, a simulation
+    /// of a cluster that ran on the same machines before. Tells the clients and the invariant
+    /// checker that the node has forgotten its state. Does nothing in the two cases below.
     fn restore_stale_journal(&mut self, node: usize, earlier: &mut Run<'_>) {
-        // A node that is down may have known more than its journal records.
+        // The journal's cluster ID is read from the node's memory in `earlier`. If the node is down
+        // there, it may have crashed before it saved that ID.
         if earlier.cluster.is_down(node) {
             return;
         }
-        // The checks keep track of only one earlier cluster.
+        // The checks can track only one earlier cluster, `stale_id`, so skip a journal of another.
         let id = earlier.cluster_of(node);
         if let (Some(id), Some(stale_id)) = (id, self.stale_id)
             && id != stale_id
@@ -115,15 +121,18 @@ impl Run<'_> {
         self.clients.handle_memory_loss(self.cluster.now(), node);
         match id {
             Some(id) => self.invariants.handle_stale_journal(node, id),
-            // With no ID, this is indistinguishable from an early copy of the node's own journal.
+            // A journal without an ID looks like an early copy of the node's current journal.
             None => self.invariants.handle_old_copy(node),
         }
     }
 
-    /// If journal losses have left several clusters and none has a majority, follows the advice in
-    /// the nodes' error: keeps one cluster and restarts all other nodes without their journals.
-    /// Returns whether there was a conflict.
+    /// Acts as the operator if there are several clusters and none has a majority, a conflict that
+    /// the nodes cannot resolve. Keeps the first node's cluster (skipping nodes that have none),
+    /// restarts all nodes outside it without their journals, and times the recovery from now on.
+    /// Returns whether it did so.
     pub(super) fn resolve_conflict(&mut self) -> Result<bool, Violation> {
+        // Step in only if the faults were severe enough to lose data. After milder faults, a
+        // conflict is a bug, and must fail the run.
         let needs_operator = self.plan.has_journals()
             && self.has_several_clusters()
             && !self.has_majority()

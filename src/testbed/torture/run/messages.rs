@@ -84,11 +84,14 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Schedules a packet's delivery. Until the network heals, the packet may be dropped,
-    /// duplicated, or delayed so that later ones overtake it.
+    /// Schedules the delivery of a message between nodes. Until the network heals, the message may
+    /// be dropped, duplicated, or delayed so that later ones overtake it. After that, it arrives
+    /// once, with a constant latency.
     fn transmit(&mut self, packet: Packet) {
         let now = self.cluster.now();
         let bytes = packet.line.len();
+        // If the bandwidth is limited, the message queues behind earlier ones. `sent_at` is when
+        // its last byte leaves the sender.
         let sent_at = self.wires.transmit(now, packet.src, packet.dest, bytes);
 
         if self.is_healed {
@@ -98,7 +101,7 @@ impl Run<'_> {
             return;
         }
 
-        // The network draws a delay for each copy that arrives.
+        // The network draws a random delay for each copy, or `None` for one that does not arrive.
         let [original, duplicate] = self.network.send();
         self.statistics[Counter::Lost] += u64::from(original.is_none());
         self.statistics[Counter::Duplicated] += u64::from(duplicate.is_some());

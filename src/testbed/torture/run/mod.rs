@@ -1,4 +1,11 @@
-//! Executes one plan on a cluster in virtual time.
+//! Executes one *plan*, a random scenario of requests and faults, on a cluster in virtual time.
+//!
+//! A *step* handles the next scheduled event, timer or message. When the network *heals*, it
+//! becomes reliable. The nodes must then *converge*, so that all have the same data and every
+//! client has its reply, and go *quiet*, so that no step is left.
+//!
+//! A *steady* run has continuous load. Its states are too large to check after every step, so an
+//! *audit* checks all nodes now and then instead. Other runs ignore audits.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -278,6 +285,7 @@ impl<'a> Run<'a> {
     /// Starts the plan's cluster and schedules its events, without taking a step.
     fn new(plan: &'a Plan) -> Run<'a> {
         let limits = plan.create_limits();
+        // If the plan resizes the cluster, only some of its nodes may be on the first node list.
         let size = plan.first_nodes.unwrap_or(plan.nodes);
         let mut cluster = start_cluster(plan, size, limits.clone());
         schedule_plan(plan, &mut cluster);
@@ -317,10 +325,12 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Takes steps until the cluster is quiet and nothing is left to do.
+    /// Takes steps until the cluster is quiet and nothing is left to do. Fails as soon as a check
+    /// does, or after [`MAX_STEPS`].
     ///
-    /// The nodes have to recover several times: from the faults, from each rolling restart, and
-    /// from each round of final requests. Each time they must first converge, and then go quiet.
+    /// The nodes have to recover several times: from the faults, from each restart in a rolling
+    /// restart, and from each round of the clients' final requests. Each time they must first
+    /// converge, and then go quiet. `recovery` holds the current deadlines for both.
     fn run_to_end(&mut self) -> Result<(), Violation> {
         let mut recovery = self.create_recovery();
         let mut next_audit = Instant::ZERO;
@@ -342,7 +352,8 @@ impl<'a> Run<'a> {
                 continue;
             };
 
-            // The step must come before the deadlines for converging and for going quiet.
+            // Missing the deadline for converging fails the run, unless the nodes need an operator.
+            // In that case `handle_overdue` acts as the operator, and extends the deadline.
             if recovery.is_overdue(next_step) {
                 self.handle_overdue(&mut recovery)?;
                 continue;
@@ -350,7 +361,7 @@ impl<'a> Run<'a> {
             self.check_quiet_deadline(&mut recovery, next_step)?;
 
             self.take_step()?;
-            // A steady run's states are too large to compare after every step.
+            // A steady run looks for convergence only in its audits.
             if self.is_healed && !self.plan.is_steady() {
                 self.note_convergence(&mut recovery);
             }
@@ -483,11 +494,14 @@ impl<'a> Run<'a> {
     /// Carries out a scheduled event whose time has come.
     fn handle_event(&mut self, event: Planned) -> Result<(), Violation> {
         match event {
+            // A node gets input: ordinary requests, those of a steady run's load ("calls"), those
+            // that build a large state, an operation's second request, or another node's message.
             Planned::Requests { node, values } => self.send_requests(node, &values)?,
             Planned::Calls { node, call, count } => self.send_calls(node, call, count)?,
             Planned::LargeState => {
                 let lines = large_state::requests(self.plan.config.workload);
-                self.deliver_lines(0, &lines)?;
+                let first_node = 0;
+                self.deliver_lines(first_node, &lines)?;
             }
             Planned::FollowUp { node, line } => self.deliver_lines(node, &[line])?,
             Planned::Deliver(packet) => self.deliver(&packet)?,
@@ -507,6 +521,8 @@ impl<'a> Run<'a> {
             Planned::Heal => self.heal()?,
             Planned::CheckComponents => self.check_convergence(self.last_change)?,
 
+            // The operator backs up a journal, ends a step of a rolling restart, or resizes the
+            // cluster. In a resize, each node stops, and then gets the new node list (`Relist`).
             Planned::CopyJournal { node, time } => self.copy_journal(node, time),
             Planned::EndRestart(index) => self.end_restart(index)?,
             Planned::BeginResize(index) => self.begin_resize(index),

@@ -1,4 +1,8 @@
-//! Progress checks for steady runs: which nodes must serve, and how fast.
+//! Progress checks: which nodes must serve their clients' writes, and how fast.
+//!
+//! They apply to *steady runs*, whose plan has continuous load and at most one fault. The load has
+//! ended by `plan.heal`. The cluster is *healthy* once it has warmed up, except during the fault
+//! and while it *settles* (adapts) afterwards. An *exchange* is a request with its reply, if any.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -37,8 +41,9 @@ struct Latencies {
 }
 
 impl Progress<'_> {
-    /// Runs all checks that apply to the plan, and counts them. The more the plan asks of the
-    /// nodes, the fewer checks apply.
+    /// Checks that errors are timely, that the leader stays in office, and that every node serves
+    /// before, during and after the fault. Overload or a slow network rules out the later checks.
+    /// Adds the number of checked requests to `statistics`.
     pub fn check(&self, statistics: &mut Statistics) -> Result<(), Violation> {
         let plan = self.plan;
         self.check_errors_are_timely()?;
@@ -54,7 +59,6 @@ impl Progress<'_> {
             return Ok(());
         }
 
-        // A steady run has at most one fault.
         let fault = plan.faults.first();
         let healthy_until = fault.map_or(plan.heal, |fault| fault.start);
         let before = plan.warm_up_end()..healthy_until;
@@ -84,17 +88,20 @@ impl Progress<'_> {
         let catching_up = fault.end..fault.end + plan.settle_time();
         let after = catching_up.end..plan.heal;
 
+        // During the fault, a running node must serve, unless it needs a majority and is cut off.
         if must_be_served(plan, &fault.effect, node) {
             let checked = self.check_served(node, during, Circumstances::ConnectedToMajority)?;
             statistics[Counter::RequestsInFaults] += checked;
         }
 
+        // While the fault's victim catches up over slow links, the other nodes must keep serving.
         if is_bystander_of_catch_up(plan, &fault.effect, node) {
             let checked =
                 self.check_served(node, catching_up, Circumstances::OtherNodeCatchingUp)?;
             statistics[Counter::RequestsInCatchUps] += checked;
         }
 
+        // Afterwards, the node must serve every write, about as fast as before the fault.
         statistics[Counter::HealthyRequests] += self.check_healthy(node, &after)?;
         let is_compared = self.check_latency(node, before, &after)?;
         statistics[Counter::LatenciesCompared] += u64::from(is_compared);
@@ -133,10 +140,11 @@ impl Progress<'_> {
             .collect()
     }
 
-    /// Checks that a healthy cluster serves every request, nearly all within the response time.
-    /// Returns the number of requests.
+    /// Checks that every write to `node` during a healthy `period` succeeded, and that at most one
+    /// in [`TOLERANCE`] took longer than the plan allows. Returns the number of writes.
     fn check_healthy(&self, node: usize, period: &Range<Instant>) -> Result<u64, Violation> {
         let writes = self.writes(node, period);
+        // A write has no latency if it got an error or no reply.
         if let Some(failed) = writes.iter().find(|write| write.latency().is_none()) {
             return Err(Violation::HealthyWriteFailed {
                 node,
@@ -189,8 +197,11 @@ impl Progress<'_> {
         Ok(all as u64)
     }
 
-    /// Checks that a node does not keep using a detour after the fault. Returns whether the
-    /// latencies `before` and `after` the fault could be compared.
+    /// Checks that a node's writes are about as fast `after` the fault as `before` it. They would
+    /// be slower if the node kept using a *detour*: a route to the leader through another node.
+    ///
+    /// Returns whether the latencies could be compared. That takes a network with a constant delay,
+    /// and a successful write in each period.
     fn check_latency(
         &self,
         node: usize,
@@ -209,10 +220,10 @@ impl Progress<'_> {
             return Ok(false);
         };
 
-        // A detour through another voter would double the latency, so 1.5 times is allowed.
+        // A detour would double the latency, so 1.5 times the earlier median still exposes one.
         let limit = before.median * 3 / 2 + LATENCY_SLACK + plan.batching_time();
-        // A detour slows down even the fastest writes. The others may also have waited for the
-        // previous batch, which takes up to a round trip.
+        // A detour slows down even the fastest writes, so those must meet the limit. The median
+        // gets a round trip more, because a write may have to wait for the previous batch.
         let round_trip = plan.max_latency() * 2;
         if after.fastest_tenth > limit || after.median > limit + round_trip {
             return Err(Violation::LatencyNotRecovered {
@@ -238,7 +249,11 @@ impl Progress<'_> {
     }
 
     /// Checks that no error reaches a client after its timeout, which would make Maelstrom stop
-    /// reading the node.
+    /// reading the node's output. A node is excused while a fault pauses or kills it, and until it
+    /// has settled after that.
+    ///
+    /// Only `kafka` and `txn-list-append` are checked, because their nodes wait for a majority
+    /// until just before [`CLIENT_TIMEOUT`]. A single node has nobody to wait for.
     fn check_errors_are_timely(&self) -> Result<(), Violation> {
         let plan = self.plan;
         if !matches!(plan.config.workload, Name::Kafka | Name::TxnListAppend) || plan.nodes == 1 {
@@ -254,8 +269,8 @@ impl Progress<'_> {
                 continue;
             };
 
-            // Maelstrom may delay a request by one latency before the node sees it. A node can only
-            // allow for that once it has measured the network.
+            // `delay` counts from when the node got the request, but Maelstrom's client may have
+            // sent it one latency earlier. The node knows that latency only after the warm-up.
             let is_late = delay + plan.network.latency > CLIENT_TIMEOUT;
             let has_measured_network = exchange.sent >= plan.warm_up_end();
             if is_late && has_measured_network && !self.is_held_up_by_fault(exchange) {

@@ -199,8 +199,10 @@ fn key_and_value(number: usize, call: Call) -> (String, Option<String>) {
     }
 }
 
-/// Writes a call by client `number` as a request of this workload. For example, `Call::Write(3)`
-/// becomes `"type":"send","key":"hot","msg":"xxx"` in `kafka`.
+/// Translates a *call*, which describes a request independently of any workload, into this
+/// workload's fields in `body`. For example, `Call::Write(3)`, a write of three bytes, becomes
+/// `"type":"send","key":"hot","msg":"xxx"` in `kafka`. Calls that need new keys derive them from
+/// the client's `number`.
 fn write_call(workload: Name, number: usize, call: Call, body: &mut Object<'_>) {
     if let Call::BulkKeys(count) = call {
         write_bulk_keys(number, count, body);
@@ -229,6 +231,7 @@ fn write_call(workload: Name, number: usize, call: Call, body: &mut Object<'_>) 
             body.text("key", &key);
         }
         (Name::Txn | Name::TxnListAppend, value) => {
+            // The transaction writes the value, if any, and then reads the key this many times.
             let reads = match call {
                 Call::HugeRead => HUGE_READS,
                 Call::Read => 1,
@@ -236,7 +239,7 @@ fn write_call(workload: Name, number: usize, call: Call, body: &mut Object<'_>) 
             };
             write_txn(workload, &text(key), value, reads, body);
         }
-        // Counter increments are always sent as `Call::Edge`.
+        // Only the counters are left, and only their reads: `write_edge` writes their increments.
         _ => body.word("type", "read"),
     }
 }

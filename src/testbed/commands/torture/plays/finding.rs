@@ -1,4 +1,5 @@
-//! Turns the recording of a story into a finding: what went wrong, and the evidence for it.
+//! Turns the recording of a story (a script of requests and faults) into a finding: what went
+//! wrong, and the evidence for it.
 
 use hubcast::json::Json;
 use hubcast::workload::Name;
@@ -109,7 +110,11 @@ pub fn check(story: &BuiltIn, result: &ExplainedRun, files: &Files) -> Option<Fi
     }
 }
 
-/// The finding for a story that failed. It follows one item, such as a value that was lost.
+/// Builds the finding for a story that failed. `ranking` holds the problems that the checks found.
+///
+/// The finding illustrates the failure with one *item*, such as a value that was lost, and explains
+/// what happened to that item twice: in full as the `trace`, which `--verbose` prints, and briefly
+/// as the `evidence`. Both also quote the nodes' stderr.
 fn explain_failure(
     story: &BuiltIn,
     result: &ExplainedRun,
