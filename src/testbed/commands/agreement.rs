@@ -48,8 +48,9 @@ pub fn main() -> Result<bool, Failure> {
     Ok(is_match)
 }
 
-/// Runs each of the [`SETTINGS`] on both clocks in `dir`, and prints a table with a row for each
-/// run. Returns whether the results agree.
+/// Runs the `efficient` command's broadcast test twice for each of the [`SETTINGS`]: with real
+/// processes, and in virtual time. The runs write to `dir`. Prints a table with a row for each run,
+/// and returns whether all runs are valid and each pair agrees.
 fn compare(dir: &Path) -> Result<bool, Failure> {
     let program = own_program()?;
 

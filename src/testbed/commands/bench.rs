@@ -371,8 +371,9 @@ fn measure_reads(program: &Path) -> Result<String, Failure> {
 }
 
 /// Measures the CPU time of a read that follows a broadcast, on a node that starts with `count`
-/// values that are `stride` apart. Returns the time per read, and its ratio to encoding all values
-/// from scratch, in the form "12 us, x0.50".
+/// values that are `stride` apart. Returns the mean time of `read_count` reads, and its ratio to
+/// the time for encoding all values from scratch, in the form "12 us, x0.50". Returns "-" if the
+/// node's CPU time is not available.
 fn measure_read_cost(
     program: &Path,
     count: i64,

@@ -19,9 +19,11 @@ const LONG_TARGET: u64 = 1700;
 /// The time limit for runs with faults, in seconds. Long enough for two faults.
 const FAULT_RUN_SECS: u64 = 5;
 
-/// Returns the table if `result` is hubcast's default verbose virtual run, or else `None`. The
-/// table has a row for each situation, and a column each for the star and hubcast. The extra runs
-/// write to `dir`, which is deleted afterwards.
+/// Returns a table with a row for each situation, and a column each for the star and hubcast.
+/// Returns `None` unless `result` comes from `efficient --virtual --verbose` with no other options.
+///
+/// `result` supplies one cell. For the others, this function simulates six more runs in `dir`, and
+/// then deletes `dir`.
 ///
 /// # Errors
 ///
@@ -35,7 +37,8 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
     let seed = result.options.seed;
     let run = |options: Options| measure(&Options { seed, ..options }, dir);
 
-    let star = run(with_star(efficient("")))?;
+    let defaults = efficient("");
+    let star = run(with_star(defaults))?;
     let partitions = with_faults(FaultType::Partition, "majority");
     let star_partitioned = run(with_star(partitions.clone()))?;
     let hubcast_partitioned = run(partitions)?;

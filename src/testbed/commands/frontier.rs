@@ -3,11 +3,15 @@
 //! `./run.sh frontier` prints two tables, and draws both in `target/runs/frontier/frontier.svg`.
 //! `src/docs/measurements.md` has the tables.
 //!
-//! **The bound.** Two network hops use up part of the target D, leaving time T. Each leaf receives
-//! L' values per second from the other leaves. A message to it can only carry values sent within T
-//! of each other, so it takes at least one message per T + 1/L'. A leaf must also send its own
-//! values within T of the oldest, which takes at least one message per T + n/L. A real protocol
-//! needs more, because it cannot see the future and has to send acks.
+//! The *latency target* is how long a value may take to reach all nodes.
+//!
+//! **The bound.** Suppose that n nodes broadcast L values per second in total, and that one node,
+//! the hub, relays them between the others, the leaves. Two network hops use up part of the target
+//! D, leaving time T. Each leaf receives L' values per second from the other leaves. A message to
+//! it can only carry values sent within T of each other, so it takes at least one message per
+//! T + 1/L'. A leaf must also send its own values within T of the oldest, which takes at least one
+//! message per T + n/L. A real protocol needs more, because it cannot see the future and has to
+//! send acks.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -68,8 +72,9 @@ fn header(name: &str) -> String {
     )
 }
 
-/// Measures all latency targets and rates. Writes the plots to a file, and returns two tables, of
-/// which the first begins like this:
+/// Simulates the `efficient` command's broadcast test once for each latency target, and once for
+/// each rate of requests. Writes the plots to a file, adds the command to the list of past runs,
+/// and returns two tables, of which the first begins like this:
 ///
 /// ```text
 ///      target  messages per operation   bound    ratio      p50      p95   maximum

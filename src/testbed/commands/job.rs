@@ -1,4 +1,8 @@
 //! Runs one job, checks it, and writes its report.
+//!
+//! A *job* is a command that tests a cluster, such as `test` or `efficient`. It runs on the
+//! built-in testbed, or on the real Maelstrom if `options.maelstrom` is set. A *journal* is the
+//! file in which a node saves its data. The *list of runs* is the page that shows past runs.
 
 use std::io;
 use std::os::unix::fs::PermissionsExt;
@@ -65,16 +69,19 @@ fn print_argument_notes(options: &Options) {
     }
 }
 
-/// Performs one run of a series, and prints its report. Returns whether to exit with status 0.
+/// Performs one of the `--test-count` runs, and prints its report. Returns whether to exit with
+/// status 0. If the run may have failed only because this build is unoptimised, the whole command
+/// starts again on an optimised build.
 fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     let layout = Layout::for_stdout(options);
     print(&settings::headline(options, layout));
     if !options.virtual_time {
-        // Reject a bad path before creating a directory.
+        // Reject a bad path to the node program before creating a directory.
         find_node(options)?;
     }
 
-    // This warning comes before the run, and again after a failure, which it may explain.
+    // The checkers assume that nodes start empty, so journals from an earlier run can cause a
+    // failure. The warning is printed before the run, and again after a failure.
     let journal_warning = describe_old_journals(options).map(|text| layout.warning(&text));
     let journal_warning = journal_warning.unwrap_or_default();
     print(&journal_warning);
@@ -238,7 +245,8 @@ fn report_abort(
     if layout.is_verbose {
         print_error(&details);
     } else {
-        // The details get the lines that the rest of the run's output leaves on the screen.
+        // Shorten the details so that the run's whole output fits on one screen. The headline was
+        // printed before the run, and is only needed here for its height.
         let headline = settings::headline(options, layout);
         let used_lines = screen::height(&(headline + &verdict + &ending));
         print_abort(&details, used_lines);
@@ -303,9 +311,11 @@ pub fn execute(options: &Options, command: &str, dir: &RunDir) -> Result<Explain
     linked.map(|()| result)
 }
 
-/// Executes a run in `dir`, and records it for the list of runs, which calls it `command`.
+/// Executes a run in `dir`, replacing the files of any earlier run there. Also writes the run's
+/// entry for the list of runs, under the name `command`: first as running, then with the outcome.
 pub fn execute_in(options: &Options, command: &str, dir: &Path) -> Result<ExplainedRun, Failure> {
-    // Reject a bad path before deleting the last run's files. Nodes in memory need no program.
+    // Reject a bad path to the node program before deleting the earlier run's files. Nodes that are
+    // simulated in this process need no program.
     let is_in_memory = options.virtual_time && !options.maelstrom;
     let program = if is_in_memory {
         None
@@ -328,8 +338,8 @@ pub fn execute_in(options: &Options, command: &str, dir: &Path) -> Result<Explai
         }
     };
 
-    // The list of runs gets a status either way. The run's own failure matters more than a failure
-    // to record it.
+    // Write the final status even if the run ended with an error. If the write fails too, return
+    // the run's error, which matters more.
     let status = match &result {
         Ok(result) => result.outcome().into(),
         Err(failure) => status_after_failure(failure),
@@ -360,7 +370,8 @@ fn run_on_testbed(
     let journal_warning = describe_old_journals(&options);
     let journal_warning = journal_warning.as_deref();
 
-    // A story has scripted steps instead of a random load. Its report shows each node's values.
+    // A story is a run with scripted steps instead of a random load. Its report shows which values
+    // each node has, so the recording must track them.
     let is_story = !options.load.steps.is_empty();
     recording.has_values = is_story;
     if options.needs_data_dir() {
@@ -375,8 +386,9 @@ fn run_on_testbed(
             ExplainedRun::new(result, dir)
         }
     };
-    let warnings = log_warnings(dir, &options.node_ids());
-    explained.result.verdict.warnings.extend(warnings);
+    let warnings_about_logs = log_warnings(dir, &options.node_ids());
+    let verdict = &mut explained.result.verdict;
+    verdict.warnings.extend(warnings_about_logs);
 
     // The results go out as JSON, as the HTML report, and as the files that Maelstrom would leave.
     write_results(&explained, dir)?;

@@ -73,8 +73,10 @@ fn wrap(text: &str, width: usize, program: &str, verbatim: &[String]) -> String 
         .collect()
 }
 
-/// Replaces spaces inside quotations and commands with [`GLUE`]. A command extends to the end of
-/// its clause.
+/// Replaces the spaces inside quotations and shell commands with [`GLUE`], so that wrapping does
+/// not break them. A command begins with one of the [`COMMANDS`] or with this `program`'s name, and
+/// extends to the next comma, semicolon or colon that ends a word. In `try cargo build, or stop`,
+/// only the space after `cargo` is replaced.
 fn glue(line: &str, program: &str) -> String {
     let mut glued = String::new();
     let mut open_quote: Option<char> = None;
@@ -86,7 +88,7 @@ fn glue(line: &str, program: &str) -> String {
             is_command |= COMMANDS.contains(&word) || word.rsplit('/').next() == Some(program);
         }
 
-        // It may also end either.
+        // The same word may also end the quotation or the command.
         let unpunctuated = word.trim_end_matches([',', ';', ':', '.', '?', ')']);
         if open_quote.is_some_and(|mark| unpunctuated.ends_with(mark)) {
             open_quote = None;

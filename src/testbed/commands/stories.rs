@@ -52,11 +52,13 @@ pub fn read_story(path: &Path) -> Result<Story, String> {
         .map_err(|bad| format!("{}, {bad}; see trace --help", path.display()))
 }
 
-/// The options for running a story in `dir`. Built-in nodes run in memory.
+/// The options for running `story`, a script of timed requests and faults, on `program` in `dir`.
+/// hubcast (`None`) and the built-in programs `flood` and `star` are simulated in memory. Any other
+/// program runs as real processes.
 ///
 /// # Errors
 ///
-/// If the program is one of the lesson's nodes, and the workload is not broadcast.
+/// If the program is `flood` or `star`, and the workload is not broadcast.
 pub fn story_options(
     story: &Story,
     program: Option<&Program>,
@@ -72,7 +74,8 @@ pub fn story_options(
         ));
     }
 
-    // In a `warm` story, the nodes first exchange other values, and the story's steps come later.
+    // A story with the `warm` setting begins with a warm-up, in which each node sends one extra
+    // value. The story's own steps are then all delayed by `start`.
     let (start, mut steps) = if story.is_warm {
         (WARM_UP, transcript::warm_up(story))
     } else {
@@ -84,7 +87,7 @@ pub fn story_options(
 
     let mut options = transcript::options(story, steps);
     options.load.warm_up = start;
-    // Leave time for the last step.
+    // So far, the limit is the time of the last step. Move it just past that step and the warm-up.
     options.load.time_limit = options.load.time_limit.max(start) + Duration::from_millis(1);
     options.load.quiet = quiet_period(story, program);
 

@@ -18,10 +18,13 @@ pub struct Ending {
 }
 
 impl Ending {
-    /// Checks a story's run. `checked` holds the workload checker's findings.
+    /// Checks the recorded `run` of `story`, a script of requests and faults. `checked` holds the
+    /// problems and warnings that the workload's checker has already found.
     ///
     /// Only a story with `expect all`, which demands that every running node ends up with all
-    /// values, gets a verdict. Any other story gets warnings at most.
+    /// values, gets a verdict. Any other story gets warnings at most. A *stall* is a period in
+    /// which the testbed was suspended or starved of CPU. If stalls can explain all problems, the
+    /// verdict is inconclusive.
     pub fn check(story: &Story, run: &Recorded<'_>, checked: Findings) -> Ending {
         let stall = describe_stall(run);
         if !story.expects_all {

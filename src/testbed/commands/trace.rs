@@ -1,8 +1,9 @@
 //! Runs a story on a few nodes, or traces an item from an earlier run.
 //!
 //! A *story* is a script of requests and faults. An *item* is something in a run that can be
-//! followed from node to node, such as a broadcast value. A story's transcript is printed and also
-//! saved as a report.
+//! followed from node to node, such as a broadcast value. A *transcript* describes every message of
+//! a story's run in words, which is only possible for a protocol that the testbed knows. What
+//! happened in a story is printed, and also saved as an HTML report.
 
 mod account;
 mod earlier_run;
@@ -140,8 +141,8 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
         run_with_program(&story, trace.bin.as_ref(), trace.source(), &dir)
     };
 
-    // The list of runs gets a status either way. The run's own failure matters more than a failure
-    // to record it.
+    // Write the status for the list of past runs, even if the run ended with an error. If the write
+    // fails too, return the run's error, which matters more.
     let status = match &played {
         Ok(played) => played.outcome.map_or(Status::Finished, Status::from),
         Err(failure) => job::status_after_failure(failure),
@@ -152,14 +153,16 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
 
     let report = dir.path.join("report.html");
     print(&format!("{text}report: {}\n", report.display()));
+
+    // Without arguments, `trace` runs a built-in story. If the latest run failed, the user may have
+    // meant to trace that run instead.
     if trace.words.is_empty() {
         suggest_failed_run();
     }
     Ok(has_passed(outcome))
 }
 
-/// If the latest run failed, prints the command that traces it. Whoever types a bare `trace` after
-/// a failure may have meant that run.
+/// If the latest run failed, prints the command that traces it.
 fn suggest_failed_run() {
     let Some(run) = earlier_run::find_newest_if_failed() else {
         return;
@@ -196,8 +199,9 @@ fn transcribe(story: &Story, source: Source<'_>, dir: &RunDir) -> Result<Played,
     })
 }
 
-/// Runs a story against any node program and writes its report. The text is an [`Account`] of the
-/// run, followed by the verdict.
+/// Runs a story on any node program (`None` for hubcast), and writes the report to `dir`. Returns
+/// the outcome and the text to print: an [`Account`] of what happened, then warnings and the
+/// verdict. `source` says where the story came from.
 fn run_with_program(
     story: &Story,
     program: Option<&Program>,
@@ -209,7 +213,8 @@ fn run_with_program(
     if let Err(failure) = &ended
         && failure.node.is_some()
     {
-        // The report shows the story up to the point where a node aborted it.
+        // A node aborted the run, for example by exiting. Before returning that error, write a
+        // report of the run so far, and print the captions that the story's author wrote.
         write_report(story, program, source, &failure.text, dir, &[])?;
         print_captions(story);
     }
@@ -217,12 +222,15 @@ fn run_with_program(
 
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let run = files.parse();
+
+    // Start with the checker's problems and warnings, and add warnings about a data race in a node
+    // and about a flood of messages.
     let mut findings = Findings::of(&result);
     findings.warnings.extend(result.describe_race());
     findings.warnings.extend(result.describe_flood());
     let ending = Ending::check(story, &run, findings);
 
-    // There is a transcript only if the program speaks the star's protocol.
+    // There is a transcript only if the program uses the protocol of the example node `star.rs`.
     let transcript = program.and_then(|program| star::narrate(story, program, &run));
     let sentences: &[Sentence] = match &transcript {
         Some(transcript) => &transcript.sentences,

@@ -1,4 +1,8 @@
 //! A run's settings, as the terminal and the report show them.
+//!
+//! The *service time* is how long a node's inbox takes per message. A *stall* is a simulated period
+//! in which a node gets no CPU. *Volatile* nodes have no journals, the files that would keep their
+//! data across a restart.
 
 use std::time::Duration;
 
@@ -147,7 +151,7 @@ pub fn headline(options: &Options, layout: Layout) -> String {
         parts.push(format!("stalls of {}", stalls(options)));
     }
 
-    // `partition` and `crash` always have faults, and list them.
+    // The commands `partition` and `crash` always have faults, and list them in a table later.
     let is_command_about_faults = matches!(options.job, Job::Partition | Job::Crash);
     if !faults.types.is_empty() && !is_command_about_faults {
         let names = faults.types.iter().map(|it| format!("{}s", it.name()));

@@ -25,10 +25,13 @@ const MAX_TABLE: usize = 11;
 /// Up to this many failed challenges, the screen gives the reason for each.
 const MAX_REASONS: usize = 2;
 
-/// Executes the chosen runs with `runner` and prints the scoreboard with `print`. Rows appear in
-/// order, as soon as they are final. `finish` takes each final summary and returns the run's
-/// report, if any. `all_reports` is the path to print if there are several. Returns whether every
-/// challenge passed.
+/// Executes the runs of the chosen challenges with `runner`, and prints the scoreboard with
+/// `print`. Returns whether every challenge passed.
+///
+/// A run's rows are printed once it and all earlier runs have their final result. If the run had to
+/// be repeated, they also show its first attempt. `finish` is then called with the result, and
+/// returns the path of the run's report, if any. If there are several reports, the path
+/// `all_reports` is printed in their place.
 ///
 /// # Errors
 ///

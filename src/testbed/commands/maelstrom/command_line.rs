@@ -73,8 +73,8 @@ impl CommandLine {
             self.add("--concurrency", options.load.concurrency.name());
         }
 
-        // By default, `efficient` requires every operation to succeed. That is the testbed's own
-        // rule, which it applies to the results itself.
+        // By default, the `efficient` command requires every operation to succeed (availability 1).
+        // The testbed checks that rule itself afterwards, so Maelstrom is not asked to.
         let is_own_rule = options.job == Job::Efficient && options.rules.availability == 1.0;
         if !is_own_rule && let Some(availability) = options.availability_name() {
             self.add("--availability", availability);

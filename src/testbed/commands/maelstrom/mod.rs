@@ -112,15 +112,16 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
     // Avoid picking up stale results if this run crashes.
     let _ = fs::remove_file(dir.join("store/latest"));
 
-    // All of Maelstrom's output goes to one file, which the follower reads as it grows.
+    // All of Maelstrom's output goes to one file. If the user wants to see the logs, `follower`
+    // shows the file's new lines during the run.
     let output = dir.join(MAELSTROM_LOG);
     let log = fs::File::create(&output).map_err(io_failure)?;
     let mut command = Command::new(&maelstrom);
     command
         .args(arguments(options, program))
         .current_dir(dir)
-        // If this is a script that calls back into hubcast, the inner hubcast must not delegate
-        // again.
+        // This variable tells hubcast to run Maelstrom. If `maelstrom` is really a script that
+        // calls hubcast, the two would otherwise start each other forever.
         .env_remove(ENV_VAR)
         .stdin(Stdio::null())
         .stderr(log.try_clone().map_err(io_failure)?)

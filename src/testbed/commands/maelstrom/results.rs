@@ -22,8 +22,9 @@ const REASONS: [&str; 9] = [
     "acceptable",
 ];
 
-/// Builds a run's result from the verdict and figures in Maelstrom's `results`. The `history` of
-/// operations adds why they failed. Returns `None` without a verdict or the message counts.
+/// Builds a run's result from the verdict and figures in Maelstrom's `results`. Maelstrom's
+/// `history` supplies the errors of failed operations, and the nodes that replied to a final read.
+/// Returns `None` if `results` lacks the verdict or the message counts.
 pub fn read_results(
     options: &Options,
     results: &Json<'_>,
@@ -124,8 +125,9 @@ fn function_name(kind: Kind) -> &'static str {
     }
 }
 
-/// Reads the outcomes of one kind of operation from Maelstrom's counts `by_function`. The `history`
-/// says why some of them failed.
+/// Reads the outcomes of one kind of operation, such as reads, from `by_function`. Maelstrom calls
+/// a kind a *function*. The `history` supplies the number of timeouts, an example of an error, and
+/// an example of a reply that Maelstrom rejected. `profile` describes the workload's operations.
 fn read_kind(
     kind: Kind,
     by_function: &Json<'_>,
@@ -148,8 +150,9 @@ fn read_kind(
 
     counts.timeouts = match history.timeouts.get(function) {
         Some(&timeouts) => timeouts,
+        // The only optional kind is a client's deliberate crash, which sends no request.
         None if kind.role() == Role::Optional => 0,
-        // Without a history, any operation that did not succeed may have timed out.
+        // The history has no count, so any operation that did not succeed may have timed out.
         None => counts.outcomes.failed + counts.outcomes.indeterminate,
     };
 
@@ -239,7 +242,8 @@ fn list_problems(results: &Json<'_>, result: &RunResult) -> Vec<Finding> {
         return problems;
     }
 
-    // Operations that fail leave the checkers with nothing to work on, so they come first.
+    // A valid run needs a success for each required kind of operation, such as reads. Problems with
+    // those come first, because failed operations give Maelstrom's checkers nothing to check.
     for kind in result.counts.kinds_with(Role::Required) {
         problems.extend(find_operation_problem(kind));
     }
@@ -285,6 +289,7 @@ fn describe_workload(workload: &Json<'_>) -> String {
         "the workload check reached no verdict"
     };
 
+    // In the echo workload, describe the first request that went wrong.
     let first_error = array_of(workload, "errors").first();
     if let Some(error) = first_error.and_then(EchoError::read) {
         let outcome = if error.is_wrong_reply() {

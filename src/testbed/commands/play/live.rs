@@ -1,4 +1,7 @@
 //! A live session: a run with real processes that accepts steps as it goes.
+//!
+//! A *step* is a request or a fault, such as `cut n3`. A *story* is a script of steps. A run begins
+//! with a story, and the user then adds steps from the browser.
 
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -208,7 +211,8 @@ impl Live {
         program: &Program,
         steps: &InteractiveSteps,
     ) -> Result<(), Failure> {
-        // Ctrl-C is the normal way to end a session, so there is nothing to report.
+        // If the loop below does not notice a signal in time, a watchdog calls this closure and
+        // exits. The closure prints nothing, because Ctrl-C is the normal way to end a session.
         signals::store_signals_with_watchdog(|_| NodeFiles::finish_all());
 
         let mut next_story = Some(story.to_owned());
@@ -218,12 +222,13 @@ impl Live {
                 break;
             }
 
-            // A restart counts as a failure too, so a run succeeds only by reaching `MAX_TIME`.
-            let failure = match result {
+            // `run_once` returns `Ok` only when the run reaches its time limit. Every other ending
+            // is an `Err`, including a restart by the user.
+            let why_it_ended = match result {
                 Ok(()) => Failure::new("a session cannot last longer than a day"),
                 Err(failure) => failure,
             };
-            self.end_run(failure, steps);
+            self.end_run(why_it_ended, steps);
             next_story = self.wait_for_next_story();
         }
         Ok(())

@@ -1,9 +1,10 @@
 //! `play`: the playground, where the user sends requests to a small cluster and injects faults.
 //!
-//! Each action becomes a line in a [story](crate::sim::story). With built-in nodes, the browser sends
-//! the whole story on every step and gets back a recording, so any moment can be revisited and
-//! changed. With processes, the run continues while the user acts ([`live`]). The server keeps the
-//! latest story, so it survives a reload.
+//! Each action becomes a line in a script, which is called a [story](crate::sim::story). With
+//! built-in nodes, which are simulated in memory, the browser sends the whole story on every step
+//! and gets back a recording, so any moment can be revisited and changed. With processes, the run
+//! continues while the user acts ([`live`]). The server keeps the latest story, so it survives a
+//! reload.
 //!
 //! | request | response |
 //! |---|---|
@@ -122,7 +123,9 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     // Reject a bad story or program in the terminal, before a browser opens.
     let text = options.initial_story()?;
     let story = parse_story(&text).map_err(Failure::usage)?;
-    story_options(&story, options.bin.as_ref(), Path::new("")).map_err(Failure::usage)?;
+    // This call only checks that the program supports the story's workload.
+    let unused_dir = Path::new("");
+    story_options(&story, options.bin.as_ref(), unused_dir).map_err(Failure::usage)?;
     if options.process_program().is_some() {
         job::find_program(options.bin.as_deref())?;
     }
@@ -140,6 +143,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         live.run(&text, program, &steps)
     } else {
         // The server's threads run nodes in memory themselves, so this one only waits for Ctrl-C.
+        // It then deletes their temporary directories, and lets the signal end the process.
         start_server(listener, Site::new(options, story, None))?;
         let signal = signals::wait_for_signal();
         Scratch::remove_all();

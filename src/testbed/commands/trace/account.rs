@@ -1,4 +1,9 @@
 //! Puts into words what happened when a node program ran a story.
+//!
+//! A *story* is a script of requests and faults, with *captions* that comment on them. There are
+//! two ways to describe its run. A *transcript* describes every message, and exists only if the
+//! testbed knows the program's protocol. A *trace* follows one *item*, such as a broadcast value,
+//! from node to node.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -57,9 +62,13 @@ impl Account<'_> {
         if self.transcript.is_none() {
             text += &describe_captions_and_reads(self.story, self.run);
         }
-        if let Some(hidden) = self.run.describe_hidden_lines(&explanations) {
-            text += &self.quote_short_log().unwrap_or(fill(&hidden));
+
+        // The nodes' logs may have lines that no trace shows. After a failure, quote one log if it
+        // is short. Otherwise only say where to find those lines.
+        if let Some(where_to_look) = self.run.describe_hidden_lines(&explanations) {
+            text += &self.quote_short_log().unwrap_or(fill(&where_to_look));
         }
+
         if self.transcript.is_none() {
             text += &describe_traffic(self.run);
         }
@@ -84,7 +93,8 @@ impl Account<'_> {
         list_items(self.story, self.run)
     }
 
-    /// Returns the traces of `items` as text, and the explanations that they were made from.
+    /// Returns the traces of `items` as text, and the explanations that they were made from. If an
+    /// item cannot be traced, the text says why.
     fn trace_items(&self, items: &[String]) -> (String, Vec<Explanation>) {
         let explain = causes::explain_each(self.run);
         let totals = Exchanges::new(self.run).totals().to_vec();
@@ -95,13 +105,14 @@ impl Account<'_> {
         for item in items {
             match explain(Some(item)) {
                 Ok(mut explanation) => {
-                    // Totals, such as how many messages the nodes sent, are facts about the whole
-                    // run. Only the first trace that mentions one keeps it.
+                    // Some of a trace's facts are totals for the whole run, such as how many
+                    // messages the nodes sent. Show each total only in the first trace that has it.
                     let facts = &mut explanation.facts;
                     facts.retain(|fact| !shown_totals.contains(fact));
                     shown_totals.extend(facts.iter().filter(|it| totals.contains(it)).cloned());
 
-                    // `describe_node_trouble` quotes the exception in full.
+                    // If a node logged an exception, `describe_node_trouble` quotes it after the
+                    // traces. Remove it from the conclusion, so that it is not printed twice.
                     explanation.conclusion = self
                         .result
                         .omit_quoted_exception(&explanation.conclusion, self.has_failed);

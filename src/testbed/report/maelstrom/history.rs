@@ -7,8 +7,9 @@
 //!
 //! (The columns are tab-separated.)
 //!
-//! A Jepsen *process* runs one operation at a time. An operation with an unknown outcome may still
-//! take effect, so a new process takes over.
+//! Each line is an *op*: the invocation or the completion of an operation. It begins with the
+//! number of a Jepsen *process*, which runs one operation at a time. An operation with an unknown
+//! outcome (`:info`) may still take effect, so its client continues as a new process.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -37,7 +38,10 @@ const TOO_LONG: &str = "The history is too long for this form. history.jsonl has
 
 /// Converts the run's `history.jsonl` to both files. `clients` is the number of clients, and
 /// `observe` is called with each op's index, the op, and its line in `history.jsonl`. Returns
-/// whether the history is complete.
+/// whether `history.jsonl` covers the whole run, rather than being truncated.
+///
+/// If `history.txt` would exceed [`MAX_LENGTH`] bytes, it only gets a note that says so, and there
+/// is no `history.edn`.
 ///
 /// # Errors
 ///
@@ -62,7 +66,7 @@ pub fn write(
             return Ok(());
         };
 
-        // The observer sees every op, even once the files have grown too long.
+        // `observe` gets every op, even once the files have grown too long.
         observe(index, &op, details);
         if text_length <= MAX_LENGTH {
             let line = op.line();
@@ -240,7 +244,8 @@ impl Processes {
     }
 
     /// Converts a recorded event to an op, and returns it with the event's line in
-    /// `history.jsonl`. Returns `None` if the event is not about an operation.
+    /// `history.jsonl`. Returns `None` if the event is not about an operation. Keeps track of each
+    /// client's current operation and process number, so events must be converted in order.
     fn convert<'a>(&mut self, entry: &Entry<'a>) -> Option<(Op, &'a Json<'a>)> {
         let RunEvent::Operation {
             client,
@@ -267,9 +272,11 @@ impl Processes {
         }
 
         let (kind, error) = kind_and_error(step, &current.operation, line);
+
+        // If the op is a read that returned a set, `shown` has the set's values. They can be many,
+        // so `value` then stays empty until `Op::value` needs them as EDN.
         let shown = self.reads.decode(client, line);
         let value = match shown {
-            // `Op::value` formats a set read on demand.
             Some(_) => OnceCell::new(),
             None => OnceCell::from(current.value.clone()),
         };
@@ -285,8 +292,8 @@ impl Processes {
             error,
         };
 
-        // The operation stays open, and a process has only one open operation. So the client
-        // continues as a new process, with a number that no other client will use.
+        // After an unknown outcome, the client continues as a new process, with a number that no
+        // other client will use. With 5 clients, client 2 is process 2, then 7, then 12.
         if kind == OpKind::Info {
             current.process += self.clients;
         }
@@ -322,8 +329,9 @@ fn operation_value(operation: &Operation, line: &Json<'_>) -> Edn {
     let has_field = |name: &str| line.get(name).is_some();
     let field = |name: &str| line.get(name).map_or(Edn::word("nil"), value);
     match operation {
-        // Only a register's read has a key, and only a counter's add has a delta.
+        // Only a register's read has a key. The field `shown` is what the read returned.
         Operation::Read if has_field("key") => Edn::vector([field("key"), field("shown")]),
+        // Only a counter's add has a delta.
         Operation::Add if has_field("delta") => field("delta"),
         Operation::Write => Edn::vector([field("key"), field("value")]),
         Operation::Cas => Edn::vector([field("key"), Edn::vector([field("from"), field("to")])]),

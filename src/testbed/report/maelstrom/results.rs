@@ -225,7 +225,7 @@ fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
         Name::Kafka | Name::LinKv => [vec![valid], from_history].concat(),
     };
 
-    // The others get the key only if there are problems to list.
+    // The remaining workloads get an `:errors` key only if there are problems to list.
     if has_errors {
         pairs.push((":errors", errors));
     }

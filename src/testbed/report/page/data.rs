@@ -85,7 +85,8 @@ fn encode_stable(item: &StableItem) -> String {
     format!("[{value},{known},{latency}]")
 }
 
-/// The members that describe the whole run: options, results and verdict.
+/// The members of the JSON object that describe the whole run: options, results and verdict. Each
+/// is a name, which the report's script looks up, and a value that is already encoded as JSON.
 fn run_members(result: &ExplainedRun) -> Vec<Member> {
     let options = &result.options;
     let or_null = |text: Option<String>| text.map_or("null".into(), |text| string(&text));
@@ -109,18 +110,21 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         ("messages_per_op", or_null(result.format_messages_per_op())),
         ("availability", or_null(result.format_availability())),
         ("quiet_after", or_null(result.format_quiet_after())),
-        // The table of faults.
+        // The table of faults. The victims are the nodes that a fault hit, and `interruptions` is a
+        // footnote for recoveries that another fault interrupted.
         ("fault_times", list(fault_times)),
         ("fault_victims", strings(&result.fault_victims())),
         ("victims_heading", string(result.victims_heading())),
         ("interruptions", or_null(interruptions)),
-        // How the run went.
+        // How the run went. `kinds` are the kinds of operation, and `target_rows` compare the run
+        // with hubcast's latency target.
         ("outcome", string(result.outcome().label())),
         ("verdict", string(&result.verdict_line())),
         ("kinds", list(result.counts.kinds.iter().map(encode_kind))),
         ("target_rows", list(target_rows)),
         ("other_problems", strings(&result.unexplained_problems())),
-        // How the run was set up.
+        // How the run was set up. `limits` are the challenges' limits on messages and latency. Some
+        // runs show them only for comparison, and `limits_apply` is then false.
         ("command", string(&options.command_line())),
         ("settings", list(settings)),
         ("limits", list(compared(options).iter().map(encode_limits))),

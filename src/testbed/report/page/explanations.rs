@@ -29,14 +29,15 @@ const MAX_CARRIERS: usize = 12_000_000;
 /// suffix.
 const LAST_READ: &str = ":read";
 
-/// The members of the report's data that let it trace items:
+/// Reads the recording in `dir`, and returns the JSON members that the report needs to trace items:
 ///
-/// - `stories`: the explanations of the items that a reader is likely to pick.
+/// - `stories`: the explanations of the items that a reader is likely to pick, compressed.
 /// - `wrong_items`: the items that failed.
-/// - `carriers`: the messages that carry each item, if the program is not hubcast.
-/// - `lacks_traces`: set if a size limit cut the carriers short, or ruled out all three.
+/// - `carriers`: the messages that carry each item, compressed, if the program is not hubcast.
+/// - `lacks_traces`: set if `carriers` was cut short by its size limit. If the recording is too
+///   large to read, this is the only member.
 ///
-/// There are none if the recording cannot be read, or if the workload has no explanations.
+/// Returns no members if the recording cannot be read, or has no items to explain.
 pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
     let Ok(files) = Files::read(dir) else {
         return Vec::new();
@@ -52,7 +53,8 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
         return Vec::new();
     };
 
-    // Some workloads' checkers cannot name the items that failed.
+    // Some workloads' checkers cannot name the items that failed. If the recording shows a cause of
+    // failure all the same, search the recording for those items.
     let mut wrong_items = result.verdict.problems.items();
     if wrong_items.is_empty() && !result.causes.is_empty() {
         wrong_items = explainer.find_wrong_items();

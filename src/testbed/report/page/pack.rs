@@ -93,8 +93,9 @@ fn replace_repetitions(text: &str) -> String {
         }
     }
 
-    // The last step has only a literal.
-    push_step(&mut packed, &text[packed_until..], 0, 0);
+    // The rest of the text is a literal that no repetition follows.
+    let (distance, length) = (0, 0);
+    push_step(&mut packed, &text[packed_until..], distance, length);
     packed
 }
 

@@ -11,7 +11,8 @@ use crate::run::options::Options;
 use crate::run::result::{Counts, KindCounts, RunResult};
 use crate::workloads::{Kind, Role, Verdict};
 
-/// The result of a run that ended early, for this `reason`. It only counts what was sent.
+/// Builds the result of a run that ended early, with `reason` as its problem. Counts the clients'
+/// requests and the nodes' own messages in the recording in `dir`, but not how the requests ended.
 ///
 /// # Errors
 ///
@@ -27,12 +28,13 @@ pub fn recount(options: &Options, reason: &str, dir: &Path) -> io::Result<Explai
             return Ok(());
         };
 
-        // The user may have given a node a name that starts with `c`.
+        // Clients have names such as `c1`, but the user may have given a node such a name too.
         let is_client = |name: &str| name.starts_with('c') && !nodes.iter().any(|it| it == name);
         if is_client(text_of(message, "src")) {
             let request = message.get("body").map_or("", |body| text_of(body, "type"));
             if let Some(kind) = kinds.iter_mut().find(|kind| kind.name == request) {
                 kind.begun += 1;
+                // A sub-request is part of an operation that has already been counted.
                 if kind.role != Role::SubRequest {
                     counts.ops += 1;
                 }

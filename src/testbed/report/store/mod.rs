@@ -80,12 +80,13 @@ impl RunDir {
         })
     }
 
-    /// Evicts old runs, creates `store/<name>/<time>/`, and adds it to the list of runs, the index
-    /// and the links.
+    /// Deletes old runs to make room, and creates `store/<name>/<time>/`. Then appends the new run
+    /// to the list in `store/runs.js`, rewrites `store/index.html`, and updates the links.
     fn new_in_store(store: &Path, name: &str) -> io::Result<RunDir> {
         fs::create_dir_all(store)?;
-        // Lock the store until this function returns, so that runs start one at a time. Otherwise
-        // one could see another's list while it is still empty, and take it for a user's file.
+        // Lock the store until this function returns, so that runs start one at a time. Otherwise a
+        // run could find an empty `runs.js` that another run has just created, and mistake it for a
+        // file of the user's.
         let store_lock = File::open(store);
         if let Ok(directory) = &store_lock {
             let _ = directory.lock();
@@ -101,6 +102,7 @@ impl RunDir {
 
         let time = create_timestamped_dir(&store.join(name))?;
         let run = format!("{name}/{time}");
+        // The line reads `hubcastRun("<name>/<time>");`.
         writeln!(list, "{RUN}{run}\");")?;
         index::write(store)?;
 
@@ -233,8 +235,9 @@ fn update_links(store: &Path, name: &str, time: &str, list: &str) -> Option<Stri
     let run = format!("{name}/{time}");
     let mut links = vec![(store.join(name).join("latest"), time)];
 
-    // A test run takes over the store's own links. A story or a `play` session leaves them pointing
-    // at the run under investigation, and only repairs them if that run has been deleted.
+    // These two links only ever point to test runs. The commands `trace` and `play` are often used
+    // to investigate the last test, so their runs leave the links alone. But if that test has been
+    // deleted, the links move to the newest remaining test, or are removed if there is none.
     for link in [store.join("current"), store.join("latest")] {
         if Kind::of(name) == Kind::Test {
             links.push((link, run.as_str()));

@@ -1,7 +1,11 @@
 //! A failure in ranked parts, which a command then fits on [one screen](crate::support::screen).
 //!
-//! A part's [`Rank`] says how much it matters, and so what is left out if the screen is full.
-//! [`reasons`](super::reasons) explains the terms *finding*, *cause* and *reason*.
+//! A part's [`Rank`] says how much it matters. If the screen is full, a part of rank `Cause` is at
+//! most shortened, while a `Detail` is left out. `Verbose` parts appear only with `--verbose`.
+//!
+//! A [*reason*](super::reasons) is a sentence after `FAIL:` or `problem:`. A *cause* is what the
+//! recording shows about why the run failed. It has a sentence, and often a *timeline* of the
+//! messages involved.
 
 use super::Layout;
 use super::reasons::Reason;
@@ -107,7 +111,8 @@ impl ExplainedRun {
 
         let mut evidence = Vec::new();
         if let Some(&(index, first)) = causes.first() {
-            // A count of unsuccessful operations says much the same as the verdict.
+            // A cause that only counts unsuccessful operations says much the same as the verdict,
+            // so its sentence may be left out.
             let rank = if first.item == UNSUCCESSFUL_OPERATIONS {
                 Rank::Detail
             } else {
@@ -117,6 +122,8 @@ impl ExplainedRun {
             evidence.extend(self.show_cause(first, sentence, layout));
         }
 
+        // Further evidence: the nodes' stderr, a flood of messages, and replies that Maelstrom
+        // accepts but the testbed's stricter rules do not.
         evidence.extend(self.quote_stderr(layout));
         if let Some(flood) = self.describe_flood() {
             evidence.push(warning(Rank::Cause, flood));
@@ -124,6 +131,8 @@ impl ExplainedRun {
         for reply in self.describe_unchecked_replies() {
             evidence.push(warning(Rank::Cause, reply));
         }
+        // These paragraphs cover CPU time, linearizability, which messages were sent, and whether
+        // Maelstrom would disagree.
         evidence.extend(self.closing_paragraphs(layout));
 
         // The screen has room for one cause, so the others need `--verbose`.

@@ -48,8 +48,9 @@ impl ExplainedRun {
         text
     }
 
-    /// Counts of messages, link events, stale reads and replaced clients, each in its own sentence.
-    /// Zeros are left out. For example:
+    /// One sentence each for: hubcast's messages by type, the nodes' own counters for their links,
+    /// the values that a read missed, the clients that were replaced, when the nodes stopped
+    /// sending, and periods in which the machine was too busy. Zeros are left out. For example:
     ///
     /// ```text
     /// messages: 3100 deltas, 12 of them without new items, 25 standalone acks
@@ -60,7 +61,8 @@ impl ExplainedRun {
         let counts = &self.counts;
         let mut text = String::new();
 
-        // Other programs have their own message types.
+        // Only hubcast has these types of message. A delta carries items, such as broadcast values,
+        // and a digest summarises which items a node has.
         let is_hubcast = self.options.nodes.bin.is_none();
         if is_hubcast {
             let server = counts.server;
@@ -85,7 +87,8 @@ impl ExplainedRun {
             text += &layout.sentence(&format!("{stale} missed by a read while still propagating"));
         }
 
-        // The testbed crashes these clients on purpose, so they are not the node's failures.
+        // The only optional kind of operation is a client's crash. The testbed crashes and replaces
+        // clients on purpose, so these operations are not reported as failures.
         let replaced: u64 = counts
             .kinds_with(Role::Optional)
             .map(|kind| kind.outcomes.all())

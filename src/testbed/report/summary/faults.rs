@@ -47,7 +47,8 @@ impl ExplainedRun {
             });
         }
 
-        // Short faults leave no time to measure the spread.
+        // `accepted` counts the values whose spread was measured during a fault. Values sent near
+        // the fault's start or end are excluded, so a short fault has none.
         let is_spread_measured = self.counts.faults.iter().any(|fault| fault.accepted > 0);
         let has_spread = layout.is_verbose && is_spread_measured;
         let name_lengths = rows.iter().map(|row| row.name.len());
@@ -80,9 +81,12 @@ impl ExplainedRun {
         text
     }
 
-    /// The row of headings, followed by one row per fault.
+    /// The row of headings, followed by one row per fault. `reached` is how many values reached all
+    /// connected nodes during the fault, `took` is how long they needed, and `victims` are the
+    /// nodes that the fault hit.
     fn fault_rows(&self) -> Vec<Row> {
-        // If there is only one type of fault, name it in the heading instead of in every row.
+        // A fault has a type, such as `partition`, and a kind within that type, such as `majority`.
+        // If the run has only one type, name it in the heading instead of in every row.
         let only_type = match self.options.faults.types[..] {
             [only] => Some(only),
             _ => None,

@@ -19,8 +19,12 @@ impl ExplainedRun {
         self.to_json_with_verdict(self.outcome().label())
     }
 
-    /// The same as [`to_json`](Self::to_json), with `verdict` as the label, such as `PASS`. A run
-    /// that ended before it could be checked needs a label of its own.
+    /// Builds the object in `results.json`. `verdict` is a label such as `PASS`. The caller chooses
+    /// it, because a run that ended before it could be checked needs a label of its own.
+    ///
+    /// Some keys keep the names under which they were released: `promise` is hubcast's latency
+    /// target, `bill` breaks the messages down, and `disorders` are violations of linearizability.
+    /// `stricter` lists what the testbed objects to in a run without failing it.
     pub fn to_json_with_verdict(&self, verdict: &str) -> Json<'static> {
         let counts = &self.counts;
         let options = &self.options;

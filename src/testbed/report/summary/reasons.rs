@@ -73,8 +73,13 @@ impl ExplainedRun {
         self.has_cause(kind) || (kind.may_be_slowness() && !self.causes.is_empty())
     }
 
-    /// The run's reasons, most important first. Each finding starts as a reason in its own words.
-    /// Causes that say more then replace some of them, or go before them.
+    /// The run's reasons, most important first. Each finding becomes a reason in its own words.
+    /// Causes then change the list in three ways:
+    ///
+    /// 1. A reason that only says which items failed is marked as superseded if a cause explains
+    ///    such items. The report usually leaves a superseded reason out.
+    /// 2. A cause that explains a whole kind of finding replaces all reasons of that kind.
+    /// 3. A cause that names the rule that the nodes broke goes before the reasons of its kind.
     fn all_reasons(&self) -> Vec<Reason> {
         let to_reason = |Ranked { finding, outcome }| Reason {
             kind: finding.kind,
@@ -88,14 +93,15 @@ impl ExplainedRun {
 
         for (index, cause) in self.causes.iter().enumerate() {
             if cause.is_about_input() {
-                // A node stopped reading its input, or the nodes were flooded. The headline is the
-                // cause's whole paragraph. Late replies only follow from it, so they are left out.
-                replace_kind(&mut reasons, cause, index, cause.headline());
+                // A node stopped reading its input, or the nodes were flooded with messages.
+                let why_and_other_items = cause.headline();
+                replace_kind(&mut reasons, cause, index, why_and_other_items);
+                // Late replies are then only a consequence, so they are left out.
                 reasons.retain(|reason| reason.kind != FindingKind::LateReply);
             } else if cause.is_about_ignored_node() {
                 // The testbed stopped reading a node after a late reply or a malformed line.
-                let without_full_stop = cause.why.trim_end_matches('.');
-                replace_kind(&mut reasons, cause, index, without_full_stop.into());
+                let why = cause.why.trim_end_matches('.');
+                replace_kind(&mut reasons, cause, index, why.into());
             }
         }
 
@@ -103,8 +109,9 @@ impl ExplainedRun {
         reasons
     }
 
-    /// Finds the first cause that shows a checker's rule being broken, and states that rule ahead
-    /// of the other reasons of its kind. The cause's timeline then backs up the line above it.
+    /// Finds the first cause that names a checker's rule that the nodes broke. Inserts a reason
+    /// that states this rule before the other reasons of the same kind, such as wrong replies. The
+    /// leading reason then matches the messages that the report shows as evidence for the cause.
     fn lead_with_broken_rule(&self, reasons: &mut Vec<Reason>) {
         let mut causes = self.causes.iter().enumerate();
         let with_rule = causes.find_map(|(index, cause)| Some((index, cause, cause.rule()?)));
@@ -115,16 +122,17 @@ impl ExplainedRun {
             return;
         };
 
+        let mention_of_other_items = &cause.others;
         let mut lead = Reason {
             kind: cause.kind,
             outcome: reasons[first_of_kind].outcome,
-            text: format!("{rule}{}", cause.others),
+            text: format!("{rule}{mention_of_other_items}"),
             cause: Some(cause_index),
             is_superseded: false,
         };
 
-        // If the checker's own summary of the problem would be on the screen anyway, move it up
-        // instead of saying the same thing twice.
+        // A reason that will be printed may already be the checker's summary of the same problem.
+        // If so, remove that reason and give its text to `lead`, so that nothing is said twice.
         let summary = problem.and_then(|id| self.verdict.problems.summary_of(id));
         let is_summary = |it: &Reason| !it.is_superseded && Some(&it.text) == summary.as_ref();
         if let Some(position) = reasons.iter().position(is_summary) {

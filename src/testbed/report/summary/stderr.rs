@@ -21,17 +21,22 @@ impl ExplainedRun {
     }
 
     /// The paragraphs about what stderr shows: stuck goroutines, a logged error and the message
-    /// that preceded a crash, or else an excerpt from a log.
+    /// that preceded a crash, or else an excerpt from a log. Each paragraph has a rank: if the
+    /// screen is full, one of rank `Cause` is still shown, while a `Detail` is left out.
     pub(super) fn findings_in_stderr(&self, layout: Layout) -> Vec<Part> {
         let paragraph = |rank: Rank, text: String| rank.of(layout.indented(&text));
         let ranking = self.ranking();
+
+        // If a busy machine can explain everything that went wrong, report only the signs of a real
+        // bug: a possible deadlock, and an uncaught exception.
         if ranking.is_spoilt_by_stalls() {
             let bugs = self.describe_bugs_despite_stalls().into_iter();
             return bugs.map(|text| paragraph(Rank::Cause, text)).collect();
         }
 
-        // Stderr is the main evidence if the recording shows no cause, or if the first cause is
-        // that requests timed out. Otherwise it may be beside the point, and is then only a detail.
+        // Stderr is the main evidence if the recorded messages do not explain the failure, or if
+        // their first explanation is that requests timed out. Otherwise a paragraph is only a
+        // detail, unless it is likely to be relevant.
         let is_main_evidence = self.causes.first().is_none_or(|cause| cause.is_hang);
         let rank_of = |is_relevant: bool| {
             if is_main_evidence || is_relevant {
@@ -43,11 +48,12 @@ impl ExplainedRun {
 
         let mut parts = Vec::new();
         if let Some(stuck) = self.describe_stuck_goroutines() {
-            // Being stuck can explain what is missing, but not a wrong reply.
+            // A stuck goroutine can explain missing replies or data, but not a wrong reply.
             let may_explain_failure = !ranking.has(FindingKind::WrongReply);
             parts.push(paragraph(rank_of(may_explain_failure), stuck));
         }
         if let Some(error) = self.describe_logged_error() {
+            // An exception suggests a bug, unless it is only about a failed request.
             let is_likely_bug = self.find_exception(Severity::Logged).is_some();
             parts.push(paragraph(rank_of(is_likely_bug), error));
         }

@@ -34,8 +34,9 @@ impl ExplainedRun {
         }
     }
 
-    /// The latency target and whether the run met it, followed by the limits that it was held to,
-    /// if those differ. There are no rows without a target or without measured latencies.
+    /// The rows that say whether the run met the latency target, which is how long a value may take
+    /// to reach all nodes. If the run was allowed more than the target, further rows give those
+    /// limits. There are no rows without a target or without measured latencies.
     ///
     /// ```text
     /// latency target             400 ms  higher until the network is measured
@@ -61,13 +62,14 @@ impl ExplainedRun {
                 ))]
             }
             [] => vec![target_row("not checked in this run".into())],
-            // All values had the same limit.
+            // All values had the same limit: the target, plus any margin for slow machines.
             [check] if check.metric == Metric::Target => {
                 let mut rows = vec![target_row(describe_outcome(check.outcome).into())];
                 rows.extend(margin_row(target.within, target.allowed));
                 rows
             }
-            // The values of the first round trip needed a higher limit than the later ones.
+            // Until the run's first round trip ends, hubcast does not know the network's latency.
+            // The values sent in that time needed a higher limit, and were checked separately.
             _ => {
                 let mut rows = vec![target_row("higher until the network is measured".into())];
                 rows.extend(checks.iter().map(check_row));

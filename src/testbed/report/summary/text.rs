@@ -22,11 +22,12 @@ impl ExplainedRun {
         self.report(Layout::FILE)
     }
 
-    /// The report, which ends with the verdict. A failure is cut down to one screen, unless the
-    /// layout is verbose.
+    /// The report, which ends with the verdict. The report of a failure is cut down to one screen,
+    /// unless the layout is verbose. Each section's [`Rank`] decides what is cut: `Aside` goes
+    /// first, then `Detail`, while a section of rank `Verdict` is always shown.
     pub fn report(&self, layout: Layout) -> String {
         let mut sections = Vec::new();
-        // Maelstrom reports only the metrics.
+        // A run on the real Maelstrom has the metrics, but not the testbed's detailed counts.
         let has_counts = !self.options.maelstrom;
         if has_counts && !self.counts.faults.is_empty() {
             sections.push(Rank::Aside.of(self.faults_table(layout)));
@@ -51,16 +52,21 @@ impl ExplainedRun {
         if layout.is_verbose || self.exits_successfully() {
             return screen::join_all(&sections);
         }
-        let ending = if self.options.job == Job::Test {
+
+        // Leave room for the lines that the command prints around the report. The `test` command
+        // also ends with Maelstrom's last line.
+        let ending_lines = if self.options.job == Job::Test {
             MAELSTROM_ENDING
         } else {
             0
         };
-        screen::fit(&sections, SURROUNDING_LINES + ending)
+        screen::fit(&sections, SURROUNDING_LINES + ending_lines)
     }
 
-    /// The metrics, next to the limits that apply. Scripts look for the labels of the first three
-    /// rows, followed by the figure.
+    /// The metrics, next to the limits of the Gossip Glomers challenges that apply, such as 3d. A
+    /// value's *stable latency* is the time until every read returns it. Rows for hubcast's latency
+    /// target and for the share of successful operations follow if they are notable. Scripts look
+    /// for the labels of the first three rows, followed by the figure.
     ///
     /// ```text
     ///                            result      3d limit        3e limit

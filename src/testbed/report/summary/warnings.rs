@@ -13,8 +13,7 @@ use crate::workloads::{FindingKind, Rule};
 impl ExplainedRun {
     /// Warnings to show even if the run passes, one sentence each.
     pub fn warnings(&self) -> Vec<String> {
-        // A run that fails has its own paragraphs for exceptions, causes and stuck goroutines, and
-        // notes for the stricter rules. Any other run has only these warnings.
+        // The report of a failed run covers some topics elsewhere, so it skips those warnings.
         let fails = self.fails();
 
         let mut warnings = Vec::from_iter(self.describe_race());
@@ -25,9 +24,11 @@ impl ExplainedRun {
         warnings.extend(self.describe_excess_messages());
 
         if !fails {
+            // A cause says why something went wrong, such as why requests timed out.
             for (_, cause) in self.causes_to_show() {
                 warnings.push(self.warn_about(cause));
             }
+            // If a busy machine explains the timeouts, say so instead of suspecting the nodes.
             if self.has_timeouts_from_stalls() {
                 warnings.push(self.describe_delay());
             } else {
@@ -35,11 +36,15 @@ impl ExplainedRun {
             }
         }
 
+        // Warn about a low rate of requests, and pass on the checker's warnings, unless another
+        // sentence in the report already covers them.
         if !self.is_low_rate_covered() {
             warnings.extend(self.describe_slow_clients());
         }
         let from_checker = self.verdict.warnings.iter();
         warnings.extend(from_checker.filter(|it| !self.is_covered(it)).cloned());
+
+        // The stricter rules are those that the testbed checks and Maelstrom does not.
         if !fails {
             warnings.extend(self.warn_about_stricter_rules());
         }

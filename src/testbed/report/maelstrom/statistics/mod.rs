@@ -133,8 +133,10 @@ fn error_type(kind: AnomalyKind) -> Option<&'static str> {
     })
 }
 
-/// The `kafka` results: the worst lag, the types of error that occurred, and an entry for each
-/// type.
+/// The results of the `kafka` workload: the worst lag of a poll, the types of error that occurred,
+/// the errors of operations with an unknown outcome (`:info-txn-causes`), and an entry for each
+/// type of error, such as `:lost-write`. `log` has the statistics from the history, and `verdict`
+/// has the anomalies that the testbed's checker found.
 fn log_results(log: &log::KafkaStats, verdict: &Verdict) -> Pairs {
     let mut cases_by_type: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for anomaly in verdict.problems.contradictions() {
