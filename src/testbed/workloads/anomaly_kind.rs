@@ -115,7 +115,9 @@ impl AnomalyKind {
         match self {
             Self::Cycle(cycle, order) => {
                 let (term, elle_name) = cycle.names();
-                // A read skew that needs a time order is a read that missed an earlier write.
+                // A read skew is a cycle in which one transaction misses another's write. If the
+                // cycle relies on the order in which the transactions ran (any `order` but `Any`),
+                // the missed write was an earlier one, so "stale read" describes it better.
                 let is_stale = cycle == Cycle::ReadSkew && order != Order::Any;
                 (if is_stale { "stale read" } else { term }, Some(elle_name))
             }

@@ -160,11 +160,11 @@ impl Problems {
 
     /// Adds a contradiction, which makes the run invalid in Maelstrom.
     #[track_caller]
-    pub fn add_about(&mut self, found: Contradiction) {
+    pub fn add_contradiction(&mut self, found: Contradiction) {
         self.add_with_details(found, "");
     }
 
-    /// Like [`add_about`](Self::add_about), but appends `details` to the contradiction's text.
+    /// Like [`Self::add_contradiction`], but appends `details` to the contradiction's text.
     #[track_caller]
     pub fn add_with_details(&mut self, found: Contradiction, details: &str) {
         let check = CheckId::of_anomaly(Rule::Maelstrom, found.kind);
@@ -179,7 +179,10 @@ impl Problems {
     }
 
     /// Adds contradictions that another problem already summarises.
-    pub fn add_contradictions(&mut self, found: impl IntoIterator<Item = Contradiction>) {
+    pub fn add_summarised_contradictions(
+        &mut self,
+        found: impl IntoIterator<Item = Contradiction>,
+    ) {
         self.contradictions.extend(found);
     }
 
@@ -369,7 +372,7 @@ mod tests {
         let mut problems = Problems::default();
         for client in [2, 1] {
             let text = format!("c{client} got a wrong echo");
-            problems.add_about(Contradiction::new(client, kind, [], by(client), text));
+            problems.add_contradiction(Contradiction::new(client, kind, [], by(client), text));
         }
         let summary = |client| problems.summary_of(ProblemId::Contradiction(kind, by(client)));
         assert_eq!(
@@ -439,7 +442,7 @@ mod tests {
         for client in [1, 10] {
             let (kind, read) = (AnomalyKind::WrongSum, OperationId::by(client));
             let text = format!("n{client}'s final read returned 3");
-            problems.add_about(Contradiction::new("sum", kind, [], read, text));
+            problems.add_contradiction(Contradiction::new("sum", kind, [], read, text));
         }
         assert!(problems.concerns(|client| client == 1));
         assert!(!problems.concerns(|client| client == 2));

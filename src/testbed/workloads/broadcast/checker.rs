@@ -23,8 +23,8 @@
 //!   or a timeout promises nothing.
 //!
 //! One stricter rule is enforced for all implementations: each known value must be in *every*
-//! node's final read. Jepsen looks only at the very last read, so a node can lose a value and still
-//! pass if another node's read starts later.
+//! node's *final read*, which a client sends to it at the end of the run. Jepsen looks only at the
+//! very last read, so a node can lose a value and still pass if another node's read starts later.
 //!
 //! # What the metrics mean
 //!
@@ -139,22 +139,23 @@ impl Set {
 
         // The sent and the returned values are both sorted, so walk through them side by side.
         let mut returned = values.into_iter().peekable();
-        for (&sent, element) in &mut self.elements {
+        for (&sent, history) in &mut self.elements {
             while let Some(unknown) = returned.next_if(|&value| value < sent) {
                 add_unknown(&mut self.problems, node, unknown);
             }
 
-            // Replies can overtake each other, so `max` keeps the read that started last.
+            // Each value's history keeps the last read with the value and the last read without it.
+            // Replies can arrive out of order, so `max` picks the read that started last.
             let is_present = returned.next_if_eq(&sent).is_some();
             if is_present {
-                element.known.get_or_insert((replied, read));
-                element.last_present = element.last_present.max(Some(begun));
+                history.known.get_or_insert((replied, read));
+                history.last_present = history.last_present.max(Some(begun));
             } else {
-                element.last_absent = element.last_absent.max(Some(read));
+                history.last_absent = history.last_absent.max(Some(read));
             }
         }
 
-        // What remains is above every value that was sent.
+        // The remaining values are higher than every sent value, so no client sent them.
         for unknown in returned {
             add_unknown(&mut self.problems, node, unknown);
         }
@@ -175,11 +176,13 @@ impl Set {
         }
     }
 
-    /// Sorts the values into stable, lost and never read, and lists all problems.
+    /// Classifies each value as stable, lost or never read. Lists the lost values as the first
+    /// problem, then the other problems found here, then those found during the run.
     pub fn verdict(&self) -> Verdict {
         let readers = self.final_reads.iter().map(|read| read.node.clone());
+        let noun_in_reports = "value";
         let mut verdict = Verdict {
-            item: "value",
+            item: noun_in_reports,
             elements: self.elements.clone(),
             final_readers: Some(readers.collect()),
             ..Verdict::default()
@@ -209,7 +212,8 @@ impl Set {
             }
         }
 
-        // Lost values lead the list of problems.
+        // A value can be stable by Jepsen's rules but lost by ours. `report_lost` removes such
+        // values from `verdict.stable`.
         self.report_lost(lost, &mut verdict);
         verdict.problems.append(&problems);
         verdict.problems.append(&self.problems);
@@ -251,7 +255,7 @@ impl Set {
 
         let explain =
             |&value: &i64| self.build_contradiction(value, None, format!("value {value} was lost"));
-        problems.add_contradictions(lost.iter().map(explain));
+        problems.add_summarised_contradictions(lost.iter().map(explain));
         verdict.lost = lost;
     }
 
@@ -288,7 +292,7 @@ impl Set {
                 was_or_were(missing.len()),
                 name_some(&missing)
             );
-            problems.add_about(self.build_contradiction(first, Some(*id), text));
+            problems.add_contradiction(self.build_contradiction(first, Some(*id), text));
         }
         missing
     }

@@ -115,8 +115,8 @@ impl Counter {
         ranges
     }
 
-    /// Checks the final reads, and adds the problems found along the way. A sum does not reveal
-    /// which additions it includes, so the verdict lists no lost values.
+    /// Checks the final reads, and returns their problems followed by those found during the run. A
+    /// sum does not reveal which additions it includes, so the verdict lists no lost values.
     pub fn verdict(&self) -> Verdict {
         // Maelstrom ignores error codes, so to it even a rejected addition may have happened.
         let maelstrom = self.possible_sums(&[&self.open, &self.rejected]);
@@ -157,16 +157,18 @@ impl Counter {
         let (node, sum) = (&read.node, read.returned);
         let has_sum = |&(first, last): &(i64, i64)| (first..=last).contains(&sum);
 
-        // A wrong sum: an addition is missing or duplicated. The sum does not reveal which one.
+        // An impossible sum means that an addition is missing or duplicated. The sum does not
+        // reveal which addition, so the problem cannot name one as its `item`.
         if !maelstrom.iter().any(has_sum) {
-            // If anything was subtracted, a missing addition can raise the sum too.
+            // `ExcessSum` means that the node counted more than clients added. A sum that is too
+            // high shows this only if no delta was negative: losing a -5 raises the sum too.
             let is_too_high = maelstrom.last().is_some_and(|&(_, highest)| sum > highest);
             let kind = if is_too_high && self.only_grows() {
                 AnomalyKind::ExcessSum
             } else {
                 AnomalyKind::WrongSum
             };
-            problems.add_about(Contradiction {
+            problems.add_contradiction(Contradiction {
                 item: None,
                 kind,
                 operations: vec![read.id],

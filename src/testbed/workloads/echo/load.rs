@@ -19,7 +19,7 @@ pub struct Echo {
 
 impl Echo {
     fn report(&mut self, kind: AnomalyKind, echo: &Operation, text: String) {
-        self.problems.add_about(Contradiction {
+        self.problems.add_contradiction(Contradiction {
             item: None,
             kind,
             operations: vec![echo.operation_id()],

@@ -39,7 +39,7 @@ pub struct Registers {
     /// How many reads returned null.
     nulls: usize,
     /// Whether this is a replay of a recorded history, whose searches stop after [`REPLAY_STEPS`].
-    is_limited: bool,
+    is_replay: bool,
     problems: Problems,
 }
 
@@ -107,7 +107,7 @@ impl Registers {
 
     /// Cuts the searches short. Used when the run's verdict is already known.
     pub fn limit_searches(&mut self) {
-        self.is_limited = true;
+        self.is_replay = true;
     }
 
     /// Records a definite error: the operation did not happen, and never will.
@@ -131,7 +131,7 @@ impl Registers {
             .linearizability_violations
             .sort_by_key(|violation| violation.key);
         for violation in &verdict.linearizability_violations {
-            verdict.problems.add_about(Contradiction {
+            verdict.problems.add_contradiction(Contradiction {
                 item: Some(violation.key.to_string()),
                 kind: AnomalyKind::NotLinearizable,
                 operations: violation.operations.iter().map(|each| each.id).collect(),
@@ -156,27 +156,31 @@ impl Registers {
 
     /// The steps allowed for work that normally gets `full` steps.
     fn budget(&self, full: u64) -> u64 {
-        if self.is_limited { REPLAY_STEPS } else { full }
+        if self.is_replay { REPLAY_STEPS } else { full }
     }
 
-    /// Searches each key's history for a valid order. Adds the violations to `verdict`, and the
-    /// keys for which the search gave up.
+    /// Searches each key's operations for an order that explains all replies. Adds to `verdict` a
+    /// short counterexample for each key without such an order, and the keys on which the search
+    /// gave up. All keys share one budget of steps for the searches, and one for counterexamples.
     fn search_keys(&self, verdict: &mut Verdict) {
         let mut steps = self.budget(MAX_STEPS);
         let mut explanation_steps = self.budget(MAX_EXPLANATION_STEPS);
-        // The keys on which the search gave up, by what it would have needed.
+        // The keys on which the search gave up, grouped by the reason, such as "too much time".
         let mut undecided: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
 
         for (key, records) in &self.histories() {
-            // A few violations are enough to fail the run. Only a replay tries every key.
+            // The run has failed anyway, so stop after as many keys as a report lists. A replay,
+            // which checks recorded or scripted requests on a small budget, tries every key.
             let has_enough = verdict.linearizability_violations.len() == MAX_NAMED;
-            if has_enough && !self.is_limited {
+            if has_enough && !self.is_replay {
                 let note =
                     format!("{MAX_NAMED} keys are not linearizable, so checking stopped early");
                 verdict.notes.push(note);
                 break;
             }
 
+            // A span is an operation's effect, start and end. If the search finds no order, `last`
+            // is the index of the operation at which it failed.
             let spans: Vec<Span> = records.iter().filter_map(|record| record.span()).collect();
             let initially_unset = [None];
             match search(&spans, &initially_unset, &mut steps) {

@@ -48,8 +48,12 @@ pub struct Shown {
     pub action: Action,
 }
 
-/// Finds a short counterexample in a key's history, given the first operation that cannot be
-/// ordered (`last`). If the `steps` budget runs out, the result is longer.
+/// Finds a short counterexample in a key's history, and the values that the key could have held
+/// during the impossible operation.
+///
+/// `records` and `spans` list the same operations: in full, and as the search sees them. `last` is
+/// the index of the impossible operation, the first one that cannot be ordered. If the `steps`
+/// budget runs out, the counterexample is longer, and `possible` is `None`.
 pub fn explain(
     key: i64,
     records: &[&Record],
@@ -57,14 +61,18 @@ pub fn explain(
     last: usize,
     steps: &mut u64,
 ) -> Violation {
+    // Shrink the history, then drop the optional operations that no other operation depends on.
     let part = shorten(spans, last, steps);
     let needed = part.clone().minimise(last, steps);
 
-    // The operations that were left out may allow more values, which the user must hear of too.
+    // Find the values that a read could have returned in place of `last`. Those that are possible
+    // only because of a dropped operation, such as a write that timed out, are listed separately.
     let possible = needed.possible_values(last, steps);
     let mut others = part.possible_values(last, steps);
     others.retain(|value| !possible.contains(value));
 
+    // Show the operations in start order, but with `last` at the end. If there are too many, hide
+    // the earliest ones.
     let mut shown: Vec<usize> = needed.spans.iter().map(|(index, _)| *index).collect();
     shown.sort_by_key(|&index| (index == last, spans[index].begun));
     let hidden = shown.len().saturating_sub(MAX_SHOWN);
@@ -179,7 +187,9 @@ fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
     part
 }
 
-/// Finds the fewest operations leading up to the end of `last` that have no valid order.
+/// Cuts the history `spans` off where operation `last` ends, and returns the shortest suffix of it
+/// that still has no valid order (steps 1 and 2 above). Each search is charged to the `steps`
+/// budget. If a search gives up, its suffix counts as too short.
 fn shortest_suffix(spans: &[Span], last: usize, steps: &mut u64) -> Part {
     let end = spans[last].ended;
     // The operations that start before `last` ends, in start order.

@@ -255,17 +255,22 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Opens an operation, and marks it as pending wherever it needs a place in the order.
+    /// Adds an operation to the open ones, and marks it as pending in the configurations in which
+    /// it needs a place in the order. Flags are bits from a fixed pool, so this returns an error,
+    /// which ends the search, if too many operations are open.
     fn handle_begin(&mut self, index: usize, operation: &Span) -> Result<(), SearchResult> {
         let Span { action, ended, .. } = *operation;
 
-        // Only an operation with a reply must have happened, and only a change can be used up.
+        // An operation with a reply must have happened, so it needs a place in the order. A read
+        // without a reply neither requires nor changes anything, so it is ignored.
         let needs_place = ended.is_some();
         let is_change = !action.is_read_only();
         if !needs_place && !is_change {
             return Ok(());
         }
 
+        // Only a change gets a `used` flag, which keeps it from taking effect twice. The open
+        // operations stay sorted by when they end.
         let pending = self.take_flag_if(needs_place)?;
         let used = self.take_flag_if(is_change)?;
         let open = OpenOperation {
@@ -278,10 +283,11 @@ impl<'a> Search<'a> {
         let position = self.open.partition_point(|other| other.ends_by(&open));
         self.open.insert(position, open);
 
-        // Where the register already holds a read's value, the read has its place at once.
+        // The operation is pending in every configuration, with one exception: a read of 5 has its
+        // place at once in the configurations in which the register holds 5.
         if needs_place {
-            self.configurations
-                .set_flag(pending, |value| !action.is_read_of(value));
+            let is_pending_at = |value| !action.is_read_of(value);
+            self.configurations.set_flag(pending, is_pending_at);
         }
         Ok(())
     }
@@ -337,27 +343,37 @@ impl<'a> Search<'a> {
         exploration
     }
 
-    /// Applies open operations, one at a time and in every possible order, until `ended` has its
-    /// place. Returns the resulting configurations, of which there are none if it has no place.
+    /// Finds every way to give the operation that has just `ended` a place in the order. Starting
+    /// from each configuration, it applies open operations one at a time, in every possible order,
+    /// until `ended` has its place.
+    ///
+    /// Returns the set of resulting configurations, which is empty if there is no valid order.
+    /// Returns an error if the budget of steps runs out, or there are too many configurations.
     fn linearize(&mut self, ended: &OpenOperation) -> Result<Frontier, Limit> {
+        // The `pending` flags of all open reads and compare-and-sets.
         let pending_reads_and_cas = self
             .open
             .iter()
             .filter(|open| !open.is_write())
             .fold(Flags::NONE, |flags, open| flags.with(open.pending));
 
+        // The search is breadth-first. `done` collects the configurations in which `ended` has its
+        // place, and `seen` those that have been queued.
         let mut exploration = self.begin_exploration(ended);
         while let Some(configuration) = exploration.queue.pop_front() {
+            // Each successor applies one more operation, and updates the flags of all open ones.
             let successors = self.successors(&configuration);
             let cost = 1 + successors.len() * self.open.len();
             *self.steps = self.steps.saturating_sub(cost as u64);
 
-            // A write hides whatever came before it, so going on without it only helps if a read
-            // or a cas is still pending.
+            // If `ended` is a write, it overwrites the effect of every operation placed before it.
+            // Applying other operations first then only helps if a read or a compare-and-set still
+            // needs a place.
             let is_worth_going_on =
                 !ended.is_write() || configuration.flags.intersects(pending_reads_and_cas);
             for successor in successors {
                 if successor.has_placed(ended) {
+                    // `ended` is no longer open, so its flags are cleared for reuse.
                     let placed = successor.configuration.without(ended.flags());
                     exploration.done.add(placed, self.steps);
                 } else if is_worth_going_on {

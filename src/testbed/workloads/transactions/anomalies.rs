@@ -93,7 +93,7 @@ impl Anomalies {
                 let details = format!("{}{others}", kind.stored[0].steps);
                 problems.add_with_details(first, &details);
             }
-            problems.add_contradictions(found);
+            problems.add_summarised_contradictions(found);
         }
     }
 }

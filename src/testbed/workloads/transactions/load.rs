@@ -139,8 +139,12 @@ impl<C: Checker> Load for Transactions<C> {
                  integers"
             );
             let id = |_| operation.operation_id();
-            self.problems
-                .add_about(contradict(AnomalyKind::UnknownKey, &[number], id, text));
+            self.problems.add_contradiction(contradict(
+                AnomalyKind::UnknownKey,
+                &[number],
+                id,
+                text,
+            ));
             self.checker.handle_other_key();
         }
         self.checker.handle_ok(operation, decoded.steps);

@@ -25,26 +25,30 @@ pub struct Ids {
 impl Ids {
     /// Records an id. Reports it if it is a duplicate, or would crash Maelstrom's checker.
     pub fn handle_id(&mut self, operation: OperationId, node: &str, id: &Json<'_>) {
-        if let Some(other) = self.extend_range(id) {
+        // Like Maelstrom, track the lowest and the highest id, which fails if ids are incomparable.
+        let incomparable_id = self.extend_range(id);
+        if let Some(other) = incomparable_id {
             self.problems.add(format!(
                 "{node} returned the id {id}, which Maelstrom cannot compare with {other}"
             ));
         }
 
-        if let Some((other, first)) = self.issuers.get(&canonical(id)) {
+        if let Some((earlier, earlier_node)) = self.issuers.get(&canonical(id)) {
+            // The count includes the first time that the id was returned.
             *self.duplicated.entry(canonical(id)).or_insert(1) += 1;
-            // Users type string ids without the quotes.
-            let item = id.as_str().map_or_else(|| id.to_string(), String::from);
+            // Users pass this name to the `trace` command, so a string id has no quotes in it.
+            let name = id.as_str().map_or_else(|| id.to_string(), String::from);
             let found = |text| {
-                Contradiction::new(item, AnomalyKind::DuplicateId, [*other], operation, text)
+                Contradiction::new(name, AnomalyKind::DuplicateId, [*earlier], operation, text)
             };
-            if first == node {
-                self.problems
-                    .add_about(found(format!("{node} returned the id {id} twice")));
+            if earlier_node == node {
+                let text = format!("{node} returned the id {id} twice");
+                self.problems.add_contradiction(found(text));
             } else {
-                let text =
-                    format!("{node} returned the id {id}, which {first} had already returned");
-                self.problems.add_about(found(text));
+                let text = format!(
+                    "{node} returned the id {id}, which {earlier_node} had already returned"
+                );
+                self.problems.add_contradiction(found(text));
             }
         }
         self.issuers

@@ -45,8 +45,9 @@ impl Committed {
         }
     }
 
-    /// Checks the `offset` that a node listed as committed for `key`. `None` means that it listed
-    /// none, which compares as lower than any offset.
+    /// Checks and records the `offset` that a node listed as committed for `key`, in its reply to
+    /// the `list_committed_offsets` request `list`. `None` means that the node listed no offset,
+    /// and compares as lower than any offset.
     pub fn handle_list_ok(
         &mut self,
         list: &Operation,
@@ -70,9 +71,12 @@ impl Committed {
             problems.add_stricter(format!("{listed}, but {highest}"));
         }
 
-        // A forgotten commit: the offset is lower than one that this node had before.
+        // A forgotten commit: the offset is below the node's *peak*, the highest offset that the
+        // node has acknowledged or listed. `update` raises the peak if necessary. It returns a
+        // higher peak only if that was reached before this request began, and not concurrently.
         let peak = commits.listed.entry(node.to_owned()).or_default();
-        let higher = Peak::update(peak, list.marks(), offset.unwrap_or(BEFORE_FIRST_OFFSET));
+        let start_and_end = list.marks();
+        let higher = Peak::update(peak, start_and_end, offset.unwrap_or(BEFORE_FIRST_OFFSET));
         if let Some(higher) = higher {
             let text = format!("{listed}, but had already acknowledged or listed offset {higher}");
             problems.add_anomaly(Rule::Stricter, AnomalyKind::ForgottenCommit, text);

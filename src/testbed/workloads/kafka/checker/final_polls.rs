@@ -88,7 +88,7 @@ fn find_shortfall(
             if returned.is_some_and(|messages| messages.contains(message)) {
                 continue;
             }
-            if log.is_unreached(message, Some(node)) {
+            if log.has_stopped_before(message, Some(node)) {
                 shortfall.unreached += 1;
             } else {
                 shortfall.missing.push(format!("{message} of key {key}"));

@@ -249,10 +249,12 @@ impl KafkaChecker {
         }
     }
 
-    /// Runs the checks that need the complete logs, and adds the problems found along the way.
+    /// Runs the checks that need the complete logs, and measures the stable latencies. The verdict
+    /// also includes the problems that were found as the replies arrived.
     pub fn verdict(&self) -> Verdict {
+        let noun_in_reports = "message";
         let mut verdict = Verdict {
-            item: "message",
+            item: noun_in_reports,
             final_readers: Some(self.final_polls.nodes()),
             ..Verdict::default()
         };
@@ -264,7 +266,8 @@ impl KafkaChecker {
         }
         problems.append(&self.problems);
 
-        // Wrong orders, skips and aborted reads, and then what each node lacks at the end.
+        // Check each log for messages that were out of order, skipped, or polled although their
+        // send was rejected. Then check that every node's final polls returned every known message.
         let mut gaps = 0;
         for (&key, log) in &self.keys {
             if let Some(order) = self.orders.get(&key) {
@@ -276,11 +279,12 @@ impl KafkaChecker {
         }
         self.final_polls.check(&self.keys, &mut problems);
 
-        // Histories that would crash Maelstrom's checker.
+        // Maelstrom's checker crashes on a key that polls only ever returned empty, and runs out of
+        // memory on a very high offset.
         self.check_empty_keys(&mut problems, &mut verdict);
         self.check_highest_offset(&mut verdict);
 
-        // Gaps are allowed, so they only get a note.
+        // Gaps (offsets without a message) are allowed, so they only get a note.
         if gaps > 0 {
             let offsets = plural(gaps, "offset");
             let note = format!("{offsets} skipped, leaving gaps in the log");

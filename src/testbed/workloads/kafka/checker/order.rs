@@ -16,10 +16,13 @@
 //! A client forgets its last message for a key when it unassigns the key, is replaced, or gets the
 //! key back without entries. The testbed covers these cases with its own rule: a reply must start
 //! at the requested offset.
+//!
+//! Positions are only known once the log is complete, so each *pair* of messages to compare is
+//! stored until the end of the run, with its *sighting*: the operations in which it first occurred.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::key::{Entry, KeyLog, item};
+use super::key::{Entry, KeyLog, message_name};
 use crate::workloads::{AnomalyKind, Contradiction, Operation, OperationId, Pair, Problems};
 
 /// A client's last messages, by key.
@@ -101,9 +104,10 @@ impl Sighting {
         }
     }
 
-    /// Says that `first` was seen before `second`, which does not come after it in the log. For
-    /// example: "a poll at n1 returned offset 2 of key 1 before offset 1".
+    /// Says that a client sent or polled `first` and then `second`, although `second` is not later
+    /// in the log. For example: "a poll at n1 returned offset 2 of key 1 before offset 1".
     fn describe_wrong_order(&self, key: i64, pair: Pair, first: Entry, second: Entry) -> String {
+        // The name is that of the polled node, or "one client" for two sends.
         let name = &self.name;
         match pair {
             Pair::Sends => format!(
@@ -120,9 +124,10 @@ impl Sighting {
                 first.offset, second.offset
             ),
             Pair::BetweenPolls => match self.from {
-                // The node ignored the requested offset, which is the simpler thing to say.
-                Some(from) if from > second.offset => {
-                    describe_early_start(name, key, from, second.offset)
+                // If the reply starts below the requested offset, say only that. It is easier to
+                // follow than a comparison of two polls.
+                Some(requested) if requested > second.offset => {
+                    describe_early_start(name, key, requested, second.offset)
                 }
                 _ => format!(
                     "a poll at {name} returned offset {} of key {key}, after the client's \
@@ -143,9 +148,9 @@ impl Order {
         }
     }
 
-    /// Records the (offset, message) `entries` that a poll returned for `key`, and updates its
-    /// client's `last` messages. `from` is the requested offset, or `None` if the key was not
-    /// requested.
+    /// Stores the pairs to compare among the (offset, message) `entries` that a poll returned for
+    /// `key`. `last` holds the last message that the client polled from each key, and is updated.
+    /// `from` is the requested offset, or `None` if the key was not requested.
     pub fn add_poll(
         &mut self,
         last: &mut LastMessages,
@@ -161,7 +166,9 @@ impl Order {
             return;
         };
 
-        // The reply must continue the client's previous one, or else start where it was asked to.
+        // The reply's first message must follow the last message of the client's previous reply.
+        // Without such a message, a reply that starts at another offset than the requested one is
+        // stored in `starts`. The check at the end accepts it if it only skipped unused offsets.
         if let Some(previous) = previous {
             let sighting = || Sighting {
                 previous: Some(previous.poll),
@@ -214,13 +221,15 @@ impl Order {
         self.check_starts(key, log, problems);
     }
 
-    /// Reports the pairs of messages that are out of order, or that skip an entry.
+    /// Reports the pairs of messages that are out of order, or that skip an entry. Each problem
+    /// cites the sends and polls that contradict each other.
     fn check_pairs(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
         let places = find_places(log);
-        // Keyed by skip and poll, so that a poll is reported only once for each skip.
+        // Skips are collected here first, so that a poll is reported only once for each skip.
         let mut skips: BTreeMap<(Skip, OperationId), Pair> = BTreeMap::new();
 
         for (pair, sighting) in &self.pairs {
+            // A message may have no place in the log, for example because its send failed.
             let (Some(first), Some(second)) = (places.get(&pair.first), places.get(&pair.second))
             else {
                 continue;
@@ -229,30 +238,34 @@ impl Order {
             // Nonmonotonic: the second message does not come after the first.
             if second.position <= first.position {
                 let text = sighting.describe_wrong_order(key, pair.kind, first.entry, second.entry);
+                // The send or poll of the first message, unless one poll returned both messages.
                 let earlier = match pair.kind {
                     Pair::Sends => Some(log.send_of(pair.first)),
                     Pair::WithinPoll | Pair::BetweenPolls => sighting.previous,
                 };
-                let (item, kind) = (item(key, pair.second), AnomalyKind::WrongOrder(pair.kind));
-                let found = Contradiction::new(item, kind, earlier, sighting.operation, text);
-                problems.add_about(found);
+                let name = message_name(key, pair.second);
+                let kind = AnomalyKind::WrongOrder(pair.kind);
+                let found = Contradiction::new(name, kind, earlier, sighting.operation, text);
+                problems.add_contradiction(found);
                 continue;
             }
 
-            // Skip: an entry lies between them. That is fine for sends, since others send too.
+            // Skip: an entry lies between the two messages. That is fine for two sends, since other
+            // clients send to the same key.
             let is_adjacent = second.position == first.position + 1;
             if !is_adjacent && pair.kind != Pair::Sends {
-                let (from, returned) = (first.entry.offset + 1, second.entry.offset);
-                if let Some(skip) = find_skip(key, log, &sighting.name, from, returned) {
+                let node = &sighting.name;
+                let (expected, returned) = (first.entry.offset + 1, second.entry.offset);
+                if let Some(skip) = find_skip(key, log, node, expected, returned) {
                     skips.insert((skip, sighting.operation), pair.kind);
                 }
             }
         }
 
         for ((Skip { message, text }, poll), pair) in skips {
-            let (item, kind) = (item(key, message), AnomalyKind::SkippedOffset(pair));
+            let (name, kind) = (message_name(key, message), AnomalyKind::SkippedOffset(pair));
             let send = log.send_of(message);
-            problems.add_about(Contradiction::new(item, kind, [send], poll, text));
+            problems.add_contradiction(Contradiction::new(name, kind, [send], poll, text));
         }
     }
 

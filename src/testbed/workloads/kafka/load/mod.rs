@@ -79,7 +79,7 @@ pub struct Kafka {
     /// earlier ones.
     required: Offsets,
     /// Whether a poll ends with its reply, instead of committing the entries that it returned.
-    is_poll_uncommitted: bool,
+    has_separate_commits: bool,
     checker: KafkaChecker,
 }
 
@@ -162,22 +162,27 @@ impl Kafka {
         Ok(())
     }
 
-    /// Handles a poll that succeeded, together with the commit that followed it, if any. `body` is
-    /// the `poll_ok`.
+    /// Passes a successful poll to the checker, and records how far the client has read. `body` is
+    /// the `poll_ok`. Returns an error if it is malformed.
     fn handle_poll_ok(&mut self, poll: &Operation, body: &Json<'_>) -> Result<(), String> {
         let returned = read_entries(body).ok_or_else(|| describe_malformed_poll(body))?;
         let requested = requested_offsets(poll);
 
-        for item in unknown_items(body) {
-            self.checker.handle_unknown_item(&poll.node, &item);
+        // Clients send only integers, so the checker reports any other key or message.
+        for non_integer in unknown_items(body) {
+            self.checker.handle_unknown_item(&poll.node, &non_integer);
         }
         self.checker.handle_poll_ok(poll, &requested, &returned);
-        if !self.is_poll_uncommitted {
+
+        // A poll succeeds only if its commit does, so the commit has succeeded too. The exception
+        // is a scripted run (a story), in which commits are separate operations.
+        if !self.has_separate_commits {
             let committed = offsets_to_commit(&returned);
             self.checker.handle_commit_ok(poll, &committed);
         }
 
-        // The client's final polls go on until they have reached the target offset of every key.
+        // The *final* polls, at the end of the run, go on until the client has reached a target
+        // offset in every key. Remove the targets that this poll has reached.
         let highest = highest_offsets(&returned);
         let targets = &mut self.clients.entry(poll.client).or_default().targets;
         targets.retain(|key, target| highest.get(key).is_none_or(|offset| offset < target));
@@ -189,6 +194,7 @@ impl Kafka {
                 self.checker.interrupt_final_polls(&poll.node);
             }
         } else {
+            // The known offsets determine which keys have unseen messages, and the final targets.
             for (key, offset) in highest {
                 self.known.handle_poll(key, offset);
             }
@@ -341,7 +347,7 @@ impl Load for Kafka {
     }
 
     fn disable_follow_ups(&mut self) {
-        self.is_poll_uncommitted = true;
+        self.has_separate_commits = true;
     }
 
     fn next_request(&mut self, operation: &Operation, body: &Json<'_>) -> Option<Operation> {
@@ -356,7 +362,7 @@ impl Load for Kafka {
         }
 
         let offsets = offsets_to_commit(&returned);
-        if offsets.is_empty() || self.is_poll_uncommitted {
+        if offsets.is_empty() || self.has_separate_commits {
             return None;
         }
         self.checker.begin_commit(&offsets);

@@ -133,7 +133,7 @@ impl LinKv {
                 );
                 let id = read.operation_id();
                 let found = Contradiction::new(key, AnomalyKind::NotAnInteger, [], id, text);
-                self.problems.add_about(found);
+                self.problems.add_contradiction(found);
             }
         }
         Ok(())

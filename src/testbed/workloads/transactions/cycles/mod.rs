@@ -80,8 +80,12 @@ pub struct Dependencies<R> {
 }
 
 impl<R: Copy> Dependencies<R> {
-    /// Creates a graph with only the edges implied by timing. A transaction that did not happen has
-    /// no span.
+    /// Creates a graph with only the dependencies that follow from timing. `spans` gives each
+    /// transaction's client and end, or `None` for a transaction that did not happen.
+    ///
+    /// A *session* edge leads from each of a client's transactions to its next one. Real-time edges
+    /// are not stored, since the search derives them from `ended`. Neither kind has a `reason`,
+    /// which describes the reads and writes behind an edge.
     pub fn new(spans: &[Option<Span>]) -> Dependencies<R> {
         let mut dependencies = Dependencies {
             edges: spans.iter().map(|_| Vec::new()).collect(),
@@ -89,12 +93,14 @@ impl<R: Copy> Dependencies<R> {
             count: 0,
         };
 
-        // Link each transaction to the previous one in its client's session.
         let mut last_by_client: BTreeMap<usize, usize> = BTreeMap::new();
         for (number, span) in spans.iter().enumerate() {
             let Some(span) = span else { continue };
-            if span.ended.is_none() {
-                // An unknown outcome ends the session, as in Jepsen.
+
+            // A transaction with an unknown outcome, such as a timeout, gets no session edges. As
+            // in Jepsen, the client's next transaction starts a new session.
+            let is_outcome_unknown = span.ended.is_none();
+            if is_outcome_unknown {
                 last_by_client.remove(&span.client);
                 continue;
             }

@@ -1,5 +1,16 @@
 //! The search for a short cycle in each strongly connected component of the dependency graph. The
 //! shorter a cycle is, the easier it is for the user to follow.
+//!
+//! An edge from T1 to T2 means that transaction T1 came before T2. Two kinds of edge are special:
+//!
+//! - An *rw* edge means that T2 overwrote a value that T1 had read. Some kinds of cycle limit these
+//!   edges. For example, a *read skew* is a cycle with exactly one.
+//! - A *real-time* edge means that T1 ended before T2 began. There are too many of these to store,
+//!   so the search generates them as it goes.
+//!
+//! A [`Rule`] says which kind of cycle to look for, and so which edges a path may follow. To apply
+//! the limit on rw edges, the search moves between *states*. Each transaction has two: `plain`,
+//! from which a path may follow an rw edge, and `after_rw`, in which an earlier rw edge forbids it.
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;
@@ -35,6 +46,16 @@ pub(super) struct Search<'a, R> {
 struct RealTimeReach {
     plain: usize,
     after_rw: usize,
+}
+
+impl RealTimeReach {
+    /// Real-time edges have reached none of the transactions below `end`.
+    fn nothing_below(end: usize) -> RealTimeReach {
+        RealTimeReach {
+            plain: end,
+            after_rw: end,
+        }
+    }
 }
 
 impl<'a, R: Copy> Search<'a, R> {
@@ -100,8 +121,11 @@ impl<'a, R: Copy> Search<'a, R> {
         cycle
     }
 
-    /// Searches from one start after another, each time for a shorter cycle than the best so far.
-    /// Returns `None` if there is no cycle, or the budget ran out before one was found.
+    /// Returns the shortest cycle found in `component`, as a list of hops (edges). It searches from
+    /// one starting state after another, each time for a shorter cycle than the best so far.
+    ///
+    /// The searches use up the `steps_left` budget. Returns `None` if there is no cycle, or if the
+    /// budget ran out before one was found. In the second case, it also clears `is_complete`.
     fn shortest_cycle(&mut self, rule: Rule, component: &[State]) -> Option<Vec<Hop<R>>> {
         let is_read_skew = rule.cycle == Cycle::ReadSkew;
         let mut best: Option<Vec<Hop<R>>> = None;
@@ -111,8 +135,9 @@ impl<'a, R: Copy> Search<'a, R> {
                 break;
             }
 
-            // Once the budget is used up, any cycle will do, so go on only until there is one. The
-            // search for a read skew gives up instead, since its component may contain none.
+            // Once the budget is used up, accept a cycle of any length. If none has been found yet,
+            // go on, because the component contains one. The exception is a read skew: all of the
+            // component's cycles may have several rw edges, so that search gives up.
             if self.steps_left == 0 {
                 if best.is_some() {
                     break;
@@ -123,7 +148,8 @@ impl<'a, R: Copy> Search<'a, R> {
                 }
             }
 
-            // A read skew returns to its transaction having followed an rw edge.
+            // A read skew starts in a transaction's `plain` state and follows one rw edge, so it
+            // ends in that transaction's `after_rw` state. Other cycles end where they started.
             let target = if is_read_skew {
                 State::after_rw(start.txn)
             } else {
@@ -172,8 +198,11 @@ impl<'a, R: Copy> Search<'a, R> {
         edges.map(|edge| txn.saturating_sub(edge.to)).max()
     }
 
-    /// The shortest path between two states of the component, unless it is longer than `max_hops`.
-    /// The two may be the same state, in which case the path is a cycle.
+    /// The shortest path from `start` to `target` within the current component, or `None` if there
+    /// is no path of at most `max_hops` edges. If `start` is `target`, the path is a cycle.
+    ///
+    /// Each edge examined is charged to the `steps_left` budget. This search always finishes; the
+    /// caller tests the budget before it starts another.
     fn shortest_path(
         &mut self,
         rule: Rule,
@@ -184,12 +213,12 @@ impl<'a, R: Copy> Search<'a, R> {
         // Each queued state has its distance from `start`, in hops.
         let mut queue = VecDeque::from([(start, 0)]);
         let mut visited = Vec::new();
-        let mut reach = RealTimeReach {
-            plain: self.end,
-            after_rw: self.end,
-        };
+        // Tracks which states real-time edges have led to, so that only one such edge is generated
+        // for each. All of the component's transactions are numbered below `self.end`.
+        let mut reach = RealTimeReach::nothing_below(self.end);
 
         // The search is breadth-first, so the first path to reach the target is a shortest one.
+        // `self.reached` records the state and the edge from which each state was first reached.
         while let Some((state, hops)) = queue.pop_front() {
             let has_arrived = self.reached[target.index()].is_some();
             if has_arrived || max_hops == Some(hops) {
@@ -205,16 +234,18 @@ impl<'a, R: Copy> Search<'a, R> {
                 let Some(next) = rule.follow(state, &edge) else {
                     continue;
                 };
-                if self.is_member[next.index()] && self.reached[next.index()].is_none() {
+                let is_in_component = self.is_member[next.index()];
+                if is_in_component && self.reached[next.index()].is_none() {
                     self.reached[next.index()] = Some((state, edge));
                     visited.push(next);
                     queue.push_back((next, hops + 1));
                 }
             }
         }
-
-        // Clear only the visited entries, since the table spans the whole history.
         let path = self.trace_back(start, target);
+
+        // The next search reuses `self.reached`. That table covers the whole history, so it is
+        // cheaper to clear only the visited entries.
         for state in visited {
             self.reached[state.index()] = None;
         }

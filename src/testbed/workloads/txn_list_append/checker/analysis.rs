@@ -1,5 +1,9 @@
 //! Whole-history analysis: compares the lists that transactions read with each other, and with the
 //! transactions that appended their elements.
+//!
+//! A *version* of a key is a list that a read returned, or a non-empty prefix of one. For example,
+//! a read of `[1, 2]` gives the versions `[1]` and `[1, 2]`. A version's `reader` is the first
+//! transaction whose read gave that version.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -90,8 +94,11 @@ impl<'a> Analysis<'a> {
         })
     }
 
-    /// Reports elements that no read should have returned. Every prefix of a list is a version too,
-    /// so checking each version's last element covers them all.
+    /// Reports elements that a read returned although no transaction appended them. If the chosen
+    /// consistency models forbid reading uncommitted data, it also reports elements of a failed
+    /// transaction (aborted reads), and elements that directly follow such a one (dirty updates).
+    ///
+    /// Each element of a list is the last element of some version, so only that one is checked.
     pub fn check_elements(&mut self) {
         let forbids_dirty_reads = self.history.models.forbids_dirty_reads();
         for (_, version) in self.history.versions.iter() {
@@ -161,21 +168,22 @@ impl<'a> Analysis<'a> {
     }
 
     /// Reports keys whose reads disagree on the order of appends, such as `[1, 2]` and `[2]`. Every
-    /// list must be a prefix of its key's longest one.
+    /// list must be a prefix of its key's longest one. Each key is reported at most once.
     pub fn check_orders(&mut self) {
         let versions = &self.history.versions;
-        let prefixes: BTreeSet<VersionId> = self
+        let prefixes_of_longest: BTreeSet<VersionId> = self
             .longest
             .values()
             .flat_map(|&longest| versions.ancestors(Some(longest)))
             .collect();
 
-        // Predecessors come first, so a key's first version that is no prefix ends with the very
-        // element at which it departs from the longest list.
+        // `versions` yields each list after its own prefixes. So the first version that disagrees
+        // with the longest list differs only in its last element. For example, if the longest list
+        // is [1, 2, 3, 4] and a read returned [1, 5, 6], then [1, 5] is reported, at position 2.
         let mut reported_keys = BTreeSet::new();
         for (id, version) in versions.iter() {
             let (key, position, reader) = (version.key, version.length, version.reader);
-            if prefixes.contains(&id) || reported_keys.contains(&key) {
+            if prefixes_of_longest.contains(&id) || reported_keys.contains(&key) {
                 continue;
             }
             reported_keys.insert(key);

@@ -44,22 +44,28 @@ impl Expected {
 }
 
 impl Lists {
-    /// Reports the anomalies that `node`'s reply to transaction `number` shows on its own.
+    /// Reports the anomalies that `node`'s reply to transaction `number` shows on its own. `steps`
+    /// are the reads and appends in the reply.
     pub(super) fn check_reply<'a>(
         &mut self,
         node: &str,
         number: usize,
         steps: impl Iterator<Item = &'a ListOp>,
     ) {
+        // What the next read of each key must return. After an append of 3, the list must end with
+        // 3. After a read of [1, 2] and an append of 3, the whole list must be [1, 2, 3].
         let mut expected: BTreeMap<i64, Expected> = BTreeMap::new();
         // Each (key, element) that the steps so far have read.
         let mut already_read: BTreeSet<(i64, i64)> = BTreeSet::new();
         for step in steps {
             match *step {
+                // These are reads and appends whose value has the wrong type.
                 ListOp::Other(key) | ListOp::OtherAppend(key) => {
                     self.report_not_a_list(node, number, key);
                 }
                 ListOp::Append(key, element) => {
+                    // In a future read, an earlier step has read the element that this step
+                    // appends. Only consistency models that forbid uncommitted reads forbid this.
                     if self.models.forbids_dirty_reads() && already_read.contains(&(key, element)) {
                         self.report_future_read(node, number, key, element);
                     }

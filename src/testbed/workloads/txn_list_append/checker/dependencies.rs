@@ -108,16 +108,23 @@ impl Analysis<'_> {
         readers
     }
 
-    /// Orders each append after the previous one, and after the reads of the list that it extended.
+    /// Adds the dependencies that follow from appends. For example, if a key's longest list is
+    /// `[1, 2]`, then the transaction that appended 2 came after the one that appended 1, and after
+    /// all that read `[1]`.
+    ///
+    /// `readers` holds the transactions that read each list, by the list's key and last element.
     fn add_append_dependencies(&self, readers: &Readers, dependencies: &mut Dependencies<Reason>) {
         let order = self.append_order();
         for &(key, element) in self.appends.keys() {
+            // An append has no writer if its transaction was rejected.
             let Some(writer) = self.writer(key, element) else {
                 continue;
             };
+            // `last` is the element before this one in the longest list or, for an unseen append,
+            // that list's last element. It is `None` if there is no such element.
             let Place { is_seen, last } = order.place_of(key, element);
 
-            // The writer came after the transaction that appended the element before.
+            // The writer came after the transaction that appended `last`.
             if let Some(last) = last
                 && let Some(earlier_writer) = self.writer(key, last)
             {
@@ -129,7 +136,8 @@ impl Analysis<'_> {
                 dependencies.add(earlier_writer, writer, Kind::WriteWrite, reason);
             }
 
-            // It also came after every transaction that saw the list end there.
+            // The writer also came after every transaction that read a list ending in `last` (or an
+            // empty list, if `last` is `None`), because such a list did not have `element` yet.
             for &reader in readers.get(&(key, last)).into_iter().flatten() {
                 let reason = Reason::ReadBefore { key, element };
                 dependencies.add(reader, writer, Kind::ReadWrite, reason);

@@ -206,12 +206,15 @@ impl Checker for Lists {
 }
 
 impl Lists {
-    /// Checks the `steps` of a reply on their own, and stores them for the final analysis.
+    /// Handles `node`'s reply to transaction `number`. Runs the checks that need only this reply,
+    /// stores its `steps` (reads and appends) for the final analysis, and marks it as done.
     fn handle_txn_ok(&mut self, node: &str, number: usize, steps: &[ListOp]) {
         let requested = self.requested.remove(&number).unwrap_or_default();
 
-        // Steps with non-integer keys were left out, which would look like a difference.
-        if !self.has_other_keys && !are_same_steps(&requested, steps) {
+        // The reply must repeat the requested steps. The parser drops steps with a non-integer key,
+        // so once a reply has had such a key, `steps` may be incomplete and is not compared.
+        let may_lack_steps = self.has_other_keys;
+        if !may_lack_steps && !are_same_steps(&requested, steps) {
             self.problems.add_stricter(format!(
                 "{node} replied to T{number}, {}, with different steps: {}",
                 format_steps(&requested),
@@ -219,7 +222,8 @@ impl Lists {
             ));
         }
 
-        // If a read comes back as an append, Maelstrom has no objection, so skip such steps.
+        // A node may mislabel a read in its reply, as in `["append", 1, [2, 3]]`. Maelstrom accepts
+        // such a step, so keep it from `check_reply`, which would report it as an anomaly.
         let checked_steps = steps
             .iter()
             .enumerate()
@@ -228,6 +232,8 @@ impl Lists {
         self.check_reply(node, number, checked_steps);
 
         self.txns[number].steps = self.store_steps(number, steps);
+        // Transactions are numbered in start order, so the current count marks this one's end:
+        // every transaction from that number on begins later.
         self.txns[number].outcome = ListTxnState::Done {
             node: node.to_owned(),
             ended: self.txns.len(),

@@ -20,8 +20,11 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// Reports the writes of a committed transaction that are lost: the final reads `agreed` on a
-    /// version that is known to be older. That version then no longer counts as the newest.
+    /// Reports the lost writes of the committed transaction `writer`. `agreed` holds the value of
+    /// each key on which all final reads agree. A write is lost if that value is known to be older.
+    ///
+    /// Later checks take the agreed values, in `self.newest`, to be newer than all others. That is
+    /// false for a key that lost a write, so such a key is removed from `self.newest`.
     fn check_lost_writes(&mut self, writer: usize, agreed: &BTreeMap<i64, Value>) {
         for (&key, &written) in &self.writes[writer] {
             let Some(&final_value) = agreed.get(&key) else {
@@ -40,7 +43,8 @@ impl HistoryAnalysis<'_> {
                 continue;
             };
 
-            // Another transaction's value may have won, but not the one that this write replaced.
+            // A different final value may come from a later write, which is fine. But if `writer`
+            // replaced 1 with 2, and the final reads return 1, then the write of 2 is lost.
             let was_overwritten =
                 returned != written && self.version_before(key, written) == Some(final_value);
             if was_overwritten {

@@ -1,4 +1,7 @@
 //! Stable latency: for how long reads kept missing a transaction's writes after it became known.
+//!
+//! A transaction is *known* once its reply arrives, or a read returns one of its writes. A read
+//! *misses* a write if it returns an older value of the same key.
 
 use std::collections::BTreeMap;
 
@@ -17,17 +20,19 @@ struct ReadTimes {
 type ReadVersions = BTreeMap<(i64, Value), ReadTimes>;
 
 impl HistoryAnalysis<'_> {
-    /// Measures the stable latency of each committed transaction with a write that was read. If
-    /// none of its writes was, it counts as never read.
+    /// Adds to the verdict the stable latency of each committed transaction that wrote something.
+    /// If no read returned any of its writes, the transaction is counted as never read instead.
     pub(super) fn measure_latencies(&mut self) {
         let read_versions = self.read_versions();
         for (number, writes) in self.writes.iter().enumerate() {
             if writes.is_empty() || !self.committed[number] {
                 continue;
             }
+            // When reads returned this value of this key, or `None` if no read did.
             let read_times = |key, value| read_versions.get(&(key, Some(value)));
 
-            // A transaction is known from the first read of one of its writes, or from its reply.
+            // The latency starts when the transaction becomes known: at the end of the first read
+            // that returned one of its writes, or at its own reply if that came earlier.
             let first_read = writes
                 .iter()
                 .filter_map(|(&key, &value)| read_times(key, value))
@@ -40,7 +45,8 @@ impl HistoryAnalysis<'_> {
             let reply = self.txns[number].reply();
             let known = reply.map_or(first_read, |reply| reply.ended.min(first_read));
 
-            // Its latency ends with the last read to miss a write that another read returned.
+            // The latency ends at the start of the last read that missed one of the writes, and is
+            // 0 if no read did. Only the writes that some read returned are considered.
             let last_miss = writes
                 .iter()
                 .filter(|&(&key, &value)| read_times(key, value).is_some())

@@ -226,15 +226,18 @@ impl Checker for Registers {
         self.txns[number].outcome = TxnState::Rejected(code);
     }
 
+    /// Checks the whole history against the rules in this module's documentation, and measures the
+    /// stable latencies.
     fn verdict(&self) -> Verdict {
         let mut analysis = HistoryAnalysis::new(self);
 
-        // Values that no read may return, and lost writes. The final reads also extend the version
-        // order, so they are checked before anything that relies on it.
+        // Look for values that no read may return, and for lost writes. Checking the final reads
+        // also finds each key's newest version, which the later checks rely on.
         analysis.check_reads();
         analysis.check_final_reads();
 
-        // Dependency cycles. One is enough to fail the run, so then don't look for more.
+        // Look for the cycles G0 and G1c. One of them is enough to fail the run, so the stronger
+        // models are checked only if there is none. That check gives up on too large a graph.
         let has_cycles = analysis.check_cycles();
         if !has_cycles {
             let is_complete = analysis.check_strong_models();
@@ -244,14 +247,17 @@ impl Checker for Registers {
             }
         }
 
-        // Histories that Elle cannot analyse. A time order counts as a dependency, and steps with
-        // non-integer keys may hide one.
-        analysis.check_writers();
-        if !analysis.has_order() && !self.has_other_keys {
+        // Elle cannot analyse a history with the same write in two replies, or with no dependency
+        // at all. The second check is skipped if the models already order two transactions by when
+        // they ran, or if the parser dropped steps because their keys were not integers.
+        analysis.check_writes_in_two_replies();
+        let may_lack_steps = self.has_other_keys;
+        if !analysis.has_timing_dependency() && !may_lack_steps {
             analysis.check_empty_graph();
         }
 
-        // Our own rules for read committed and stronger models.
+        // Under read committed and stronger models, our own rules forbid torn reads, and nodes
+        // that go back in time.
         if analysis.is_read_committed {
             analysis.check_torn_reads();
             analysis.check_node_states();
@@ -383,9 +389,12 @@ fn index_writers(txns: &[Txn]) -> BTreeMap<(i64, i64), usize> {
 }
 
 impl<'a> HistoryAnalysis<'a> {
-    /// Builds the indexes, except for `newest`, which the check of the final reads fills.
+    /// Prepares the tables that the checks use: each transaction's external reads and writes,
+    /// whether it is committed, and who wrote each value. Each key's `newest` version is filled in
+    /// later, when the final reads are checked.
     fn new(history: &'a Registers) -> HistoryAnalysis<'a> {
         let txns = &history.txns;
+        let noun_in_reports = "transaction";
         let mut analysis = HistoryAnalysis {
             model: history.model,
             is_read_committed: history.model.forbids_dirty_reads(),
@@ -400,12 +409,16 @@ impl<'a> HistoryAnalysis<'a> {
             problems: history.problems.clone(),
             final_problems: Problems::default(),
             verdict: Verdict {
-                item: "transaction",
+                item: noun_in_reports,
                 ..Verdict::default()
             },
         };
 
+        // A transaction with an unknown outcome is committed too if a read returned its write.
         analysis.infer_commits();
+
+        // The strict rules need the versions that a node held when each transaction began
+        // (`held_at_start`), and the reads that returned other versions (`changed_reads`).
         if analysis.is_read_committed {
             analysis.track_node_states();
         }
@@ -466,7 +479,7 @@ impl<'a> HistoryAnalysis<'a> {
     #[track_caller]
     fn add_contradiction(&mut self, kind: AnomalyKind, txns: &[usize], text: String) {
         let found = contradict(kind, txns, |number| self.txns[number].id, text);
-        self.problems.add_about(found);
+        self.problems.add_contradiction(found);
     }
 
     /// Reports a history in which no acknowledged transaction depends on another, which Elle cannot

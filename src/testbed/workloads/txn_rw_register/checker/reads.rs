@@ -145,7 +145,7 @@ impl HistoryAnalysis<'_> {
 
     /// Reports a write that was read and appears in two replies, which crashes Elle. No two
     /// requests contain the same write, so one of the replies must be wrong.
-    pub(super) fn check_writers(&mut self) {
+    pub(super) fn check_writes_in_two_replies(&mut self) {
         let read_versions: BTreeSet<(i64, Value)> = self
             .reads
             .iter()

@@ -27,7 +27,7 @@ pub enum Reason {
 
 impl HistoryAnalysis<'_> {
     /// Whether the models impose a time order on any of the transactions.
-    pub(super) fn has_order(&self) -> bool {
+    pub(super) fn has_timing_dependency(&self) -> bool {
         let order = self.model.order();
         order > Order::Any && !self.time_order().is_empty(order)
     }
@@ -82,19 +82,23 @@ impl HistoryAnalysis<'_> {
         Dependencies::new(&spans.collect::<Vec<_>>())
     }
 
-    /// All dependencies between the counted transactions.
+    /// Builds the graph of which transactions must have come before which. It starts with the edges
+    /// that follow from when the transactions ran, and adds those that follow from each read.
+    ///
+    /// As in Maelstrom, only *counted* transactions take part: those that were acknowledged, except
+    /// for the final reads that the testbed adds at the end of the run.
     fn dependencies(&self) -> Dependencies<Reason> {
         let mut dependencies = self.time_order();
         let overwriters = self.overwriters(|number| self.is_counted(number));
         for reader in self.counted_txns() {
             for (&key, &value) in &self.reads[reader] {
-                // The reader came before whoever overwrote the version that it read.
+                // The reader came before every transaction that overwrote the value that was read.
                 for &overwriter in overwriters.get(&(key, value)).into_iter().flatten() {
                     let reason = Reason::ReadBefore { key, value };
                     dependencies.add(reader, overwriter, Kind::ReadWrite, reason);
                 }
 
-                // It came after the version's writer.
+                // The reader came after the value's writer. An empty key (`None`) has no writer.
                 let Some(value) = value else { continue };
                 let writer = self.version_writer(key, value);
                 let Some(writer) = writer.filter(|&writer| self.is_counted(writer)) else {
@@ -102,7 +106,7 @@ impl HistoryAnalysis<'_> {
                 };
                 dependencies.add(writer, reader, Kind::WriteRead, Reason::Read { key, value });
 
-                // If it wrote the key too, then it overwrote that version.
+                // If the reader also wrote the key, then it overwrote the writer's value.
                 if self.writes[reader].contains_key(&key) {
                     let reason = Reason::Overwrote { key, value };
                     dependencies.add(writer, reader, Kind::WriteWrite, reason);

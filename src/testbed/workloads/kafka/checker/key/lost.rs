@@ -1,9 +1,10 @@
 //! Acknowledged messages that no poll returned.
 //!
 //! Such a message always fails the run, but it is not always *lost*: the last polls may have failed
-//! or run out of time before they got to it. It is then only *unpolled*.
+//! or run out of time before they got to it. It is then only *unpolled*. Either way, it is reported
+//! as a *contradiction*: a problem that cites the operations that show it.
 
-use super::{KeyLog, LastPoll, item};
+use super::{KeyLog, LastPoll, message_name};
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, Verdict};
 
 /// Why the polls do not show that a message is lost.
@@ -14,8 +15,9 @@ struct Unpolled {
 }
 
 impl KeyLog {
-    /// Reports each acknowledged message that no poll returned, as either unpolled or lost. Also
-    /// counts the messages that were never read.
+    /// Reports each acknowledged message that no poll returned, as either unpolled or lost. Lists
+    /// the lost messages in `verdict`. The unpolled ones count there as never read, and so does a
+    /// message that no poll returned if its send has an unknown outcome.
     pub fn check_lost(&self, key: i64, problems: &mut Problems, verdict: &mut Verdict) {
         for (&message, history) in &self.messages {
             if history.is_polled {
@@ -24,22 +26,25 @@ impl KeyLog {
 
             // Without an acknowledgement, the message need not be in the log.
             if !history.is_acknowledged {
-                if history.rejected.is_none() {
+                let is_outcome_unknown = history.rejected.is_none();
+                if is_outcome_unknown {
                     verdict.never_read += 1;
                 }
                 continue;
             }
 
+            // No poll returned the message, so its only offset is the one from its `send_ok`.
             let offset = history.placements[0].offset;
             if let Some(Unpolled { poll, reason }) = self.explain_unpolled(message, offset) {
                 let text = format!(
                     "message {message} of key {key} was acknowledged but never polled: {reason}"
                 );
-                let (item, kind) = (item(key, message), AnomalyKind::UnpolledMessage);
-                problems.add_about(Contradiction::new(item, kind, [history.send], poll, text));
+                let (name, kind) = (message_name(key, message), AnomalyKind::UnpolledMessage);
+                let found = Contradiction::new(name, kind, [history.send], poll, text);
+                problems.add_contradiction(found);
                 verdict.never_read += 1;
             } else {
-                problems.add_about(self.explain_loss(key, message, offset));
+                problems.add_contradiction(self.explain_loss(key, message, offset));
                 verdict.lost.push(message);
             }
         }
@@ -64,33 +69,38 @@ impl KeyLog {
         let poll = self.last_successful_poll(offset);
         let poll = poll.filter(|poll| Some(poll.begun) > history.known);
         let last = poll.unwrap_or(history.send);
-        Contradiction::new(item(key, message), kind, [history.send], last, text)
+        Contradiction::new(message_name(key, message), kind, [history.send], last, text)
     }
 
-    /// Looks for a reason why no poll returned the message at `offset`, other than that it is lost.
-    /// Returns `None` if there is no such reason.
+    /// Decides whether `message`, which was acknowledged at `offset` but which no poll returned, is
+    /// only unpolled. If so, returns the reason and the last poll that asked for that offset.
+    /// Returns `None` if the message is lost.
     fn explain_unpolled(&self, message: i64, offset: i64) -> Option<Unpolled> {
-        // The message is lost if the polls got past its offset without it.
+        // The message is lost if a poll returned a higher offset.
         if self.highest_polled > Some(offset) {
             return None;
         }
 
+        // A client discards the result of a poll if the commit that follows the poll fails.
         if let Some(poll) = self.last_poll_if_failed(offset) {
             let reason = "the last poll that asked for it, or that poll's commit, did not succeed";
             let reason = reason.into();
             return Some(Unpolled { poll, reason });
         }
 
-        // It is also lost if a poll returned another message at its offset, or if the clients were
-        // not still advancing towards it.
-        if self.highest_polled == Some(offset) || !self.is_unreached(message, None) {
+        // The message is lost if a poll returned another message at its offset. Otherwise it is
+        // unpolled only if the clients stopped early: their last polls reached neither the message
+        // nor the end of the log.
+        let at_all_nodes = None;
+        if self.highest_polled == Some(offset) || !self.has_stopped_before(message, at_all_nodes) {
             return None;
         }
 
-        // The clients stopped polling before they got to the message.
+        // The reason depends on whether some client's last poll, begun after the message was
+        // acknowledged, still returned new messages of this key.
         let poll = self.last_successful_poll(offset)?;
-        let known = self.messages[&message].known;
-        let is_advancing = |last: &LastPoll| last.has_advanced && Some(last.begun) > known;
+        let acknowledged = self.messages[&message].known;
+        let is_advancing = |last: &LastPoll| last.has_advanced && Some(last.begun) > acknowledged;
         let reason = if self.last_polls.values().any(is_advancing) {
             format!(
                 "the final polls were still advancing, but ran out of time before offset {offset}; \
@@ -122,7 +132,7 @@ impl KeyLog {
 
     /// Whether the clients at `node`, or at all nodes, were still advancing towards a message when
     /// they stopped polling. If one found the end of the log first, or got past it, it is missing.
-    pub fn is_unreached(&self, message: i64, node: Option<&str>) -> bool {
+    pub fn has_stopped_before(&self, message: i64, node: Option<&str>) -> bool {
         let history = &self.messages[&message];
         let offset = history.placements.first().map(|first| first.offset);
 

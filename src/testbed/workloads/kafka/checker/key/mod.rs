@@ -1,4 +1,8 @@
 //! One key's log, reconstructed from the entries in all replies.
+//!
+//! An *entry* is a message at an offset. Its *reporter* is the send or poll whose reply contained
+//! it. A *contradiction* is a problem that cites operations which cannot all be correct: any
+//! earlier ones, and then the one with the impossible reply.
 
 mod lost;
 
@@ -72,7 +76,7 @@ impl Message {
 }
 
 /// Formats a message's name as `trace` expects it.
-pub fn item(key: i64, message: i64) -> String {
+pub fn message_name(key: i64, message: i64) -> String {
     format!("{key}/{message}")
 }
 
@@ -147,8 +151,8 @@ impl KeyLog {
                 "a poll at {node} returned message {message} for key {key}, which no client had \
                  sent"
             );
-            let (item, kind) = (item(key, message), AnomalyKind::UnknownMessage);
-            problems.add_about(Contradiction::new(item, kind, [], id, text));
+            let (name, kind) = (message_name(key, message), AnomalyKind::UnknownMessage);
+            problems.add_contradiction(Contradiction::new(name, kind, [], id, text));
             return;
         };
         history.known.get_or_insert(poll.ended);
@@ -187,8 +191,9 @@ impl KeyLog {
         self.last_polls.insert(poll.client, last);
     }
 
-    /// Inserts an entry that the reply to `reporter` contained, and checks that neither the message
-    /// nor the offset was already assigned elsewhere.
+    /// Adds an entry to the log, and to its message's *placements*: the offsets that replies have
+    /// given the message. Does nothing if an earlier reply contained the same entry. Reports a
+    /// message that already has another offset, and an offset that already holds another message.
     fn insert(&mut self, reporter: OperationId, key: i64, entry: Entry, problems: &mut Problems) {
         let Entry { offset, message } = entry;
         let history = self.messages.entry(message).or_default();
@@ -202,9 +207,9 @@ impl KeyLog {
                 "message {message} of key {key} has two offsets, {} and {offset}",
                 first.offset
             );
-            let (item, kind) = (item(key, message), AnomalyKind::TwoOffsets);
+            let (name, kind) = (message_name(key, message), AnomalyKind::TwoOffsets);
             let earlier = [history.send, first.reporter];
-            problems.add_about(Contradiction::new(item, kind, earlier, reporter, text));
+            problems.add_contradiction(Contradiction::new(name, kind, earlier, reporter, text));
         }
         history.placements.push(Placement { offset, reporter });
 
@@ -213,7 +218,7 @@ impl KeyLog {
         let first_occupant = occupants.first().copied();
         occupants.push(message);
         if let Some(other) = first_occupant {
-            problems.add_about(self.explain_shared_offset(reporter, key, entry, other));
+            problems.add_contradiction(self.explain_shared_offset(reporter, key, entry, other));
         }
     }
 
@@ -249,8 +254,8 @@ impl KeyLog {
                 source(is_from_send)
             )
         };
-        let (item, kind) = (item(key, message), AnomalyKind::SharedOffset);
-        Contradiction::new(item, kind, [other_reporter, send], reporter, text)
+        let (name, kind) = (message_name(key, message), AnomalyKind::SharedOffset);
+        Contradiction::new(name, kind, [other_reporter, send], reporter, text)
     }
 
     /// Reports aborted reads: messages that a poll returned even though their send was rejected.
@@ -264,8 +269,9 @@ impl KeyLog {
                     "message {message} of key {key} was returned by a poll, although its send \
                      failed with definite error {code}"
                 );
-                let (item, kind) = (item(key, message), AnomalyKind::RejectedMessage);
-                problems.add_about(Contradiction::new(item, kind, [history.send], poll, text));
+                let (name, kind) = (message_name(key, message), AnomalyKind::RejectedMessage);
+                let found = Contradiction::new(name, kind, [history.send], poll, text);
+                problems.add_contradiction(found);
             }
         }
     }
