@@ -96,10 +96,18 @@ impl ExplainedRun {
         this
     }
 
-    /// Runs the analyses that this result calls for. Reading a recording can take seconds, so it
-    /// is skipped if there are none. `command` is the one that traces this run.
+    /// Runs up to three analyses on the recording in `dir`, and stores their results in `self`:
+    ///
+    /// - It counts the retransmissions that *stalls* may have caused. A stall is a period in which
+    ///   the machine gave a node no CPU time.
+    /// - It finds out why things went wrong, such as which message was dropped.
+    /// - It breaks down the messages between nodes by their purpose.
+    ///
+    /// Reading a recording can take seconds, so it is only read if an analysis is needed. A
+    /// recording that is too large gets a note instead. `command` is the shell command that traces
+    /// this run, which the explanations suggest to the user.
     fn analyse_recording(&mut self, dir: &Path, command: &str) {
-        let needs_stall_count = self.may_owe_messages_to_stalls();
+        let needs_stall_count = self.may_stalls_explain_excess_messages();
         let needs_causes = self.has_something_to_explain();
         let needs_breakdown = self.can_break_down_messages();
         if !(needs_stall_count || needs_causes || needs_breakdown) {
@@ -173,7 +181,7 @@ impl ExplainedRun {
     }
 
     /// Whether the run is over a message limit, enforced or not, and stalls may have added to that.
-    fn may_owe_messages_to_stalls(&self) -> bool {
+    fn may_stalls_explain_excess_messages(&self) -> bool {
         let checks = self.check_limits(compared(&self.options));
         let is_over = |it: &Check| it.metric == Metric::Messages && it.outcome != Outcome::Pass;
         checks.iter().any(is_over) && !self.counts.stalls.is_empty() && self.counts.flood.is_none()

@@ -266,7 +266,7 @@ impl RunEvent<'_, &[u8]> {
                 object.list("values", values.iter().copied(), json::encode_int);
             }
 
-            // These have no fields, except for an operation's, which the caller writes.
+            // `encode` writes an operation's fields itself. The other events here have no fields.
             RunEvent::Heal
             | RunEvent::InputEnd
             | RunEvent::Begin
@@ -279,8 +279,8 @@ impl RunEvent<'_, &[u8]> {
 }
 
 impl<'a> RunEvent<'a, &'a Json<'a>> {
-    /// Decodes the event on a line, or returns `None` if it is unknown or incomplete. For an
-    /// operation, the whole line serves as its details.
+    /// Decodes the event on a line. Returns `None` if the event is unknown or lacks a field. A
+    /// client operation keeps the whole line, which has the fields of its request or reply.
     pub fn decode(line: &'a Json<'a>) -> Option<Self> {
         let text = |name| line.get(name)?.as_str();
         let count = |name| line.get(name)?.as_count();
@@ -333,7 +333,8 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
             "flood" => RunEvent::Flood(Flood::decode(line)?),
             "input-end" => RunEvent::InputEnd,
 
-            // Stories, and the end of the load.
+            // A scripted run: its start, each change in the values that a node holds, the moment
+            // when the testbed stops polling the nodes for those values, and its end.
             "begin" => RunEvent::Begin,
             "values" => RunEvent::Values {
                 node: node()?,
@@ -351,7 +352,8 @@ impl<'a> RunEvent<'a, &'a Json<'a>> {
             "invoke" => Self::decode_operation(line, Stage::Invoke)?,
             "ok" => Self::decode_operation(line, Stage::Ok)?,
             "fail" => Self::decode_operation(line, Stage::Fail)?,
-            // Maelstrom calls the replacement of a client a `crash`.
+            // A `crash` is not a request: the testbed replaced the client with a new one, as
+            // Maelstrom does. Any other `info` means that the operation's outcome is unknown.
             "info" if text("op") == Some("crash") => Self::decode_operation(line, Stage::Replaced)?,
             "info" => Self::decode_operation(line, Stage::Info)?,
             "timeout" => Self::decode_operation(line, Stage::Timeout)?,

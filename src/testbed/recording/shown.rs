@@ -120,15 +120,19 @@ impl Series {
         (value <= last).then_some(position)
     }
 
-    /// Appends the range from `first` to `last`, in pieces that are each wholly new or wholly
-    /// duplicates. After 4-5, for example, 0-9 becomes 0-3, 4-5 and 6-9.
+    /// Appends the values from `first` to `last` to `ranges`, split into pieces that hold only new
+    /// values or only duplicates. If `ranges` has 4-5, then 0-9 is appended as 0-3, 4-5 and 6-9.
     ///
-    /// Only older recordings have such partial overlaps, because they keep the node's order.
+    /// Only the new pieces are added to `positions`, which maps a piece's first value to its index
+    /// in `ranges`. So the pieces in that map never overlap, and `find` needs just one look-up.
+    ///
+    /// Such splits are only needed for recordings from older versions, which did not sort a read.
     fn push(&mut self, mut first: i64, last: i64) {
         while first <= last {
-            // The piece stops where the values change from duplicates to new ones, or back.
-            let duplicated = self.find(first);
-            let boundary = match duplicated {
+            // If an earlier range contains `first`, this piece ends with that range. Otherwise, it
+            // ends just before the next value that is already known. It never goes past `last`.
+            let containing_range = self.find(first);
+            let boundary = match containing_range {
                 Some(position) => {
                     let (_, known_last) = self.ranges[position];
                     known_last
@@ -139,7 +143,7 @@ impl Series {
                 }
             };
 
-            if duplicated.is_none() {
+            if containing_range.is_none() {
                 self.positions.insert(first, self.ranges.len());
             }
             self.ranges.push((first, boundary.min(last)));

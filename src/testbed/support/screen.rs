@@ -122,13 +122,17 @@ fn remove_quotation(text: &str) -> String {
         .collect()
 }
 
-/// Replaces the middle rows of `text` with dots, so that it takes up at most `max` lines.
+/// Replaces the middle of `text` with a line of dots, so that the text takes up at most `max` lines
+/// on the terminal. Returns an empty string if nothing but the dots would remain.
+///
+/// The text is removed in whole *rows*. A row is a line together with the deeply indented lines
+/// that continue it.
 fn shorten(text: &str, max: usize) -> String {
     if height(text) <= max {
         return text.into();
     }
 
-    // A row stays together with its continuation lines, unless it is the only one.
+    // If the whole text is a single row, each of its lines counts as a row instead.
     let lines: Vec<&str> = text.split_inclusive('\n').collect();
     let mut rows: Vec<String> = lines
         .chunk_by(|_, next| next.starts_with(CONTINUATION))
@@ -138,7 +142,7 @@ fn shorten(text: &str, max: usize) -> String {
         rows = lines.into_iter().map(String::from).collect();
     }
 
-    // The rows must stay below `max`, because the dots take a line too.
+    // Remove the middle row until a line is free for the dots. `gap` is the index where they go.
     let mut gap = 0;
     while !rows.is_empty() && height(&rows.concat()) >= max {
         gap = rows.len() / 2;

@@ -1,7 +1,7 @@
 //! Announces batches: the values that a node holds back, to *flush* (send) them together later.
 //!
-//! Nodes do not log when they start a batch or move its flush. Both show by comparing forecasts
-//! from before and after a turn.
+//! Nodes do not log when they start a batch or move its flush. To detect both, the tracer forecasts
+//! the time of the flush before and after each *turn*, in which a node handles one message.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -41,6 +41,8 @@ impl Tracer<'_> {
 
     /// Adds a sentence if the turn that `node` has just taken started a batch or moved its flush.
     /// The turn handled a message from `src`, or else from a client, and logged `events`.
+    ///
+    /// If the hub's batch disappears without a flush, this removes the sentences that announced it.
     pub(super) fn describe_batch_change(
         &mut self,
         node: usize,
@@ -51,9 +53,10 @@ impl Tracer<'_> {
         let after = self.forecast_schedule(node, src);
 
         if node == HUB {
-            let has_flushed = events.contains(&Event::Departs(Direction::Leaves));
+            let flush_to_leaves = Event::Departs(Direction::Leaves);
+            let has_flushed = events.contains(&flush_to_leaves);
             if before.flush_at.is_none() {
-                // Earlier announcements are about a batch that is gone, so they are final.
+                // No batch was pending, so the sentences about earlier batches stay for good.
                 self.announcements.clear();
             } else if after.flush_at.is_none() && !has_flushed {
                 // The batch will send nothing after all.

@@ -1,7 +1,9 @@
-//! Describes the nodes' log events.
+//! Turns the events that the nodes log into sentences for the user.
 //!
-//! A *suspect* is a neighbour that has failed to reply in time. A node *probes* its suspects, to
-//! find out when the link works again.
+//! In a *turn*, a node handles one message or timer. A *suspect* is a neighbour that has failed to
+//! reply in time. A node *probes* its suspects, with messages that ask for an immediate reply, to
+//! find out when the link works again. The items (values) that a node sends to a neighbour are
+//! numbered, and an item's number is its *offset*.
 
 use hubcast::event::{Awaited, Direction, Event, SyncCause};
 use hubcast::link::ResendCause;
@@ -42,9 +44,10 @@ impl Tracer<'_> {
     }
 
     /// Describes a log event, such as "n0 marks n3 as suspect: no ack for 1.61 s". Returns `None`
-    /// for events that cannot happen here or that the node's messages already show.
+    /// for events that cannot happen in a scripted run, or that the node's messages already show.
     ///
-    /// `turn` holds every event from the same turn, because a node logs some reasons separately.
+    /// `turn` holds every event from the same turn, because a node logs the reason for a suspicion
+    /// or a retransmission as a separate event.
     pub(super) fn describe_event(
         &self,
         node: usize,
@@ -63,7 +66,8 @@ impl Tracer<'_> {
                 format!("{name} marks {peer} as healthy: it replied, so queued items are sent")
             }
 
-            // Loss, and the ways around it.
+            // Dropped messages: the receiver reports a gap, and the sender retransmits. A node that
+            // cannot reach its hub sends its items through another node, the stand-in.
             Event::Hole(peer, missing, _) => {
                 format!("{name} reports a gap to {peer}: offset {missing} is missing and overdue")
             }
@@ -96,7 +100,7 @@ impl Tracer<'_> {
                  clock was set back"
             ),
 
-            // The latency target.
+            // The "promise" is the latency target: how soon a value should reach every node.
             Event::PromiseBroken(target, round_trip) => format!(
                 "{name} cannot meet its target: a round trip takes {round_trip} ms and the latency \
                  target is {target} ms"
@@ -109,7 +113,8 @@ impl Tracer<'_> {
         })
     }
 
-    /// Describes a retransmission and its cause. One to a suspect serves as a probe.
+    /// Says that `node` retransmits `items` items to `peer`, and why. The reason is taken from the
+    /// other events of the `turn`. If `peer` is a suspect, the retransmission is called a probe.
     ///
     /// ```text
     /// n0 retransmits 1 item to n4, from offset 0 (n4 reported a gap)
@@ -137,7 +142,8 @@ impl Tracer<'_> {
         let reason = if turn.iter().any(is_recovery) {
             format!("probably lost while {peer} was suspect")
         } else if cause == ResendCause::Backoff {
-            // A probe to a healthy neighbour is just a ping, so there is no cause to report.
+            // `Backoff` means that the timer for probes has fired. `peer` is not a suspect, so this
+            // probe only checks that `peer` is still alive.
             format!("to ping {peer}")
         } else {
             describe_cause(cause, peer)
@@ -165,7 +171,11 @@ impl Tracer<'_> {
         format!("; next probe in {seconds:.2} s")
     }
 
-    /// Adds a sentence if `peer` is a suspect and this `turn` has brought its next probe forward.
+    /// Adds a sentence if `node` suspects `peer`, and will now probe `peer` sooner than it had
+    /// planned before this `turn`. That happens when a message from `peer` arrives, for example.
+    ///
+    /// To notice the change, each call forecasts the time of the next probe, and stores it in
+    /// `next_probes` for the following call to compare with.
     ///
     /// ```text
     /// n3 will probe n0 at 4.520 s, a round trip after the last probe (n0 can send)
@@ -178,12 +188,13 @@ impl Tracer<'_> {
 
         let forecast = self.forecast_probe(node, peer);
         let previous_entry = self.next_probes.insert((node, peer), forecast);
-        // A new suspect has no entry, and so nothing to compare with.
+        // `forecast` is `None` if no probe is planned, and `previous_entry` if the suspect is new.
         let (Some(next), Some(previous_forecast)) = (forecast, previous_entry) else {
             return;
         };
 
-        // The sentence about a probe in this turn already says when the next one is due.
+        // If `node` has probed `peer` in this turn, the sentence about that probe already says when
+        // the next probe is due.
         let peer_name = cluster::name(peer);
         let has_just_probed = turn.iter().any(|event| is_resend_to(event, &peer_name));
         let is_earlier = previous_forecast.is_none_or(|previous| next < previous);

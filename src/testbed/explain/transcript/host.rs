@@ -1,4 +1,7 @@
-//! Hosts the nodes inside the tracer, running and describing each turn.
+//! Runs the nodes for a *story*, which is a script of client requests and faults.
+//!
+//! The [`Tracer`] holds the nodes in memory. It passes them their input, one line of JSON at a
+//! time, and describes what they do in sentences for the user.
 
 use hubcast::json::Json;
 use hubcast::message::Message;
@@ -29,7 +32,7 @@ impl Host for Tracer<'_> {
             let until = if can_advance { until } else { self.now() };
             match self.simulation.next(until) {
                 Some(Next::Sent(node, line)) => {
-                    self.describe_reply(node, &line);
+                    self.handle_client_reply(node, &line);
                     return Ok(Some((node, line)));
                 }
                 Some(Next::Timer(node)) => {
@@ -116,14 +119,16 @@ impl Tracer<'_> {
         self.last_event = self.now();
     }
 
-    /// Delivers a line to a node. It comes from another node, from one of the story's clients, or
-    /// from the testbed itself.
+    /// Delivers a line to `node`, and describes the effects. The line comes from another node, from
+    /// one of the story's clients, or from the testbed itself. An invalid line is ignored.
     fn receive_line(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
         let json = Json::parse(line).unwrap_or(Json::Null);
         let Ok(message) = Message::read(&json) else {
             return Ok(());
         };
 
+        // A message from another node was parsed when it was sent, and stored as a packet. Each
+        // link delivers in order, so this line belongs to the link's oldest packet.
         if let Some(src) = cluster::index(message.src) {
             return match self.take_oldest_packet(src, node) {
                 Some(packet) => self.receive(packet, line),
@@ -131,7 +136,8 @@ impl Tracer<'_> {
             };
         }
 
-        // A `broadcast` has its value in `message`, and the log's `send` in `msg`.
+        // A client's request has a value: a `broadcast` in `message`, and a `send` in `msg`. The
+        // value is remembered, because the node's reply will not repeat it.
         let integer = |name| message.body.get(name).and_then(Json::as_int);
         if let Some(value) = integer("message").or(integer("msg")) {
             let msg_id = integer("msg_id").unwrap_or_default();
@@ -139,8 +145,8 @@ impl Tracer<'_> {
             return self.receive_request(node, line, value);
         }
 
-        // The testbed's own requests are not part of the story, except for the `init` that follows
-        // a restart.
+        // Any other request is the testbed's own. Its effects are described only if it is the
+        // `init` that follows a restart.
         let events = self.simulation.deliver(node, line)?;
         if message.kind() == Ok("init") {
             let is_first_start = self.initialised.insert(node);
@@ -172,9 +178,12 @@ impl Tracer<'_> {
         self.take_turn(node, line, None)
     }
 
-    /// Handles a line that a node writes, if it is the reply to a request of the story. Only a log
-    /// story describes the reply, which there contains an offset or an error.
-    fn describe_reply(&mut self, node: usize, line: &[u8]) {
+    /// If `line` is `node`'s reply to a client's request to store a value, notes whether the node
+    /// has accepted that value. Any other line is ignored.
+    ///
+    /// Any reply to a `broadcast` counts as acceptance, and gets no sentence. In a story for the
+    /// replicated log (`kafka`), the reply gets a sentence with the value's offset or the error.
+    fn handle_client_reply(&mut self, node: usize, line: &[u8]) {
         let json = Json::parse(line).unwrap_or(Json::Null);
         let Ok(Message { dest, body, .. }) = Message::read(&json) else {
             return;

@@ -1,4 +1,7 @@
-//! Narrates log stories: the voters' messages, the leader, and the offsets returned to clients.
+//! Describes scripted runs of the replicated log (the `kafka` workload).
+//!
+//! The nodes that keep the log are its *voters*, and one of them is the leader. A message between
+//! nodes carries a list of *items*, each a JSON object such as a vote or some log entries.
 //!
 //! Link-level messages, which hold only acks or digests, are sent but not described.
 
@@ -92,7 +95,8 @@ fn describe_item(item: &Json<'_>) -> String {
 }
 
 /// Describes an item with which the voters agree on the log; `None` for any other item. A *term*
-/// is one leader's time in office, and `commit` says how much of the log is final.
+/// is one leader's time in office, and `commit` says how much of the log is final. A *command* is a
+/// client's request to append a value. `4:[11]` means that the entry at index 4 holds the value 11.
 ///
 /// ```text
 /// append 4:[11], commit 5, term 0
@@ -101,10 +105,12 @@ fn describe_item(item: &Json<'_>) -> String {
 fn describe_consensus(item: &Json<'_>) -> Option<String> {
     let term = integer(item, "term");
 
+    // A node that is not a voter forwards its client's command.
     if let Some(command) = item.get("propose") {
         return Some(format!("command {}", values(std::slice::from_ref(command))));
     }
 
+    // The leader sends a voter the entries that the voter has not acknowledged, if there are any.
     if let Some(fragment) = item.get("append") {
         let (start, entries) = entries(fragment);
         let progress = format!("commit {}, term {term}", integer(item, "commit"));
@@ -114,11 +120,13 @@ fn describe_consensus(item: &Json<'_>) -> Option<String> {
         return Some(format!("append {start}:[{entries}], {progress}"));
     }
 
+    // A voter votes for the leader of a new term, and includes the end of its own log.
     if let Some(fragment) = item.get("vote") {
         let (start, entries) = entries(fragment);
         return Some(format!("vote with log {start}:[{entries}], term {term}"));
     }
 
+    // A voter tells the leader how much of the log it has stored, and passes on any new commands.
     if item.get("ack").is_some() {
         let ack = format!("ack {}, term {term}", integer(item, "ack"));
         let commands = item.get("commands").and_then(Json::as_array);
@@ -128,7 +136,8 @@ fn describe_consensus(item: &Json<'_>) -> Option<String> {
         });
     }
 
-    // Either a vote request from the term's leader or a log request from another voter.
+    // Any other item with a term is a question: the leader asks for a vote or an ack, or a voter
+    // asks for the leader's log.
     let is_question = item.get("term").is_some();
     is_question.then(|| format!("question, term {term}"))
 }

@@ -1,4 +1,7 @@
-//! Describes inter-node messages and their effects.
+//! Describes the messages between nodes, and their effects, for the *transcript*: the account of a
+//! scripted run that the user reads, with a sentence for each event.
+//!
+//! A [`Packet`] is a parsed message. A *delta* is a message that carries items (values).
 
 use hubcast::link::Link;
 use hubcast::workload::json_set::{JsonBroadcast, Value};
@@ -89,25 +92,31 @@ impl Tracer<'_> {
     }
 
     /// Delivers a line to `node` and describes the effects. The line comes from the node `src`, or
-    /// from a client if that is `None`.
+    /// from a client if `src` is `None`.
+    ///
+    /// The node reports most effects as events. Two others are found by comparing its state before
+    /// and after: a change in when it will send its batch of values, and that it still *suspects*
+    /// `src`. A node suspects a neighbour that has failed to reply in time.
     pub(super) fn take_turn(
         &mut self,
         node: usize,
         line: &[u8],
         src: Option<usize>,
     ) -> Result<(), Failure> {
+        // For the replicated log (the `kafka` workload), only the events are described.
         if self.story.is_log() {
             let events = self.simulation.deliver(node, line)?;
             self.describe_log_events(node, &events);
             return Ok(());
         }
 
-        // Some effects are not logged, and only show by comparing the node before and after.
         let schedule_before = self.forecast_schedule(node, src);
         let was_suspect = src.is_some_and(|src| self.is_suspect(node, src));
 
         let events = self.simulation.deliver(node, line)?;
 
+        // The user may expect any message from `src` to end the suspicion. But the link may work in
+        // only one direction, so the node waits for a reply to a message of its own.
         if let Some(src) = src
             && was_suspect
             && self.is_suspect(node, src)
@@ -122,12 +131,15 @@ impl Tracer<'_> {
         Ok(())
     }
 
-    /// Describes a message as `src` sends it, and keeps it under its `id` until it arrives.
-    /// `is_lost` means that the network drops it right away.
+    /// Adds a sentence about a message that `src` sends, with the reason in parentheses:
     ///
     /// ```text
     /// n0 sends n2 delta 0:[11], ack 0, probe (samples the round trip)
     /// ```
+    ///
+    /// Also adds the message to the transcript's list of *transfers*, which says when each message
+    /// was sent and what became of it. `is_lost` means that the network drops the message right
+    /// away. Otherwise, it is kept in `packets` under its `id` until it arrives.
     pub(super) fn describe_sending(&mut self, id: u64, src: usize, line: &[u8], is_lost: bool) {
         let Ok(mut packet) = read_packet(src, line, self.story.workload) else {
             let words = format!("n{src} sends an invalid message");
@@ -135,13 +147,15 @@ impl Tracer<'_> {
         };
 
         packet.index = self.transcript.messages.len();
-        let has_only_old_items = packet.end.is_some() && !self.has_new_items(&packet);
+        let has_numbered_items = packet.end.is_some();
+        let has_only_old_items = has_numbered_items && !self.has_new_items(&packet);
         if packet.kind == Kind::Delta && has_only_old_items {
             packet.kind = Kind::Retransmission;
         }
         self.begin_transfer(&packet);
 
-        // The reason depends on what was sent on this link before, so it is found first.
+        // `find_reason` compares this message with the earlier ones on its link, so it must run
+        // before `remember_sending` adds this message to them.
         let mut words = format!("n{src} sends n{} {}", packet.dest, packet.description);
         if let Some(reason) = self.find_reason(&packet) {
             words += &format!(" ({reason})");
@@ -153,6 +167,7 @@ impl Tracer<'_> {
             words += "; the network drops it";
             style = Style::Dropped;
         }
+        // In a run of the replicated log, routine messages such as acks get no sentence.
         if packet.is_narrated() {
             self.line_for_message(Some(packet.index), style, &[(src, LaneMark::Sent)], &words);
         }

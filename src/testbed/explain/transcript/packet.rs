@@ -1,4 +1,8 @@
-//! Parses and describes inter-node messages.
+//! Parses and describes the messages between hubcast's nodes.
+//!
+//! A node numbers the items (values) that it sends to a neighbour, and an item's number is its
+//! *offset*. A *segment* is a message with an ack and possibly some of these items. A *digest* is a
+//! summary of all the values that its sender has.
 
 use std::fmt::Write;
 
@@ -7,9 +11,8 @@ use hubcast::link::Segment;
 use hubcast::message::{Fields, Message};
 use hubcast::workload::Name;
 
-use super::log::describe;
 use super::text::describe_delta;
-use super::{Kind, Style, cluster};
+use super::{Kind, Style, cluster, log};
 use crate::recording::event::read_pair;
 
 /// A message in flight between two nodes, with its description.
@@ -53,8 +56,10 @@ pub(super) fn has_items(src: usize, line: &[u8]) -> bool {
     read_packet(src, line, Name::Broadcast).is_ok_and(|packet| !packet.items.is_empty())
 }
 
-/// Parses a line that `src` sent to another node, and describes it, as in `delta 1:[11], ack 4`.
-/// For the log workload, the packet's items and flags are not filled in.
+/// Parses a line that `src` sent to another node. The packet includes a description for the user,
+/// such as `delta 1:[11], ack 4`: the value 11 at offset 1, and an ack for the offsets below 4.
+///
+/// For the `kafka` workload, the packet's `items` and its boolean fields keep their defaults.
 pub fn read_packet(src: usize, line: &[u8], workload: Name) -> Result<Packet, String> {
     let json = Json::parse(line).map_err(|error| error.to_string())?;
     let message = Message::read(&json)?;
@@ -72,22 +77,23 @@ pub fn read_packet(src: usize, line: &[u8], workload: Name) -> Result<Packet, St
         ..Packet::default()
     };
 
-    // A `direct` message bypasses the link's stream, so its items have no offsets.
+    // `end` is the offset after the last item. A `direct` message is never acknowledged, so its
+    // items have no offsets.
     if has_values && wire_type != "direct" {
         packet.end = Some(message.body.count("offset")? + values.len() as u64);
     }
 
-    // With a `census`, nodes check that they belong to the same cluster.
     if wire_type == "census" {
+        // With a `census`, nodes check that they belong to the same cluster.
         packet.description = format!("cluster {}", message.body.text("cluster")?);
     } else if workload == Name::Kafka {
-        packet.description = describe(values, dest);
+        packet.description = log::describe(values, dest);
     } else if packet.kind == Kind::Digest {
         read_digest(&mut packet, &message)?;
     } else {
         read_segment(&mut packet, wire_type, &message)?;
     }
-    describe_flags(&mut packet);
+    append_flags_to_description(&mut packet);
     Ok(packet)
 }
 
@@ -142,8 +148,7 @@ fn is_needed(version: u64) -> bool {
     version % 2 == 1
 }
 
-/// Appends the flags that are set to the description.
-fn describe_flags(packet: &mut Packet) {
+fn append_flags_to_description(packet: &mut Packet) {
     if packet.is_probe {
         packet.description.push_str(", probe");
     }

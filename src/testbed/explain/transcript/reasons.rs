@@ -1,8 +1,12 @@
 //! Works out why a node sent a message.
 //!
 //! A message does not say why it was sent. The reason is inferred from its flags and from what
-//! triggered the sender's turn, and the first one that fits is taken. A *probe* is a message that
-//! asks for an immediate reply.
+//! the sender was handling (`self.cause`): a message, a timer or a client's request. The first
+//! reason that fits is taken.
+//!
+//! A *probe* is a message that asks for an immediate reply. A *bare ack* is a message with only an
+//! acknowledgement and flags. Normally the *leaves* talk only to the *hub*, n0. A leaf that cannot
+//! reach the hub uses a *backup link* to another leaf.
 
 use hubcast::link;
 
@@ -52,10 +56,11 @@ impl Tracer<'_> {
     /// Says why a node sent a bare ack that asks for no reply, such as "answers the probe".
     fn explain_ack(&self, packet: &Packet) -> String {
         let Packet { src, dest, .. } = *packet;
-        let is_reaction = matches!(self.cause, Cause::Message { .. });
+        let is_handling_message = matches!(self.cause, Cause::Message { .. });
         let is_reply = matches!(self.cause, Cause::Message { from, .. } if from == dest);
         let is_between_leaves = src != HUB && dest != HUB;
-        // The receiver watches the sender, by probing it, until a message no longer asks for that.
+        // While another neighbour of `src` may be missing a value, `src` asks `dest` to watch it,
+        // which means to probe it periodically. The first message without that flag ends the watch.
         let ends_watch = self.watching.contains(&(src, dest)) && !packet.asks_to_watch;
 
         if self.is_handling_probe_from(dest) {
@@ -64,16 +69,20 @@ impl Tracer<'_> {
             "immediate ack".into()
         } else if packet.needs_link {
             "needs the backup link".into()
-        } else if is_reaction && is_between_leaves {
+        } else if is_handling_message && is_between_leaves {
+            // A message from a third node, such as the hub, has made the link unnecessary.
             "no longer needs the backup link".into()
         } else if ends_watch {
             format!("n{dest}'s watch ends: all nodes are up to date")
         } else if packet.names_unreached {
             format!("names the nodes that n{src} cannot reach")
         } else if packet.is_cut_off {
+            // n0's group consists of the nodes that are connected to n0, directly or by a backup.
             format!("says that n{src} is outside n0's group")
         } else {
-            let delay = link::ack_delay(self.story.within).as_secs_f64();
+            // An ack waits for a message that can carry it, and is sent alone after this delay.
+            let latency_target = self.story.within;
+            let delay = link::ack_delay(latency_target).as_secs_f64();
             format!("delayed ack: no message to n{dest} for {delay} s")
         }
     }

@@ -1,4 +1,6 @@
-//! Describes story steps: client requests and faults.
+//! Describes the steps of a *story*, which is a script of client requests and faults.
+//!
+//! Each sentence is printed next to a diagram with a column for each node, called its *lane*.
 
 use std::collections::BTreeSet;
 
@@ -39,10 +41,12 @@ impl Tracer<'_> {
     }
 }
 
-/// Describes a step that begins or ends a fault. Returns the node whose lane it marks, and the
-/// sentence. `None` for other steps, and for `lose`, which shows only once it drops a message.
+/// Describes a step that begins or ends a fault. Returns the node in whose lane the step is marked,
+/// and the sentence. Returns `None` for other steps. That includes a `lose` step, which drops a
+/// later message and is mentioned in that message's sentence.
 ///
-/// `cut` holds the (source, destination) pairs that are cut before the step.
+/// `cut` holds the (source, destination) pairs that are cut before the step. `has_journal` says
+/// whether the nodes keep their values on disk.
 pub(super) fn describe_fault(
     step: &Action,
     nodes: usize,

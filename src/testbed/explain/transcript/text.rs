@@ -1,4 +1,6 @@
-//! The parts of a transcript that are the same for every node: its heading, rows and summary.
+//! The heading, rows and summary of a transcript, which are the same for every node program.
+//!
+//! A *transcript* describes, event by event, the run of a *story*: a script of requests and faults.
 
 use std::collections::BTreeSet;
 
@@ -54,8 +56,9 @@ pub(super) fn describe_delta(offset: u64, values: &[i64], ack: u64) -> String {
     }
 }
 
-/// Says which of the `accepted` values the nodes have at the end of a story. A value counts as lost
-/// if no running node has it, and a loss is reported in place of anything else.
+/// Says which values the nodes have at the end of a story, out of the `accepted` values that they
+/// acknowledged to clients. A value counts as lost if no running node has it. If any value is lost,
+/// the sentence names only the lost values.
 ///
 /// ```text
 /// all nodes have 11 12 13

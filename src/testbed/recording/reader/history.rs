@@ -18,14 +18,18 @@ const UNPLACED: u64 = 0;
 const OWN_FIELDS: [&str; 7] = ["t", "client", "src", "event", "op", "ranges", "added"];
 
 impl Recorded<'_> {
-    /// Indexes `history.jsonl`. A client has one operation at a time, so the event that follows its
-    /// `invoke` ends that operation.
+    /// Reads the clients' operations from `history.jsonl` into `self.operations`. A client has one
+    /// operation at a time, so the client's next event after an `invoke` ends that operation.
     pub(super) fn read_history(&mut self, stream: &Stream) -> io::Result<()> {
         // The index of each client's pending operation.
         let mut pending = BTreeMap::new();
+        // A read of a set may list only the values added since the client's previous read. The
+        // decoder remembers that read, and returns all the values that the client was shown.
         let mut reads = ReadDecoder::default();
 
         stream.for_each(|entry| {
+            // A mark's `index` is a line number in `messages.jsonl`. It is filled in later, when
+            // the operations are joined with their messages.
             let now = Mark {
                 index: UNPLACED,
                 time: self.since_begin(entry.time),

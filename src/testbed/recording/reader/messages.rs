@@ -1,4 +1,7 @@
 //! Indexes `messages.jsonl`: the messages, the faults, and what the testbed observed.
+//!
+//! A [`Mark`] says when an event happened, as a time and a line number in that file. If the run
+//! played a *story* (a script of requests and faults), times count from the start of the story.
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
@@ -50,7 +53,8 @@ fn printable_type<'a>(body: &'a Json<'_>) -> Cow<'a, str> {
 
 impl<'a> Recorded<'a> {
     /// Indexes `messages.jsonl`. A `send` event adds a message, and later events with the same `id`
-    /// say what became of it.
+    /// say that the message arrived, was dropped, or was a stale reply from the `seq-kv` service.
+    /// All other events go to `add_incident`.
     pub(super) fn read_messages(&mut self, stream: &'a Stream) -> io::Result<()> {
         let mut bodies = Bodies {
             stream,
@@ -94,8 +98,11 @@ impl<'a> Recorded<'a> {
         })
     }
 
-    /// Reads a message that is sent `now`. `envelope` holds its `src`, `dest` and `body`, and is on
-    /// the line at `span`. Returns `None` if its sender or receiver is unknown.
+    /// Reads a message that is sent `now`, from the `envelope` with its `src`, `dest` and `body`.
+    /// Returns `None` if the sender or the receiver is not a node, a client or a storage service.
+    ///
+    /// To save memory, the result holds only a handle to the body, which `bodies` creates. `span`
+    /// is the message's position in the file, from where the handle loads the body on demand.
     fn read_message(
         &mut self,
         id: u64,
@@ -124,7 +131,7 @@ impl<'a> Recorded<'a> {
             is_stale: false,
         };
 
-        // A message from or to a client arrives instantly, and has no event for that.
+        // A message from or to a client arrives instantly, so no `recv` event will follow.
         if !message.is_between_servers() {
             message.arrived = Some(now);
         }
@@ -139,6 +146,9 @@ impl<'a> Recorded<'a> {
     }
 
     /// Indexes an event that is not about one message: a fault, or something the testbed observed.
+    ///
+    /// Times inside an event count from the start of the run. `since_begin` converts them to count
+    /// from the start of the story, as `now` does.
     fn add_incident(&mut self, now: Mark, event: RunEvent<'_, &Json<'_>>) {
         match event {
             // Faults.
@@ -157,8 +167,7 @@ impl<'a> Recorded<'a> {
                 }
             }
 
-            // Observations. The times inside them count from the start of the run, and are
-            // converted to count from the start of the story, as `now` does.
+            // The testbed stopped reading a node's stdout, after a late reply or a malformed line.
             RunEvent::StopReading { node, trigger } if node < self.nodes.len() => {
                 self.unread.push(Unread {
                     node,
@@ -167,22 +176,26 @@ impl<'a> Recorded<'a> {
                     trigger,
                 });
             }
+            // The machine gave a node or the testbed no CPU time for a while.
             RunEvent::Stall(stall) => self.stalls.push(Stall {
                 end: self.since_begin(stall.end),
                 ..stall
             }),
+            // A node stopped reading its own stdin.
             RunEvent::UnreadInput(mut reader) if reader.node < self.nodes.len() => {
                 reader.read_until = self.since_begin(reader.read_until);
                 self.stopped_readers.push(reader);
             }
+            // A node was computing, or waiting for a CPU, when the run ended.
             RunEvent::Busy { node } => self.busy_nodes.push(node),
+            // A node repeated a message more often than clients or timers can explain.
             RunEvent::Flood(mut flood) => {
                 flood.period.start = self.since_begin(flood.period.start);
                 flood.period.end = self.since_begin(flood.period.end);
                 self.flood = Some(flood);
             }
 
-            // The bounds of the run.
+            // A story began, the testbed closed the nodes' stdin, or the file hit its size limit.
             RunEvent::Begin => {
                 self.is_story = true;
                 self.began = now;
@@ -193,7 +206,9 @@ impl<'a> Recorded<'a> {
         }
     }
 
-    /// Begins or ends an outage. A kill ends a pause, but a resume does not undo a kill.
+    /// Updates the list of `node`'s *outages*, the periods in which it was not running. An outage
+    /// lasts from a kill to a start, or from a pause to a resume or a kill. A change that does not
+    /// fit, such as resuming a killed node, is ignored.
     fn change_node(&mut self, now: Mark, node: usize, change: NodeChange) {
         let Some(outages) = self.outages.get_mut(node) else {
             return;
@@ -214,7 +229,8 @@ impl<'a> Recorded<'a> {
             (NodeChange::Resume, Some(pause)) if !pause.is_kill => pause.end = Some(now),
             (NodeChange::Start, Some(kill)) if kill.is_kill => {
                 kill.end = Some(now);
-                // If the testbed was ignoring the node's output, it reads the new process again.
+                // `unread` lists the periods in which the testbed ignored a node's output. A
+                // restart ends such a period, because the testbed reads the new process's output.
                 if let Some(unread) = self.unread.iter_mut().rfind(|unread| unread.node == node) {
                     unread.end.get_or_insert(now);
                 }

@@ -1,4 +1,5 @@
-//! The steps of a story, and the requests and network changes that they stand for.
+//! The steps of a *story*, which is a script for a run. Most steps stand for a client's request or
+//! a fault.
 
 use std::collections::BTreeSet;
 
@@ -105,7 +106,9 @@ impl Action {
         }
     }
 
-    /// A request's type and fields, as the history records them. `None` for other steps.
+    /// Returns the type and the fields of the client request that this step stands for, in the form
+    /// that `history.jsonl` uses. For example, `broadcast n1 11` gives `broadcast` and
+    /// `{"value":11}`. Returns `None` if the step is not a request in this `workload`.
     pub fn request(&self, workload: Name) -> Option<(&'static str, Json<'static>)> {
         Some(match self {
             Action::Broadcast(_, value) => ("broadcast", object("value", Json::Int(*value))),
@@ -131,7 +134,7 @@ impl Action {
             Action::Read(_) if workload == Name::Kafka => {
                 ("poll", object("offsets", object(KEY, Json::Int(0))))
             }
-            // A transaction is the only way to read a register.
+            // The `txn` workload has no `read` request: its clients read inside transactions.
             Action::Read(_) if workload == Name::Txn => return None,
             Action::Read(_) => ("read", Json::Object(Vec::new())),
 

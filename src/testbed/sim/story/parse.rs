@@ -1,4 +1,8 @@
-//! Parses a story, line by line.
+//! Parses a *story*, which is a script for a run, line by line.
+//!
+//! Settings such as `nodes 3` come first. Then come the *steps*, such as `500 kill n1`: a time in
+//! milliseconds and an action. Error messages call a step an event. [`State`] tracks what the lines
+//! so far imply, such as which nodes are down.
 
 use std::fmt;
 use std::str::FromStr;
@@ -152,7 +156,11 @@ impl Story {
         words.end()
     }
 
-    /// Reads a step whose first word is `time`. `line` is the whole line, in its original case.
+    /// Reads a step and appends it to the story. Rejects a step that makes no sense after the
+    /// earlier steps, such as killing a node that is down.
+    ///
+    /// `time` is the line's first word, and `words` has the others in lower case. `line` is the
+    /// line in its original case, from which a `say` step takes its text.
     fn read_step(
         &mut self,
         time: &str,
@@ -181,7 +189,8 @@ impl Story {
         Ok(())
     }
 
-    /// Reads a setting such as `nodes 3`, whose first word is `name`.
+    /// Reads a setting such as `nodes 3`, and applies it to the story. `name` is the line's first
+    /// word, and `words` has the others. Any word after the setting's value is an error.
     fn read_setting(
         &mut self,
         name: &str,
@@ -201,15 +210,18 @@ impl Story {
 
         let ms = Duration::from_millis;
         match setting {
-            // Without this setting, the story's requests narrow down the possible workloads.
+            // `state.workloads` lists the workloads that are still possible, which is now just one.
             Setting::Workload => state.workloads = vec![words.workload()?],
             Setting::Nodes => self.nodes = words.number("nodes", 1, MAX_NODES as u64)? as usize,
             Setting::Seed => self.seed = Some(words.number("seed", 0, u64::MAX)?),
             Setting::Latency => {
                 self.latency = ms(words.number("latency (in ms)", 0, MAX_LATENCY)?)
             }
+            // A value should reach every node within this time.
             Setting::Within => self.within = ms(words.number("within (in ms)", 0, MAX_WITHIN)?),
+            // The nodes keep their state on disk.
             Setting::Journal => self.has_journals = true,
+            // The nodes exchange some values before the first step.
             Setting::Warm => self.is_warm = true,
         }
         state.has_settings = true;

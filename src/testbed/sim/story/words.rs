@@ -1,4 +1,5 @@
-//! Reads the words of one line: steps, nodes, numbers and workloads.
+//! Reads the words on one line of a *story*, which is a script for a run: actions, nodes, numbers
+//! and workloads.
 
 use std::iter::Peekable;
 use std::str::SplitWhitespace;
@@ -37,7 +38,10 @@ impl<'a> Words<'a> {
         self.rest.peek().is_none()
     }
 
-    /// Reads what follows a step's time. `line` is the whole line, in its original case.
+    /// Reads the action that follows the time on a line, such as `kill n1` in `500 kill n1`.
+    ///
+    /// The words are in lower case, so `say` takes the text that it shows to the user from `line`,
+    /// which is the whole line in its original case.
     pub fn action(&mut self, line: &str) -> Result<Action, String> {
         Ok(match self.word() {
             "broadcast" => self.request("broadcast", Action::Broadcast)?,

@@ -90,15 +90,15 @@ pub fn describe_words(specs: &[Spec], words: &[String]) -> String {
     format!("arguments passed to the node: {words}{reason}\n")
 }
 
-/// Replaces lookalikes in the names of known options. Also returns a note about what was replaced,
-/// if anything was:
+/// Returns `args` with ASCII in place of typographic characters in the options that `specs` lists.
+/// Also returns a note about what was replaced, if anything was:
 ///
 /// ```text
 /// interpreting '–w' as -w; – is an en dash (U+2013), not -
 /// ```
 ///
-/// With `--bin`, a word that does not begin with `-` belongs to the node, as in Maelstrom, and is
-/// left alone.
+/// The arguments for the node are left alone. Those are everything after `--` and, if `--bin` names
+/// the user's own program, every word that does not begin with an ASCII `-`, as in Maelstrom.
 pub fn fix_lookalikes(specs: &[Spec], args: &[String]) -> (Vec<String>, Option<String>) {
     let (own_args, node_args) = split_node_args(args);
     let is_bin = |arg: &String| arg == "--bin" || arg.starts_with("--bin=");
@@ -108,8 +108,9 @@ pub fn fix_lookalikes(specs: &[Spec], args: &[String]) -> (Vec<String>, Option<S
     let mut replacements = Replacements::default();
     let mut rest = own_args.iter();
     while let Some(arg) = rest.next() {
-        // One argument becomes two words if a lookalike space joins an option to its value.
         let may_be_option = arg.starts_with('-') || !has_program;
+        // `words` is the argument in ASCII. It has two words if, for example, a non-breaking space
+        // had joined an option to its value.
         let words = match plain_option(specs, arg) {
             Some(words) if may_be_option => words,
             _ => vec![arg.clone()],
@@ -162,29 +163,34 @@ impl Replacements {
     }
 }
 
-/// The ASCII option that `arg` resembles, followed by any attached value. `None` if `arg` is not an
-/// option or needs no fixing.
+/// Rewrites an option that contains a typographic character or a space as the ASCII arguments that
+/// the user meant. With an en dash, for example, `–rate=5` becomes `--rate=5`, and the single
+/// argument `–rate 5` becomes `--rate` and `5`. A dash on its own becomes `--`.
+///
+/// Returns `None` if `arg` needs no fixing, or is not one of the options in `specs`.
 fn plain_option(specs: &[Spec], arg: &str) -> Option<Vec<String>> {
-    let text = plain(arg);
-    let needs_fixing = find(arg).is_some() || arg.contains(' ');
-    if !text.starts_with('-') || !needs_fixing {
+    let ascii = plain(arg);
+    let has_lookalike = find(arg).is_some();
+    let needs_fixing = has_lookalike || arg.contains(' ');
+    if !ascii.starts_with('-') || !needs_fixing {
         return None;
     }
 
-    let letters = text.trim_start_matches('-');
-    if letters.trim().is_empty() {
+    let after_dashes = ascii.trim_start_matches('-');
+    if after_dashes.trim().is_empty() {
         return Some(vec!["--".into()]);
     }
 
-    let end = letters.find(['=', ' ']).unwrap_or(letters.len());
-    let (name, after) = letters.split_at(end);
-    // Some websites turn two hyphens into one dash.
+    let name_end = after_dashes.find(['=', ' ']).unwrap_or(after_dashes.len());
+    let (name, after_name) = after_dashes.split_at(name_end);
+    // Some websites turn two hyphens into one dash, so the name's length decides how many it gets.
     let name = match name.len() {
         1 => format!("-{name}"),
         _ => format!("--{name}"),
     };
     find_option(specs, &name)?;
-    let value = after.trim();
+
+    let value = after_name.trim();
     Some(match value.strip_prefix('=') {
         Some(_) => vec![name + value],
         None if value.is_empty() => vec![name],

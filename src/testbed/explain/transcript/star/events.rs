@@ -1,4 +1,7 @@
-//! Merges a story's steps with its recording into one list of events, in time order.
+//! Merges a story's steps with the recording of its run into one list of events, in time order.
+//!
+//! A *story* is a script whose *steps* are client requests and faults. A [`Mark`] is a place in the
+//! recording: a time, and a line number (`index`) that orders simultaneous events.
 
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -104,15 +107,17 @@ fn order(at: Mark) -> (Instant, u64) {
     (at.time, at.index)
 }
 
-/// The steps of the warm-up and the story, each at its place in the recording.
+/// Lists the story's steps, each with its place in the recording. If a request went to a node that
+/// was down, the node's later reply is listed too.
 ///
-/// Each request is one operation, so the two are paired in order. The operations that are left
-/// over are the final reads.
+/// The recording has one client operation for each request, in the same order, so the nth request
+/// gets the place of the nth operation. The operations that are left over are the testbed's final
+/// reads, which are not listed.
 fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'a>)> {
     let mut operations = run.operations.iter();
     let mut events = Vec::new();
 
-    // The warm-up sends one request to each node in turn.
+    // A story can ask for a warm-up before its first step: one request to each node in turn.
     let warm_up_operations = operations.by_ref().take(warm_up(story).len());
     for (node, operation) in warm_up_operations.enumerate() {
         events.push((operation.begun, Event::Request(node, operation)));
@@ -120,6 +125,7 @@ fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'
 
     let mut previous = run.began;
     for (time, action) in &story.actions {
+        // Only a request has a target node.
         if let Some(node) = action.target_node()
             && let Some(operation) = operations.next()
         {
@@ -129,7 +135,8 @@ fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'
             continue;
         }
 
-        // Kills and starts are looked up. Any other step directly follows the step before it.
+        // If the step kills or starts a node, `find_outage` finds it in the recording. Any other
+        // step is placed at its scripted time, but not before the previous step.
         let earliest = Mark {
             index: previous.index,
             time: previous.time.max(*time),

@@ -1,4 +1,12 @@
-//! Describes the star's deltas: why each is sent, and what it tells its receiver.
+//! Describes the messages of the *star* (`src/star.rs`), in which one hub relays values between the
+//! other nodes. Each message gets a sentence when it is sent, and another when it arrives.
+//!
+//! Every message is a *delta*: the sender's unacknowledged values, plus an ack. The notation
+//! `delta 1:[11 12], ack 2` means "my values from offset 1 on; I have your first 2". The hub holds
+//! new values back in a *batch*, and later *flushes* (sends) them together.
+//!
+//! A [`Stream`] is what one node has sent to and received from one neighbour. `self.streams` has
+//! them by (node, neighbour), and is updated as the deltas are described.
 
 use std::time::Duration;
 
@@ -18,26 +26,29 @@ use crate::support::words::{duration, list};
 const ONE_FLUSH: Duration = Duration::from_millis(5);
 
 impl Narrator<'_> {
-    /// Describes the delta at `index` as it is sent, preceded by the hub's flush if it shows one.
+    /// Adds a sentence about the sending of the delta at `index`, and records the delta in the list
+    /// of messages (`begin_transfer`). If the delta carries the hub's batch, a sentence about the
+    /// flush comes first.
     pub(super) fn describe_sending(&mut self, index: usize) {
         let delta = &self.deltas[index];
         let Delta { src, dest, .. } = *delta;
 
-        // Both the reason and the batch are read from the stream before the delta changes it.
+        // The sentence and `batch_start` need the stream as it was before `send` updates it.
         let stream = self.streams.entry((src, dest)).or_default();
         let (kind, mut words) = explain_sending(delta, stream);
         let batch_start = stream.batch_start;
         stream.send(delta);
 
-        // Only new values end a batch. It keeps waiting through an ack or a retransmission.
+        // Only a delta with new values flushes the batch. An ack or a retransmission does not.
+        let has_new_values = kind == Kind::Delta;
         if let Some(start) = batch_start
-            && kind == Kind::Delta
+            && has_new_values
         {
             self.describe_flush(start);
         }
         self.begin_transfer(delta, kind);
 
-        // A `lose` step drops a message as it leaves, so that needs no row of its own.
+        // A scripted loss drops the delta as soon as it is sent, so the same sentence says so.
         let mut style = style_of(delta);
         if let Some((_, DropReason::Loss)) = delta.dropped {
             words += "; it is dropped";
@@ -67,7 +78,9 @@ impl Narrator<'_> {
         self.add(Style::Plain, &[(HUB, LaneMark::Event)], None, words);
     }
 
-    /// Describes the delta at `index` as it arrives, with notes on what it means to its receiver.
+    /// Adds a sentence about the arrival of the delta at `index`, with notes on what the delta
+    /// means to its receiver. Also records the arrival, and adds the delta's values to those that
+    /// the receiver has.
     ///
     /// ```text
     /// n0 receives delta 1:[11 12], ack 2 (only 12 is new)
@@ -78,16 +91,17 @@ impl Narrator<'_> {
         let Delta { src, dest, .. } = *delta;
         self.end_transfer(index, Fate::Arrived);
 
-        // These notes compare the delta with what the receiver knew before it.
+        // These notes compare the delta with what the receiver knew before the delta arrived.
         let mut notes = Vec::new();
         if self.was_queued(delta) {
             notes.push("queued while it was down".into());
         }
         notes.extend(self.describe_duplicates(delta));
-        let receiver_view = self.streams.entry((dest, src)).or_default();
-        notes.extend(describe_restart(delta, receiver_view));
+        let receiver_stream = self.streams.entry((dest, src)).or_default();
+        // If the receiver has restarted, the delta may refer to offsets that it has forgotten.
+        notes.extend(describe_restart(delta, receiver_stream));
 
-        let acked = receiver_view.receive(self.now.time, delta);
+        let acked = receiver_stream.receive(self.now.time, delta);
         if !acked.is_empty() {
             notes.push(format!("acknowledges {}", list(acked)));
         }
@@ -170,7 +184,8 @@ impl Narrator<'_> {
     }
 }
 
-/// Classifies a delta, and says why it is sent. `stream` is its sender's, just before.
+/// Returns whether a delta has new values, only retransmitted values or only an ack, and a sentence
+/// about its sending. `stream` is the sender's state just before it sends the delta.
 ///
 /// ```text
 /// n1 sends n0 delta 1:[11 12], ack 2 (11 awaits an ack)
@@ -196,7 +211,8 @@ fn explain_sending(delta: &Delta, stream: &Stream) -> (Kind, String) {
     if !resent.is_empty() {
         let wait = duration(now - stream.last_sent);
         let mut reason = format!("still unacknowledged after {wait}");
-        // Every delta has all unacknowledged values, so an ack that is due takes them along.
+        // Every delta carries all unacknowledged values. So the sender may be retransmitting them
+        // only because it has to send an ack.
         if stream.owes_ack_since.is_some() {
             reason += &format!(", and n{src} owes n{dest} an ack");
         }

@@ -122,8 +122,9 @@ impl<E> Cluster<E> {
         Cluster::with_limits(nodes, config, Limits::default())
     }
 
-    /// Creates uninitialised nodes at time zero, with custom size limits. Each gets an in-memory
-    /// disk for its journal if `config` names a data directory.
+    /// Creates nodes at time zero that have not had their `init` message yet. `limits` replaces the
+    /// nodes' default size limits. If `config` names a data directory, each node gets an in-memory
+    /// disk for its *journal*, the file from which it restores its state after a restart.
     pub fn with_limits(nodes: usize, config: &Config, limits: Limits) -> Cluster<E> {
         Cluster {
             now: Instant::ZERO,

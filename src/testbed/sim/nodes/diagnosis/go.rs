@@ -302,14 +302,16 @@ pub struct Goroutines {
 impl Goroutines {
     /// Reads a line of stderr, and returns whether it belongs to one of a dump's stacks.
     ///
-    /// A dump starts with its reason, such as `panic: ...`, and replaces any earlier one. Each of
-    /// its stacks runs from a heading to a blank line.
+    /// A dump starts with its reason, such as `panic: ...`, and replaces any earlier dump in
+    /// `self`. It then lists one stack per goroutine, from a heading such as `goroutine 19 [chan
+    /// send]:` to a blank line. This collects those stacks, and notes where the program crashed.
     pub fn read_line(&mut self, line: &str) -> bool {
         if DUMP_STARTS.iter().any(|start| line.starts_with(start)) {
             *self = Goroutines::default();
             self.stacks = Some(0);
         }
         let Some(stack_count) = self.stacks else {
+            // No dump has started yet.
             return false;
         };
 
@@ -319,8 +321,9 @@ impl Goroutines {
             return true;
         }
         let Some(stack) = &mut self.current else {
-            // Between stacks, only blank lines are the dump's.
-            return line.is_empty() && self.has_dump();
+            // This line is outside any stack. It only counts if it is a blank line after a stack.
+            let is_after_stack = self.has_dump();
+            return line.is_empty() && is_after_stack;
         };
         if line.is_empty() {
             self.end_stack();

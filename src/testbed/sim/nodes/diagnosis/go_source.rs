@@ -1,5 +1,5 @@
-//! Looks up in a Go program's source what a dump does not say, such as who holds a lock. Blocks are
-//! found by their indentation, as `gofmt` leaves it.
+//! Looks up in a Go program's source what a goroutine dump does not say, such as who holds a lock.
+//! Blocks are found by their indentation, as `gofmt` leaves it.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -80,7 +80,11 @@ impl Sources {
         None
     }
 
-    /// The numbered lines that the function must have passed to get here, nearest first.
+    /// Returns the source lines that a Go function must have passed on its way to the line `at`,
+    /// each with its line number, nearest first.
+    ///
+    /// This walks upwards from `at` to the start of the enclosing function or closure. `indent` is
+    /// the indentation of the block that the walk has reached.
     fn trace_back(&self, at: &Location) -> Vec<(usize, &str)> {
         let indent_of = |line: &str| line.len() - line.trim_start().len();
         let Some((last, earlier)) = self.lines_until(at).split_last() else {
@@ -90,6 +94,7 @@ impl Sources {
         let mut indent = indent_of(last);
         let mut passed = Vec::new();
         for (index, line) in earlier.iter().enumerate().rev() {
+            // `gofmt` outdents a label such as `retry:`, which would look like the top of a block.
             let is_label =
                 line.ends_with(':') && !line.trim().contains(' ') && !line.ends_with("default:");
             // A block that has already ended, such as the body of an `if`, may not have run.

@@ -2,6 +2,7 @@
 //! repeated [error](errors), or stuck [goroutines](go).
 //!
 //! Stderr is read as it arrives, because the log on disk may lose its middle. Memory is bounded.
+//! The last lines are kept as the *tail*, from which the report on a failed node quotes.
 
 mod echoes;
 mod errors;
@@ -110,8 +111,8 @@ impl Diagnosis {
     fn read_line(&mut self, bytes: &[u8]) {
         let line = searchable_text(bytes);
 
-        // A dump may have thousands of stacks, which would push the fatal error out of the tail.
-        // After a crash, the first stack is that of the goroutine that crashed.
+        // A dump may have thousands of stacks, which would push the fatal error out of the tail. So
+        // only the first stack is kept: after a crash, it belongs to the goroutine that crashed.
         let is_in_dump = self.goroutines.read_line(&line);
         if is_in_dump {
             if self.goroutines.is_in_first_stack() {
@@ -120,14 +121,15 @@ impl Diagnosis {
             return;
         }
 
-        // In the few lines that are quoted, a library's frames would crowd out the user's.
+        // Only a few lines are quoted, so the tail gets the stack frames in the user's own code but
+        // not those in libraries. `Text` is any line that is not part of a frame.
         match self.traces.read_line(&line) {
             Role::OtherFrame => return,
             Role::OwnFrame => return self.add_to_tail(bytes),
             Role::Text => self.add_to_tail(bytes),
         }
 
-        // Go exits after a dump, so what follows one is the runtime's output and not the node's.
+        // Go exits after a dump, so any later line is the runtime's output and not a logged error.
         let is_in_race_report = self.races.read_line(&line);
         if !is_in_race_report && !self.goroutines.has_dump() {
             self.errors.read_line(&line);
@@ -211,13 +213,18 @@ impl Diagnosis {
     ///   thread 'main' panicked at src/main.rs:3:5:
     ///   no peers
     /// ```
+    ///
+    /// If the process logged a serious exception and kept running, a line before the quotation
+    /// names that exception.
     pub fn describe_last_lines(&self, process: ProcessState) -> String {
-        let bytes = [&self.tail[..], &self.partial].concat();
+        let unfinished_line = &self.partial;
+        let bytes = [&self.tail[..], unfinished_line].concat();
         let text = strip_controls(&String::from_utf8_lossy(bytes.trim_ascii_end()));
         if text.is_empty() {
             return "; it wrote nothing to stderr".into();
         }
 
+        // Many nodes log every message that they send or receive. Those copies are not quoted.
         let lines = quotable_lines(&text);
         let has_ended = process == ProcessState::Ended;
         let survived = self.describe_survived_exception(has_ended);
@@ -225,17 +232,18 @@ impl Diagnosis {
             return format!("; its stderr ends with copies of messages only{survived}");
         }
         if !has_ended {
-            return survived + &quote_last_lines(&lines, None);
+            let no_fatal_line = None;
+            return survived + &quote_last_lines(&lines, no_fatal_line);
         }
 
         let fatal_line = lines.iter().rposition(|line| is_fatal(line));
-        let ending = self.describe_ending(&lines, fatal_line);
+        let error_clause = self.describe_ending(&lines, fatal_line);
         if lines.len() == 1 {
             // A quotation would only repeat the clause.
-            return format!("; {ending}{survived}");
+            return format!("; {error_clause}{survived}");
         }
         let quotation = quote_last_lines(&lines, fatal_line);
-        format!("; {ending}{survived}{quotation}")
+        format!("; {error_clause}{survived}{quotation}")
     }
 
     /// Says what ended the process, from the best evidence there is: a stack trace, the fatal error

@@ -159,7 +159,12 @@ impl Traces {
         self.recent.push_back(buffer);
     }
 
-    /// Reads a line of a Python traceback; `None` if it is not part of one.
+    /// Reads a line of a Python traceback, and notes in `self.current` the exception's text and the
+    /// place in the user's code where it was raised.
+    ///
+    /// Returns the line's role, which decides whether a report quotes it: `OwnFrame` (a frame in
+    /// the user's code) and `Text` are quoted, and `OtherFrame` is not. Returns `None` if the line
+    /// is not part of a traceback.
     ///
     /// ```text
     /// Traceback (most recent call last):
@@ -177,7 +182,7 @@ impl Traces {
             return None;
         };
 
-        // An exception group is drawn with a margin.
+        // In the traceback of an `ExceptionGroup`, Python starts each line with "| ".
         let line = line.trim_start().strip_prefix("| ").unwrap_or(line);
 
         // The innermost frame comes last, so each of the user's frames replaces the one before.
@@ -189,12 +194,14 @@ impl Traces {
         }
 
         if is_underline(line) {
-            // Once the source line is wrapped, these marks point at nothing.
+            // A line such as `~~~^^^` is not quoted. The report may wrap the source line above it,
+            // and the marks would then be in the wrong place.
             Some(Role::OtherFrame)
         } else if line.starts_with(' ') {
             // This is a frame, or the source line below it.
             Some(*frame_role)
         } else if is_python_exception(line) {
+            // A line such as `KeyError: 1` ends the traceback.
             self.current.last.text = line.into();
             self.state = State::Other;
             Some(Role::Text)

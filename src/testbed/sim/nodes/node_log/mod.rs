@@ -3,7 +3,8 @@
 //! `n0.log` contains only the node's own output, so `jq` can read JSON logs. The exception is a log
 //! that outgrows [`MAX_LOG`]: its middle is replaced by a line saying how much was omitted.
 //!
-//! Each line of `n0.times` is an [`Entry`].
+//! The index is `n0.times`. Each of its lines is an [`Entry`]: a byte offset in the log (`start`),
+//! and the time at which the output from there on was written.
 
 mod reader;
 
@@ -190,17 +191,22 @@ impl NodeLog {
         self.truncate_index(&truncation, &marker)
     }
 
-    /// Chooses the entries at which the head ends and the tail starts; `None` if there are too few.
+    /// Decides which part of an oversized log to remove. The *head* and the *tail* are kept, and
+    /// each is about a quarter of the size limit, which covers the log and its index together. The
+    /// *gap* between them will be replaced by a marker line that says how many bytes were omitted.
+    ///
+    /// The log is only cut where an index entry starts. Returns `None` if no entries are suitable.
     fn plan_truncation(&self) -> Option<Truncation> {
         let quarter = self.limit / 4;
         let total = self.text_length + self.times_length;
         let mut entries = read_entries(&self.path).peekable();
 
-        // The gap starts after the first quarter. If there is already one, it grows.
+        // The gap starts after the first quarter. If an earlier truncation has left a gap, that gap
+        // is extended instead.
         let head_end = entries.find(|it| it.entry.is_gap() || it.bytes_before() >= quarter)?;
         let mut gap = head_end.entry;
-        // An earlier gap's marker is removed too, but it is not the node's output.
-        let removed_from = match entries.peek() {
+        // Only the node's own output counts as omitted, so the count skips an earlier marker line.
+        let omitted_from = match entries.peek() {
             Some(after_marker) if gap.is_gap() => after_marker.entry.start,
             _ => gap.start,
         };
@@ -210,7 +216,7 @@ impl NodeLog {
             .map(|it| it.entry)
             .collect();
         let tail_start = tail.first()?.start;
-        gap.omitted += tail_start - removed_from;
+        gap.omitted += tail_start - omitted_from;
 
         Some(Truncation {
             gap,

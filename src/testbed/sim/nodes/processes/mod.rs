@@ -106,14 +106,16 @@ pub struct Processes {
 
 impl Processes {
     /// Starts one process per node. Each node's stderr is logged in the run's directory and, if
-    /// `log_stderr` is set, forwarded to the testbed's stderr.
+    /// `log_stderr` is set, forwarded to the testbed's stderr. Also starts a [`Watch`], which
+    /// measures how long the nodes and the testbed are starved of CPU.
     ///
-    /// The nodes run in that directory (Maelstrom's run in /tmp), so relative path arguments are
-    /// made absolute.
+    /// The run's directory `dir` is the nodes' working directory, so relative paths in `args` are
+    /// made absolute. (Under Maelstrom, nodes run in /tmp.)
     ///
     /// # Errors
     ///
-    /// [`Failure`] if the program cannot be started, or its files cannot be opened.
+    /// [`Failure`] if the limit on open files is too low for this many nodes, if the program cannot
+    /// be started, or if its files cannot be opened.
     pub fn start(
         nodes: &[String],
         program: &Path,
@@ -142,9 +144,10 @@ impl Processes {
             log_stderr,
         };
 
-        // If one fails to start, dropping `processes` kills the earlier ones.
+        // A node's incarnation counts how often its process has been replaced.
         let first_incarnation = 0;
         for index in 0..nodes.len() {
+            // If this node fails to start, dropping `processes` kills the earlier nodes.
             let node = processes.start_one(index, first_incarnation)?;
             processes.nodes.push(node);
         }

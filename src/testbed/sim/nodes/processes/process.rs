@@ -125,7 +125,7 @@ pub enum End {
 
 impl Process {
     /// Starts node `index`, with a thread for each pipe. Its stdout goes to `events`, and its
-    /// stderr to `log`.
+    /// stderr to `log`. `incarnation` counts how often the node's process has been replaced.
     pub fn start(
         index: usize,
         incarnation: u64,
@@ -263,32 +263,35 @@ fn write_lines(mut stdin: impl Write, lines: &Receiver<Vec<u8>>, pipes: &Pipes) 
     }
 }
 
-/// Forwards a node's stdout to the engine until EOF or until the engine stops. `send` returns
-/// whether the engine is still listening.
+/// Passes each line of a node's stdout to `send`, which forwards it to the *engine*, the testbed's
+/// main loop. Stops at EOF, or when `send` returns false because the engine no longer listens. A
+/// line longer than [`stdio::MAX_LINE`] is reported as `TooLong`.
 ///
-/// Whatever follows the last newline is published in `partial_line`, because a forgotten newline
-/// may be why a reply is missing.
+/// Whatever follows the last newline is stored in `partial_line`. If a reply is missing, the engine
+/// looks there to see whether the node forgot a newline.
 fn read_lines(
     mut stdout: impl Read,
     partial_line: &Mutex<Option<PartialLine>>,
     send: impl Fn(EventKind) -> bool,
 ) {
     let mut lines = Lines::default();
-    // `lines` discards an overlong line as it arrives, so its bytes are counted here.
+    // This is the length of the unfinished line, in bytes. It is counted here because `lines`
+    // discards the bytes of an overlong line as they arrive.
     let mut since_newline = 0;
     while let Ok(count @ 1..) = lines.read_from(&mut stdout) {
         since_newline += count;
 
         while let Some(line) = lines.next_line() {
             since_newline = 0;
-            // Clear this first, because the engine may read it as soon as it gets the event.
+            // Empty `partial_line` before sending, because the engine may look at it right away.
             *locked(partial_line) = Some(PartialLine::default());
             if !send(EventKind::from(line)) {
                 return;
             }
         }
 
-        // If this read ended a line, the count is back at 0, but the next line may have begun.
+        // After a read such as "a\nbc", the loop above has reset `since_newline` to 0, although the
+        // next line already has 2 bytes. The `max` corrects that.
         let unfinished = lines.partial_line();
         since_newline = since_newline.max(unfinished.len());
         *locked(partial_line) = Some(PartialLine::new(since_newline, unfinished));

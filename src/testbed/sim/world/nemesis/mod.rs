@@ -228,8 +228,12 @@ impl Nemesis {
         std::iter::from_fn(move || self.next_separation(nodes, load, &mut clock))
     }
 
-    /// Draws steps until a partition that separates nodes has ended, and returns its time span.
-    /// `clock` is when the next step is due, and advances with each step.
+    /// Simulates the random schedule of faults, without running any nodes, and returns the time
+    /// span of the next partition that *separates* nodes: it leaves some node unable to reach
+    /// another, even indirectly. Returns `None` if there is no further such partition.
+    ///
+    /// `load` is how long the clients send requests, and the schedule ends there. `clock` is when
+    /// the next step (the start or end of a fault) is due, and advances with each step.
     fn next_separation(
         &mut self,
         nodes: usize,
@@ -238,7 +242,8 @@ impl Nemesis {
     ) -> Option<Range<Duration>> {
         let mut separated_since = None;
         while *clock < load {
-            // A real run draws the pause before the step, and the same order gives the same faults.
+            // A real run draws the pause first and the step second. The random numbers must be
+            // drawn in the same order here, or the faults would differ from that run's.
             let now = *clock;
             *clock += self.draw_pause();
 

@@ -312,6 +312,9 @@ enum Creation {
 
 /// Evaluates a `read`, `write` or `cas` against a key's `current` value. Returns the value to
 /// write, if any, and the reply.
+///
+/// `current` is `None` if the key does not exist. `creation` says whether the service lets a `cas`
+/// with `create_if_not_exists` create the key.
 fn evaluate(
     body: &Json<'_>,
     current: Option<&Json<'static>>,
@@ -326,7 +329,7 @@ fn evaluate(
         }
         (Some("cas"), current) => {
             let create = field(body, "create_if_not_exists");
-            // As in Clojure, every value except null and false is truthy.
+            // Maelstrom is written in Clojure, where every value except null and false is true.
             let asks_to_create = !matches!(create, Json::Null | Json::Bool(false));
             let may_create = asks_to_create && creation == Creation::OnRequest;
             if current.is_none() && !may_create {
