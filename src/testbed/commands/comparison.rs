@@ -20,7 +20,8 @@ const LONG_TARGET: u64 = 1700;
 const FAULT_RUN_SECS: u64 = 5;
 
 /// Returns a table with a row for each situation, and a column each for the star and hubcast.
-/// Returns `None` unless `result` comes from `efficient --virtual --verbose` with no other options.
+/// Returns `None` unless `result` comes from `efficient --virtual --verbose`, with no other option
+/// but `--seed` or `--test-count`.
 ///
 /// `result` supplies one cell. For the others, this function simulates six more runs in `dir`, and
 /// then deletes `dir`.
@@ -37,8 +38,7 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
     let seed = result.options.seed;
     let run = |options: Options| measure(&Options { seed, ..options }, dir);
 
-    let defaults = efficient("");
-    let star = run(with_star(defaults))?;
+    let star = run(with_star(efficient("")))?;
     let partitions = with_faults(FaultType::Partition, "majority");
     let star_partitioned = run(with_star(partitions.clone()))?;
     let hubcast_partitioned = run(partitions)?;

@@ -23,8 +23,8 @@ impl Ending {
     ///
     /// Only a story with `expect all`, which demands that every running node ends up with all
     /// values, gets a verdict. Any other story gets warnings at most. A *stall* is a period in
-    /// which the testbed was suspended or starved of CPU. If stalls can explain all problems, the
-    /// verdict is inconclusive.
+    /// which a node or the testbed got no CPU. If stalls can explain all problems, the verdict is
+    /// inconclusive.
     pub fn check(story: &Story, run: &Recorded<'_>, checked: Findings) -> Ending {
         let stall = describe_stall(run);
         if !story.expects_all {

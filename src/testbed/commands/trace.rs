@@ -154,7 +154,7 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
     let report = dir.path.join("report.html");
     print(&format!("{text}report: {}\n", report.display()));
 
-    // Without arguments, `trace` runs a built-in story. If the latest run failed, the user may have
+    // Given no file, `trace` runs a built-in story. If the latest run failed, the user may have
     // meant to trace that run instead.
     if trace.words.is_empty() {
         suggest_failed_run();

@@ -46,7 +46,7 @@ impl Findings {
 }
 
 /// Checks `expect all`: every running node's final read must have every acknowledged write.
-/// `checked` is what the workload's checker found, and this function adds to it.
+/// `checked` is what the workload's checker found, which this function adds to or overrules.
 ///
 /// Returns the problems in the order in which they are reported (none if the story passes), and
 /// the warnings, which do not fail the story.

@@ -7,8 +7,8 @@
 //!
 //! A [`Cause`] is what the report of a failed run prints. It stands for all items that failed in
 //! the same way, and has the first one's conclusion, a *timeline* of the messages that support the
-//! conclusion, and a `trace` command that prints the whole explanation. A cause is *known* if the
-//! recording shows why its items failed.
+//! conclusion, and a `trace` command that prints the whole explanation. A cause is *known* if it
+//! names a broken rule, or a failure that the recording shows.
 //!
 //! | file | content |
 //! |---|---|

@@ -10,7 +10,7 @@
 //! reading a node, that node and any nodes waiting on it appear silent, so only that is reported.
 //!
 //! If a node stopped reading its stdin or was flooded, that is why the replies were late, and the
-//! explanation from [`input`] is reported instead.
+//! explanation from [`input`] is reported instead, unless a node wrote a malformed line.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};

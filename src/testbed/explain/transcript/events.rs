@@ -142,8 +142,8 @@ impl Tracer<'_> {
         let reason = if turn.iter().any(is_recovery) {
             format!("probably lost while {peer} was suspect")
         } else if cause == ResendCause::Backoff {
-            // `Backoff` means that the timer for probes has fired. `peer` is not a suspect, so this
-            // probe only checks that `peer` is still alive.
+            // `peer` is not a suspect, so `Backoff` is only the default cause. This probe is a
+            // ping, which checks that `peer` is still alive.
             format!("to ping {peer}")
         } else {
             describe_cause(cause, peer)

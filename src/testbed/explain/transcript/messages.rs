@@ -167,7 +167,7 @@ impl Tracer<'_> {
             words += "; the network drops it";
             style = Style::Dropped;
         }
-        // In a run of the replicated log, routine messages such as acks get no sentence.
+        // In a run of the replicated log, a link's bare acks and digests get no sentence.
         if packet.is_narrated() {
             self.line_for_message(Some(packet.index), style, &[(src, LaneMark::Sent)], &words);
         }

@@ -1,7 +1,7 @@
 //! A failure in ranked parts, which a command then fits on [one screen](crate::support::screen).
 //!
-//! A part's [`Rank`] says how much it matters. If the screen is full, a part of rank `Cause` is at
-//! most shortened, while a `Detail` is left out. `Verbose` parts appear only with `--verbose`.
+//! A part's [`Rank`] says how much it matters. If room is short, a part of rank `Cause` is
+//! shortened, while a `Detail` is left out. `Verbose` parts appear only with `--verbose`.
 //!
 //! A [*reason*](super::reasons) is a sentence after `FAIL:` or `problem:`. A *cause* is what the
 //! recording shows about why the run failed. It has a sentence, and often a *timeline* of the
@@ -131,8 +131,6 @@ impl ExplainedRun {
         for reply in self.describe_unchecked_replies() {
             evidence.push(warning(Rank::Cause, reply));
         }
-        // These paragraphs cover CPU time, linearizability, which messages were sent, and whether
-        // Maelstrom would disagree.
         evidence.extend(self.closing_paragraphs(layout));
 
         // The screen has room for one cause, so the others need `--verbose`.

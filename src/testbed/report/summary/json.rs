@@ -22,9 +22,7 @@ impl ExplainedRun {
     /// Builds the object in `results.json`. `verdict` is a label such as `PASS`. The caller chooses
     /// it, because a run that ended before it could be checked needs a label of its own.
     ///
-    /// Some keys keep the names under which they were released: `promise` is hubcast's latency
-    /// target, `bill` breaks the messages down, and `disorders` are violations of linearizability.
-    /// `stricter` lists what the testbed objects to in a run without failing it.
+    /// The key `stricter` lists what the testbed objects to in a run without failing it.
     pub fn to_json_with_verdict(&self, verdict: &str) -> Json<'static> {
         let counts = &self.counts;
         let options = &self.options;

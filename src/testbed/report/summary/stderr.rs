@@ -22,7 +22,7 @@ impl ExplainedRun {
 
     /// The paragraphs about what stderr shows: stuck goroutines, a logged error and the message
     /// that preceded a crash, or else an excerpt from a log. Each paragraph has a rank: if the
-    /// screen is full, one of rank `Cause` is still shown, while a `Detail` is left out.
+    /// screen is short of room, a `Cause` is shortened, while a `Detail` is left out.
     pub(super) fn findings_in_stderr(&self, layout: Layout) -> Vec<Part> {
         let paragraph = |rank: Rank, text: String| rank.of(layout.indented(&text));
         let ranking = self.ranking();

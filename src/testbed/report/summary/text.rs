@@ -65,8 +65,8 @@ impl ExplainedRun {
 
     /// The metrics, next to the limits of the Gossip Glomers challenges that apply, such as 3d. A
     /// value's *stable latency* is the time until every read returns it. Rows for hubcast's latency
-    /// target and for the share of successful operations follow if they are notable. Scripts look
-    /// for the labels of the first three rows, followed by the figure.
+    /// target and for the share of successful operations may follow. Scripts look for the labels of
+    /// the first three rows, followed by the figure.
     ///
     /// ```text
     ///                            result      3d limit        3e limit

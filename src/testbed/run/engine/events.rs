@@ -147,7 +147,7 @@ impl Engine<'_> {
                 self.begin_final_request(client)?;
             }
 
-            // This event only wakes the event loop, which redraws the progress line on every pass.
+            // This event only wakes the event loop, which redraws the progress line when due.
             Queued::Progress => {
                 self.queue
                     .schedule(now + PROGRESS_INTERVAL, Queued::Progress);

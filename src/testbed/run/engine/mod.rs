@@ -318,7 +318,6 @@ impl<'a> Engine<'a> {
                 self.abort_if_fatal(failure)?;
             }
 
-            // Stamp the newly found problems with the current time.
             self.counts.problems.set_time(self.host.now());
         }
         Ok(())

@@ -187,7 +187,6 @@ impl Engine<'_> {
         let has_all_values = checker.and_then(|checker| checker.has_required(body));
         let have_all_recovered = observer.handle_reply(node, in_reply_to, has_all_values);
 
-        // If this was the last node to catch up, store how long the recovery took.
         if have_all_recovered {
             self.observations.recovering = None;
             let fault = &mut self.counts.faults[fault_index];

@@ -49,7 +49,7 @@ impl Engine<'_> {
         let now = self.host.now();
         self.phase = Phase::Load;
         self.load_start = now;
-        // Only a suspension of the testbed (Ctrl-Z) from now on postpones the load's schedule.
+        // Earlier suspensions of the testbed, such as Ctrl-Z, do not count towards the load's time.
         self.postponed = Duration::ZERO;
 
         // A story's clock normally starts after a warm-up. But if the run is interactive and the

@@ -108,7 +108,7 @@ impl Action {
 
     /// Returns the type and the fields of the client request that this step stands for, in the form
     /// that `history.jsonl` uses. For example, `broadcast n1 11` gives `broadcast` and
-    /// `{"value":11}`. Returns `None` if the step is not a request in this `workload`.
+    /// `{"value":11}`. `workload` decides what a `read` stands for. Returns `None` for other steps.
     pub fn request(&self, workload: Name) -> Option<(&'static str, Json<'static>)> {
         Some(match self {
             Action::Broadcast(_, value) => ("broadcast", object("value", Json::Int(*value))),

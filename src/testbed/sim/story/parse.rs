@@ -210,7 +210,7 @@ impl Story {
 
         let ms = Duration::from_millis;
         match setting {
-            // `state.workloads` lists the workloads that are still possible, which is now just one.
+            // Without this setting, the story's requests narrow down the possible workloads.
             Setting::Workload => state.workloads = vec![words.workload()?],
             Setting::Nodes => self.nodes = words.number("nodes", 1, MAX_NODES as u64)? as usize,
             Setting::Seed => self.seed = Some(words.number("seed", 0, u64::MAX)?),

@@ -109,8 +109,7 @@ pub fn fix_lookalikes(specs: &[Spec], args: &[String]) -> (Vec<String>, Option<S
     let mut rest = own_args.iter();
     while let Some(arg) = rest.next() {
         let may_be_option = arg.starts_with('-') || !has_program;
-        // `words` is the argument in ASCII. It has two words if, for example, a non-breaking space
-        // had joined an option to its value.
+        // An option becomes two words if, for example, a non-breaking space joined it to its value.
         let words = match plain_option(specs, arg) {
             Some(words) if may_be_option => words,
             _ => vec![arg.clone()],
@@ -165,7 +164,7 @@ impl Replacements {
 
 /// Rewrites an option that contains a typographic character or a space as the ASCII arguments that
 /// the user meant. With an en dash, for example, `–rate=5` becomes `--rate=5`, and the single
-/// argument `–rate 5` becomes `--rate` and `5`. A dash on its own becomes `--`.
+/// argument `–rate 5` becomes `--rate` and `5`. A typographic dash on its own becomes `--`.
 ///
 /// Returns `None` if `arg` needs no fixing, or is not one of the options in `specs`.
 fn plain_option(specs: &[Spec], arg: &str) -> Option<Vec<String>> {

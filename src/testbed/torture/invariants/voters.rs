@@ -43,7 +43,7 @@ impl VoterLog {
         records: impl Iterator<Item = Record<C, S>>,
         serialise_state: impl FnOnce() -> String,
     ) -> Option<VoterLog> {
-        // Start with an empty log, and let each record fill in its fields.
+        // A field that no record sets is as in an empty log.
         let mut log = VoterLog::default();
         let mut entries = Vec::new();
         for record in records {

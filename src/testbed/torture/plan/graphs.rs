@@ -12,9 +12,6 @@ use crate::support::rng::Rng;
 
 impl Plan {
     /// Draws a partial partition of a random shape. In a small cluster it may cut nothing.
-    ///
-    /// `cut_where` takes the shape's name, and a test of whether to drop the messages from one node
-    /// to another.
     pub(super) fn draw_graph(&self, rng: &mut Rng) -> FaultEffect {
         // Each node gets a random position. Several shapes also single out one voter, which is one
         // of the first nodes: those that run consensus.

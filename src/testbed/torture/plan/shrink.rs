@@ -134,7 +134,7 @@ pub(super) fn keep_nodes(plan: &mut Plan, nodes: usize) {
     if !plan.has_majority(|&node| !plan.stays_dead(node)) {
         plan.faults.retain(|fault| fault.end <= plan.heal);
     }
-    // A step of a rolling restart erases one node's state, so another node must have a copy.
+    // A step of a rolling restart may erase one node's state, so another node must have a copy.
     plan.restarts
         .retain(|restart| nodes > 1 && restart.kill.nodes[0] < nodes);
 }

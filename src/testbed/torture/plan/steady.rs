@@ -177,7 +177,7 @@ impl Plan {
         let load_end = timeline.fault_end + self.settle_time() + timeline.window;
         self.heal = load_end + CLIENT_TIMEOUT;
 
-        // The main stream sends `write` to every node in turn. The others go to one node each.
+        // The main stream sends `write` to every node in turn. Those below go to one node each.
         self.add_main_stream(timeline.gap, load_end, write);
         if focus != Focus::CatchUp {
             self.draw_extra_streams(&timeline, write, rng);

@@ -94,7 +94,7 @@ impl Progress<'_> {
             statistics[Counter::RequestsInFaults] += checked;
         }
 
-        // While the fault's victim catches up over slow links, the other nodes must keep serving.
+        // While a victim other than the hub catches up over slow links, the rest must keep serving.
         if is_bystander_of_catch_up(plan, &fault.effect, node) {
             let checked =
                 self.check_served(node, catching_up, Circumstances::OtherNodeCatchingUp)?;

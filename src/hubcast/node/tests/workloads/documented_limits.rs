@@ -93,8 +93,8 @@ fn documented_limits_match_the_enforced_ones() {
             }
             "all keys and values" => MAX_STATE,
             "requests waiting on one node" => Limit::WaitingRequests.default_value(),
-            "their size in `kafka`" => Limit::WaitingSendBytes.default_value(),
-            "their size in the others" => Limit::WaitingRequestBytes.default_value(),
+            "the size of the waiting sends" => Limit::WaitingSendBytes.default_value(),
+            "the size of the waiting requests" => Limit::WaitingRequestBytes.default_value(),
             "replies kept for retries" => Limit::ReplyCacheBytes.default_value(),
             _ => panic!("this test needs a check for the documented limit on '{what}'"),
         };

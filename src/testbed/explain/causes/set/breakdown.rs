@@ -38,7 +38,8 @@ impl MessageBreakdown {
     /// else is counted by its type.
     ///
     /// The testbed has to infer which messages carry values. Returns `None` if it finds no such
-    /// message, or if a node returned a value that none of them delivered (an *unexplained* value).
+    /// message, or if a node's final read has an *unexplained* value: one that neither they nor a
+    /// client delivered.
     pub fn new(run: &Recorded<'_>) -> Option<MessageBreakdown> {
         let values = Values::new(run);
         // The indices of the messages that carry at least one value.
@@ -56,7 +57,6 @@ impl MessageBreakdown {
 
         let mut breakdown = MessageBreakdown {
             values: values.items.len(),
-            // The redundant messages per value that are due to cycles in the topology.
             flooding_waste: count_flooding_waste(&values),
             ..MessageBreakdown::default()
         };

@@ -344,8 +344,7 @@ impl<'a> Spread<'a> {
             };
         };
 
-        // If the peer forwarded the value to others, say that it skipped `node`. Otherwise, say
-        // that it never sent the value to any node.
+        // A peer that sent the value to nobody did not skip this node in particular.
         let is_from_peer = |each: &Message<'_>| each.src == Party::Node(peer);
         let was_forwarded = self.messages(&self.mentions).any(is_from_peer);
         let skipped = was_forwarded.then_some(node);

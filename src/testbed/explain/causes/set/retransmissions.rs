@@ -2,7 +2,7 @@
 //!
 //! A *stall* is a period in which a node or the testbed was waiting for a CPU. It delays a message
 //! or its ack, so the sender's timer fires. The sender then sends a *retransmission*, or copy: a
-//! message that says nothing new on its link. Only copies sent soon after a stall began are
+//! message that says nothing new on its link. Copies sent during a stall or soon after it are
 //! counted, along with their replies.
 //!
 //! Without the stall, the sender would have sent the same first copies, and only stopped sooner. So

@@ -346,7 +346,7 @@ impl Spread<'_> {
         }
 
         // The last known arrival came from a client and not in a node's message, so there is no
-        // path to show. Any other nodes must have got the value in a form that we cannot read.
+        // path to show. Usually, the other nodes got the value in a form that we cannot read.
         if self.run.nodes.len() == 1 {
             return harmless(format!("{origin} is the only node, and returned it."));
         }

@@ -56,7 +56,7 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Selection {
         optional: Vec::new(),
     };
 
-    // Add the main source of each earlier operation, and then the last operation's other sources.
+    // A contradiction has two sides, so next show where each earlier result came from.
     for earlier in focus.operations.iter().rev().skip(1) {
         if let Some(&call) = find_sources(exchanges, focus, earlier).first() {
             selection.add(rows_for(exchanges, focus, call));

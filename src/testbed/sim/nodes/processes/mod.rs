@@ -144,7 +144,7 @@ impl Processes {
             log_stderr,
         };
 
-        // A node's incarnation counts how often its process has been replaced.
+        // A node's incarnation is a number that rises whenever its process is killed or replaced.
         let first_incarnation = 0;
         for index in 0..nodes.len() {
             // If this node fails to start, dropping `processes` kills the earlier nodes.

@@ -125,7 +125,7 @@ pub enum End {
 
 impl Process {
     /// Starts node `index`, with a thread for each pipe. Its stdout goes to `events`, and its
-    /// stderr to `log`. `incarnation` counts how often the node's process has been replaced.
+    /// stderr to `log`. `incarnation` tells this process's output from that of its predecessors.
     pub fn start(
         index: usize,
         incarnation: u64,

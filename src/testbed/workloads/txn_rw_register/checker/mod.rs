@@ -414,7 +414,6 @@ impl<'a> HistoryAnalysis<'a> {
             },
         };
 
-        // A transaction with an unknown outcome is committed too if a read returned its write.
         analysis.infer_commits();
 
         // The strict rules need the versions that a node held when each transaction began

@@ -81,7 +81,7 @@ impl KeyLog {
             return None;
         }
 
-        // A client discards the result of a poll if the commit that follows the poll fails.
+        // A poll fails if the commit that follows it does, and the checker then ignores its reply.
         if let Some(poll) = self.last_poll_if_failed(offset) {
             let reason = "the last poll that asked for it, or that poll's commit, did not succeed";
             let reason = reason.into();
