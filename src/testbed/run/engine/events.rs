@@ -54,6 +54,16 @@ pub struct Packet {
     pub line: Vec<u8>,
 }
 
+/// Where a message for a node comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    Client,
+    /// A node or a service. The recording tracks the fate of such a message by its `id`.
+    Server {
+        id: u64,
+    },
+}
+
 impl Engine<'_> {
     pub(super) fn handle_due_events(&mut self) -> Result<(), Failure> {
         loop {

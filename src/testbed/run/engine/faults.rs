@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use super::addresses::Purpose;
 use super::clients::Request;
-use super::events::{Packet, Queued};
+use super::events::{Origin, Packet, Queued};
 use super::replies::{type_of, unexpected};
 use super::requests::no_reply;
 use super::{Engine, INIT_TIMEOUT};
@@ -80,16 +80,6 @@ pub struct UnrequestedReply {
     pub kind: String,
     /// A sentence that says who sent it, in case the node fails because of it.
     pub explanation: String,
-}
-
-/// Where a message for a node comes from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Origin {
-    Client,
-    /// A node or a service. The recording tracks the fate of such a message by its `id`.
-    Server {
-        id: u64,
-    },
 }
 
 /// A message for a node that is down or paused.

@@ -7,8 +7,7 @@
 //! With a busy hub at the challenges' latency, the median drops by tens of milliseconds.
 
 use super::Engine;
-use super::events::{Packet, Queued};
-use super::faults::Origin;
+use super::events::{Origin, Packet, Queued};
 use crate::sim::nodes::queue::Queue;
 use crate::support::failure::Failure;
 use hubcast::time::Instant;

@@ -8,8 +8,7 @@
 use std::collections::BTreeMap;
 
 use super::Engine;
-use super::events::Queued;
-use super::faults::Origin;
+use super::events::{Origin, Queued};
 use super::requests::write_fields;
 use crate::run::observer::Observer;
 use crate::run::result::Fault;

@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use super::addresses::{Address, RequestId};
 use super::clients::{Abandoned, Doubt, Request};
-use super::events::Queued;
-use super::faults::Origin;
+use super::events::{Origin, Queued};
 use super::inbox::Arrival;
 use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
 use crate::recording::event::Stage;

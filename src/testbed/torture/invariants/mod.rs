@@ -19,7 +19,6 @@ use super::plan::Plan;
 use super::violation::{Lack, Violation};
 use merging::MergeChecker;
 use set::SetChecker;
-pub use voters::VoterLog;
 
 mod merging;
 mod set;

@@ -360,8 +360,8 @@ impl Voters {
         let mut others = self.logs.range(1..self.count);
         let (&node, log) = others.find(|(_, log)| !is_same(log))?;
         let missing = Missing::SameLog {
-            own: Box::new(log.clone()),
-            first: Box::new(first.clone()),
+            own: format!("{log:?}"),
+            first: format!("{first:?}"),
         };
         Some(Lack { node, missing })
     }

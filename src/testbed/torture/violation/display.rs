@@ -306,10 +306,9 @@ impl Display for Missing {
             Self::WayPastGap { key, offset } => {
                 write!(f, "a way past a gap to offset {offset} of key {key}")
             }
-            Self::SameLog { own, first } => write!(
-                f,
-                "the same log as n0, after a loss: {own:?}; n0 has {first:?}"
-            ),
+            Self::SameLog { own, first } => {
+                write!(f, "the same log as n0, after a loss: {own}; n0 has {first}")
+            }
         }
     }
 }

@@ -11,7 +11,6 @@ use hubcast::event::Event;
 use hubcast::json::JsonError;
 use hubcast::time::Instant;
 
-use super::invariants::VoterLog;
 use crate::workloads::Kind;
 
 mod display;
@@ -270,11 +269,8 @@ pub enum Missing {
     CommittedEntry(String),
     /// The node has this `kafka` message, but a gap before it keeps consumers from reaching it.
     WayPastGap { key: String, offset: u64 },
-    /// The voter's `own` log is not that of the `first` voter.
-    SameLog {
-        own: Box<VoterLog>,
-        first: Box<VoterLog>,
-    },
+    /// The voter's `own` log is not that of the `first` voter. Both are `Debug` text.
+    SameLog { own: String, first: String },
 }
 
 /// A client's request that has had no reply.
