@@ -165,7 +165,11 @@ fn a_poll_in_a_story_commits_nothing() {
         *'"poll"'*) body='"type":"poll_ok","msgs":{"0":[[0,11]]}' ;;
         *) body='"type":"list_committed_offsets_ok","offsets":{"0":0}' ;;"#;
     let story = story.replace("nodes 2", "nodes 1");
-    trace("invents", &story, Some(invents)).assert(1, "no client had committed one");
+    let traced = trace("invents", &story, Some(invents));
+    let results = std::fs::read_to_string(traced.dir.join("target/runs/trace/results.json"));
+    results
+        .unwrap()
+        .assert_contains("no client had committed one");
 }
 
 #[test]

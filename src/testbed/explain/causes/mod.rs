@@ -23,7 +23,7 @@
 //! | [`input`] | nodes that stop reading, and floods |
 //! | [`availability`] | operations that did not succeed, by reason |
 //! | [`replay`] | reruns the workload's checker on the recorded history |
-//! | [`diagram`], [`lane_mark`], [`text`] | an explanation as text: a space-time diagram with sentences |
+//! | [`diagram`], [`lane_mark`], [`text`] | an explanation as a space-time diagram with sentences |
 
 pub mod availability;
 pub mod diagram;

@@ -91,8 +91,9 @@ struct StaleReads {
 /// wrong amount, or overwrote a value that the node had not seen.
 ///
 /// `owners` lists the clients' increments that were in progress during each call. If there is just
-/// one, the call is taken to be for that increment. `suspects` says whether to examine only the
-/// writes that changed the number, or also those that stored the same number again.
+/// one, and it was acknowledged, the call is taken to be for that increment (`add`). `suspects`
+/// says whether to examine only the writes that changed the number, or also those that stored the
+/// same number again.
 fn find_bad_call<'a>(
     exchanges: &Exchanges<'a>,
     owners: &Owners<'a>,
@@ -121,7 +122,14 @@ fn find_bad_call<'a>(
         // client. A retry is any call for this key that was both sent and served later.
         if exchanges.error(call).is_some() {
             let no_time_after_reply = Duration::ZERO;
-            let is_retry = |later: &usize| *later > call && positions.get(later) > Some(&position);
+            let is_retry = |other: &usize| {
+                // Messages are numbered in the order in which they were sent.
+                let is_sent_later = *other > call;
+                is_sent_later
+                    && positions
+                        .get(other)
+                        .is_some_and(|&served| served > position)
+            };
             if let Some(add) = add
                 && !exchanges
                     .sent_during(add, no_time_after_reply)

@@ -213,12 +213,14 @@ impl<'a, R: Copy> Search<'a, R> {
         // Each queued state has its distance from `start`, in hops.
         let mut queue = VecDeque::from([(start, 0)]);
         let mut visited = Vec::new();
-        // Tracks which states real-time edges have led to, so that only one such edge is generated
-        // for each. All of the component's transactions are numbered below `self.end`.
+
+        // A real-time edge to one transaction implies edges to all later ones. So it is enough to
+        // remember the earliest one reached, and that mark starts past the component's last.
         let mut reach = RealTimeReach::nothing_below(self.end);
 
         // The search is breadth-first, so the first path to reach the target is a shortest one.
         // `self.reached` records the state and the edge from which each state was first reached.
+        // `start` has no such record until an edge leads back to it, which is how a cycle is found.
         while let Some((state, hops)) = queue.pop_front() {
             let has_arrived = self.reached[target.index()].is_some();
             if has_arrived || max_hops == Some(hops) {

@@ -88,19 +88,24 @@ impl KeyLog {
             return Some(Unpolled { poll, reason });
         }
 
-        // The message is lost if a poll returned another message at its offset. Otherwise it is
-        // unpolled only if the clients stopped early: their last polls reached neither the message
-        // nor the end of the log.
-        let at_all_nodes = None;
-        if self.highest_polled == Some(offset) || !self.has_stopped_before(message, at_all_nodes) {
+        // The message is lost if a poll returned another message at its offset.
+        if self.highest_polled == Some(offset) {
             return None;
         }
 
+        // It is also lost unless the clients stopped early, so that their last polls reached
+        // neither the message nor the end of the log.
+        let at_all_nodes = None;
+        if !self.has_stopped_before(message, at_all_nodes) {
+            return None;
+        }
+        let poll = self.last_successful_poll(offset)?;
+
         // The reason depends on whether some client's last poll, begun after the message was
         // acknowledged, still returned new messages of this key.
-        let poll = self.last_successful_poll(offset)?;
-        let acknowledged = self.messages[&message].known;
-        let is_advancing = |last: &LastPoll| last.has_advanced && Some(last.begun) > acknowledged;
+        let known_at = self.messages[&message].known;
+        let is_later = |last: &LastPoll| known_at.is_none_or(|at| last.begun > at);
+        let is_advancing = |last: &LastPoll| last.has_advanced && is_later(last);
         let reason = if self.last_polls.values().any(is_advancing) {
             format!(
                 "the final polls were still advancing, but ran out of time before offset {offset}; \
