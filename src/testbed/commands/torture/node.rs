@@ -273,7 +273,8 @@ fn replay_failure(
     }
 
     // `Late` means that the node passed when it had more time. To rule out luck, also replay the
-    // original story: a slow node fails most of those replays, unlike one that rarely loses data.
+    // original story. A slow node is late again in most of those replays. If most of them pass,
+    // time was not the cause: the node loses data now and then, and so is broken.
     let mut verdict = Verdict::new(finding.symptom, tally);
     if verdict == Verdict::Late {
         let unchanged = player.replay(story, count)?;

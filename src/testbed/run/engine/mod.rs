@@ -307,8 +307,8 @@ impl<'a> Engine<'a> {
             }
             if self.clients.is_idle() {
                 self.begin_next_phase()?;
-                // Skip the wait if the run is over, or if it has reached the extra requests: a
-                // workload may have none, and then no reply would come.
+                // A workload may have no extra requests, and then there are no replies to wait
+                // for. So start another pass, which waits only if some client has sent one.
                 if matches!(self.phase, Phase::Extra | Phase::Over) {
                     continue;
                 }

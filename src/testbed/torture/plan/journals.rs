@@ -188,8 +188,9 @@ impl Plan {
             kill.copies.clear();
         }
 
-        // The journals are usually copied late in the earlier cluster's run, at `heal`. Some are
-        // copied just after the first request, when a node may not know its cluster's ID yet.
+        // The earlier cluster follows the same timeline as this one. Its journals are usually
+        // copied when its faults end (`heal`). Some are copied within four round trips of its first
+        // request, when a node may not know its cluster's ID yet.
         let first_request = self.requests.first().map_or(start, |request| request.time);
         let taken_at = if rng.chance(0.2) {
             first_request + self.network.latency.mul_f64(8.0 * rng.fraction())

@@ -78,7 +78,8 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Selection {
 ///
 /// 1. each operation's request and reply;
 /// 2. `source`, the main service call behind the last operation's result, with related messages;
-/// 3. if the last operation is an unsuccessful `kafka` poll, the commit that followed it up;
+/// 3. if the last operation is an unsuccessful `kafka` poll, its commit. A poll and the commit of
+///    its entries are one operation, so the commit may be what failed;
 /// 4. the extra messages that `focus` asks for.
 fn find_required(
     exchanges: &Exchanges<'_>,
