@@ -210,6 +210,22 @@ pub const PROGRESS: &[Patch] = &[
     },
 ];
 
+/// Bugs that need a message to arrive at an awkward moment.
+pub const RACES: &[Patch] = &[
+    Patch {
+        name: "a new disk takes the founding entry of its predecessor",
+        file: "src/hubcast/node/segments.rs",
+        right: "is_for_predecessor && self.cluster().is_none()",
+        wrong: "is_for_predecessor && false",
+    },
+    Patch {
+        name: "a missed probe leaves a timer in the past",
+        file: "src/hubcast/gossip/detector/yardstick.rs",
+        right: "            self.probe_at = now + PAUSE;",
+        wrong: "            self.probe_at = self.probe_at.min(now + PAUSE);",
+    },
+];
+
 /// Bugs that only rare torture runs expose. The recorded seeds must catch them.
 pub const LIVELOCKS: &[Patch] = &[
     Patch {
@@ -223,18 +239,6 @@ pub const LIVELOCKS: &[Patch] = &[
         file: TRANSFERS,
         right: "*end = stored;",
         wrong: "*end = stored.min(*end);",
-    },
-    Patch {
-        name: "a new disk takes the founding entry of its predecessor",
-        file: "src/hubcast/node/segments.rs",
-        right: "is_for_predecessor && self.cluster().is_none()",
-        wrong: "is_for_predecessor && false",
-    },
-    Patch {
-        name: "a missed probe leaves a timer in the past",
-        file: "src/hubcast/gossip/detector/yardstick.rs",
-        right: "            self.probe_at = now + PAUSE;",
-        wrong: "            self.probe_at = self.probe_at.min(now + PAUSE);",
     },
     Patch {
         name: "a change of clusters leaves a timer in the past",

@@ -145,26 +145,21 @@ mod tests {
     }
 
     /// In the first run, a leader loses its disk and stands for its own term again. In the second,
-    /// the founding entry reaches a disk that has replaced the one it was sent to. In the third, a
-    /// new disk first hears from a neighbour just before a request expires.
+    /// a new disk first hears from a neighbour just before a request expires.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn a_new_disk_does_not_repeat_its_predecessors_role() {
-        for seed in [8_102_718, 8_107_608, 8_106_548] {
+        for seed in [8_102_718, 8_106_548] {
             let plan = Plan::draw_with_journal_faults(None, seed);
             assert_eq!(run(&plan).map(|_| ()), Ok(()), "seed {seed}");
         }
     }
 
-    /// In the first run, a node hears from its parent again before it has measured any round trip.
-    /// In the second, a node without a journal changes clusters.
+    /// In this run, a node without a journal changes clusters.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn a_node_does_not_repeat_a_past_timer() {
-        let with_journals = Plan::draw_with_journal_faults(None, 8_305_574);
-        for plan in [with_journals, Plan::draw(8_401_255)] {
-            assert_eq!(run(&plan).map(|_| ()), Ok(()));
-        }
+        assert_eq!(run(&Plan::draw(8_401_255)).map(|_| ()), Ok(()));
     }
 
     /// With two voters, the first is normally a majority on its own. In this run it has lost its

@@ -9,6 +9,7 @@ mod large_failover;
 mod network;
 mod operator;
 mod progress;
+mod races;
 mod slow_links;
 mod workloads;
 mod wrong_workload;

@@ -1,0 +1,66 @@
+//! Messages that arrive at an awkward moment. Random runs hit these moments too rarely to rely on.
+
+use super::*;
+use crate::item::Name;
+
+/// While the hub counts as unreachable, the timer for probing other nodes stands still. A late ack
+/// without an `echo` revives the hub, but measures nothing, so that timer applies again.
+#[test]
+fn a_late_ack_from_an_unmeasured_hub_leaves_no_timer_in_the_past() {
+    // Retransmissions are rare by then, so some of these acks find the second value overdue.
+    for arrival in (90_000..110_000).step_by(500).map(ms) {
+        let mut node = node(3, "n1");
+        for value in [1, 2] {
+            broadcast(&mut node, ms(0), value);
+            end_turn(&mut node, ms(0));
+        }
+        while let Some(now) = node.poll_timeout().filter(|at| *at < arrival) {
+            end_turn(&mut node, now);
+        }
+
+        receive(&mut node, arrival, "n0", &ack(0, 1));
+        end_turn(&mut node, arrival);
+
+        let timeout = node.poll_timeout().unwrap();
+        assert!(
+            timeout > arrival,
+            "after an ack at {arrival:?}, the timer should be later, but is at {timeout:?}"
+        );
+    }
+}
+
+/// Such a packet could bring the founding entry to a disk that has replaced a founder's.
+#[test]
+fn a_voter_without_a_cluster_id_drops_its_predecessors_packets() {
+    const EPOCH: u64 = 20;
+
+    let replies_to_greeting = |peer: u64| {
+        let mut node = build_node(Config {
+            workload: Name::LinKv,
+            epoch: EPOCH,
+            ..Config::default()
+        });
+        let init = r#""type":"init","node_id":"n1","node_ids":["n0","n1","n2"]"#;
+        let ack = format!(r#""type":"ack","epoch":17,"peer":{EPOCH},"offset":0,"ack":0"#);
+        let greeting = r#"{"from":0,"to":1,"epoch":17,"number":1,"hello":true}"#;
+        let delta = format!(
+            r#""type":"delta","epoch":17,"peer":{peer},"offset":0,"values":[{greeting}],"ack":0"#
+        );
+
+        // The ack opens the link, so that a reply would not have to wait for a digest.
+        node.handle_line(ms(0), line("c0", "n1", init).as_bytes());
+        node.handle_line(ms(0), line("n0", "n1", &ack).as_bytes());
+        node.handle_line(ms(0), line("n0", "n1", &delta).as_bytes());
+
+        let mut out = Vec::new();
+        for millis in (0..500).step_by(10) {
+            node.end_turn(ms(millis));
+            while node.poll_transmit(&mut out) {}
+        }
+        String::from_utf8(out).unwrap().contains(r#""hello":false"#)
+    };
+
+    assert!(replies_to_greeting(EPOCH));
+    assert!(replies_to_greeting(0), "0 names no incarnation");
+    assert!(!replies_to_greeting(EPOCH - 1));
+}
