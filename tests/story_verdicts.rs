@@ -157,6 +157,17 @@ fn a_transcript_counts_one_node_and_one_message_in_the_singular() {
 }
 
 #[test]
+fn a_value_that_clients_gave_to_both_nodes_has_no_unknown_path() {
+    let story = "nodes 2\n0 broadcast n0 11\n0 broadcast n0 12\n50 broadcast n1 11\n2000 end";
+    let mut command = trace_story(&empty_dir("both"), story, "");
+    command.args(["--bin", "flood"]);
+
+    let printed = output(command).printed().unwrapped();
+    printed.assert_contains("n1 was last, and got it from a client");
+    printed.assert_lacks("path is unknown");
+}
+
+#[test]
 fn a_poll_in_a_story_commits_nothing() {
     let story = "nodes 2\nexpect all\n0 send n0 11\n500 read n0\n1000 committed n0\n1500 end";
     trace("polls", story, None).assert(0, "returns no committed offset");

@@ -346,9 +346,17 @@ impl Spread<'_> {
         }
 
         // The last known arrival came from a client and not in a node's message, so there is no
-        // path to show. Usually, the other nodes got the value in a form that we cannot read.
+        // path to show. Either clients sent the value to several nodes, or some node got it in a
+        // form that we cannot read.
         if self.run.nodes.len() == 1 {
             return harmless(format!("{origin} is the only node, and returned it."));
+        }
+        if let Some((&node, _)) = last
+            && self.arrivals.len() == self.run.nodes.len()
+        {
+            let name = self.name(node);
+            let text = format!("all nodes returned it; {name} was last, and got it from a client.");
+            return conclude(None, text, &[self.origin, node]);
         }
         let text = "all nodes returned it. Its path is unknown, because the testbed cannot find the \
                     values in these nodes' messages.";
