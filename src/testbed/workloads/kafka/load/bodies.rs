@@ -106,10 +106,24 @@ pub fn unknown_items(body: &Json<'_>) -> Vec<String> {
             .iter()
             .filter_map(|pair| pair.as_array()?.get(1))
             .filter(|message| !is_key || message.as_int().is_none());
+        let earlier_items = items.len();
         items.extend(unknown.map(|message| format!("message {message} in key {key}")));
-        if !is_key && items.is_empty() {
+
+        // An invented key without messages is an item of its own.
+        if !is_key && items.len() == earlier_items {
             items.push(format!("key {key}"));
         }
     }
     items
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_invented_key_is_reported() {
+        let body = Json::parse(br#"{"msgs":{"a":[[0,1]],"b":[],"3":[]}}"#).unwrap();
+        assert_eq!(unknown_items(&body), ["message 1 in key a", "key b"]);
+    }
 }
