@@ -308,7 +308,7 @@ impl Run<'_> {
                     dest,
                     data,
                     bytes,
-                    missing_bytes: transfer_bytes,
+                    transfer_bytes,
                     state_bytes,
                     bound,
                 });

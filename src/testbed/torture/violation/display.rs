@@ -268,13 +268,14 @@ impl Display for Violation {
                 dest,
                 data,
                 bytes,
-                missing_bytes,
+                transfer_bytes,
                 state_bytes,
                 bound,
             } => write!(
                 f,
                 "n{src} has sent n{dest} {bytes} bytes of {data} since the fault ended; \
-                 {missing_bytes} of {state_bytes} bytes were missing, which allows {bound}"
+                 it may have had to send {transfer_bytes} of {state_bytes} bytes, which allows \
+                 {bound}"
             ),
         }
     }

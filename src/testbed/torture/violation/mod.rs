@@ -232,7 +232,7 @@ pub enum Violation {
         dest: usize,
         data: BulkData,
         bytes: usize,
-        missing_bytes: usize,
+        transfer_bytes: usize,
         state_bytes: usize,
         bound: usize,
     },
