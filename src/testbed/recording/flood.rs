@@ -94,8 +94,8 @@ impl fmt::Display for Flood {
         match self.pattern {
             Pattern::Bounce => write!(
                 f,
-                "{src} and {dest} flood each other with replies to replies: {src} sent {copies} \
-                 like `{message}`"
+                "{src} and {dest} flood each other with replies to replies, in a loop: {src} sent \
+                 {copies} like `{message}`"
             ),
             Pattern::Loop => write!(
                 f,

@@ -13,12 +13,14 @@ const MAX_EXCERPT: usize = 70;
 /// How many elements of an array count towards its fingerprint, besides its length.
 const MAX_ELEMENTS: usize = 256;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Purpose {
     /// Anything but a reply, whether or not it expects one.
     Request,
+    /// A reply with fields of its own. It could be gossip with a type such as `read_ok`.
     Reply,
-    Error,
+    /// A reply that cannot be gossip: an error, an ok without fields, or an ok to an ok.
+    MereReply,
 }
 
 /// What a message says, regardless of its IDs.
@@ -34,12 +36,16 @@ pub struct Content {
 
 impl Content {
     pub fn of(body: &Json<'_>) -> Content {
-        let kind = text_of(body, "type");
+        // Nodes that reply to everything add an `_ok` to the type each time.
+        let full_kind = text_of(body, "type");
+        let kind = full_kind.trim_end_matches("_ok");
         // Some encoders write a missing ID as null or 0.
         let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
-        let purpose = if kind == "error" {
-            Purpose::Error
-        } else if kind.ends_with("_ok") || in_reply_to.is_some_and(|id| id != 0) {
+        let is_reply = full_kind.ends_with("_ok") || in_reply_to.is_some_and(|id| id != 0);
+        let is_bare = content(body).next().is_none();
+        let purpose = if kind == "error" || full_kind.ends_with("_ok_ok") || is_reply && is_bare {
+            Purpose::MereReply
+        } else if is_reply {
             Purpose::Reply
         } else {
             Purpose::Request
@@ -50,7 +56,7 @@ impl Content {
         Content {
             purpose,
             kind: hash(kind),
-            fingerprint: hash((kind, fields)),
+            fingerprint: hash((kind, purpose, fields)),
             has_data: content(body).any(|(_, value)| has_number(value)),
         }
     }
@@ -71,7 +77,11 @@ pub fn may_be_idle(body: &Json<'_>, is_zero_data: bool) -> bool {
 
 /// A body's type and fields, shortened: `copy message=6`.
 pub fn excerpt(body: &Json<'_>) -> String {
-    let mut text = text_of(body, "type").to_owned();
+    let kind = text_of(body, "type");
+    let mut text = match kind.split_once("_ok_ok_ok") {
+        Some((first_kind, _)) => format!("{first_kind}_ok_ok..."),
+        None => kind.to_owned(),
+    };
     text.extend(content(body).map(|(name, value)| format!(" {name}={value}")));
 
     if let Some((end, _)) = text.char_indices().nth(MAX_EXCERPT) {

@@ -36,6 +36,9 @@ const FREE_COPIES: u64 = 100;
 /// The same for a message that does not come back. A single burst does no lasting harm.
 const FREE_BURST: u64 = 2000;
 
+/// The same for a reply that cannot be gossip. No timer sends those, so a few are proof enough.
+const FREE_MERE_REPLIES: u64 = 10;
+
 /// The shortest period that a node's timer is assumed to have.
 const FASTEST_TIMER: Duration = Duration::from_millis(5);
 
@@ -89,6 +92,8 @@ struct Copies {
 struct Link {
     requests: u64,
     replies: u64,
+    /// How many of the replies could be gossip, which deserves a reply in turn.
+    possible_gossip: u64,
 }
 
 /// The order of the requests of one type on one link.
@@ -180,12 +185,18 @@ impl Floods {
 
         // Each client operation and each tick of the fastest plausible timer excuses one copy. That
         // holds for replies too, since a node may gossip with a type like `read_ok`, but not for
-        // errors. In a *bounce*, two servers keep replying to each other's replies.
+        // mere replies. In a *bounce*, two servers keep replying to each other's replies.
         let ticks = sent.at.as_micros() / FASTEST_TIMER.as_micros() as u64;
-        let (excused_errors, excused_replies) = (0, operations + ticks);
         let pattern = match content.purpose {
-            Purpose::Error => self.find_bounce(key, copies, excused_errors),
-            Purpose::Reply => self.find_bounce(key, copies, excused_replies),
+            Purpose::MereReply => {
+                let prompts = self.link(key.dest, key.src).possible_gossip;
+                self.find_bounce(
+                    key,
+                    copies,
+                    FREE_MERE_REPLIES + REPLIES_PER_REQUEST * prompts,
+                )
+            }
+            Purpose::Reply => self.find_bounce(key, copies, FREE_COPIES + operations + ticks),
             Purpose::Request => self.find_excess(key, copies, operations, ticks),
         };
         if let Some(pattern) = pattern {
@@ -249,8 +260,9 @@ impl Floods {
         let link = self.links.entry((key.src, key.dest)).or_default();
         match purpose {
             Purpose::Request => link.requests += 1,
-            Purpose::Reply | Purpose::Error => link.replies += 1,
+            Purpose::Reply | Purpose::MereReply => link.replies += 1,
         }
+        link.possible_gossip += u64::from(purpose == Purpose::Reply);
 
         let at_dest = (key.fingerprint, key.dest);
         let incoming = self.incoming.entry(at_dest).or_default();
@@ -282,7 +294,7 @@ impl Floods {
         // A service replies to everything.
         let is_mutual = self.is_service(key.dest) || back.replies * 2 >= copies.count;
 
-        (is_mutual && copies.count > FREE_COPIES + explained).then_some(Pattern::Bounce)
+        (is_mutual && copies.count > explained).then_some(Pattern::Bounce)
     }
 
     /// Detects a request that has more copies than the clients' `operations` and a timer's `ticks`

@@ -111,9 +111,52 @@ fn errors_that_bounce_are_a_flood() {
         service.send(second * 1000, 0, SERVICE, ERROR);
     }
 
-    let rest = "flood each other with replies to replies: n0 sent 150 like `error code=10`";
+    let rest = "flood each other with replies to replies, in a loop: n0 sent 150 like \
+                `error code=10`";
     assert_eq!(peers.finding(), format!("n0 and n1 {rest}"));
     assert_eq!(service.finding(), format!("n0 and seq-kv {rest}"));
+}
+
+/// The finding after one request, and five seconds of replies that take 100 ms each.
+fn reply_to_every_reply(fields_of_reply: impl Fn(usize) -> String) -> String {
+    let mut cluster = Cluster::new();
+    cluster.send(0, 0, 1, &copy(6));
+    for hop in 1..50 {
+        let src = hop % 2;
+        cluster.send(hop as u64 * 100, src, 1 - src, &fields_of_reply(hop));
+    }
+    cluster.finding()
+}
+
+#[test]
+fn oks_that_bounce_are_a_loop_within_one_story() {
+    let growing = |hop| format!(r#""type":"copy{}","in_reply_to":null"#, "_ok".repeat(hop));
+    let findings = [
+        reply_to_every_reply(growing),
+        reply_to_every_reply(|hop| growing(hop) + r#","message":6"#),
+        reply_to_every_reply(|_| r#""type":"copy_ok""#.into()),
+        reply_to_every_reply(|hop| format!(r#""type":"ack","in_reply_to":{hop}"#)),
+        reply_to_every_reply(|_| ERROR.into()),
+    ];
+    findings[0].assert_ends_with("like `copy_ok_ok...`");
+    for finding in findings {
+        finding.assert_contains("replies to replies, in a loop");
+    }
+}
+
+#[test]
+fn a_handshake_and_gossip_that_looks_like_a_reply_are_no_loop() {
+    let mut cluster = Cluster::new();
+    for tick in 0..500 {
+        cluster.exchange(tick * 10, r#""type":"read_ok","messages":[]"#);
+        cluster.exchange(tick * 10, r#""type":"read_ok_ok""#);
+    }
+    for value in 0..500 {
+        cluster.send(5000, 0, 1, &copy(value));
+        cluster.send(5000, 1, 0, r#""type":"copy_ok""#);
+        cluster.send(5000, 0, 1, r#""type":"copy_ok_ok""#);
+    }
+    assert_eq!(cluster.finding(), "");
 }
 
 #[test]
