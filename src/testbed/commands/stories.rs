@@ -7,6 +7,7 @@ use std::time::Duration;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
+use super::job;
 use crate::explain::ExplainedRun;
 use crate::explain::causes;
 use crate::explain::transcript;
@@ -15,7 +16,7 @@ use crate::run::options::Options;
 use crate::sim::nodes::program::{Kind, Program};
 use crate::sim::story::{Action, Story};
 use crate::support::args::{caller, text};
-use crate::support::failure::describe_path;
+use crate::support::failure::{Failure, describe_path};
 
 /// How long processes keep running after the last step of a story without an `end`.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
@@ -95,6 +96,21 @@ pub fn story_options(
     options.nodes.bin = program.cloned();
     options.nodes.args = hubcast_args(story, program, dir);
     Ok(options)
+}
+
+/// Checks that `program` can run `story`. Call this before opening a run's directory, which may
+/// delete earlier runs.
+///
+/// # Errors
+///
+/// [`Failure`] if there is no such program, or it lacks the story's workload.
+pub fn check_program(story: &Story, program: Option<&Program>) -> Result<(), Failure> {
+    let unused_dir = Path::new("");
+    let options = story_options(story, program, unused_dir).map_err(Failure::usage)?;
+    if !options.virtual_time {
+        job::find_node(&options)?;
+    }
+    Ok(())
 }
 
 /// How long the nodes keep running after a story's last step.

@@ -15,7 +15,7 @@ use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
 use super::play::{Source, saved_page};
-use super::stories::{default_story, read_story, story_options};
+use super::stories::{check_program, default_story, read_story, story_options};
 use super::story_ending::Ending;
 use super::{job, open_run_dir, print};
 use crate::explain::causes::diagram::Sentence;
@@ -134,6 +134,7 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
     }
 
     let story = trace.story().map_err(Failure::usage)?;
+    check_program(&story, trace.bin.as_ref())?;
     let dir = open_run_dir("trace", "trace")?;
     let played = if trace.bin.is_none() && transcript::can_describe(&story) {
         transcribe(&story, trace.source(), &dir)

@@ -28,7 +28,7 @@ mod source;
 mod story;
 
 use std::net::{Ipv4Addr, TcpListener};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
@@ -38,8 +38,8 @@ use hubcast::json::Json;
 
 use super::serve::browser;
 use super::serve::http::{self, Request, Response, Status};
-use super::stories::{is_in_memory, read_story, story_options};
-use super::{job, open_run_dir, print, print_error};
+use super::stories::{check_program, is_in_memory, read_story};
+use super::{open_run_dir, print, print_error};
 use crate::explain::causes;
 use crate::recording::reader::Files;
 use crate::recording::scratch::Scratch;
@@ -123,12 +123,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     // Reject a bad story or program in the terminal, before a browser opens.
     let text = options.initial_story()?;
     let story = parse_story(&text).map_err(Failure::usage)?;
-    // This call only checks that the program supports the story's workload.
-    let unused_dir = Path::new("");
-    story_options(&story, options.bin.as_ref(), unused_dir).map_err(Failure::usage)?;
-    if options.process_program().is_some() {
-        job::find_program(options.bin.as_deref())?;
-    }
+    check_program(&story, options.bin.as_ref())?;
 
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, options.port)).map_err(|error| {
         Failure::new(format!("cannot listen on port {}: {error}", options.port))
