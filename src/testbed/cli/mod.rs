@@ -15,6 +15,7 @@ use crate::commands::serve::Serve;
 use crate::commands::torture::Torture;
 use crate::commands::trace::Trace;
 use crate::run::options::{self, Job, Options};
+use crate::sim::nodes::program::Program;
 use crate::support::args::{self, Arg, Spec, caller, lookalikes};
 use help::{command_names, help};
 #[cfg(test)]
@@ -50,6 +51,20 @@ pub enum Command {
     Bench,
     /// Prints this text.
     Help(String),
+}
+
+impl Command {
+    /// The value of `--bin`.
+    pub fn program(&self) -> Option<&Program> {
+        match self {
+            Command::Run(options) => options.nodes.bin.as_ref(),
+            Command::Challenges(options) => options.bin.as_ref(),
+            Command::Torture(options) => options.bin.as_ref(),
+            Command::Trace(options) => options.bin.as_ref(),
+            Command::Play(options) => options.bin.as_ref(),
+            _ => None,
+        }
+    }
 }
 
 fn accepted_options(command: &str) -> Vec<Spec> {

@@ -41,7 +41,7 @@ pub struct Torture {
     /// Whether every run wipes or replaces journals, or resizes the cluster.
     has_journal_faults: bool,
     /// The program to play stories against. If `None`, hubcast itself is tested with random runs.
-    bin: Option<Program>,
+    pub bin: Option<Program>,
     /// Whether to print every story's result and the whole trace.
     verbose: bool,
     /// An option the user passed that only applies to random runs.

@@ -9,6 +9,9 @@ use std::path::{Path, PathBuf};
 
 use crate::support::args::caller;
 
+const FLOOD_SOURCE: &str = include_str!("../../../flood.rs");
+const STAR_SOURCE: &str = include_str!("../../../star.rs");
+
 /// Which node implementation a program is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -46,8 +49,8 @@ impl Program {
             Err(_) => !in_other_project && is_our_name(&path, source),
         };
         let kind = match path.file_name().and_then(|name| name.to_str()) {
-            Some("flood") if is_ours(include_str!("../../../flood.rs")) => Kind::Flood,
-            Some("star") if is_ours(include_str!("../../../star.rs")) => Kind::Star,
+            Some("flood") if is_ours(FLOOD_SOURCE) => Kind::Flood,
+            Some("star") if is_ours(STAR_SOURCE) => Kind::Star,
             Some("hubcast") if !path.exists() || contains(&path, b"--within-ms") => Kind::Hubcast,
             _ => Kind::External,
         };
@@ -63,6 +66,24 @@ impl Program {
     /// Whether the testbed has a copy of this node that runs in virtual time.
     pub fn is_built_in(&self) -> bool {
         matches!(self.kind, Kind::Flood | Kind::Star)
+    }
+
+    /// A note for the user if this is a built-in node, and the current directory has a different
+    /// source file of that name. Their edits have no effect on the built-in one.
+    pub fn describe_other_source(&self) -> Option<String> {
+        let (name, source) = match self.kind {
+            Kind::Flood => ("flood", FLOOD_SOURCE),
+            Kind::Star => ("star", STAR_SOURCE),
+            Kind::Hubcast | Kind::External => return None,
+        };
+        let differs = |file: &String| fs::read(file).is_ok_and(|text| text != source.as_bytes());
+        let files = [format!("src/{name}.rs"), format!("{name}.rs")];
+        let file = files.into_iter().find(differs)?;
+
+        Some(format!(
+            "this runs hubcast's own copy of {name}, which differs from your {file}. For yours, \
+             run `rustc --edition 2024 -O {file} --out-dir target` and pass --bin target/{name}"
+        ))
     }
 }
 
