@@ -23,6 +23,11 @@ pub trait Node {
     fn has_exited(&self) -> bool {
         false
     }
+
+    /// How the node ended, if it has exited and can say more than that.
+    fn exit_report(&self) -> Option<String> {
+        None
+    }
 }
 
 /// Nodes that run the same program and share a clock.
@@ -133,7 +138,8 @@ impl Host for SansIoHost {
         self.run_turn(node, &lines)
     }
 
-    fn exit_report(&mut self, _node: usize, _overdue: Option<super::Overdue>) -> String {
-        "the node runs in memory and has no log".into()
+    fn exit_report(&mut self, node: usize, _overdue: Option<super::Overdue>) -> String {
+        let report = self.nodes[node].as_ref().and_then(|it| it.exit_report());
+        report.unwrap_or("the node runs in memory and has no log".into())
     }
 }

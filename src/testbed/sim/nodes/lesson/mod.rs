@@ -1,29 +1,39 @@
 //! The lesson's own nodes, [`Flood`] and [`Star`], in memory on a virtual clock.
 //!
-//! `--virtual --bin target/release/star` runs the program's code inside the testbed's process.
+//! `--virtual --bin star` runs the program's code inside the testbed's process, unless `run.sh` has
+//! compiled a [`stepper`] for it.
+
+#[path = "../../../../flood.rs"]
+#[allow(dead_code)] // The testbed does not call `main`.
+mod flood;
+mod stepped;
+#[allow(dead_code)] // Likewise.
+mod stepper;
 
 use hubcast::time::Instant;
 
 use super::program::Kind;
 use super::sans_io::{Node, SansIoHost};
-
-#[path = "../../../flood.rs"]
-#[allow(dead_code)] // The testbed does not call `main`.
-mod flood;
-#[path = "../../../star.rs"]
-#[allow(unused)] // The testbed does not call `main`.
-mod star;
+use crate::support::args::caller;
 use flood::Flood;
-use star::Star;
+use stepped::SteppedStar;
+use stepper::star::{self, Star};
 
 /// Returns a cluster of this program's nodes; `None` if it is neither `flood` nor `star`.
 pub fn create_cluster(program: Kind, nodes: usize) -> Option<SansIoHost> {
     let start: fn() -> Box<dyn Node> = match program {
         Kind::Flood => || Box::new(Flood::default()),
-        Kind::Star => || Box::new(Star::default()),
+        Kind::Star => start_star,
         Kind::Hubcast | Kind::External => return None,
     };
     Some(SansIoHost::new(nodes, start))
+}
+
+fn start_star() -> Box<dyn Node> {
+    match caller::stepper_path() {
+        Some(stepper) => Box::new(SteppedStar::start(&stepper)),
+        None => Box::new(Star::default()),
+    }
 }
 
 // The real programs log why they ignore a line. Here the reason is discarded.
