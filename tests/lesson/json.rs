@@ -1,9 +1,9 @@
 //! Tests the JSON parser and writer that the lesson's Rust programs share.
 
 #[path = "../../src/lesson/programs/json.rs"]
-mod lesson_json;
+pub mod lesson_json;
 
-use lesson_json::{Json, MAX_DEPTH, array, object, parse, string};
+use lesson_json::{Json, MAX_DEPTH, array, number, object, parse, string};
 
 fn rewrite(text: &str) -> String {
     parse(text).expect(text).to_string()
@@ -70,5 +70,6 @@ fn fields_are_found_by_key_and_missing_ones_are_null() {
     let body = parse(r#"{"ids":0,"ids":["n0"]}"#).unwrap();
     assert_eq!(body, object([("ids", array(&[string("n0")]))]));
     assert_eq!(body["ids"].items()[0].text(), "n0");
+    assert_eq!(number(12).count(), 12);
     assert_eq!(body["other"]["deeper"], Json::Null);
 }

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `program FILE`, `story FILE` | the whole file |
 //! | `part FILE` | some paragraphs of this program |
-//! | `run STORY PROGRAM...` | `hubcast trace` output for the story, with each of these programs |
+//! | `run STORY PROGRAM...` | `hubcast trace` output for the story, with each of these programs; `-` is the built-in story |
 //! | `log STORY PROGRAM NODE` | this node's stderr during the story |
 //! | `break STORY PROGRAM` | the output of chapter 12's tester for this program |
 //! | `hubcast ARGUMENTS` | this command's output |
@@ -364,9 +364,10 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
             let path = paths.entry(program).or_insert_with(|| prepare(program));
             let (story, path) = (expand_argument(&block.marker[1]), path.to_string_lossy());
             let words = ["hubcast", "trace", &story, "--bin", &path];
+            let words = words.into_iter().filter(|word| *word != "-");
             runs.push(Run {
                 block,
-                command: words.map(str::to_owned).to_vec(),
+                command: words.map(str::to_owned).collect(),
                 tolerance: Tolerance::Times,
             });
         }

@@ -1,9 +1,11 @@
 //! Builds the lesson's Rust programs as `hubcast examples` writes them, and runs the shell commands
 //! of "Underneath".
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::json::lesson_json::{Json, parse};
 use crate::pages::{code_blocks, read};
 use crate::processes::files::list_visible;
 use crate::processes::{
@@ -45,7 +47,7 @@ fn the_rust_programs_compile_without_warnings() {
 
 #[test]
 #[ignore = "compiles Rust: ./run.sh lesson"]
-fn the_poll_node_joins_a_line_that_takes_several_reads() {
+fn the_poll_node_joins_long_lines_and_reads_an_unfinished_last_one() {
     let dir = write_examples("long-line");
     run_command(0, compiler(&["underneath-3-poll.rs"]).current_dir(&dir));
 
@@ -53,9 +55,62 @@ fn the_poll_node_joins_a_line_that_takes_several_reads() {
     let value = format!("\"{}\"", "€".repeat(100_000));
     let input = init("n1") + &broadcast(2, 777).replace("777", &value) + &read_request(3);
     let node = Command::new(dir.join("underneath-3-poll"));
-    let replies = run_with_input(node, input).with_status(0).stdout;
+    let replies = run_with_input(node, input.trim_end().to_owned())
+        .with_status(0)
+        .stdout;
     assert_eq!(replies.lines().count(), 3);
     assert!(replies.contains(&format!(r#""messages":[{value}]"#)));
+}
+
+#[test]
+#[ignore = "compiles Rust: ./run.sh lesson"]
+fn a_misspelt_key_is_blamed_on_the_readers_line() {
+    let dir = write_examples("misspelt");
+    let source = read("src/lesson/programs/underneath-5-offsets.rs");
+    let delta =
+        r#"{"src":"n0","dest":"n1","body":{"type":"delta","offset":0,"values":[],"ack":0}}"#;
+    let init = r#"{"src":"c1","body":{"type":"init","node_id":"n1","node_ids":["n0","n1"]}}"#;
+
+    for key in ["node_id", "node_ids", "offset"] {
+        let lookup = format!("body[\"{key}\"]");
+        let line = 1 + source.lines().position(|it| it.contains(&lookup)).unwrap();
+        let misspelt = source.replace(&lookup, "body[\"oops\"]");
+        std::fs::write(dir.join("mine.rs"), misspelt).unwrap();
+        run_command(0, compiler(&["mine.rs"]).current_dir(&dir));
+
+        let node = Command::new(dir.join("mine"));
+        let stderr = run_with_input(node, format!("{init}\n{delta}\n")).stderr;
+        let expected = format!("panicked at mine.rs:{line}:");
+        assert!(stderr.contains(&expected), "{expected} is not in {stderr}");
+    }
+}
+
+/// Plays the built-in story. Returns the bodies of the messages between nodes, by link.
+fn trace_links(dir: &Path, program: &str) -> BTreeMap<String, Vec<Json>> {
+    run_command(0, installed(dir, &format!("trace --bin {program}")));
+    let recording = dir.join("store/trace/latest/messages.jsonl");
+
+    let mut links = BTreeMap::<_, Vec<_>>::new();
+    for line in std::fs::read_to_string(recording).unwrap().lines() {
+        let message = &parse(line).unwrap()["message"];
+        let link = format!("{} {}", message["src"], message["dest"]);
+        if link.matches("\"n").count() == 2 {
+            links.entry(link).or_default().push(message["body"].clone());
+        }
+    }
+    links
+}
+
+/// The README shows the star in this story, and `outputs.rs` checks that.
+#[test]
+#[ignore = "compiles Rust, and plays a story in real time: ./run.sh lesson"]
+fn the_last_node_sends_the_readmes_offsets_values_and_acks() {
+    let dir = write_examples("offsets");
+    run_command(0, compiler(&["underneath-5-offsets.rs"]).current_dir(&dir));
+
+    let expected = trace_links(&dir, "star");
+    assert_eq!(expected.len(), 4, "both leaves should talk with the hub");
+    assert_eq!(trace_links(&dir, "./underneath-5-offsets"), expected);
 }
 
 /// Runs the commands above each `shell` block in one directory, in the page's order. The block

@@ -26,6 +26,12 @@ pub fn string(text: &str) -> Json {
     Json::String(text.to_owned())
 }
 
+/// Makes a JSON number.
+#[allow(dead_code, reason = "only the last nodes count")]
+pub fn number(count: usize) -> Json {
+    Json::Number(count.to_string())
+}
+
 /// Makes an array from copies of these values.
 pub fn array<'a>(items: impl IntoIterator<Item = &'a Json>) -> Json {
     Json::Array(items.into_iter().cloned().collect())
@@ -37,8 +43,10 @@ pub fn object<'a>(fields: impl IntoIterator<Item = (&'a str, Json)>) -> Json {
     Json::Object(fields.collect())
 }
 
+// With `track_caller`, a panic names the line of the call, where the misspelt key usually is.
 impl Json {
     /// The text of a string. Panics if this is anything else.
+    #[track_caller]
     pub fn text(&self) -> &str {
         match self {
             Json::String(text) => text,
@@ -48,10 +56,21 @@ impl Json {
 
     /// The items of an array. Panics if this is anything else.
     #[allow(dead_code, reason = "the first node reads no arrays")]
+    #[track_caller]
     pub fn items(&self) -> &[Json] {
         match self {
             Json::Array(items) => items,
             other => panic!("expected an array, got {other}"),
+        }
+    }
+
+    /// The value of a whole number from 0 up. Panics if this is anything else.
+    #[allow(dead_code, reason = "only the last nodes count")]
+    #[track_caller]
+    pub fn count(&self) -> usize {
+        match self.to_string().parse() {
+            Ok(count) => count,
+            Err(_) => panic!("expected a count, got {self}"),
         }
     }
 }

@@ -197,6 +197,10 @@ fn main() -> Result<(), Box<dyn Error>> {
 
         let count = input.read(&mut chunk)?;
         if count == 0 {
+            // The last line may lack its line break.
+            if !line.is_empty() {
+                node.handle(&json::parse(str::from_utf8(&line)?)?);
+            }
             return Ok(());
         }
         for &byte in &chunk[..count] {

@@ -31,14 +31,16 @@ const FILES: &[(&str, &str)] = files! {
         "01-alone.rs" "01-flood.rs" "02-memory.rs" "03-clock.rs" "03-tidy.rs" "04-star.rs"
         "05-acks.rs" "json.rs"
         "underneath-1-search.rs" "underneath-2-buffered.rs" "underneath-3-poll.rs"
+        "underneath-4-count.rs" "underneath-5-offsets.rs"
     ]
     "stories": [
         "away.story" "bus.story" "busy.story" "chance.story" "coin.story"
         "coins-forgotten.story" "half-cut.story" "hub-away.story" "hub-dies.story"
         "killed.story" "leader-dies.story" "lost-ack.story" "lost-answer.story" "lost.story"
-        "one-way.story" "one.story" "quiet-death.story" "seat-later.story" "seat-restart.story"
-        "seat.story" "second.story" "three.story" "three-coins.story" "two-coins.story"
-        "two-logs.story" "two-sends.story" "two-votes.story" "waking.story" "tricky.jsonl"
+        "miscount.story" "one-way.story" "one.story" "quiet-death.story" "seat-later.story"
+        "seat-restart.story" "seat.story" "second.story" "three.story" "three-coins.story"
+        "two-coins.story" "two-logs.story" "two-sends.story" "two-votes.story" "waking.story"
+        "tricky.jsonl"
     ]
 };
 
