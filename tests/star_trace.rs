@@ -1,4 +1,4 @@
-//! Tests the transcript that `trace` infers from the star's messages.
+//! Tests what `trace` infers from a node's messages: the star's transcript, or any node's traces.
 
 #[path = "support/processes.rs"]
 mod processes;
@@ -48,8 +48,8 @@ fn a_dropped_delta_is_one_row_with_all_its_values() {
     text.assert_contains_all(&[
         "\n0.100 s n0 starts a batch for n2\n",
         "\n0.290 s n0 flushes the batch after 190 ms\n\
-         0.290 s n0 sends n2 delta 0:[71 72 73], ack 0; it is dropped\n",
-        "\n1.690 s n0 retransmits delta 0:[71 72 73], ack 0 to n2 (still unacknowledged after 1400 ms)\n",
+         0.290 s n0 sends n2 [71 72 73] at offset 0, ack 0; it is dropped\n",
+        "\n1.690 s n0 retransmits [71 72 73] at offset 0, ack 0 to n2 (still unacknowledged after 1400 ms)\n",
         "\n2.890 s silence after 7 messages: all nodes have 71 72 73\n",
     ]);
     assert_eq!(text.matches("dropped").count(), 1);
@@ -61,9 +61,9 @@ fn each_leaf_has_its_own_batch() {
     narrate(0, "batches", story).assert_contains_all(&[
         "\n0.100 s n0 starts a batch for n2\n",
         "\n0.150 s n0 starts a batch for n1\n",
-        "\n0.290 s n0 flushes the batch after 190 ms\n0.290 s n0 sends n2 delta 0:[11 12], ack 0\n",
-        "\n0.340 s n0 flushes the batch after 190 ms\n0.340 s n0 sends n1 delta 0:[12], ack 1\n",
-        "\n0.440 s n1 receives delta 0:[12], ack 1 (acknowledges 11)\n",
+        "\n0.290 s n0 flushes the batch after 190 ms\n0.290 s n0 sends n2 [11 12] at offset 0, ack 0\n",
+        "\n0.340 s n0 flushes the batch after 190 ms\n0.340 s n0 sends n1 [12] at offset 0, ack 1 (ack rides along)\n",
+        "\n0.440 s n1 receives [12] at offset 0, ack 1 (acknowledges 11)\n",
     ]);
 
     let text = narrate(0, "batches", "nodes 3\n0 broadcast n0 11\n");
@@ -78,11 +78,11 @@ fn faults_captions_and_reads_appear_in_time_order() {
         "\n0.000 s Look.\n\
          0.000 s PARTITION: n2 is cut off from all other nodes\n\
          0.000 s a client sends n2 the value 11; n2 replies ok\n\
-         0.000 s n2 sends n0 delta 0:[11], ack 0\n\
-         0.100 s n0 does not receive delta 0:[11], ack 0: the link is cut\n\
+         0.000 s n2 sends n0 [11] at offset 0, ack 0\n\
+         0.100 s n0 does not receive [11] at offset 0, ack 0: the link is cut\n\
          0.500 s a client sends n2 a read; n2 returns 11\n\
          1.000 s HEAL: all links are restored; the nodes are not notified\n\
-         1.400 s n2 retransmits delta 0:[11], ack 0 to n0",
+         1.400 s n2 retransmits [11] at offset 0, ack 0 to n0",
     );
 }
 
@@ -101,36 +101,191 @@ fn a_restarted_node_is_shown_to_miss_its_old_values() {
         "\n3.000 s KILL: n1 crashes and loses its memory\n",
         "a client sends n1 the value 14; n1 is down and does not reply\n",
         "n1 receives the queued value 14 from its client; n1 replies ok\n",
-        "n1 receives delta 1:[13], ack 1 (queued while it was down; n1 lacks the values before offset 1",
+        "n1 receives [13] at offset 1, ack 1 (queued while it was down; since its restart, n1 has not received offset 0",
         "of the values 11 12 13 14, n1 is missing 11 12\n",
         "\nFAIL: n1 is missing 11 and 12\n",
     ]);
 }
 
 #[test]
-fn other_nodes_get_the_built_in_story_without_its_captions() {
-    let own = run_command(0, testbed(&empty_dir("captions"), "trace")).stdout;
-    own.assert_contains("epoch");
+fn simultaneous_events_follow_the_order_in_which_a_node_acted() {
+    let text = narrate(0, "timer", "nodes 3\nlatency 200\n0 broadcast n0 11\n");
+    assert_eq!(text.matches("acknowledges 11").count(), 2);
+    text.assert_lacks("already acknowledged");
 
-    let dir = empty_dir("captions");
+    let story = "nodes 3\n0 broadcast n1 11\n0 broadcast n1 12\n0 kill n1\n0 start n1\n\
+                 500 broadcast n1 13\n";
+    narrate(0, "kill", story).assert_contains_all(&[
+        "0.000 s n1 sends n0 [11] at offset 0, ack 0\n\
+         0.000 s a client sends n1 the value 12; n1 replies ok\n\
+         0.000 s n1 sends n0 [11 12] at offset 0, ack 0 (11 awaits an ack)\n\
+         0.000 s KILL",
+        "0.500 s n1 sends n0 [13] at offset 0, ack 0\n",
+    ]);
+}
+
+#[test]
+fn an_ack_for_a_value_that_never_arrived_is_pointed_out() {
+    let story = "nodes 3\n0 broadcast n1 11\n3000 kill n1\n3100 start n1\n\
+                 3200 lose n1 n0\n3200 broadcast n1 21\n3250 broadcast n2 31\n";
+    narrate(0, "false-ack", story)
+        .assert_contains("(acknowledges 21, but n0 had not received 21)\n");
+}
+
+#[test]
+fn what_waits_for_a_dead_node_is_shown_as_queued() {
+    let story = "nodes 3\n0 kill n1\n0 broadcast n1 11\n5900 broadcast n0 12\n7000 start n1\n";
+    narrate(0, "queue", story).assert_contains_all(&[
+        "\n6.190 s n1 is down, so this is queued: [12] at offset 0, ack 0\n",
+        "n1 receives the queued value 11 from its client; n1 replies, but the client has given up",
+    ]);
+
+    let story = "nodes 3\n0 broadcast n1 11\n500 kill n1\n";
+    narrate(0, "last-ack", story).assert_contains("silence after 4 messages");
+}
+
+#[test]
+fn the_picture_tells_a_queued_message_from_a_dropped_one() {
+    for options in ["", "--bin star"] {
+        let dir = empty_dir("picture");
+        let story = "nodes 3\n0 kill n2\n0 broadcast n1 11\n3500 end\n";
+        run_command(0, trace_story(&dir, story, options));
+
+        let picture = std::fs::read_to_string(dir.join("target/runs/trace/story.svg")).unwrap();
+        picture.assert_contains(">queued<");
+        picture.assert_lacks(">dropped<");
+    }
+}
+
+#[test]
+fn a_long_delta_is_abbreviated() {
+    let steps = (1..=40).map(|value| format!("0 broadcast n0 {value}\n"));
+    let story = format!("nodes 3\n{}", steps.collect::<String>());
+    narrate(0, "long", &story).assert_contains("n0 sends n1 [1 2 ... 40], 40 values at offset 0,");
+}
+
+#[test]
+fn other_nodes_get_the_stars_story_and_its_values_can_be_traced() {
+    let dir = empty_dir("flood");
     let printed = run_command(0, testbed(&dir, "trace --bin flood")).stdout;
-    printed.assert_contains("value 16: ");
-    let page = std::fs::read_to_string(dir.join("target/runs/trace/report.html")).unwrap();
-    for caption in ["higher epoch", "next probe arrives", "reports this hole"] {
-        printed.unwrapped().assert_lacks(caption);
-        page.assert_lacks(caption);
+    printed.assert_contains_all(&["value 11: n0 sent it to n2", "value 12: reached all 3"]);
+    assert!(printed.lines().count() <= 22, "too long:\n{printed}");
+
+    let printed = run_command(0, testbed(&dir, "trace 12")).stdout;
+    printed.assert_contains("value 12: reached all 3");
+}
+
+#[test]
+fn a_story_does_not_hide_the_values_of_an_earlier_test() {
+    let dir = empty_dir("earlier");
+    let test = "workload broadcast --virtual --node-count 4 --time-limit 1 --rate 20";
+    run_command(0, testbed(&dir, test));
+    run_command(0, testbed(&dir, "trace --bin flood"));
+
+    let printed = run_command(0, testbed(&dir, "trace 1")).stdout;
+    printed.assert_contains("value 1: reached all 4");
+}
+
+/// Like [`narrate`], for a Python program. Returns `None` if Python is missing.
+fn narrate_python(name: &str, source: &str, story: &str) -> Option<String> {
+    require("python3").then(|| {
+        let dir = empty_dir(name);
+        write_program(&dir.join("node.py"), source);
+        sentences(&run_command(0, trace_story(&dir, story, "--bin ./node.py")).stdout)
+    })
+}
+
+/// A node that never retransmits. Its deltas have an extra field, and `null` for no values. It acks
+/// one value too many, and takes 300 ms to reply to the value 12.
+const BUGGY_PORT: &str = r#"#!/usr/bin/env python3
+import json, sys, time
+seen = []
+for line in sys.stdin:
+    message = json.loads(line)
+    src, body = message["src"], message["body"]
+    def send(dest, **body):
+        print(json.dumps({"src": message["dest"], "dest": dest, "body": body}), flush=True)
+    if body["type"] == "broadcast":
+        time.sleep(0.3 if body["message"] == 12 else 0)
+        send("n0", type="delta", offset=len(seen), values=[body["message"]], ack=0, hops=1)
+        seen.append(body["message"])
+    if body["type"] != "delta":
+        reply = {"messages": seen + ["x"]} if body["type"] == "read" else {}
+        send(src, type=body["type"] + "_ok", in_reply_to=body["msg_id"], **reply)
+    elif body["values"]:
+        send(src, type="delta", offset=0, values=None, ack=body["offset"] + 2)
+"#;
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_port_with_the_same_wire_format_gets_a_transcript() {
+    let story = "nodes 3\n0 lose n0 n2\n0 broadcast n1 11\n";
+    if let Some(text) = narrate_python("port", include_str!("../src/star.py"), story) {
+        text.assert_contains("n0 retransmits [11] at offset 0, ack 0 to n2 (");
     }
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_port_with_the_same_wire_format_gets_a_transcript() {
-    if !require("python3") {
+fn a_buggy_ports_transcript_says_only_what_happened() {
+    let story = "nodes 3\n0 broadcast n1 11\n500 lose n1 n0\n500 broadcast n1 12\n900 read n1\n";
+    let Some(text) = narrate_python("buggy", BUGGY_PORT, story) else {
         return;
+    };
+
+    text.assert_contains_all(&[
+        "; n0 has not received offset 1)\n",
+        "n1 receives ack 2 (n1 has not sent offset 1)\n",
+        "a client sends n1 the value 12\n",
+        " ms after the value 12 was sent, n1 replies ok\n",
+        "11 12 and the non-integer \"x\"\n",
+        "silence after 3 messages",
+    ]);
+    text.assert_lacks("starts a batch");
+}
+
+/// A node that sends n0 the value 10 + k, k times over. Each copy gets an ack with a count.
+const INSISTENT_NODE: &str = r#"#!/usr/bin/env python3
+import json, sys
+seen = set()
+for line in sys.stdin:
+    message = json.loads(line)
+    src, body = message["src"], message["body"]
+    def send(dest, **body):
+        print(json.dumps({"src": message["dest"], "dest": dest, "body": body}), flush=True)
+    if body["type"] == "broadcast":
+        seen.add(body["message"])
+        for _ in range(body["message"] - 10):
+            send("n0", type="copy", value=body["message"])
+    if body["type"] == "copy":
+        seen.add(body["value"])
+        send(src, type="ack", count=len(seen))
+    if "msg_id" in body:
+        reply = {"messages": list(seen)} if body["type"] == "read" else {}
+        send(src, type=body["type"] + "_ok", in_reply_to=body["msg_id"], **reply)
+"#;
+
+#[test]
+fn any_nodes_trace_has_its_acks_duplicates_and_retransmissions() {
+    let story = "nodes 3\n0 lose n0 n1\n0 broadcast n1 12\n800 end\n";
+    if let Some(text) = narrate_python("rows", INSISTENT_NODE, story) {
+        text.assert_contains_all(&[
+            "n1 retransmits it to n0\n",
+            "n0 receives a duplicate from n1\n",
+            "the network drops n0's `ack` count=1 to n1\n",
+            "n1 receives `ack` count=1 from n0\n",
+        ]);
     }
-    let dir = empty_dir("port");
-    write_program(&dir.join("port.py"), include_str!("../src/star.py"));
-    let story = "nodes 3\n0 lose n0 n2\n0 broadcast n1 11\n";
-    let printed = run_command(0, trace_story(&dir, story, "--bin ./port.py")).stdout;
-    sentences(&printed).assert_contains("n0 retransmits delta 0:[11], ack 0 to n2 (");
+}
+
+#[test]
+fn a_trace_counts_surplus_messages_but_shows_every_scripted_drop() {
+    let story = "nodes 3\n0 lose n0 n1 30\n0 broadcast n1 40\n800 end\n";
+    if let Some(text) = narrate_python("surplus", INSISTENT_NODE, story) {
+        assert_eq!(text.matches("retransmits it").count(), 10);
+        text.assert_contains_all(&[
+            "not shown: 48 more messages",
+            "the network drops n0's `ack` count=1 to n1\n",
+        ]);
+    }
 }

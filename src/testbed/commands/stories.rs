@@ -26,14 +26,8 @@ const WARM_UP: Duration = Duration::from_secs(2);
 /// The story that `trace` runs on `program` if it is given none.
 pub fn default_story(program: Option<&Program>) -> Story {
     let text = match program.map_or(Kind::Hubcast, |program| program.kind) {
-        Kind::Hubcast => transcript::DEFAULT_STORY.into(),
-        Kind::Star => transcript::star::STORY.into(),
-        // The captions describe hubcast's protocol, so other nodes get only the events.
-        Kind::Flood | Kind::External => {
-            let is_caption = |line: &&str| line.split(' ').nth(1) == Some("say");
-            let lines = transcript::DEFAULT_STORY.split_inclusive('\n');
-            lines.filter(|line| !is_caption(line)).collect::<String>()
-        }
+        Kind::Hubcast => transcript::DEFAULT_STORY,
+        Kind::Star | Kind::Flood | Kind::External => transcript::star::STORY,
     };
     text.parse().expect("a built-in story should be valid")
 }

@@ -9,11 +9,13 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use hubcast::time::Instant;
+use hubcast::workload::Name;
 
 use crate::commands::stories::{Items, find_failed_item, list_items};
 use crate::explain::ExplainedRun;
 use crate::explain::causes::ending::{describe_failure, describe_read};
 use crate::explain::causes::timeline::Exchanges;
+use crate::explain::causes::wire::Wire;
 use crate::explain::causes::{self, Explanation};
 use crate::explain::transcript::Transcript;
 use crate::recording::reader::{Message, Operation, Party, Recorded};
@@ -99,7 +101,7 @@ impl Account<'_> {
         let explain = causes::explain_each(self.run);
         let totals = Exchanges::new(self.run).totals().to_vec();
 
-        let mut text = String::new();
+        let mut reasons = String::new();
         let mut explanations = Vec::new();
         let mut shown_totals = BTreeSet::new();
         for item in items {
@@ -117,14 +119,19 @@ impl Account<'_> {
                         .result
                         .omit_quoted_exception(&explanation.conclusion, self.has_failed);
 
-                    text += &explanation.text(self.run);
                     explanations.push(explanation);
                 }
-                Err(reason) => text += &fill(&reason),
+                Err(reason) => reasons += &(fill(&reason) + "\n"),
             }
-            text.push('\n');
         }
-        (text, explanations)
+
+        // A transcript has all messages already.
+        if self.story.workload == Name::Broadcast && self.transcript.is_none() {
+            Wire::new(self.run).add_rows(&mut explanations);
+        }
+
+        let traces = explanations.iter().map(|it| it.text(self.run) + "\n");
+        (traces.collect::<String>() + &reasons, explanations)
     }
 
     /// Says how many traces are left out, and which command shows one.

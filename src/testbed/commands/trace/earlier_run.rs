@@ -2,12 +2,15 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::slice;
 use std::time::SystemTime;
 
 use hubcast::json::Json;
+use hubcast::workload::Name;
 
 use crate::commands::maelstrom;
 use crate::explain::causes;
+use crate::explain::causes::wire::Wire;
 use crate::recording::cleanup;
 use crate::recording::event::array_of;
 use crate::recording::reader::Files;
@@ -19,7 +22,10 @@ use crate::workloads::transactions::Consistency;
 const MAX_DEPTH: usize = 3;
 
 /// The commands whose runs never count as the newest run.
-const IGNORED_COMMANDS: [&str; 3] = ["trace", "play", "torture"];
+const IGNORED_COMMANDS: [&str; 2] = ["play", "torture"];
+
+/// The directory for the runs of stories.
+const STORIES: &str = "trace";
 
 /// Traces what the arguments of `trace` name, and returns the text:
 ///
@@ -44,10 +50,11 @@ pub fn trace(first: &str, item: Option<&str>) -> Result<Option<String>, String> 
     trace_in_newest_run(first).map(Some)
 }
 
-/// Traces an item from the newest run. The errors mention story files, in case the user meant one.
+/// Traces an item from the newest run or, if that is a story without the item, from the newest
+/// test. The errors mention story files, in case the user meant one.
 fn trace_in_newest_run(item: &str) -> Result<String, String> {
     let runs = caller::runs_dir();
-    let Some(newest) = find_newest_run(&runs) else {
+    let Some(newest) = list_runs(&runs).pop() else {
         return Err(format!(
             "cannot trace {item}: there are no runs in {} yet, and no story file has that name. \
              Run a test first, such as: {}",
@@ -57,7 +64,12 @@ fn trace_in_newest_run(item: &str) -> Result<String, String> {
     };
 
     maelstrom::require_recording(&newest)?;
-    trace_in_run(&newest, Some(item)).map_err(|error| {
+    let traced = trace_in_run(&newest, Some(item)).or_else(|error| {
+        let test = find_newest_test(&runs).filter(|test| *test != newest);
+        let traced = test.and_then(|test| trace_in_run(&test, Some(item)).ok());
+        traced.ok_or(error)
+    });
+    traced.map_err(|error| {
         format!(
             "cannot trace {item} in the latest run, {}: {error}. No story file has that name either",
             newest.display()
@@ -71,7 +83,11 @@ fn trace_in_run(dir: &Path, item: Option<&str>) -> Result<String, String> {
     let files = Files::read(dir)?;
     let mut run = files.parse();
     run.consistency = read_consistency(dir);
-    let explanation = causes::explain(&run, item)?;
+
+    let mut explanation = causes::explain(&run, item)?;
+    if run.is_story && run.workload() == Some(Name::Broadcast) {
+        Wire::new(&run).add_rows(slice::from_mut(&mut explanation));
+    }
     Ok(run.describe_interference(&explanation) + &explanation.text(&run))
 }
 
@@ -84,9 +100,9 @@ fn read_consistency(dir: &Path) -> Option<Consistency> {
     Consistency::parse(&names.join(",")).ok()
 }
 
-/// The directory of the newest run, if that run has a failure to trace.
+/// The directory of the newest test, if that run has a failure to trace.
 pub fn find_newest_if_failed() -> Option<PathBuf> {
-    find_newest_run(&caller::runs_dir()).filter(|run| has_failed(run))
+    find_newest_test(&caller::runs_dir()).filter(|run| has_failed(run))
 }
 
 /// Whether this run has a failure to trace. An interrupted run has none.
@@ -104,11 +120,19 @@ fn has_failed(run: &Path) -> bool {
         .is_ok_and(|json| json.get("verdict").and_then(Json::as_str) == Some("FAIL"))
 }
 
-/// The newest run under `dir`, apart from those of the [`IGNORED_COMMANDS`].
-fn find_newest_run(dir: &Path) -> Option<PathBuf> {
+/// The newest run under `dir` that is not a story's.
+fn find_newest_test(dir: &Path) -> Option<PathBuf> {
+    let stories = dir.join(STORIES);
+    let mut runs = list_runs(dir).into_iter();
+    runs.rfind(|run| !run.starts_with(&stories))
+}
+
+/// The runs under `dir`, oldest first, apart from those of the [`IGNORED_COMMANDS`].
+fn list_runs(dir: &Path) -> Vec<PathBuf> {
     let mut runs = Vec::new();
     collect_runs(dir, MAX_DEPTH, &mut runs);
-    runs.into_iter().max().map(|(_, run)| run)
+    runs.sort();
+    runs.into_iter().map(|(_, run)| run).collect()
 }
 
 /// Collects the runs in `dir` and up to `depth` levels under it, each with its end time.

@@ -151,11 +151,15 @@ fn draw_marks(lanes: usize, marks: &[(usize, LaneMark)]) -> String {
     }
 
     for &(lane, mark) in marks {
-        // A message that is dropped or queued leaves its receiver's lane unchanged.
-        let stops_short = is_message && matches!(mark, LaneMark::Dropped | LaneMark::Queued);
-        cells[lane * LANE] = if stops_short { IDLE } else { mark.symbol() };
+        let is_unreached = is_message && stops_short(mark);
+        cells[lane * LANE] = if is_unreached { IDLE } else { mark.symbol() };
     }
     cells.into_iter().collect()
+}
+
+/// Whether an arrow with this mark ends before its receiver's lane.
+fn stops_short(mark: LaneMark) -> bool {
+    matches!(mark, LaneMark::Dropped | LaneMark::Queued)
 }
 
 /// Draws an arrow from the lane of the first mark to each of the others.
@@ -180,8 +184,11 @@ fn draw_arrows(cells: &mut [char], marks: &[(usize, LaneMark)]) {
         } else {
             (receiver * LANE + 1, '<')
         };
-        let is_dropped = *mark == LaneMark::Dropped;
-        cells[column] = if is_dropped { mark.symbol() } else { head };
+        cells[column] = if stops_short(*mark) {
+            mark.symbol()
+        } else {
+            head
+        };
     }
 }
 
@@ -223,7 +230,7 @@ mod tests {
             draw_marks(4, &[(3, Sender), (1, Dropped)]),
             "|    |x---+----|    "
         );
-        assert_eq!(draw_marks(2, &[(1, Sender), (0, Queued)]), "|<---|    ");
+        assert_eq!(draw_marks(2, &[(1, Sender), (0, Queued)]), "|~---|    ");
         assert_eq!(draw_marks(2, &[(1, Client)]), "|    @    ");
         assert_eq!(draw_marks(2, &[(1, Dropped)]), "|    x    ");
         assert_eq!(draw_marks(3, &[(0, Fault), (2, Fault)]), "#    |    #    ");

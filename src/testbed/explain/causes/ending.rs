@@ -13,7 +13,7 @@ use hubcast::workload::Name;
 use super::replay::replay;
 use super::timeline::{Exchanges, Focus, shorten_json};
 use super::witness::{kafka, successes};
-use crate::recording::reader::{Completion, Operation, Recorded};
+use crate::recording::reader::{Completion, Message, Operation, Recorded};
 use crate::run::result::{Delays, Finding, Ranking, RunResult, Source};
 use crate::sim::story::{KEY, Story};
 use crate::support::words::{duration, join, list, plural, seconds, was_or_were};
@@ -346,10 +346,15 @@ pub fn describe_failure(run: &Recorded<'_>, operation: Option<&Operation<'_>>) -
     let Some((_, Some(reply))) = operation.and_then(|it| run.find_exchange(it)) else {
         return "got no reply".into();
     };
+    format!("got the reply {}", quote_reply(reply))
+}
+
+/// A reply's body, shortened and without its IDs.
+pub fn quote_reply(reply: &Message<'_>) -> String {
     let fields = reply.body.as_object().unwrap_or_default().iter();
     let fields = fields.filter(|(name, _)| !["in_reply_to", "msg_id"].contains(&&**name));
     let body = Json::Object(fields.cloned().collect());
-    format!("got the reply {}", shorten_json(&body, &Focus::default()))
+    shorten_json(&body, &Focus::default())
 }
 
 /// The messages in a node's final polls, and the first of those polls that failed. After a client
@@ -402,8 +407,13 @@ pub fn describe_read(read: &Operation<'_>) -> Option<String> {
         "poll" if read.answer.get("msgs").is_some() => (read_messages(read), "message"),
         _ => return None,
     };
-    if values.is_empty() {
-        return Some(format!("no {noun}"));
-    }
-    Some(join(values, " "))
+
+    // The history keeps one of the elements that are not integers.
+    let quote = |other| format!("the non-integer {}", shorten_json(other, &Focus::default()));
+    Some(match (&values[..], read.answer.get("other").map(quote)) {
+        ([], None) => format!("no {noun}"),
+        ([], Some(other)) => other,
+        (_, None) => join(values, " "),
+        (_, Some(other)) => format!("{} and {other}", join(values, " ")),
+    })
 }

@@ -57,6 +57,12 @@ impl ItemIndex {
         messages
     }
 
+    /// Whether a message carries an item.
+    pub fn contains(&self, item: usize, message: usize) -> bool {
+        self.segments_of(item)
+            .any(|segment| segment.binary_search(&(message as u32)).is_ok())
+    }
+
     /// The messages that carry any item, unordered and possibly with duplicates.
     pub fn messages(&self) -> impl Iterator<Item = usize> {
         self.segments

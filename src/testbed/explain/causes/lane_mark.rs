@@ -13,6 +13,8 @@ pub enum LaneMark {
     Fault,
     /// The node holds values back in a batch.
     Batch,
+    /// The node sends its batch.
+    Flush,
     /// The node notices, decides or logs something.
     Event,
     /// The node sends a message.
@@ -34,6 +36,7 @@ impl LaneMark {
             LaneMark::Client => '@',
             LaneMark::Fault => '#',
             LaneMark::Batch => '[',
+            LaneMark::Flush => ']',
             LaneMark::Event => '!',
             LaneMark::Sent => 'o',
             LaneMark::Sender => '|',

@@ -37,7 +37,7 @@ impl Tracer<'_> {
     }
 
     pub(super) fn describe_drop(&mut self, packet: &Packet, reason: &str) {
-        self.end_transfer(packet, Fate::Undelivered);
+        self.end_transfer(packet, Fate::Dropped);
         let (dest, message) = (packet.dest, &packet.description);
         let words = format!("n{dest} does not receive {message}: {reason}");
         self.describe_arrival(packet, Style::Dropped, LaneMark::Dropped, &words);
@@ -47,7 +47,7 @@ impl Tracer<'_> {
     pub(super) fn describe_delay(&mut self, id: u64) {
         if let Some(mut packet) = self.packets.remove(&id) {
             packet.is_queued = true;
-            self.end_transfer(&packet, Fate::Undelivered);
+            self.transcript.messages[packet.index].queued = Some(self.last_event);
             let (dest, message) = (packet.dest, &packet.description);
             let words = format!("n{dest} is down, so this is queued: {message}");
             self.describe_arrival(&packet, packet.style, LaneMark::Queued, &words);
@@ -134,7 +134,7 @@ impl Tracer<'_> {
     /// Adds a sentence about a message that `src` sends, with the reason in parentheses:
     ///
     /// ```text
-    /// n0 sends n2 delta 0:[11], ack 0, probe (samples the round trip)
+    /// n0 sends n2 delta [11] at offset 0, ack 0, probe (samples the round trip)
     /// ```
     ///
     /// Also adds the message to the transcript's list of *transfers*, which says when each message
@@ -173,7 +173,7 @@ impl Tracer<'_> {
         }
 
         if is_lost {
-            self.end_transfer(&packet, Fate::Undelivered);
+            self.end_transfer(&packet, Fate::Dropped);
         } else {
             self.packets.insert(id, packet);
         }
@@ -207,6 +207,7 @@ impl Tracer<'_> {
             kind: packet.kind,
             values: packet.items.clone(),
             sent: self.last_event,
+            queued: None,
             end: None,
         });
     }

@@ -76,7 +76,7 @@ pub const MAX_REST: Duration = Duration::from_secs(10);
 const MAX_WARM_UP: Duration = MAX_REST.saturating_mul(100);
 
 const LEGEND: &str = "\
-@ client request   o sent   *<--- received   x--- dropped
+@ client request   o sent   *<--- received   x--- dropped   ~--- queued
 # story step   [ batch waiting for more values   ! a node's event or decision
 ";
 
@@ -101,6 +101,8 @@ pub struct Transcript {
     pub sentences: Vec<Sentence>,
     /// The messages between nodes, in send order.
     pub messages: Vec<Transfer>,
+    /// The steps that began or ended a fault, each with the time of its sentence.
+    pub faults: Vec<(Instant, Action)>,
     /// When each node released its held values, by sending them or flushing a batch no one needed.
     pub flushes: BTreeSet<(usize, Instant)>,
     /// What the workload's checker found.
@@ -115,7 +117,9 @@ pub struct Transfer {
     pub kind: Kind,
     pub values: Vec<i64>,
     pub sent: Instant,
-    /// `None` if the message was still in flight at the end.
+    /// When it began to wait for its receiver, which was down.
+    pub queued: Option<Instant>,
+    /// `None` if the message was still in flight or queued at the end.
     pub end: Option<TransferEnd>,
 }
 
@@ -130,8 +134,7 @@ pub struct TransferEnd {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     Arrived,
-    /// It was dropped, or is still queued for a node that is down.
-    Undelivered,
+    Dropped,
 }
 
 /// The kinds of messages between nodes.

@@ -57,7 +57,7 @@ pub(super) fn has_items(src: usize, line: &[u8]) -> bool {
 }
 
 /// Parses a line that `src` sent to another node. The packet includes a description for the user,
-/// such as `delta 1:[11], ack 4`: the value 11 at offset 1, and an ack for the offsets below 4.
+/// such as `delta [11] at offset 1, ack 4`, whose ack covers the offsets below 4.
 ///
 /// For the `kafka` workload, the packet's `items` and its boolean fields keep their defaults.
 pub fn read_packet(src: usize, line: &[u8], workload: Name) -> Result<Packet, String> {
@@ -164,6 +164,9 @@ fn append_flags_to_description(packet: &mut Packet) {
 /// Describes a segment: its first offset, items, ack and reported gaps.
 fn describe_segment(segment: &Segment<i64>) -> String {
     let mut text = describe_delta(segment.offset, &segment.items, segment.ack);
+    if !segment.items.is_empty() {
+        text.insert_str(0, "delta ");
+    }
     if let Some((next, _)) = segment.next {
         let _ = write!(text, ", next {next}");
     }

@@ -8,11 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use super::{Fate, HUB, Kind, LaneMark, Transcript, Transfer, TransferEnd, spaced};
+use super::{Fate, HUB, Kind, LaneMark, Transcript, Transfer, spaced};
 use crate::explain::causes::diagram::Sentence;
 use crate::sim::story::{Action, Story};
 use crate::support::html::escape_html;
 use crate::support::terminal::wrap;
+use crate::support::words::join;
 use hubcast::time::Instant;
 
 /// The widest image that a README displays without scaling. All sizes here are in pixels.
@@ -104,6 +105,15 @@ const KINDS: [Kind; 5] = [
     Kind::Digest,
 ];
 
+/// The marks on the lanes, with their meanings in the legend.
+const MARKS: [(LaneMark, &str); 5] = [
+    (LaneMark::Client, "client request"),
+    (LaneMark::Batch, "batch that waits for more values"),
+    (LaneMark::Flush, "flush of the batch"),
+    (LaneMark::Event, "event or decision of a node"),
+    (LaneMark::Fault, "step of the story"),
+];
+
 /// How one kind of message is drawn, and its name in the legend.
 struct Pen {
     name: &'static str,
@@ -158,7 +168,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let bottom = picture.draw_rows(&rows, top);
 
     // Each of these layers covers the ones before it.
-    picture.draw_faults(story, bottom);
+    picture.draw_faults(story, &transcript.faults, bottom);
     picture.draw_lanes(story.nodes, top + GAP_ABOVE_LANES, bottom);
     picture.draw_batch_waits(transcript);
     let delivered = picture.draw_messages(&transcript.messages);
@@ -167,7 +177,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
         picture.draw_values(node, y, &values);
     }
 
-    let height = picture.draw_legend(&transcript.messages, bottom + GAP_BELOW_LANES);
+    let height = picture.draw_legend(transcript, bottom + GAP_BELOW_LANES);
     picture.into_svg(&title, height)
 }
 
@@ -182,9 +192,12 @@ fn read_title(story: &Story) -> Vec<String> {
 fn collect_rows(transcript: &Transcript, columns: usize) -> BTreeMap<u64, Vec<String>> {
     let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
     for message in &transcript.messages {
-        rows.entry(message.sent.as_micros()).or_default();
-        if let Some(end) = message.end {
-            rows.entry(end.at.as_micros()).or_default();
+        let end = message.end.map(|end| end.at);
+        for at in [Some(message.sent), message.queued, end]
+            .into_iter()
+            .flatten()
+        {
+            rows.entry(at.as_micros()).or_default();
         }
     }
 
@@ -317,6 +330,10 @@ impl Picture {
     }
 
     fn bar(&mut self, node: usize, rows: Range<u64>, width: usize, colour: &str) {
+        if rows.is_empty() {
+            return;
+        }
+
         let x = self.lane(node) - width / 2;
         let (y, height) = (rows.start, rows.end - rows.start);
         let size = format!("width=\"{width}\" height=\"{height}\"");
@@ -339,14 +356,14 @@ impl Picture {
 
     /// Draws a band across all lanes while any link is cut, and a bar on a node's lane while it is
     /// down. A fault that never ends reaches down to `bottom`.
-    fn draw_faults(&mut self, story: &Story, bottom: u64) {
+    fn draw_faults(&mut self, story: &Story, faults: &[(Instant, Action)], bottom: u64) {
         let changes_links = |action: &Action| !action.directions(story.nodes).is_empty();
 
         let mut cut = BTreeSet::new();
-        for (index, (at, action)) in story.actions.iter().enumerate() {
+        for (index, (at, action)) in faults.iter().enumerate() {
             action.change_cuts(story.nodes, &mut cut);
             let start = self.row(*at);
-            let later_steps = &story.actions[index + 1..];
+            let later_steps = &faults[index + 1..];
 
             if changes_links(action) && !cut.is_empty() {
                 // Stop at the next link change, which draws its own band.
@@ -403,38 +420,48 @@ impl Picture {
         }
     }
 
-    /// Draws the messages in the order in which they ended, leaving out those still in flight.
-    /// Returns the delivered values by node and y position.
+    /// Draws the messages in the order in which they ended. Returns the delivered values by node
+    /// and y position.
     fn draw_messages(&mut self, messages: &[Transfer]) -> BTreeMap<(usize, u64), Vec<i64>> {
-        let mut ended: Vec<(&Transfer, TransferEnd)> = messages
-            .iter()
-            .filter_map(|message| Some((message, message.end?)))
-            .collect();
-        ended.sort_by_key(|(_, end)| end.at);
+        let mut messages: Vec<&Transfer> = messages.iter().collect();
+        messages.sort_by_key(|message| message.end.map(|end| end.at));
 
         let mut delivered: BTreeMap<(usize, u64), Vec<i64>> = BTreeMap::new();
-        for (message, end) in ended {
-            match end.fate {
-                Fate::Arrived => {
-                    self.draw_delivery(message, end.at);
-                    let place = (message.dest, self.row(end.at));
-                    delivered.entry(place).or_default().extend(&message.values);
+        for message in messages {
+            let pen = Pen::of(message.kind);
+            let start = (self.lane(message.src), self.row(message.sent));
+            let x = self.lane(message.dest);
+
+            // A queued message ends in a ring, and gets its dot when the node is back.
+            if let Some(queued) = message.queued {
+                self.line(start, (x, self.row(queued)), &pen.stroke());
+                self.ring(x, self.row(queued), pen.colour);
+            }
+
+            match message.end.map(|end| (end.fate, end.at)) {
+                Some((Fate::Arrived, at)) => {
+                    let y = self.row(at);
+                    if message.queued.is_none() {
+                        self.line(start, (x, y), &pen.stroke());
+                    }
+                    self.dot(x, y, ARRIVAL_RADIUS, pen.colour);
+                    delivered
+                        .entry((message.dest, y))
+                        .or_default()
+                        .extend(&message.values);
                 }
-                Fate::Undelivered => self.draw_drop(message, end.at),
+                Some((Fate::Dropped, at)) => self.draw_drop(message, at),
+                // A message that is in flight at the end gets halfway.
+                None if message.queued.is_none() => {
+                    let halfway = ((start.0 + x) / 2, start.1 + LINE_HEIGHT);
+                    self.line(start, halfway, &pen.stroke());
+                }
+                None => {}
             }
         }
 
         delivered.retain(|_, values| !values.is_empty());
         delivered
-    }
-
-    /// Draws a message that arrived `at` that time: a line that ends in a dot.
-    fn draw_delivery(&mut self, message: &Transfer, at: Instant) {
-        let pen = Pen::of(message.kind);
-        let start = (self.lane(message.src), self.row(message.sent));
-        let (x, y) = (self.lane(message.dest), self.row(at));
-        self.line(start, (x, y), &pen.stroke());
-        self.dot(x, y, ARRIVAL_RADIUS, pen.colour);
     }
 
     /// Draws a message that was dropped `at` that time: a line that stops short, at a cross.
@@ -453,6 +480,11 @@ impl Picture {
 
         self.line((start_x, start_y), (x, y), &Pen::of(message.kind).stroke());
         self.cross(x, y);
+    }
+
+    fn ring(&mut self, x: usize, y: u64, colour: &str) {
+        self.dot(x, y, ARRIVAL_RADIUS + 2, colour);
+        self.dot(x, y, ARRIVAL_RADIUS, "#fff");
     }
 
     fn cross(&mut self, x: usize, y: u64) {
@@ -481,19 +513,24 @@ impl Picture {
     }
 
     /// Draws the legend at `y`, and returns the picture's height.
-    fn draw_legend(&mut self, messages: &[Transfer], y: u64) -> u64 {
-        self.draw_message_legend(messages, y);
+    fn draw_legend(&mut self, transcript: &Transcript, y: u64) -> u64 {
+        self.draw_message_legend(&transcript.messages, y);
 
-        // Same legend as in the printed trace.
-        let words = "@ client request   [ batch that waits for more values   \
-                     ! event or decision of a node   # step of the story";
+        let sentences = transcript.sentences.iter();
+        let used: BTreeSet<LaneMark> = sentences.filter_map(Sentence::mark).collect();
+        let entries = MARKS
+            .iter()
+            .filter(|(mark, _)| used.contains(mark))
+            .map(|(mark, meaning)| format!("{mark} {meaning}"));
+        let words = join(entries, "   ");
+
         let y = y + SPACED_LINE_HEIGHT;
-        self.text(MARGIN, y + BASELINE, "xml:space=\"preserve\"", words);
+        self.text(MARGIN, y + BASELINE, "xml:space=\"preserve\"", &words);
         y + LINE_HEIGHT
     }
 
-    /// Draws a sample and a name for each kind of message that occurs, and a cross if any message
-    /// was dropped.
+    /// Draws a sample and a name for each kind of message that occurs, and for a dropped and a
+    /// queued one.
     fn draw_message_legend(&mut self, messages: &[Transfer], y: u64) {
         const SAMPLE_WIDTH: usize = 30;
         const CROSS_WIDTH: usize = 14;
@@ -511,9 +548,14 @@ impl Picture {
         }
 
         let mut ends = messages.iter().filter_map(|message| message.end);
-        if ends.any(|end| end.fate == Fate::Undelivered) {
+        if ends.any(|end| end.fate == Fate::Dropped) {
             self.cross(x + GAP, y);
             self.text(x + GAP + CROSS_WIDTH, y + BASELINE, "", "dropped");
+            x += CROSS_WIDTH + "dropped".len() * CHAR_WIDTH + 2 * GAP;
+        }
+        if messages.iter().any(|message| message.queued.is_some()) {
+            self.ring(x + GAP, y, Pen::of(Kind::Delta).colour);
+            self.text(x + GAP + CROSS_WIDTH, y + BASELINE, "", "queued");
         }
     }
 }

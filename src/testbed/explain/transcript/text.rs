@@ -13,6 +13,9 @@ use crate::support::terminal::Style;
 /// How many lanes fit next to the text in 80 columns. Larger stories get only the text.
 const MAX_LANES: usize = 9;
 
+/// The most values that a delta is shown with in full.
+const MAX_VALUES: usize = 10;
+
 /// Whether a story's transcript has a space-time diagram, and so needs a legend for its marks.
 pub(super) fn has_lanes(story: &Story) -> bool {
     story.nodes <= MAX_LANES
@@ -24,8 +27,8 @@ pub(super) fn heading(story: &Story, remark: &str) -> String {
         _ if story.is_log() => " and the leader of term 0".into(),
         1 => " and has no leaves".into(),
         2 => ", n1 is its leaf".into(),
-        3 => ", n1 and n2 are its leaves".into(),
-        nodes => format!(", n1 to n{} are its leaves", nodes - 1),
+        3 => ", n1 and n2 are leaves".into(),
+        nodes => format!(", n1 to n{} are leaves", nodes - 1),
     };
     let latency = story.latency.as_millis();
     let words = format!("n0 is the hub{roles}{remark}; latency {latency} ms");
@@ -47,13 +50,17 @@ impl Transcript {
     }
 }
 
-/// A delta in the transcript's notation: `delta 4:[11 12], ack 2`, or `ack 2` without values.
+/// A delta's contents: `[11 12] at offset 4, ack 2`, or `ack 2` without values. The middle of a long
+/// list is left out.
 pub(super) fn describe_delta(offset: u64, values: &[i64], ack: u64) -> String {
-    if values.is_empty() {
-        format!("ack {ack}")
-    } else {
-        format!("delta {offset}:[{}], ack {ack}", spaced(values))
-    }
+    let values = match values {
+        [] => return format!("ack {ack}"),
+        [first, second, .., last] if values.len() > MAX_VALUES => {
+            format!("[{first} {second} ... {last}], {} values", values.len())
+        }
+        _ => format!("[{}]", spaced(values)),
+    };
+    format!("{values} at offset {offset}, ack {ack}")
 }
 
 /// Says which values the nodes have at the end of a story, out of the `accepted` values that they

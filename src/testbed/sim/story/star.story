@@ -1,6 +1,5 @@
-# The star at work: a batch, a dropped delta, its retransmission, and the acks.
+# Two values on three nodes. The first message from n0 to n2 is dropped.
 nodes 3
-warm
 0 lose n0 n2
-0 broadcast n1 11
-150 broadcast n1 12
+0 broadcast n0 11
+20 broadcast n1 12

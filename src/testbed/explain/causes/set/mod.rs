@@ -15,6 +15,7 @@ pub mod retransmissions;
 mod tests;
 mod trace;
 mod traffic;
+pub mod wire;
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};

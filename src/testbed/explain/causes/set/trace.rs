@@ -23,7 +23,7 @@ use super::{Spread, conclude};
 use crate::explain::causes::Explanation;
 use crate::explain::causes::LaneMark;
 use crate::explain::causes::diagram::Sentence;
-use crate::recording::reader::{Completion, Message, Party};
+use crate::recording::reader::{Completion, Message, Party, Recorded};
 use crate::sim::world::network::DropReason;
 use crate::support::words::{article, duration, join, plural, seconds};
 use crate::workloads::Mark;
@@ -36,13 +36,27 @@ const MIN_HOLD: Duration = Duration::from_millis(20);
 
 /// The end of a message's trip between two nodes. Hops are ordered by sender, then by time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Hop {
+pub(super) struct Hop {
     src: usize,
     /// When the message arrived or was dropped.
     at: Mark,
     dest: usize,
     /// The message's index in the run.
     message: usize,
+}
+
+impl Hop {
+    /// The hop of the run's `message`, if it went from one node to another and was dropped.
+    pub(super) fn of_dropped(run: &Recorded<'_>, message: usize) -> Option<Hop> {
+        let (src, dest) = run.messages[message].link()?;
+        let (at, _) = run.messages[message].dropped?;
+        Some(Hop {
+            src,
+            at,
+            dest,
+            message,
+        })
+    }
 }
 
 /// Why a message did not arrive, as parts of a sentence.
@@ -57,23 +71,36 @@ pub(super) struct DropCause {
     pub end: Option<(Instant, String)>,
 }
 
+impl DropCause {
+    /// The subject with its verb in the present tense: "a partition drops".
+    pub(super) fn reason(&self) -> String {
+        format!("{} {}", self.subject, self.present)
+    }
+}
+
 impl Spread<'_> {
     /// Describes everything that happened to the value. The sentences are not sorted by time.
     pub(super) fn describe_events(&self) -> Vec<Sentence> {
         let mut sentences = vec![self.describe_request()];
 
-        let first_deliveries = self.arrivals.values().filter_map(|each| each.message);
         let describe_wait = |message| self.describe_wait(message);
-        sentences.extend(self.describe_deliveries(first_deliveries, describe_wait));
-        if self.missing.is_empty() {
-            sentences.extend(self.describe_deliveries(self.redeliveries(), |_| " again".into()));
-        }
+        sentences.extend(self.describe_deliveries(self.first_deliveries(), describe_wait));
+        sentences.extend(self.describe_deliveries(self.redeliveries(), |_| " again".into()));
 
-        sentences.extend(self.describe_drops());
+        sentences.extend(self.describe_drops(self.harmful_drops()));
         sentences.extend(self.describe_heal());
         sentences.extend(self.describe_last_delivery());
         sentences.extend(self.describe_last_reads());
         sentences
+    }
+
+    /// The messages whose arrival or drop [`Spread::describe_events`] covers, often several to a
+    /// sentence.
+    pub(super) fn described_messages(&self) -> impl Iterator<Item = usize> {
+        let drops = self.harmful_drops().map(|hop| hop.message);
+        self.first_deliveries()
+            .chain(self.redeliveries())
+            .chain(drops)
     }
 
     fn describe_request(&self) -> Sentence {
@@ -89,9 +116,16 @@ impl Spread<'_> {
         Sentence::at_nodes(at, &[self.origin], LaneMark::Client, words)
     }
 
-    /// The messages that restored the value to nodes killed after receiving it.
+    /// The messages that first brought the value to each node.
+    pub(super) fn first_deliveries(&self) -> impl Iterator<Item = usize> {
+        self.arrivals.values().filter_map(|each| each.message)
+    }
+
+    /// The messages that restored the value to nodes killed after receiving it. There are none if
+    /// the value is missing anywhere.
     fn redeliveries(&self) -> impl Iterator<Item = usize> {
-        self.arrivals.iter().filter_map(|(&node, arrival)| {
+        let arrivals = self.arrivals.iter().filter(|_| self.missing.is_empty());
+        arrivals.filter_map(|(&node, arrival)| {
             let killed = self.run.next_kill(node, arrival.at)?;
             self.find_next_delivery(node, killed)
         })
@@ -171,26 +205,24 @@ impl Spread<'_> {
         }
     }
 
-    /// Describes the dropped messages to nodes that lacked the value, with one sentence per reason.
-    fn describe_drops(&self) -> Vec<Sentence> {
-        let mut by_reason: BTreeMap<String, Vec<Hop>> = BTreeMap::new();
-        for &index in &self.mentions {
-            let message = &self.run.messages[index];
-            let (Some((src, dest)), Some((at, _))) = (message.link(), message.dropped) else {
-                continue;
-            };
+    /// The dropped messages that would have brought the value to a node that lacked it.
+    fn harmful_drops(&self) -> impl Iterator<Item = Hop> {
+        let was_needed = |hop: &Hop| {
+            let sent = self.run.messages[hop.message].sent;
+            self.arrived_at(hop.dest).is_none_or(|at| at > sent)
+        };
+        self.mentions
+            .iter()
+            .filter_map(|&index| Hop::of_dropped(self.run, index))
+            .filter(was_needed)
+    }
 
-            // A drop did no harm if the receiver had the value before the message was sent.
-            let was_needed = self.arrived_at(dest).is_none_or(|at| at > message.sent);
-            if was_needed && let Some(cause) = self.find_drop(message) {
-                // The reason is a subject with a verb in the present tense: "a partition drops".
-                let reason = format!("{} {}", cause.subject, cause.present);
-                by_reason.entry(reason).or_default().push(Hop {
-                    src,
-                    at,
-                    dest,
-                    message: index,
-                });
+    /// Describes these dropped messages, with one sentence per reason.
+    pub(super) fn describe_drops(&self, hops: impl Iterator<Item = Hop>) -> Vec<Sentence> {
+        let mut by_reason: BTreeMap<String, Vec<Hop>> = BTreeMap::new();
+        for hop in hops {
+            if let Some(cause) = self.find_drop(&self.run.messages[hop.message]) {
+                by_reason.entry(cause.reason()).or_default().push(hop);
             }
         }
 
@@ -320,8 +352,7 @@ impl Spread<'_> {
     /// the last node that it reached.
     pub(super) fn conclude(&self) -> Explanation {
         let origin = self.name(self.origin);
-        let no_failure = None;
-        let harmless = |text| conclude(no_failure, text, &[self.origin]);
+        let harmless = |text| conclude(None, text, &[self.origin]);
 
         if !self.missing.is_empty() {
             // Once a value is acknowledged, or one node returns it, all nodes must return it.

@@ -3,15 +3,24 @@
 //! A *story* is a script whose *steps* are client requests and faults. A [`Mark`] is a place in the
 //! recording: a time, and a line number (`index`) that orders simultaneous events.
 
+use std::time::Duration;
+
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::HUB;
 use crate::explain::transcript::warm_up;
-use crate::recording::reader::{Completion, Message, Operation, Recorded, content};
+use crate::recording::reader::{Message, Operation, Party, Recorded};
 use crate::sim::story::{Action, Story};
 use crate::sim::world::network::DropReason;
 use crate::workloads::Mark;
+
+/// Events within this time of each other count as simultaneous. In virtual time they would be, but
+/// processes take a moment to read and write.
+pub const ONE_INSTANT: Duration = Duration::from_millis(5);
+
+/// A reply that takes longer gets a sentence of its own.
+const PROMPT_REPLY: Duration = Duration::from_millis(50);
 
 /// A message between two nodes, in the star's wire format.
 #[derive(Debug)]
@@ -26,40 +35,56 @@ pub struct Delta {
     pub dropped: Option<(Mark, DropReason)>,
 }
 
+/// A client's request to a node, and the node's reply.
+#[derive(Clone, Copy, Debug)]
+pub struct Exchange<'a> {
+    pub node: usize,
+    pub operation: &'a Operation<'a>,
+    /// When the node got the request. That is after its restart if it was down, or never.
+    received: Option<Mark>,
+    /// The reply, even if the client had stopped waiting for it.
+    pub reply: Option<&'a Message<'a>>,
+}
+
 /// Something that a transcript describes. A number is an index into the run's deltas.
 #[derive(Debug)]
 pub enum Event<'a> {
     /// A step of the story other than a request.
     Step(&'a Action),
-    /// A client sends a request to this node.
-    Request(usize, &'a Operation<'a>),
-    /// A node replies to a request that was sent to it while it was down.
-    LateReply(usize, &'a Operation<'a>),
+    /// A client sends a request.
+    Request(Exchange<'a>),
+    /// A node receives a request that was sent to it while it was down.
+    QueuedRequest(Exchange<'a>),
+    /// A node sends this reply, long after it has received the request.
+    LateReply(Exchange<'a>, &'a Message<'a>),
     Sent(usize),
+    /// A delta reaches a node that is down, and waits for it.
+    Queued(usize),
     Arrived(usize),
     Dropped(usize, DropReason),
 }
 
 impl Delta {
-    /// Reads a message between nodes. `None` unless it has exactly a delta's fields, and is from or
-    /// to the hub.
+    /// Reads a message between nodes. `None` unless it is a delta from or to the hub. It may have
+    /// more fields, and its `values` may be `null` or absent, as Go writes an empty list.
     fn read(message: &Message<'_>) -> Option<Delta> {
         let (src, dest) = message.link()?;
         let body = message.body.load();
         let is_spoke = (src == HUB) != (dest == HUB);
-        // The three fields are `offset`, `values` and `ack`.
-        let is_delta = message.kind() == "delta" && content(&body).count() == 3;
-        if !is_spoke || !is_delta {
+        if !is_spoke || message.kind() != "delta" {
             return None;
         }
 
         let count = |name| u64::try_from(body.get(name)?.as_int()?).ok();
-        let values = body.get("values")?.as_array()?.iter().map(Json::as_int);
+        let values = match body.get("values") {
+            None | Some(Json::Null) => &[],
+            Some(values) => values.as_array()?,
+        };
         Some(Delta {
             src,
             dest,
             offset: count("offset")?,
-            values: values.collect::<Option<_>>()?,
+            values: values.iter().map(Json::as_int).collect::<Option<_>>()?,
             ack: count("ack")?,
             sent: message.sent,
             arrived: message.arrived,
@@ -71,6 +96,85 @@ impl Delta {
     pub fn end(&self) -> u64 {
         self.offset + self.values.len() as u64
     }
+
+    /// When it began to wait for its receiver, if that was down when the delta was due.
+    fn find_queueing(&self, run: &Recorded<'_>, latency: Duration) -> Option<Mark> {
+        let due = self.sent.time + latency;
+        if self.dropped.is_some() || due > find_end(run) {
+            return None;
+        }
+
+        let outage = run.outages[self.dest].iter().find(|outage| {
+            outage.start.time < due + ONE_INSTANT
+                && outage.end.is_none_or(|end| due < end.time)
+                && self.arrived.is_none_or(|at| outage.start < at)
+        })?;
+        Some(Mark {
+            index: self.sent.index.max(outage.start.index),
+            time: due.max(outage.start.time),
+        })
+    }
+}
+
+impl<'a> Exchange<'a> {
+    fn new(run: &'a Recorded<'a>, node: usize, operation: &'a Operation<'a>) -> Exchange<'a> {
+        let sent = operation.begun;
+        let request = run.messages.binary_search_by_key(&sent, |each| each.sent);
+        let reply = request
+            .ok()
+            .and_then(|index| run.find_reply(&run.messages[index]));
+
+        // A full queue drops requests without a trace, so only a reply shows that one has waited.
+        let received = if run.is_down_at(node, sent) {
+            reply.and_then(|_| find_comeback(run, node, sent))
+        } else {
+            Some(sent)
+        };
+
+        Exchange {
+            node,
+            operation,
+            received,
+            reply,
+        }
+    }
+
+    /// Whether the node took so long that its reply is an event of its own.
+    pub fn is_reply_late(self) -> bool {
+        let times = self.received.zip(self.reply);
+        times.is_some_and(|(received, reply)| reply.sent.time - received.time > PROMPT_REPLY)
+    }
+
+    fn list_events(self) -> Vec<(Mark, Event<'a>)> {
+        let sent = self.operation.begun;
+        let mut events = vec![(sent, Event::Request(self))];
+        if let Some(received) = self.received.filter(|received| *received != sent) {
+            events.push((received, Event::QueuedRequest(self)));
+        }
+        if let Some(reply) = self.reply.filter(|_| self.is_reply_late()) {
+            events.push((reply.sent, Event::LateReply(self, reply)));
+        }
+        events
+    }
+}
+
+/// The first message to or from `node` once it has restarted, given that it is down `at` this point.
+fn find_comeback(run: &Recorded<'_>, node: usize, at: Mark) -> Option<Mark> {
+    let restart = run.outages[node].iter().rfind(|it| it.start <= at)?.end?;
+    let activity = |message: &Message<'_>| match message.link() {
+        _ if message.src == Party::Node(node) => Some(message.sent),
+        Some((_, dest)) if dest == node => message.arrived,
+        _ => None,
+    };
+    let activities = run.messages.iter().filter_map(activity);
+    activities.filter(|at| *at > restart).min()
+}
+
+/// The time of the run's last message, which is normally the reply to a final read.
+pub fn find_end(run: &Recorded<'_>) -> Instant {
+    run.messages
+        .last()
+        .map_or(Instant::ZERO, |last| last.sent.time)
 }
 
 /// The messages between nodes, in send order. `None` if any of them is not a delta.
@@ -91,6 +195,8 @@ pub fn list_events<'a>(
     let mut events = list_steps(story, run);
     for (index, delta) in deltas.iter().enumerate() {
         events.push((delta.sent, Event::Sent(index)));
+        let queued = delta.find_queueing(run, story.latency);
+        events.extend(queued.map(|at| (at, Event::Queued(index))));
         events.extend(delta.arrived.map(|at| (at, Event::Arrived(index))));
         if let Some((at, reason)) = delta.dropped {
             events.push((at, Event::Dropped(index, reason)));
@@ -107,8 +213,8 @@ fn order(at: Mark) -> (Instant, u64) {
     (at.time, at.index)
 }
 
-/// Lists the story's steps, each with its place in the recording. If a request went to a node that
-/// was down, the node's later reply is listed too.
+/// Lists the story's steps, each with its place in the recording, and what became of its
+/// requests.
 ///
 /// The recording has one client operation for each request, in the same order, so the nth request
 /// gets the place of the nth operation. The operations that are left over are the testbed's final
@@ -120,7 +226,7 @@ fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'
     // A story can ask for a warm-up before its first step: one request to each node in turn.
     let warm_up_operations = operations.by_ref().take(warm_up(story).len());
     for (node, operation) in warm_up_operations.enumerate() {
-        events.push((operation.begun, Event::Request(node, operation)));
+        events.extend(Exchange::new(run, node, operation).list_events());
     }
 
     let mut previous = run.began;
@@ -129,8 +235,7 @@ fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'
         if let Some(node) = action.target_node()
             && let Some(operation) = operations.next()
         {
-            events.push((operation.begun, Event::Request(node, operation)));
-            events.extend(find_late_reply(run, node, operation));
+            events.extend(Exchange::new(run, node, operation).list_events());
             previous = operation.begun;
             continue;
         }
@@ -159,15 +264,4 @@ fn find_outage(run: &Recorded<'_>, action: &Action, earliest: Mark) -> Option<Ma
             .find(is_due),
         _ => None,
     }
-}
-
-/// The ok for a request that was sent while `node` was down, if there was one.
-fn find_late_reply<'a>(
-    run: &Recorded<'_>,
-    node: usize,
-    operation: &'a Operation<'a>,
-) -> Option<(Mark, Event<'a>)> {
-    let is_late = operation.outcome == Completion::Ok && run.is_down_at(node, operation.begun);
-    let at = operation.ended.filter(|_| is_late)?;
-    Some((at, Event::LateReply(node, operation)))
 }

@@ -1,18 +1,18 @@
 //! Describes the messages of the *star* (`src/star.rs`), in which one hub relays values between the
 //! other nodes. Each message gets a sentence when it is sent, and another when it arrives.
 //!
-//! Every message is a *delta*: the sender's unacknowledged values, plus an ack. The notation
-//! `delta 1:[11 12], ack 2` means "my values from offset 1 on; I have your first 2". The hub holds
-//! new values back in a *batch*, and later *flushes* (sends) them together.
+//! Every message is a *delta*: the sender's unacknowledged values, plus an ack. The hub holds new
+//! values back in a *batch*, and later *flushes* (sends) them together.
+//!
+//! The program may have a bug, so a sentence says what the messages show, and not what the star
+//! would do about it.
 //!
 //! A [`Stream`] is what one node has sent to and received from one neighbour. `self.streams` has
 //! them by (node, neighbour), and is updated as the deltas are described.
 
-use std::time::Duration;
-
 use hubcast::time::Instant;
 
-use super::events::Delta;
+use super::events::{Delta, ONE_INSTANT};
 use super::stream::Stream;
 use super::{Flush, HUB, Narrator};
 use crate::explain::transcript::text::describe_delta;
@@ -20,10 +20,6 @@ use crate::explain::transcript::{Fate, Kind, LaneMark, Transfer, TransferEnd};
 use crate::sim::world::network::DropReason;
 use crate::support::terminal::Style;
 use crate::support::words::{duration, list};
-
-/// Deltas that leave the hub within this time of each other belong to one flush. In virtual time
-/// they are simultaneous, but a process writes them one after another.
-const ONE_FLUSH: Duration = Duration::from_millis(5);
 
 impl Narrator<'_> {
     /// Adds a sentence about the sending of the delta at `index`, and records the delta in the list
@@ -36,7 +32,7 @@ impl Narrator<'_> {
         // The sentence and `batch_start` need the stream as it was before `send` updates it.
         let stream = self.streams.entry((src, dest)).or_default();
         let (kind, mut words) = explain_sending(delta, stream);
-        let batch_start = stream.batch_start;
+        let batch_start = stream.has_news_since.filter(|_| src == HUB);
         stream.send(delta);
 
         // Only a delta with new values flushes the batch. An ack or a retransmission does not.
@@ -46,7 +42,7 @@ impl Narrator<'_> {
         {
             self.describe_flush(start);
         }
-        self.begin_transfer(delta, kind);
+        self.begin_transfer(index, kind);
 
         // A scripted loss drops the delta as soon as it is sent, so the same sentence says so.
         let mut style = style_of(delta);
@@ -63,7 +59,7 @@ impl Narrator<'_> {
         let now = self.now.time;
         let is_described = self
             .last_flush
-            .is_some_and(|last| last.batch_start == batch_start && now - last.at < ONE_FLUSH);
+            .is_some_and(|last| last.batch_start == batch_start && now - last.at < ONE_INSTANT);
         self.last_flush = Some(Flush {
             batch_start,
             at: now,
@@ -75,7 +71,7 @@ impl Narrator<'_> {
         self.transcript.flushes.insert((HUB, now));
         let wait = duration(now - batch_start);
         let words = format!("n{HUB} flushes the batch after {wait}");
-        self.add(Style::Plain, &[(HUB, LaneMark::Event)], None, words);
+        self.add(Style::Plain, &[(HUB, LaneMark::Flush)], None, words);
     }
 
     /// Adds a sentence about the arrival of the delta at `index`, with notes on what the delta
@@ -83,43 +79,53 @@ impl Narrator<'_> {
     /// the receiver has.
     ///
     /// ```text
-    /// n0 receives delta 1:[11 12], ack 2 (only 12 is new)
+    /// n0 receives [11 12] at offset 1, ack 2 (only 12 is new)
     /// n1 receives ack 3 (acknowledges 11 and 12)
     /// ```
     pub(super) fn describe_arrival(&mut self, index: usize) {
         let delta = &self.deltas[index];
         let Delta { src, dest, .. } = *delta;
+        self.describe_sent_before_input(dest, &delta.values, Some(delta));
         self.end_transfer(index, Fate::Arrived);
 
         // These notes compare the delta with what the receiver knew before the delta arrived.
         let mut notes = Vec::new();
-        if self.was_queued(delta) {
+        if self.transfers[&index].queued.is_some() {
             notes.push("queued while it was down".into());
         }
         notes.extend(self.describe_duplicates(delta));
-        let receiver_stream = self.streams.entry((dest, src)).or_default();
-        // If the receiver has restarted, the delta may refer to offsets that it has forgotten.
-        notes.extend(describe_restart(delta, receiver_stream));
 
-        let acked = receiver_stream.receive(self.now.time, delta);
-        if !acked.is_empty() {
-            notes.push(format!("acknowledges {}", list(acked)));
-        }
+        let has_restarted = self.run.outages[dest].iter().any(|it| it.start < self.now);
+        let stream = self.streams.entry((dest, src)).or_default();
+        notes.extend(describe_mismatch(delta, stream, has_restarted));
 
-        let mut words = format!("n{dest} receives {}", notation(delta));
-        if !notes.is_empty() {
-            words += &format!(" ({})", notes.join("; "));
-        }
+        let acked = stream.receive(self.now.time, delta);
+        notes.extend(self.describe_ack(delta, &acked));
+
+        let words = format!("n{dest} receives {}", notation(delta)) + &parenthesize(&notes);
         let marks = [(src, LaneMark::Sender), (dest, LaneMark::Received)];
         self.add(style_of(delta), &marks, Some(index), words);
 
         self.add_values(dest, &delta.values, Some(src));
     }
 
+    pub(super) fn describe_queueing(&mut self, index: usize) {
+        let delta = &self.deltas[index];
+        let Delta { src, dest, .. } = *delta;
+        let now = self.now.time;
+        self.transfers
+            .entry(index)
+            .and_modify(|it| it.queued = Some(now));
+
+        let words = format!("n{dest} is down, so this is queued: {}", notation(delta));
+        let marks = [(src, LaneMark::Sender), (dest, LaneMark::Queued)];
+        self.add(style_of(delta), &marks, Some(index), words);
+    }
+
     pub(super) fn describe_drop(&mut self, index: usize, reason: DropReason) {
         let delta = &self.deltas[index];
         let Delta { src, dest, .. } = *delta;
-        self.end_transfer(index, Fate::Undelivered);
+        self.end_transfer(index, Fate::Dropped);
 
         let reason = match reason {
             // The sentence about its sending has said so.
@@ -147,40 +153,42 @@ impl Narrator<'_> {
         })
     }
 
-    /// Whether a delta that arrives now had to wait for its receiver to restart. A restart alone
-    /// does not show that, since it may have happened while the delta was still in flight.
-    fn was_queued(&self, delta: &Delta) -> bool {
-        let is_late = self.now.time - delta.sent.time > self.story.latency;
-        is_late && self.has_restarted_since(delta.dest, delta.sent.time)
-    }
+    /// Names the values that a delta has `acked`, and any that its sender could not vouch for.
+    fn describe_ack(&self, delta: &Delta, acked: &[i64]) -> Option<String> {
+        let had_arrived = |value: i64| {
+            let arrival = self.first_arrivals.get(&(delta.src, value));
+            arrival.is_some_and(|at| *at < delta.sent)
+        };
+        let mut unseen = acked.to_vec();
+        unseen.retain(|value| !had_arrived(*value));
 
-    fn has_restarted_since(&self, node: usize, time: Instant) -> bool {
-        let mut starts = self.run.outages[node]
-            .iter()
-            .filter_map(|outage| outage.end);
-        starts.any(|start| time < start.time && start <= self.now)
-    }
-
-    /// Records that a delta was sent, unless it belongs to the warm-up.
-    fn begin_transfer(&mut self, delta: &Delta, kind: Kind) {
-        if self.has_begun() {
-            self.transcript.messages.push(Transfer {
-                src: delta.src,
-                dest: delta.dest,
-                kind,
-                values: delta.values.clone(),
-                sent: self.now.time,
-                end: None,
-            });
+        let mut note = format!("acknowledges {}", list(acked));
+        if !unseen.is_empty() {
+            note += &format!(", but n{} had not received {}", delta.src, list(unseen));
         }
+        (!acked.is_empty()).then_some(note)
     }
 
-    /// Records what has become of a delta, unless it belongs to the warm-up.
+    /// Records that the delta at `index` was sent.
+    fn begin_transfer(&mut self, index: usize, kind: Kind) {
+        let delta = &self.deltas[index];
+        let transfer = Transfer {
+            src: delta.src,
+            dest: delta.dest,
+            kind,
+            values: delta.values.clone(),
+            sent: self.now.time,
+            queued: None,
+            end: None,
+        };
+        self.transfers.insert(index, transfer);
+    }
+
+    /// Records what has become of the delta at `index`.
     fn end_transfer(&mut self, index: usize, fate: Fate) {
-        if let Some(index) = index.checked_sub(self.warm_up_deltas) {
-            let at = self.now.time;
-            self.transcript.messages[index].end = Some(TransferEnd { at, fate });
-        }
+        let at = self.now.time;
+        let end = Some(TransferEnd { at, fate });
+        self.transfers.entry(index).and_modify(|it| it.end = end);
     }
 }
 
@@ -188,58 +196,124 @@ impl Narrator<'_> {
 /// about its sending. `stream` is the sender's state just before it sends the delta.
 ///
 /// ```text
-/// n1 sends n0 delta 1:[11 12], ack 2 (11 awaits an ack)
-/// n0 retransmits delta 0:[71 72 73], ack 0 to n2 (still unacknowledged after 1400 ms)
+/// n1 sends n0 [11 12] at offset 1, ack 2 (11 awaits an ack)
+/// n0 retransmits [71 72] at offset 0, ack 0 to n2 (still unacknowledged after 1400 ms)
 /// n0 sends n1 ack 3 (alone, after waiting 1000 ms)
 /// ```
 fn explain_sending(delta: &Delta, stream: &Stream) -> (Kind, String) {
     let Delta { src, dest, .. } = *delta;
-    let now = delta.sent.time;
+    let (kind, mut notes) = match stream.split_resent(delta) {
+        ([], []) => (Kind::Ack, explain_ack(delta, stream)),
+        (_, []) => (Kind::Retransmission, explain_retransmission(delta, stream)),
+        (resent, _) => (Kind::Delta, explain_news(delta, resent, stream)),
+    };
+
+    // Only a bug causes these.
+    if delta.offset > stream.sent {
+        notes.push(format!(
+            "n{src} skips {}",
+            offsets(stream.sent, delta.offset)
+        ));
+    }
+    if delta.ack > stream.received {
+        let lacking = offsets(stream.received, delta.ack);
+        notes.push(format!("n{src} has not received {lacking}"));
+    }
+
     let contents = notation(delta);
-    let mut words = format!("n{src} sends n{dest} {contents}");
-    let (resent, new) = stream.split_resent(delta);
-
-    if !new.is_empty() {
-        match resent {
-            [] => {}
-            [only] => words += &format!(" ({only} awaits an ack)"),
-            _ => words += &format!(" ({} await an ack)", list(resent)),
-        }
-        return (Kind::Delta, words);
-    }
-
-    if !resent.is_empty() {
-        let wait = duration(now - stream.last_sent);
-        let mut reason = format!("still unacknowledged after {wait}");
-        // Every delta carries all unacknowledged values. So the sender may be retransmitting them
-        // only because it has to send an ack.
-        if stream.owes_ack_since.is_some() {
-            reason += &format!(", and n{src} owes n{dest} an ack");
-        }
-        let words = format!("n{src} retransmits {contents} to n{dest} ({reason})");
-        return (Kind::Retransmission, words);
-    }
-
-    if let Some(since) = stream.owes_ack_since {
-        words += &format!(" (alone, after waiting {})", duration(now - since));
-    }
-    (Kind::Ack, words)
+    let words = match kind {
+        Kind::Retransmission => format!("n{src} retransmits {contents} to n{dest}"),
+        _ => format!("n{src} sends n{dest} {contents}"),
+    };
+    (kind, words + &parenthesize(&notes))
 }
 
-/// Notes the numbers in a delta that make no sense to its receiver, whose view is `stream`. They
-/// date from before its restart, which the sender has not noticed.
-fn describe_restart(delta: &Delta, stream: &Stream) -> Vec<String> {
-    let Delta {
-        dest, offset, ack, ..
-    } = *delta;
-    let mut notes = Vec::new();
-    if offset > stream.received {
-        notes.push(format!("n{dest} lacks the values before offset {offset}"));
+/// The notes on a delta without values.
+fn explain_ack(delta: &Delta, stream: &Stream) -> Vec<String> {
+    let wait = |since| format!("alone, after waiting {}", duration(delta.sent.time - since));
+    stream.owes_ack_since.map(wait).into_iter().collect()
+}
+
+/// The notes on a delta whose values have all been sent before.
+fn explain_retransmission(delta: &Delta, stream: &Stream) -> Vec<String> {
+    let mut reason = if delta.end() <= stream.acked {
+        "already acknowledged".into()
+    } else {
+        let wait = duration(delta.sent.time - stream.last_sent);
+        format!("still unacknowledged after {wait}")
+    };
+
+    // Every delta carries all unacknowledged values. So the sender may be retransmitting them only
+    // because it has to send an ack.
+    if stream.owes_ack_since.is_some() {
+        reason += &format!(", and n{} owes n{} an ack", delta.src, delta.dest);
     }
-    if ack > stream.sent {
-        notes.push(format!("ack {ack} is past the end of n{dest}'s stream"));
+    vec![reason]
+}
+
+/// The notes on a delta that has new values, after those that are `resent`.
+fn explain_news(delta: &Delta, resent: &[i64], stream: &Stream) -> Vec<String> {
+    let mut notes = Vec::new();
+    let acked = stream.acked.saturating_sub(delta.offset) as usize;
+    match resent.get(acked..).unwrap_or_default() {
+        [] => {}
+        [only] => notes.push(format!("{only} awaits an ack")),
+        several => notes.push(format!("{} await an ack", list(several))),
+    }
+
+    let first_new = delta.offset + resent.len() as u64;
+    if first_new < stream.sent {
+        notes.push(format!("n{} uses offset {first_new} again", delta.src));
+    }
+    if stream.owes_ack_since.is_some() && delta.ack >= stream.received {
+        notes.push("ack rides along".into());
     }
     notes
+}
+
+/// Notes the numbers in a delta that do not fit the view of its receiver, which is `stream`. If the
+/// receiver `has_restarted`, they may date from before that.
+fn describe_mismatch(delta: &Delta, stream: &Stream, has_restarted: bool) -> Option<String> {
+    let mut missing = Vec::new();
+    if delta.offset > stream.received {
+        missing.push(format!(
+            "received {}",
+            offsets(stream.received, delta.offset)
+        ));
+    }
+    if delta.ack > stream.sent {
+        missing.push(format!("sent {}", offsets(stream.sent, delta.ack)));
+    }
+    if missing.is_empty() {
+        return None;
+    }
+
+    let since = if has_restarted {
+        "since its restart, "
+    } else {
+        ""
+    };
+    let missing = missing.join(" or ");
+    Some(format!("{since}n{} has not {missing}", delta.dest))
+}
+
+/// Names the offsets from `start` up to, but not including, `end`.
+fn offsets(start: u64, end: u64) -> String {
+    let last = end - 1;
+    if start == last {
+        format!("offset {start}")
+    } else {
+        format!("offsets {start} to {last}")
+    }
+}
+
+/// Notes to append to a sentence; empty if there are none.
+fn parenthesize(notes: &[String]) -> String {
+    if notes.is_empty() {
+        String::new()
+    } else {
+        format!(" ({})", notes.join("; "))
+    }
 }
 
 fn notation(delta: &Delta) -> String {

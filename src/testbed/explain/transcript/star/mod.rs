@@ -4,8 +4,8 @@
 //! messages:
 //!
 //! - A **batch starts** for a leaf when the hub learns a value that the leaf did not send, and is
-//!   **flushed** by the next delta to that leaf with a new offset.
-//! - A delta with no new offset is a **retransmission**.
+//!   **flushed** by the next delta to that leaf with a new value.
+//! - A delta with no new value is a **retransmission**.
 //! - A delta without values is an **ack** that found nothing to piggyback on.
 //!
 //! So the times are measured, and stay true if a reader changes a constant. It also means that any
@@ -13,18 +13,19 @@
 
 mod events;
 mod messages;
+mod order;
+mod requests;
 mod stream;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use super::{HUB, LaneMark, Transcript, steps, text};
+use super::{HUB, LaneMark, Transcript, Transfer, steps, text};
 use crate::explain::causes::diagram::Sentence;
-use crate::explain::causes::ending::{describe_failure, describe_read};
-use crate::recording::reader::{Completion, Operation, Recorded};
+use crate::recording::reader::Recorded;
 use crate::sim::nodes::cluster;
 use crate::sim::nodes::program::{Kind, Program};
 use crate::sim::story::{Action, Story};
@@ -34,37 +35,47 @@ use crate::workloads::Mark;
 use events::{Delta, Event};
 use stream::Stream;
 
-/// The star's built-in story. Its transcript fits one screen.
+/// The built-in story for every node but hubcast. The star's transcript of it fits one screen.
 pub const STORY: &str = include_str!("../../../sim/story/star.story");
 
 /// What follows each mark in the legend, which has only those that the transcript uses.
-const MEANINGS: [(LaneMark, &str); 7] = [
+const MEANINGS: [(LaneMark, &str); 8] = [
     (LaneMark::Client, " client request"),
     (LaneMark::Sent, " sent"),
     (LaneMark::Received, "<--- received"),
     (LaneMark::Dropped, "--- dropped"),
+    (LaneMark::Queued, "--- queued"),
     (LaneMark::Fault, " story step"),
     (LaneMark::Batch, " batch starts"),
-    (LaneMark::Event, " batch flushed"),
+    (LaneMark::Flush, " batch flushed"),
 ];
 
 /// The space between two entries of the legend.
 const LEGEND_GAP: &str = "   ";
 
 const NOTATION: &str =
-    "delta 1:[11 12], ack 2 says \"my values from offset 1 on; I have your first 2\"";
+    "a delta \"[11] at offset 0, ack 1\": my values from position 0; I have 1 of yours";
+
+/// How long the nodes must have sent nothing to count as silent, if they still have work to do.
+const SILENCE: Duration = Duration::from_secs(2);
 
 /// Replays a recording, and describes each event.
 struct Narrator<'a> {
     story: &'a Story,
     run: &'a Recorded<'a>,
     deltas: &'a [Delta],
+    /// Whether the nodes are the star itself, rather than a program with the same messages.
+    is_built_in: bool,
+    /// The deltas whose sending has been described, by index.
+    transfers: BTreeMap<usize, Transfer>,
     /// How many of the deltas belong to the warm-up. [`Transcript::messages`] has the others.
     warm_up_deltas: usize,
     /// The event being described.
     now: Mark,
     /// The values that have reached each node since it started.
     values: Vec<BTreeSet<i64>>,
+    /// When each value first reached each node, by (node, value).
+    first_arrivals: BTreeMap<(usize, i64), Mark>,
     /// Each node's view of its links, by (node, neighbour).
     streams: BTreeMap<(usize, usize), Stream>,
     /// The directed links that are cut.
@@ -86,20 +97,27 @@ struct Flush {
 /// it speaks the star's protocol by sending deltas and nothing else to other nodes.
 pub fn narrate(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<Transcript> {
     let deltas = events::read_deltas(run)?;
-    let is_star = program.kind == Kind::Star || !deltas.is_empty();
+    let is_star = match program.kind {
+        Kind::Star => true,
+        Kind::External => deltas.iter().any(|delta| !delta.values.is_empty()),
+        Kind::Hubcast | Kind::Flood => false,
+    };
     if !is_star || story.workload != Name::Broadcast {
         return None;
     }
 
-    let mut narrator = Narrator::new(story, run, &deltas);
+    let mut narrator = Narrator::new(story, program, run, &deltas);
     for (at, event) in events::list_events(story, run, &deltas) {
         narrator.now = at;
         match event {
             Event::Step(Action::End) => break,
             Event::Step(step) => narrator.describe_step(step),
-            Event::Request(node, operation) => narrator.describe_request(node, operation),
-            Event::LateReply(node, operation) => narrator.describe_late_reply(node, operation),
+            Event::Request(exchange) => narrator.describe_request(exchange),
+            Event::QueuedRequest(exchange) => narrator.describe_queued_request(exchange),
+            Event::LateReply(exchange, reply) => narrator.describe_late_reply(exchange, reply),
+            Event::Sent(index) if narrator.transfers.contains_key(&index) => {}
             Event::Sent(index) => narrator.describe_sending(index),
+            Event::Queued(index) => narrator.describe_queueing(index),
             Event::Arrived(index) => narrator.describe_arrival(index),
             Event::Dropped(index, reason) => narrator.describe_drop(index, reason),
         }
@@ -108,14 +126,22 @@ pub fn narrate(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<T
 }
 
 impl<'a> Narrator<'a> {
-    fn new(story: &'a Story, run: &'a Recorded<'a>, deltas: &'a [Delta]) -> Narrator<'a> {
+    fn new(
+        story: &'a Story,
+        program: &Program,
+        run: &'a Recorded<'a>,
+        deltas: &'a [Delta],
+    ) -> Narrator<'a> {
         Narrator {
             story,
             run,
             deltas,
+            is_built_in: program.is_built_in(),
+            transfers: BTreeMap::new(),
             warm_up_deltas: deltas.partition_point(|delta| delta.sent < run.began),
             now: run.began,
             values: vec![BTreeSet::new(); story.nodes],
+            first_arrivals: BTreeMap::new(),
             streams: BTreeMap::new(),
             cut: BTreeSet::new(),
             accepted: BTreeSet::new(),
@@ -129,6 +155,7 @@ impl<'a> Narrator<'a> {
             return self.add(Style::Bold, &[], None, caption.clone());
         }
         if let Action::Kill(node) = *step {
+            self.describe_sent_before_kill(node);
             self.values[node].clear();
             self.streams.retain(|(owner, _), _| *owner != node);
         }
@@ -139,79 +166,54 @@ impl<'a> Narrator<'a> {
         if let Some((node, words)) = steps::describe_fault(step, nodes, has_journal, &self.cut) {
             self.add(Style::Bold, &[(node, LaneMark::Fault)], None, words);
             step.change_cuts(nodes, &mut self.cut);
+            self.transcript.faults.push((self.now.time, step.clone()));
         }
     }
 
-    fn describe_request(&mut self, node: usize, operation: &Operation<'_>) {
-        let value = find_value(operation);
-        let request = match value {
-            Some(value) => format!("a client sends n{node} the value {value}"),
-            None => format!("a client sends n{node} a read"),
-        };
-
-        if self.run.is_down_at(node, self.now) {
-            let words = format!("{request}; n{node} is down and does not reply");
-            return self.add(Style::Plain, &[(node, LaneMark::Client)], None, words);
-        }
-        self.describe_reply(node, operation, &request);
-    }
-
-    fn describe_late_reply(&mut self, node: usize, operation: &Operation<'_>) {
-        let request = match find_value(operation) {
-            Some(value) => format!("n{node} receives the queued value {value} from its client"),
-            None => format!("n{node} receives the queued read from its client"),
-        };
-        self.describe_reply(node, operation, &request);
-    }
-
-    /// Completes the sentence about a `request` that `node` has received, and acts on it.
-    fn describe_reply(&mut self, node: usize, operation: &Operation<'_>, request: &str) {
-        let words = if operation.outcome != Completion::Ok {
-            format!(
-                "{request}, and {}",
-                describe_failure(self.run, Some(operation))
-            )
-        } else if let Some(values) = describe_read(operation) {
-            format!("{request}; n{node} returns {values}")
-        } else {
-            format!("{request}; n{node} replies ok")
-        };
-        self.add(Style::Plain, &[(node, LaneMark::Client)], None, words);
-
-        if let Some(value) = find_value(operation) {
-            if operation.outcome == Completion::Ok && self.has_begun() {
-                self.accepted.insert(value);
-            }
-            self.add_values(node, &[value], None);
-        }
-    }
-
-    /// Gives a node values, from the neighbour `src` or else from a client. At the hub, a new one
-    /// starts a batch for each other leaf that has none.
+    /// Gives a node values, from the neighbour `src` or else from a client. The new ones are news
+    /// for its other neighbours, and at the hub they start a batch for each leaf that has none.
     fn add_values(&mut self, node: usize, values: &[i64], src: Option<usize>) {
-        let count_before = self.values[node].len();
-        self.values[node].extend(values);
-        let has_new_value = self.values[node].len() > count_before;
-        if node != HUB || !has_new_value {
+        let mut new = values.to_vec();
+        new.retain(|value| self.values[node].insert(*value));
+        for &value in &new {
+            self.first_arrivals.entry((node, value)).or_insert(self.now);
+        }
+        if new.is_empty() {
             return;
         }
 
-        let mut leaves = Vec::new();
-        for leaf in (1..self.story.nodes).filter(|&leaf| Some(leaf) != src) {
-            let stream = self.streams.entry((HUB, leaf)).or_default();
-            if stream.batch_start.is_none() {
-                stream.batch_start = Some(self.now.time);
-                leaves.push(cluster::name(leaf));
-            }
-        }
-        if !leaves.is_empty() {
-            let words = format!("n{HUB} starts a batch for {}", list(leaves));
+        let mut peers: Vec<usize> = (0..self.story.nodes).collect();
+        peers.retain(|&peer| (node == HUB) != (peer == HUB) && Some(peer) != src);
+        peers.retain(|&peer| {
+            let stream = self.streams.entry((node, peer)).or_default();
+            let is_first_news = stream.has_news_since.is_none();
+            stream.has_news_since.get_or_insert(self.now.time);
+            is_first_news
+        });
+
+        // Only a delta proves that another program has kept a value for a leaf.
+        peers.retain(|&peer| self.is_built_in || self.is_sent_later(node, peer, &new));
+        if node == HUB && !peers.is_empty() {
+            let leaves = list(peers.into_iter().map(cluster::name));
+            let words = format!("n{HUB} starts a batch for {leaves}");
             self.add(Style::Plain, &[(HUB, LaneMark::Batch)], None, words);
         }
     }
 
+    /// Whether `src` will send `dest` any of these values.
+    fn is_sent_later(&self, src: usize, dest: usize, values: &[i64]) -> bool {
+        let mut later = self.deltas.iter().rev().take_while(|it| it.sent > self.now);
+        later.any(|delta| {
+            let has_value = |value| delta.values.contains(value);
+            (delta.src, delta.dest) == (src, dest) && values.iter().any(has_value)
+        })
+    }
+
     /// Adds the closing summary, and puts the legend and the heading in front.
     fn finish(mut self) -> Transcript {
+        let transfers = self.transfers.split_off(&self.warm_up_deltas);
+        self.transcript.messages = transfers.into_values().collect();
+
         let reason = self.describe_ending();
         let messages = plural(self.transcript.messages.len(), "message");
         let words = format!("{reason} after {messages}: {}", self.describe_values());
@@ -231,9 +233,14 @@ impl<'a> Narrator<'a> {
 
     /// Says why the transcript stops.
     fn describe_ending(&self) -> &'static str {
-        let is_in_flight = |delta: &Delta| delta.arrived.is_none() && delta.dropped.is_none();
-        let is_silent =
-            self.streams.values().all(Stream::is_idle) && !self.deltas.iter().any(is_in_flight);
+        let messages = &self.transcript.messages;
+        let is_in_flight = |message: &Transfer| message.end.is_none() && message.queued.is_none();
+        let is_recent = |message: &Transfer| events::find_end(self.run) - message.sent < SILENCE;
+
+        // A node with a bug can be silent although it has work left.
+        let is_done = self.streams.values().all(Stream::is_idle);
+        let is_working = !is_done && messages.iter().any(is_recent);
+        let is_silent = !is_working && !messages.iter().any(is_in_flight);
 
         if matches!(self.story.actions.last(), Some((_, Action::End))) {
             "the story ends"
@@ -308,9 +315,4 @@ impl<'a> Narrator<'a> {
         };
         self.transcript.add(self.story, style, sentence);
     }
-}
-
-/// The value of a `broadcast`; `None` for a read.
-fn find_value(operation: &Operation<'_>) -> Option<i64> {
-    operation.request.get("value").and_then(Json::as_int)
 }

@@ -11,38 +11,50 @@ use super::events::Delta;
 pub struct Stream {
     /// One past the highest offset that the node has sent.
     pub sent: u64,
-    /// The values that it has sent and that await an ack, by offset.
-    unacked: BTreeMap<u64, i64>,
+    /// The value that it last sent at each offset.
+    values: BTreeMap<u64, i64>,
+    /// The highest ack that it has received for what it had sent.
+    pub acked: u64,
     /// When it last sent any values.
     pub last_sent: Instant,
     /// One past the highest offset that it has received.
     pub received: u64,
     /// Since when it has owed the neighbour an ack.
     pub owes_ack_since: Option<Instant>,
-    /// Since when the hub has held new values for this leaf.
-    pub batch_start: Option<Instant>,
+    /// Since when it has had new values for the neighbour. At the hub, they are a batch.
+    pub has_news_since: Option<Instant>,
 }
 
 impl Stream {
-    /// Splits a delta's values into those that the node has sent before, and the rest.
+    /// Splits a delta's values into those that the node has sent at the same offsets before, and
+    /// the rest.
     pub fn split_resent<'a>(&self, delta: &'a Delta) -> (&'a [i64], &'a [i64]) {
-        let resent = self.sent.saturating_sub(delta.offset) as usize;
-        delta.values.split_at(resent.min(delta.values.len()))
+        let is_resent = |(offset, value): &(u64, &i64)| self.values.get(offset) == Some(value);
+        let resent = (delta.offset..).zip(&delta.values).take_while(is_resent);
+        delta.values.split_at(resent.count())
+    }
+
+    /// The values that the node has sent, and that await an ack.
+    pub fn unacked(&self) -> impl Iterator<Item = i64> {
+        self.values.range(self.acked..).map(|(_, value)| *value)
     }
 
     /// Notes a delta that the node sends.
     pub fn send(&mut self, delta: &Delta) {
-        if delta.end() > self.sent {
-            self.sent = delta.end();
-            self.batch_start = None;
+        let (resent, new) = self.split_resent(delta);
+        if !new.is_empty() {
+            self.has_news_since = None;
+            // An ack for an earlier value at the same offset does not cover a new one.
+            self.acked = self.acked.min(delta.offset + resent.len() as u64);
         }
+
         if !delta.values.is_empty() {
             self.last_sent = delta.sent.time;
         }
-
-        self.unacked
+        self.sent = self.sent.max(delta.end());
+        self.values
             .extend((delta.offset..).zip(delta.values.iter().copied()));
-        // A node may send before it has read a delta that has already arrived.
+
         if delta.ack >= self.received {
             self.owes_ack_since = None;
         }
@@ -55,16 +67,22 @@ impl Stream {
             self.owes_ack_since.get_or_insert(now);
         }
 
-        if delta.ack > self.sent {
+        if !self.is_new_ack(delta.ack) {
             return Vec::new();
         }
-        let still_unacked = self.unacked.split_off(&delta.ack);
-        let acked = std::mem::replace(&mut self.unacked, still_unacked);
-        acked.into_values().collect()
+        let acked = self.values.range(self.acked..delta.ack);
+        self.acked = delta.ack;
+        acked.map(|(_, value)| *value).collect()
+    }
+
+    /// Whether `ack` covers more of what the node has sent than any earlier one, and nothing else.
+    pub fn is_new_ack(&self, ack: u64) -> bool {
+        self.acked < ack && ack <= self.sent
     }
 
     /// Whether the node has nothing left to send on this link.
     pub fn is_idle(&self) -> bool {
-        self.unacked.is_empty() && self.owes_ack_since.is_none() && self.batch_start.is_none()
+        let is_acked = self.unacked().next().is_none();
+        is_acked && self.owes_ack_since.is_none() && self.has_news_since.is_none()
     }
 }

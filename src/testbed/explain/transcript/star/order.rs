@@ -1,0 +1,91 @@
+//! Puts simultaneous events into the order in which a node acted.
+//!
+//! The recording has a message where the testbed read it. By then, the testbed may have given the
+//! sender more input, or killed it. So before such an event is described, this module describes the
+//! deltas that the node had evidently written already.
+
+use std::collections::BTreeSet;
+
+use super::events::{Delta, ONE_INSTANT};
+use super::{HUB, Narrator};
+
+impl Narrator<'_> {
+    /// Describes the deltas that `node`, which is killed now, wrote before it died.
+    pub(super) fn describe_sent_before_kill(&mut self, node: usize) {
+        let is_down = |index: &usize| self.run.is_down_at(node, self.deltas[*index].sent);
+        let mut earlier: BTreeSet<usize> = self.undescribed(node).take_while(is_down).collect();
+        // The node may restart before the testbed has read everything.
+        earlier.extend(self.find_possible_now(node));
+
+        for index in earlier {
+            self.describe_sending(index);
+        }
+    }
+
+    /// Describes the deltas that `node` wrote before it read its current input: these `values`,
+    /// which came in the delta `input` or else from a client.
+    pub(super) fn describe_sent_before_input(
+        &mut self,
+        node: usize,
+        values: &[i64],
+        input: Option<&Delta>,
+    ) {
+        let mut earlier: Vec<usize> = self.find_possible_now(node).collect();
+
+        // A node's deltas keep their order, so one that predates the input dates those before it.
+        let predates_input = |index: &usize| self.ignores(&self.deltas[*index], values, input);
+        let last = earlier.iter().rposition(predates_input);
+        earlier.truncate(last.map_or(0, |last| last + 1));
+        for index in earlier {
+            self.describe_sending(index);
+        }
+    }
+
+    /// The indices of the next deltas from `node`, as far as it may have written them by now.
+    fn find_possible_now(&self, node: usize) -> impl Iterator<Item = usize> {
+        self.undescribed(node).take_while(|index| {
+            let delta = &self.deltas[*index];
+            delta.sent.time - self.now.time < ONE_INSTANT && self.is_possible_now(delta)
+        })
+    }
+
+    /// The indices of the deltas that `node` has yet to send in the transcript.
+    fn undescribed(&self, node: usize) -> impl Iterator<Item = usize> {
+        let first = self.deltas.partition_point(|delta| delta.sent < self.now);
+        (first..self.deltas.len())
+            .filter(move |index| self.deltas[*index].src == node)
+            .filter(|index| !self.transfers.contains_key(index))
+    }
+
+    /// Whether the events so far give a delta's sender its contents, and a reason to send it.
+    fn is_possible_now(&self, delta: &Delta) -> bool {
+        let Some(stream) = self.streams.get(&(delta.src, delta.dest)) else {
+            return false;
+        };
+
+        let is_known = |value| self.values[delta.src].contains(value);
+        let has_reason = if delta.values.is_empty() {
+            stream.owes_ack_since.is_some()
+        } else {
+            !stream.is_idle()
+        };
+        has_reason
+            && delta.offset <= stream.sent
+            && delta.ack == stream.received
+            && delta.values.iter().all(is_known)
+    }
+
+    /// Whether `delta` would be different if its sender had read the input.
+    fn ignores(&self, delta: &Delta, values: &[i64], input: Option<&Delta>) -> bool {
+        if let Some(input) = input.filter(|input| input.src == delta.dest) {
+            let stream = &self.streams[&(delta.src, delta.dest)];
+            let repeats_acked = stream.is_new_ack(input.ack) && delta.offset < input.ack;
+            return repeats_acked || delta.ack < input.end();
+        }
+
+        // A leaf passes on only what its clients send.
+        let is_relayed = delta.src == HUB || input.is_none();
+        let is_new = |value| !self.values[delta.src].contains(value);
+        is_relayed && values.iter().any(is_new)
+    }
+}

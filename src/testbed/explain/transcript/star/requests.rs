@@ -1,0 +1,91 @@
+//! Describes the clients' requests to the star, and its replies.
+
+use hubcast::json::Json;
+
+use super::Narrator;
+use super::events::Exchange;
+use crate::explain::causes::ending::{describe_read, quote_reply};
+use crate::explain::transcript::LaneMark;
+use crate::recording::reader::{Completion, Message};
+use crate::support::terminal::Style;
+use crate::support::words::duration;
+
+impl Narrator<'_> {
+    /// Describes a client's sending of a request.
+    pub(super) fn describe_request(&mut self, exchange: Exchange<'_>) {
+        let node = exchange.node;
+        let request = match find_value(exchange) {
+            Some(value) => format!("a client sends n{node} the value {value}"),
+            None => format!("a client sends n{node} a read"),
+        };
+
+        if self.run.is_down_at(node, self.now) {
+            let words = format!("{request}; n{node} is down and does not reply");
+            return self.add(Style::Plain, &[(node, LaneMark::Client)], None, words);
+        }
+        self.describe_receipt(exchange, request);
+    }
+
+    /// Describes the arrival of a request that has waited for its node to restart.
+    pub(super) fn describe_queued_request(&mut self, exchange: Exchange<'_>) {
+        let node = exchange.node;
+        let request = match find_value(exchange) {
+            Some(value) => format!("n{node} receives the queued value {value} from its client"),
+            None => format!("n{node} receives the queued read from its client"),
+        };
+        self.describe_receipt(exchange, request);
+    }
+
+    /// Describes a reply that did not come promptly.
+    pub(super) fn describe_late_reply(&mut self, exchange: Exchange<'_>, reply: &Message<'_>) {
+        let request = find_value(exchange).map_or("read".into(), |value| format!("value {value}"));
+        let wait = duration(self.now.time - exchange.operation.begun.time);
+        let reply = describe_reply(exchange, reply);
+        let words = format!("{wait} after the {request} was sent, {reply}");
+        let marks = [(exchange.node, LaneMark::Client)];
+        self.add(Style::Plain, &marks, None, words);
+    }
+
+    /// Completes the sentence about a request that its node receives now, and acts on the request.
+    fn describe_receipt(&mut self, exchange: Exchange<'_>, mut words: String) {
+        let (node, value) = (exchange.node, find_value(exchange));
+        self.describe_sent_before_input(node, value.as_slice(), None);
+
+        match exchange.reply {
+            None => words += ", and gets no reply",
+            Some(_) if exchange.is_reply_late() => {}
+            Some(reply) => words += &format!("; {}", describe_reply(exchange, reply)),
+        }
+        self.add(Style::Plain, &[(node, LaneMark::Client)], None, words);
+
+        if exchange.operation.outcome == Completion::Ok && self.has_begun() {
+            self.accepted.extend(value);
+        }
+        let is_rejected = exchange.operation.outcome == Completion::Failed;
+        if !is_rejected {
+            self.add_values(node, value.as_slice(), None);
+        }
+    }
+}
+
+/// Says what a node replies: "n1 replies ok".
+fn describe_reply(exchange: Exchange<'_>, reply: &Message<'_>) -> String {
+    let (node, operation) = (exchange.node, exchange.operation);
+    let has_timed_out = operation.ended.is_some_and(|end| end < reply.sent);
+
+    if has_timed_out {
+        format!("n{node} replies, but the client has given up")
+    } else if operation.outcome != Completion::Ok {
+        format!("n{node} replies {}", quote_reply(reply))
+    } else if let Some(values) = describe_read(operation) {
+        format!("n{node} returns {values}")
+    } else {
+        format!("n{node} replies ok")
+    }
+}
+
+/// The value of a `broadcast`; `None` for a read.
+fn find_value(exchange: Exchange<'_>) -> Option<i64> {
+    let request = &exchange.operation.request;
+    request.get("value").and_then(Json::as_int)
+}
