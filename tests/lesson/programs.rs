@@ -7,7 +7,6 @@
 //! | `program FILE`, `story FILE` | the whole file |
 //! | `part FILE` | some paragraphs of this program |
 //! | `run STORY PROGRAM...` | `hubcast trace` output for the story, with each of these programs; `-` is the built-in story |
-//! | `log STORY PROGRAM NODE` | this node's stderr during the story |
 //! | `break STORY PROGRAM` | the output of chapter 12's tester for this program |
 //! | `hubcast ARGUMENTS` | this command's output |
 //! | `shell` | the output of the `sh` block above it, which `rust.rs` checks |
@@ -250,11 +249,7 @@ impl Run<'_> {
             let program = root().join(PROGRAMS).join(&marker[2]);
             std::fs::copy(program, dir.join("node.py")).unwrap();
         }
-        let mut printed = execute(dir, &self.command);
-        if marker[0] == "log" {
-            let log = format!("store/trace/latest/node-logs/{}.log", marker[3]);
-            printed = std::fs::read_to_string(dir.join(log)).unwrap_or(printed);
-        }
+        let printed = execute(dir, &self.command);
         let matches = self.find_matches(&printed);
         let is_same = matches.iter().all(|sentence| sentence.is_same);
         if is_same { Ok(()) } else { Err(printed) }
@@ -345,14 +340,9 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
     let blocks = blocks();
     let mut paths = BTreeMap::new();
     let mut runs = Vec::new();
-    for block in &blocks {
+    for block in blocks.iter().filter(|block| block.marker[0] == "run") {
         // Several programs may share one output block.
-        let programs = match block.marker[0].as_str() {
-            "run" => &block.marker[2..],
-            "log" => &block.marker[2..3],
-            _ => continue,
-        };
-        for program in programs {
+        for program in &block.marker[2..] {
             let (_, actual) = program.rsplit_once('.').unwrap();
             assert!(
                 ["py", "js", "go", "rs"].contains(&actual),

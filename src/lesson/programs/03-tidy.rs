@@ -31,7 +31,6 @@ impl Neighbour {
     fn tell(&mut self, me: &str) {
         self.due = None;
         if !self.unacked.is_empty() {
-            eprintln!("I send {} {}", self.name, array(&self.unacked));
             let body = object([("type", string("values")), ("values", array(&self.unacked))]);
             send(me, &self.name, body);
             self.due = Some(Instant::now() + Duration::from_millis(1000));

@@ -20,7 +20,7 @@ const FILES: &[(&str, &str)] = files! {
         "01-alone.go" "01-alone.js" "01-alone.py" "01-flood.py" "01-requests.py"
         "02-everything.py" "02-memory.py" "03-clock.go" "03-clock.js" "03-clock.py"
         "03-impatient.py" "03-tidy.py" "04-star.py" "05-acks.go" "05-acks.js" "05-acks.py"
-        "05-bus.py" "05-everything.py" "05-latest.py" "05-print.py" "06-numbers.py"
+        "05-bus.py" "05-everything.py" "05-latest.py" "06-numbers.py"
         "06-probes.py" "07-heartbeat.py" "07-hub.py" "07-next.py" "08-journal.py"
         "08-no-fsync.py" "09-list.py" "09-registers.py" "09-set.py" "09-totals.py" "10-clock.py"
         "10-rounds.py" "10-votes.py" "10-window.py" "11-journal.py" "11-log.py" "11-promise.py"
