@@ -214,10 +214,7 @@ fn run_with_program(
     if let Err(failure) = &ended
         && failure.node.is_some()
     {
-        // A node aborted the run, for example by exiting. Before returning that error, write a
-        // report of the run so far, and print the captions that the story's author wrote.
-        write_report(story, program, source, &failure.text, dir, &[])?;
-        print_captions(story);
+        report_abort(story, program, source, failure, dir)?;
     }
     let result = ended?;
 
@@ -255,6 +252,27 @@ fn run_with_program(
         text: account.text() + &ending.text(),
         outcome: ending.outcome(),
     })
+}
+
+/// Reports a story that a node aborted, for example by exiting. Writes a report of the run so far,
+/// and prints its transcript or, if there is none, the story's captions.
+fn report_abort(
+    story: &Story,
+    program: Option<&Program>,
+    source: Source<'_>,
+    failure: &Failure,
+    dir: &RunDir,
+) -> Result<(), Failure> {
+    let files = Files::read(&dir.path).map_err(Failure::new)?;
+    let run = files.parse();
+    let transcript = program.and_then(|program| star::narrate_aborted(story, program, &run));
+    match &transcript {
+        Some(transcript) => print(&transcript.text),
+        None => print_captions(story),
+    }
+
+    let sentences = transcript.unwrap_or_default().sentences;
+    write_report(story, program, source, &failure.text, dir, &sentences)
 }
 
 /// Prints the text of every `say` step.

@@ -96,6 +96,23 @@ struct Flush {
 /// The transcript of a story that `program` has run. `None` unless it is the star, or has shown that
 /// it speaks the star's protocol by sending deltas and nothing else to other nodes.
 pub fn narrate(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<Transcript> {
+    narrate_until(None, story, program, run)
+}
+
+/// Like [`narrate`], for a run that a node aborted. The transcript stops at the last recorded event,
+/// and has no summary.
+pub fn narrate_aborted(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<Transcript> {
+    let messages = run.messages.iter();
+    let marks = messages.map(|message| message.arrived.unwrap_or(message.sent));
+    narrate_until(Some(marks.max()?.time), story, program, run)
+}
+
+fn narrate_until(
+    abort: Option<Instant>,
+    story: &Story,
+    program: &Program,
+    run: &Recorded<'_>,
+) -> Option<Transcript> {
     let deltas = events::read_deltas(run)?;
     let is_star = match program.kind {
         Kind::Star => true,
@@ -108,6 +125,10 @@ pub fn narrate(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<T
 
     let mut narrator = Narrator::new(story, program, run, &deltas);
     for (at, event) in events::list_events(story, run, &deltas) {
+        if abort.is_some_and(|abort| abort < at.time) {
+            break;
+        }
+
         narrator.now = at;
         match event {
             Event::Step(Action::End) => break,
@@ -121,6 +142,12 @@ pub fn narrate(story: &Story, program: &Program, run: &Recorded<'_>) -> Option<T
             Event::Arrived(index) => narrator.describe_arrival(index),
             Event::Dropped(index, reason) => narrator.describe_drop(index, reason),
         }
+    }
+
+    let transfers = narrator.transfers.split_off(&narrator.warm_up_deltas);
+    narrator.transcript.messages = transfers.into_values().collect();
+    if abort.is_none() {
+        narrator.summarize();
     }
     Some(narrator.finish())
 }
@@ -209,18 +236,18 @@ impl<'a> Narrator<'a> {
         })
     }
 
-    /// Adds the closing summary, and puts the legend and the heading in front.
-    fn finish(mut self) -> Transcript {
-        let transfers = self.transfers.split_off(&self.warm_up_deltas);
-        self.transcript.messages = transfers.into_values().collect();
-
+    /// Adds the closing summary.
+    fn summarize(&mut self) {
         let reason = self.describe_ending();
         let messages = plural(self.transcript.messages.len(), "message");
         let words = format!("{reason} after {messages}: {}", self.describe_values());
         // The summary must appear even if the last event belongs to the warm-up.
         self.now = self.now.max(self.run.began);
         self.add(Style::Bold, &[], None, words);
+    }
 
+    /// Puts the legend and the heading in front.
+    fn finish(mut self) -> Transcript {
         let warm_up = if self.story.is_warm {
             "; each node has already broadcast one value"
         } else {
