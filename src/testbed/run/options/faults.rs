@@ -22,10 +22,11 @@ impl Options {
     }
 
     /// Whether to use only Jepsen's partition kinds. True if the run stands in for Maelstrom or
-    /// tests a node written for it. `--nemesis-kind` can select the others.
+    /// tests somebody else's node. `--nemesis-kind` can select the others.
     pub fn has_jepsens_partitions(&self) -> bool {
         let mimics_maelstrom = matches!(self.job, Job::Test | Job::Challenge(_));
-        self.faults.kind.is_none() && (mimics_maelstrom || self.has_external_nodes())
+        let is_users_node = self.nodes.bin.as_ref().is_some_and(|it| !it.is_built_in());
+        self.faults.kind.is_none() && (mimics_maelstrom || is_users_node)
     }
 
     /// Whether to pick a seed whose partitions separate nodes. `test` does this, where possible,
