@@ -6,6 +6,7 @@
 
 use super::Challenges;
 use crate::run::options::{Job, Options};
+use crate::run::result::limits;
 use crate::support::failure::Failure;
 
 /// One run of a challenge.
@@ -144,6 +145,11 @@ impl Challenge {
 
     pub fn has_several_nodes(&self) -> bool {
         self.value("--node-count") != "1"
+    }
+
+    /// Whether the run has limits on its messages and its latency.
+    pub fn has_limits(&self) -> bool {
+        !limits(&Options::new(Job::Challenge(self.id))).is_empty()
     }
 
     /// Whether the run keeps a core busy. In other runs, the nodes mostly sleep.

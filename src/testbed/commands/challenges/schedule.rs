@@ -1,6 +1,6 @@
 //! Decides which runs share the machine and which are retried alone.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use super::list::Challenge;
@@ -40,7 +40,8 @@ pub enum Capacity {
     /// At most this many runs of any kind. Never 0.
     Runs(usize),
     /// At most this many runs that [need a core](Challenge::needs_core), and any number of others.
-    /// Never 0.
+    /// But a run [with limits](Challenge::has_limits) has the machine to itself, since its figures
+    /// would otherwise depend on its neighbours. Never 0.
     Cores(usize),
 }
 
@@ -48,10 +49,22 @@ impl Capacity {
     fn admits(self, run: &Challenge, running: &[&Challenge]) -> bool {
         match self {
             Capacity::Runs(limit) => running.len() < limit,
+            Capacity::Cores(_) if run.has_limits() => running.is_empty(),
+            Capacity::Cores(_) if running.iter().any(|run| run.has_limits()) => false,
             Capacity::Cores(limit) => {
                 !run.needs_core() || running.iter().filter(|run| run.needs_core()).count() < limit
             }
         }
+    }
+
+    /// The order in which to start these runs. Those that need the machine to themselves go first,
+    /// so that all the others can then share it.
+    fn order(self, runs: &[&'static Challenge]) -> Vec<&'static Challenge> {
+        let mut runs = runs.to_vec();
+        if let Capacity::Cores(_) = self {
+            runs.sort_by_key(|run| !run.has_limits());
+        }
+        runs
     }
 }
 
@@ -65,8 +78,6 @@ struct Schedule {
     finished: BTreeMap<&'static str, Summary>,
     /// The summaries of the runs that need one, by ID.
     to_repeat: BTreeMap<&'static str, Summary>,
-    /// The IDs of the runs that have shared the machine at some point.
-    shared: BTreeSet<&'static str>,
 }
 
 impl Schedule {
@@ -80,10 +91,6 @@ impl Schedule {
                 self.waiting.push(run);
             }
         }
-
-        if self.running.len() > 1 {
-            self.shared.extend(self.running.iter().map(|run| run.id));
-        }
     }
 
     /// Waits for any run to end, and decides whether it needs a second attempt.
@@ -91,8 +98,7 @@ impl Schedule {
         let (id, summary) = runner.wait()?;
         self.running.retain(|run| run.id != id);
 
-        let was_disturbed = summary.outcome == Outcome::Inconclusive || self.shared.contains(id);
-        if summary.may_be_repeated && was_disturbed {
+        if summary.may_be_repeated && summary.outcome == Outcome::Inconclusive {
             self.to_repeat.insert(id, summary);
         } else {
             self.finished.insert(id, summary);
@@ -131,8 +137,7 @@ impl Schedule {
 /// Executes `runs` and passes each one's summary to `report`, in order.
 ///
 /// A run that [may be repeated](Summary::may_be_repeated) gets a second attempt, alone, if it was
-/// inconclusive or shared the machine: busy nodes can slow each other down without a visible stall.
-/// `report` then gets the first attempt too.
+/// inconclusive. `report` then gets the first attempt too.
 ///
 /// # Errors
 ///
@@ -145,11 +150,10 @@ pub fn run_all(
 ) -> Result<(), Failure> {
     let mut schedule = Schedule {
         capacity,
-        waiting: runs.to_vec(),
+        waiting: capacity.order(runs),
         running: Vec::new(),
         finished: BTreeMap::new(),
         to_repeat: BTreeMap::new(),
-        shared: BTreeSet::new(),
     };
 
     for &run in runs {
