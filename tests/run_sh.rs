@@ -330,9 +330,19 @@ fn a_crash_or_a_lost_value_is_never_repeated() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
+fn a_missed_limit_of_an_optimised_node_is_not_repeated() {
+    let dir = empty_dir("optimised-node");
+    let args = "efficient --bin flood --topology total --rate 5 --time-limit 3 --quiet 5";
+    let stdout = run_command(1, testbed_with_profile(&dir, "first", args)).stdout;
+    stdout.assert_contains("\nFAIL: ");
+    stdout.assert_lacks("again:");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_missed_limit_is_shown_and_kept_before_it_is_repeated() {
     let dir = empty_dir("repeat");
-    let args = "efficient --bin flood --topology total --rate 5 --time-limit 3 --quiet 5";
+    let args = "efficient --rate 5 --time-limit 3 --quiet 5 --within-ms 0";
     let stdout = output(testbed_with_profile(&dir, "first", args)).stdout;
     stdout.assert_contains("messages per operation");
     stdout.assert_contains("report: target/runs/efficient-attempt-1/report.html\n");

@@ -19,7 +19,7 @@ use crate::report::store::entry::{Entry, Status};
 use crate::report::summary::Layout;
 use crate::report::{self, page, settings};
 use crate::run::options::{Job, OPTIONS, Options};
-use crate::run::result::Ranking;
+use crate::run::result::{Outcome, Ranking};
 use crate::run::{ProgressLine, run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::program::Kind;
@@ -158,8 +158,11 @@ fn needs_faster_build(result: &ExplainedRun) -> bool {
     let options = &result.options;
     // A repeat would find this run's journals in the user's directory.
     let can_start_afresh = options.given_data_dir().is_none();
+    // Any other node is as fast as it will get, and only the testbed's slowness is in doubt.
+    let may_be_too_slow = options.nodes.bin.is_none() || result.outcome() != Outcome::Fail;
 
     caller::is_unoptimised()
+        && may_be_too_slow
         && !options.virtual_time
         && can_start_afresh
         && !result.exits_successfully()
