@@ -152,7 +152,7 @@ mod tests {
     fn command_help_shows_only_relevant_options() {
         page("efficient").assert_lacks("--key-count");
         page("partition").assert_lacks("--volatile");
-        let expected = "--only --jobs --verbose --bin --virtual --seed --maelstrom";
+        let expected = "--only --jobs --verbose --bin --virtual --seed --topology --maelstrom";
         assert_eq!(option_names(&page("challenges")).join(" "), expected);
     }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::{job, maelstrom, open_run_dir, print};
 use crate::run::options::DEFAULT_SEED;
 use crate::sim::nodes::program::Program;
+use crate::sim::world::topology::Topology;
 use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::{Failure, describe_path};
 use crate::support::words::list;
@@ -36,6 +37,8 @@ pub struct Challenges {
     /// The node program, or a directory of programs named after the challenges. `None` means
     /// hubcast.
     pub bin: Option<Program>,
+    /// The topology to suggest to `broadcast` nodes. `None` means Maelstrom's default.
+    topology: Option<Topology>,
     /// The maximum number of concurrent runs, at least 1. `None` means as many as the cores allow.
     jobs: Option<usize>,
     /// Whether to print all the evidence for every run.
@@ -51,6 +54,7 @@ impl Default for Challenges {
             maelstrom: false,
             seed: DEFAULT_SEED,
             bin: None,
+            topology: None,
             jobs: None,
             verbose: false,
             only: BTreeSet::new(),
@@ -66,6 +70,7 @@ impl Challenges {
         Spec::value("--bin"),
         Spec::flag("--virtual"),
         Spec::value("--seed"),
+        Spec::value("--topology"),
         Spec::flag("--maelstrom"),
     ];
 
@@ -226,6 +231,7 @@ impl Challenges {
             "--verbose" => self.verbose = true,
             "--maelstrom" => self.maelstrom = true,
             "--seed" => self.seed = arg.integer(0, u64::MAX)?,
+            "--topology" => self.topology = Some(arg.one_of(Topology::ALL)?),
             "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
             _ => arg.unhandled(),
         }
@@ -249,7 +255,8 @@ impl Challenges {
     fn run_options(&self) -> String {
         let virtual_time = if self.virtual_time { " --virtual" } else { "" };
         let maelstrom = if self.maelstrom { " --maelstrom" } else { "" };
-        format!("{virtual_time}{maelstrom}")
+        let topology = self.topology.map(|it| format!(" --topology {}", it.name()));
+        format!("{virtual_time}{maelstrom}{}", topology.unwrap_or_default())
     }
 }
 

@@ -5,11 +5,13 @@ use std::time::Duration;
 use super::*;
 use crate::explain::ExplainedRun;
 use crate::run::options::{Concurrency, Job, Options};
-use crate::run::result::{Counts, KindCounts, Quantiles, RunResult, StallEffect, Timeout, limits};
+use crate::run::result::{Counts, KindCounts, Quantiles, RunResult, Timeout, limits};
+use crate::sim::nodes::stalls::Stall;
+use crate::sim::world::topology::Topology;
 use crate::support::screen;
 use crate::test_text::Text;
 use crate::tests::in_scratch_dir;
-use crate::workloads::{AnomalyKind, Rule, Verdict};
+use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
@@ -96,17 +98,28 @@ pub fn show_as_challenge(number: &str, result: &Result<ExplainedRun, Failure>) -
     text
 }
 
-/// A result that exceeds 3d's latency limits, on a machine that stalled throughout.
-fn stalled(options: &Options) -> Result<RunResult, Failure> {
+/// A result that exceeds 3d's latency limits.
+fn slow(options: &Options) -> Result<RunResult, Failure> {
     Ok(RunResult {
         stable_latency: Some(Quantiles::from_array([0, 420, 700, 740, 752])),
-        stall_effect: Some(StallEffect {
-            longest: Duration::from_millis(119),
-            share: 1.0,
-            unaffected: None,
-        }),
         ..result(options)?
     })
+}
+
+/// The same on a machine that stalled while the values spread.
+fn stalled(options: &Options) -> Result<RunResult, Failure> {
+    let mut result = slow(options)?;
+    result.verdict.stable = Vec::from([420, 420, 752].map(|latency| StableItem {
+        value: latency as i64,
+        known: Instant::ZERO,
+        latency: Duration::from_millis(latency),
+    }));
+    result.counts.stalls.push(Stall {
+        node: None,
+        end: Instant::from_millis(300),
+        time: Duration::from_millis(119),
+    });
+    Ok(result)
 }
 
 /// A result for these options. Only `echo` fails.
@@ -265,7 +278,7 @@ fn a_custom_node_runs_all_challenges_without_extra_arguments() {
 
 #[test]
 fn the_reported_command_reproduces_the_run() {
-    for args in ["--virtual --seed 7", "--bin ./my-node"] {
+    for args in ["--virtual --seed 7 --topology line", "--bin ./my-node"] {
         let challenges = parse(args);
         for challenge in CHALLENGES {
             let options = challenge.options(&challenges).unwrap();
@@ -378,19 +391,19 @@ fn a_missed_limit_earns_no_repeat_if_requests_failed_too() {
 }
 
 #[test]
-fn a_missed_limit_is_retried_only_if_the_machine_was_shared() {
-    let count_starts = |args| {
-        let (text, starts) = run_scoreboard(args, |options| {
-            Ok(RunResult {
-                stall_effect: None,
-                ..stalled(options)?
-            })
-        });
-        text.assert_contains("\nFAIL: 0 of 1 passed\n");
-        starts.len()
-    };
-    assert_eq!(count_starts("3d --jobs 1"), 2);
-    assert_eq!(count_starts("3d --jobs 2"), 3);
+fn jobs_lets_a_run_with_limits_share_the_machine_without_a_repeat() {
+    let (text, starts) = run_scoreboard("3d --jobs 2", slow);
+    text.assert_contains("\nFAIL: 0 of 1 passed\n");
+    assert_eq!(starts, [vec!["3d"], vec!["3d", "3d-partition"]]);
+}
+
+#[test]
+fn the_topology_reaches_every_run_and_the_rerun_command() {
+    let text = scoreboard("1 3e --topology tree4", |options| {
+        assert_eq!(options.nodes.topology, Topology::Tree(4));
+        result(options)
+    });
+    text.assert_contains("\nrerun:  ./run.sh challenges 1 --topology tree4\n");
 }
 
 #[test]
@@ -404,12 +417,14 @@ fn the_scoreboard_does_not_depend_on_the_number_of_jobs() {
 }
 
 #[test]
-fn by_default_only_the_busy_runs_wait_for_a_core() {
+fn runs_with_limits_go_first_and_alone_and_busy_runs_wait_for_a_core() {
     let mut summarize = |_: &Challenge| Summary::new(&Err(Failure::new("any result")), 80);
     let (runs, mut runner) = (parse("").runnable(), fake(&mut summarize));
     schedule::run_all(&runs, Capacity::Cores(2), &mut runner, |_, _, _| Ok(())).unwrap();
     let light = ["1", "3a", "3b", "3c", "4"];
-    assert_eq!(runner.starts[6], ["1", "2", "3a", "3b", "3c", "3d", "4"]);
+    assert_eq!(runner.starts[..3], [["3d"], ["3e"], ["1"]]);
+    let shared = ["1", "2", "3a", "3b", "3c", "3d-partition", "4"];
+    assert_eq!(runner.starts[8], shared);
     assert_eq!(runner.starts.len(), CHALLENGES.len());
     for running in runner.starts {
         assert!(running.iter().filter(|id| !light.contains(id)).count() <= 2);

@@ -350,7 +350,7 @@ mod tests {
         assert_eq!(result.messages_per_op, Some(1.7200606));
         let latencies = result.stable_latency.map(Quantiles::to_array);
         assert_eq!(latencies, Some([0, 768, 976, 1080, 1099]));
-        assert_eq!((result.availability, result.stall_effect), (None, None));
+        assert_eq!(result.availability, None);
     }
 
     #[test]

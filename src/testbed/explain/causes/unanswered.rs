@@ -23,7 +23,7 @@ use super::{Explanation, input};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Completion, Message, Operation, Party, Recorded, Unread};
 use crate::sim::nodes::cpu;
-use crate::sim::nodes::stalls::{LONG_DELAY, explains_timeout, time_held_up};
+use crate::sim::nodes::stalls::{LONG_DELAY, explains_timeout};
 use crate::support::words::{duration, plural, seconds};
 use crate::workloads::{FindingKind, Mark};
 
@@ -224,8 +224,7 @@ impl<'a> Recorded<'a> {
         }
 
         let period = begun.time..ended.time;
-        let delay = time_held_up(&self.stalls, &[node], &period);
-        explains_timeout(delay, &period).then_some(Reason::Stall)
+        explains_timeout(&self.stalls, node, &period).then_some(Reason::Stall)
     }
 
     /// Says why and when the testbed stopped reading a node.

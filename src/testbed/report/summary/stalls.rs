@@ -1,8 +1,7 @@
 //! Reports stalls on the host machine.
 
 use crate::explain::ExplainedRun;
-use crate::run::result::{Limits, Outcome, limits};
-use crate::sim::nodes::stalls::LONG_DELAY;
+use crate::run::result::{Finding, Limits, Metric, Outcome, Source, limits};
 use crate::support::words::plural;
 
 const RERUN: &str = "may be why a limit was exceeded, so rerun when it is idle";
@@ -21,15 +20,15 @@ impl ExplainedRun {
             .find(|it| it.outcome == Outcome::Inconclusive);
         let is_inconclusive = |it: &Limits| self.outcome_under(it) == Outcome::Inconclusive;
         let consequence = match (excused, ranking.outcome()) {
-            (Some(it), Outcome::Fail) if it.finding.kind.is_limit() => {
-                "may explain a missed limit, but not the failure below"
+            (Some(it), Outcome::Fail) => {
+                let what = name_problem(&it.finding);
+                format!("may explain {what}, but not the failure below")
             }
-            (Some(_), Outcome::Fail) => {
-                "may explain missing replies or data, but not the failure below"
-            }
-            (Some(_), _) => RERUN,
+            (Some(_), _) => RERUN.into(),
             // A limit that is not enforced is no finding, but the table still marks it.
-            (None, Outcome::Pass) if limits(&self.options).iter().any(is_inconclusive) => RERUN,
+            (None, Outcome::Pass) if limits(&self.options).iter().any(is_inconclusive) => {
+                RERUN.into()
+            }
             _ => return None,
         };
         Some(format!("{}; this {consequence}", self.describe_stalls()?))
@@ -39,9 +38,9 @@ impl ExplainedRun {
     pub fn describe_delay(&self) -> String {
         let backlogs = self.counts.backlogs.iter();
         let longest = backlogs.map(|it| it.end - it.start).max();
-        let backlog = longest.filter(|time| *time >= LONG_DELAY).map(|time| {
+        let backlog = longest.map(|time| {
             let time = time.as_secs_f64();
-            format!("the testbed was behind in reading the nodes' output for {time:.1} s")
+            format!("the testbed was behind in reading the nodes' output for up to {time:.1} s")
         });
         let load = self
             .describe_slow_clients()
@@ -62,11 +61,13 @@ impl ExplainedRun {
             return None;
         }
         let stalls = self.describe_stalls()?;
-        let Some(effect) = self.stall_effect else {
+        let (effect, values) = (self.stall_effect(), &self.verdict.stable);
+        let affected = values.iter().filter(|it| effect.is_affected(it)).count();
+        if affected == 0 {
             return Some(stalls);
-        };
-        let (all, item) = (self.verdict.stable.len(), self.verdict.item);
-        let affected = (effect.share * all as f64).round();
+        }
+
+        let (all, item) = (values.len(), self.verdict.item);
         Some(format!(
             "{stalls}; this may have delayed {affected} of {all} {item}s"
         ))
@@ -94,5 +95,15 @@ impl ExplainedRun {
             worst.time.as_millis(),
             worst.end.as_secs_f64(),
         ))
+    }
+}
+
+/// What to call a problem that stalls explain.
+fn name_problem(finding: &Finding) -> &'static str {
+    match finding.source {
+        Source::Limit(check) if check.metric == Metric::Messages => "the number of messages",
+        Source::Limit(check) if check.metric == Metric::Median => "the median latency",
+        Source::Limit(_) => "the maximum latency",
+        _ => "missing replies or data",
     }
 }

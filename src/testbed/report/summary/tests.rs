@@ -137,11 +137,16 @@ fn stalled(options: &Options, stalls: &[(u64, u64)]) -> ExplainedRun {
     explain(options, counts, stable(&times))
 }
 
-/// An `efficient` run with these stalls, messages per operation and stable latencies.
+/// An `efficient` run with these stalls, messages per operation and stable latencies. It has ten
+/// values, 1 s apart. The one at 7 s is the slowest.
 fn measured(stalls: &[(u64, u64)], messages: f64, median: u64, max: u64) -> ExplainedRun {
-    let mut run = stalled(&Options::new(Job::Efficient), stalls);
+    let mut times: Vec<_> = (0..10).map(|second| (second * 1000, median)).collect();
+    times[7].1 = max;
+
+    let options = Options::new(Job::Efficient);
+    let counts = stalled(&options, stalls).result.counts;
+    let mut run = explain(&options, counts, stable(&times));
     run.result.messages_per_op = Some(messages);
-    run.result.stable_latency = Some(Quantiles::from_array([0, median, max, max, max]));
     run
 }
 
@@ -193,7 +198,7 @@ fn a_stall_explains_a_lost_value_only_if_it_lasts_into_the_final_reads() {
 
 #[test]
 fn a_missed_target_is_excused_if_stalls_explain_it() {
-    let excused = measured(&FREQUENT_STALLS, 2.0, 300, 450);
+    let excused = measured(&frequent_stalls(), 2.0, 300, 450);
     let text = excused.report(BRIEF);
     let row = "\nlatency target             400 ms  missed, but only while the machine stalled\
                \n  highest that passes      410 ms  the target, plus 10 ms for slow machines\n";
@@ -263,8 +268,10 @@ fn a_stall_explains_only_the_late_values_near_it() {
     }
 }
 
-/// Stalls of 20 ms that may have delayed most values.
-const FREQUENT_STALLS: [(u64, u64); 4] = [(1000, 20), (3000, 20), (5000, 20), (7000, 20)];
+/// A stall of 20 ms just after each of the ten values is known.
+fn frequent_stalls() -> Vec<(u64, u64)> {
+    (0..10).map(|second| (second * 1000 + 100, 20)).collect()
+}
 
 #[test]
 fn a_late_value_is_inconclusive_only_near_a_stall() {
@@ -293,20 +300,60 @@ fn a_late_value_is_inconclusive_only_near_a_stall() {
 #[test]
 fn frequent_stalls_do_not_excuse_large_overruns() {
     let outcome = |messages, median, max| {
-        let result = measured(&FREQUENT_STALLS, messages, median, max);
+        let result = measured(&frequent_stalls(), messages, median, max);
         (result.outcome(), result.exits_successfully())
     };
     assert_eq!(outcome(2.0, 300, 400), (Outcome::Pass, true));
     assert_eq!(outcome(2.0, 300, 600), (Outcome::Inconclusive, true));
-    assert_eq!(outcome(2.0, 459, 900), (Outcome::Inconclusive, true));
-    assert_eq!(outcome(2.0, 460, 900), (Outcome::Fail, false));
+    assert_eq!(outcome(2.0, 419, 900), (Outcome::Inconclusive, true));
+    assert_eq!(outcome(2.0, 420, 900), (Outcome::Fail, false));
     assert_eq!(outcome(30.0, 300, 400), (Outcome::Fail, false));
+
+    // The slowest value meets two stalls, and is allowed one recovery. 410 ms meet the target.
+    assert_eq!(outcome(2.0, 300, 1450), (Outcome::Inconclusive, true));
+    assert_eq!(outcome(2.0, 300, 1640), (Outcome::Fail, false));
+    assert_eq!(outcome(2.0, 300, 6000), (Outcome::Fail, false));
+}
+
+#[test]
+fn stalls_that_coincide_count_once_and_at_most_three_add_up() {
+    let outcome = |stalls: &[(u64, u64)], median| measured(stalls, 2.0, median, median).outcome();
+
+    let coinciding = frequent_stalls().repeat(25);
+    assert_eq!(outcome(&coinciding, 419), Outcome::Inconclusive);
+    assert_eq!(outcome(&coinciding, 420), Outcome::Fail);
+
+    let incessant: Vec<_> = (1..250).map(|sample| (sample * 40, 30)).collect();
+    assert_eq!(outcome(&incessant, 489), Outcome::Inconclusive);
+    assert_eq!(outcome(&incessant, 490), Outcome::Fail);
+}
+
+#[test]
+fn a_median_is_not_excused_if_the_values_that_met_no_stall_miss_it() {
+    // Subtracting the stalls from the first two values would take the median down to 390 ms.
+    let latencies = [410, 410, 390, 390, 390, 390, 410, 410, 410, 410];
+    let times = Vec::from_iter((0..).step_by(5000).zip(latencies));
+    let counts = Counts {
+        stalls: vec![stall(None, 100, 50), stall(None, 5100, 50)],
+        ..Counts::default()
+    };
+    let run = explain(&Options::new(Job::Efficient), counts, stable(&times));
+    run.verdict_line()
+        .assert_starts_with("FAIL: median latency");
+}
+
+#[test]
+fn the_warning_about_stalls_names_the_limit_that_they_explain() {
+    let text = measured(&frequent_stalls(), 2.0, 500, 900).verdict_text(BRIEF);
+    text.assert_contains(
+        "may explain the maximum latency, but not the failure below\nFAIL: median",
+    );
 }
 
 #[test]
 fn stalls_excuse_only_the_messages_that_they_can_have_caused() {
     let outcome = |messages_from_stalls| {
-        let mut run = measured(&FREQUENT_STALLS, 21.0, 300, 400);
+        let mut run = measured(&frequent_stalls(), 21.0, 300, 400);
         run.result.counts.ops = 100;
         run.result.counts.messages_from_stalls = messages_from_stalls;
         assert!(!run.exits_successfully());
@@ -348,8 +395,8 @@ fn a_node_that_batches_for_650_ms_never_passes_3d() {
     for length in [11, 119, 5300] {
         for count in 0..10 {
             let stalls: Vec<_> = (0..count).map(|k| (9300 - k * 1000, length)).collect();
-            let mut run = stalled(&options, &stalls);
-            run.result.stable_latency = Some(Quantiles::from_array([0, 420, 700, 740, 752]));
+            let mut run = measured(&stalls, 2.0, 420, 752);
+            run.result.options = options.clone();
             assert!(!run.passes(), "should fail despite the stalls {stalls:?}");
         }
     }
@@ -366,6 +413,34 @@ fn the_test_command_enforces_challenge_limits_only_with_strict() {
     let mut strict = options;
     strict.rules.strict = true;
     assert!(!result(791, &strict).passes());
+}
+
+#[test]
+fn a_pass_names_the_options_that_turned_a_limit_off() {
+    let verdict = |args: &str| result(390, &run_options(args)).verdict_line();
+    for (args, ending) in [
+        (
+            "--latency 99",
+            "3d and 3e not checked, because of --latency",
+        ),
+        (
+            "--latency 100 --loss 0.1 --duplicate 0.1",
+            "because of --loss and --duplicate",
+        ),
+        (
+            "--nemesis pause",
+            "3d and 3e not checked, because of --nemesis",
+        ),
+        ("-w g-set", "3d and 3e not checked, because of -w"),
+        (
+            "--within-ms 205",
+            "latency target not checked, because it is too low for this network",
+        ),
+        ("--latency 100", "meets 3d and 3e; no values lost"),
+    ] {
+        verdict(&format!("efficient {args}")).assert_ends_with(ending);
+    }
+    assert_eq!(verdict("partition"), "PASS: no values lost");
 }
 
 #[test]
@@ -455,6 +530,11 @@ fn a_timeout_is_inconclusive_only_if_the_machine_held_it_up() {
     assert_eq!(outcome(&|_, _| {}), Outcome::Fail);
     assert_eq!(backlog(2000, 5000), Outcome::Inconclusive);
     assert_eq!(backlog(7000, 9000), Outcome::Fail);
+    let brief_backlogs = outcome(&|counts, _| {
+        let starts = (1000..6000).step_by(250);
+        counts.backlogs = starts.map(|start| at(start)..at(start + 200)).collect();
+    });
+    assert_eq!(brief_backlogs, Outcome::Fail);
     assert_eq!(stall_of(0), Outcome::Inconclusive);
     assert_eq!(stall_of(1), Outcome::Fail);
     let floods = outcome(&|counts, _| {
@@ -486,6 +566,18 @@ fn delayed_run() -> ExplainedRun {
     let run = explain(&Options::new(Job::Test), counts, Verdict::default());
     assert_eq!(run.outcome(), Outcome::Inconclusive);
     run
+}
+
+#[test]
+fn an_inconclusive_verdict_names_backlogs_of_under_a_second() {
+    let at = Instant::from_millis;
+    let mut run = delayed_run();
+    run.result.counts.stalls.clear();
+    run.result.counts.backlogs = vec![at(2000)..at(2600), at(3000)..at(3600)];
+
+    let reason = "the testbed was behind in reading the nodes' output for up to 0.6 s. That";
+    run.verdict_line()
+        .assert_starts_with(&format!("INCONCLUSIVE: {reason}"));
 }
 
 #[test]

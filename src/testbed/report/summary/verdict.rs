@@ -7,6 +7,7 @@ use super::reasons::Reason;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::explain::causes::timeline::Timeline;
+use crate::run::options::Job;
 use crate::run::result::{Outcome, deciding, limits};
 use crate::sim::world::nemesis::FaultType;
 use crate::support::screen::{Part, Rank};
@@ -196,7 +197,27 @@ impl ExplainedRun {
                 .map(|names| format!("inconclusive for {names} on this busy machine ({why})")),
         );
         parts.extend(limits_with(Outcome::Fail).map(|names| format!("misses {names} ({why})")));
+        parts.extend(self.describe_unchecked_limits());
         parts.join("; ")
+    }
+
+    /// Says which of its limits `efficient` has not checked, and why.
+    fn describe_unchecked_limits(&self) -> Option<String> {
+        let options = &self.options;
+        if options.job != Job::Efficient {
+            return None;
+        }
+
+        let waivers = options.limit_waivers();
+        if !waivers.is_empty() {
+            return Some(format!(
+                "limits of 3d and 3e not checked, because of {}",
+                list(waivers)
+            ));
+        }
+        let is_target_unchecked = options.latency_target()?.allowed.is_none() && !options.maelstrom;
+        is_target_unchecked
+            .then(|| "latency target not checked, because it is too low for this network".into())
     }
 
     /// The guarantee that the workload's checker verified, such as "no duplicate ids".

@@ -37,11 +37,22 @@ impl LatencyTarget {
 }
 
 impl Options {
-    /// Whether the network settings differ from the challenges', in which case their limits do not
-    /// apply.
-    pub fn has_custom_network(&self) -> bool {
-        let has_faults = !self.faults.types.is_empty() || !self.faults.stall.is_zero();
-        has_faults || self.network != Options::new(Job::Efficient).network
+    /// The options that turn off the limits of challenges 3d and 3e in this run, by changing the
+    /// workload, the network or its faults.
+    pub fn limit_waivers(&self) -> Vec<&'static str> {
+        let (own, usual) = (&self.network, Options::new(Job::Efficient).network);
+        let differences = [
+            ("-w", !self.is_broadcast()),
+            ("--latency", own.latency != usual.latency),
+            ("--latency-dist", own.latency_dist != usual.latency_dist),
+            ("--loss", own.loss != usual.loss),
+            ("--duplicate", own.duplicate != usual.duplicate),
+            ("--service-ms", own.service != usual.service),
+            ("--nemesis", !self.faults.types.is_empty()),
+            ("--stall-ms", !self.faults.stall.is_zero()),
+        ];
+        let differing = differences.into_iter().filter(|(_, differs)| *differs);
+        differing.map(|(name, _)| name).collect()
     }
 
     /// Whether the nodes or the load have non-default settings. If so, only challenge 3e's limits

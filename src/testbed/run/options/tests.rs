@@ -159,17 +159,25 @@ fn client_counts_match_maelstrom() {
 
 #[test]
 fn detects_non_default_network_and_node_settings() {
-    assert!(!options("efficient").has_custom_network());
+    assert!(options("efficient").limit_waivers().is_empty());
     assert!(!options("efficient --seed 3 --time-limit 60").is_tuned());
     assert!(options("efficient -- --within-ms 350").is_tuned());
     assert!(options("efficient -- --hubs 5").is_tuned());
     assert!(!options("efficient -- --log debug").is_tuned());
     assert!(!options("efficient -- --within-ms 400 --data-dir mine").is_tuned());
     assert!(options("efficient --bin x -- --fast").is_tuned());
-    assert!(options("efficient --loss 0.05").has_custom_network());
-    assert!(options("efficient --service-ms 0.5").has_custom_network());
-    assert!(options("efficient --virtual --stall-ms 25").has_custom_network());
-    assert!(options("partition").has_custom_network());
+    assert!(!options("efficient --loss 0.05").limit_waivers().is_empty());
+    assert!(
+        !options("efficient --service-ms 0.5")
+            .limit_waivers()
+            .is_empty()
+    );
+    assert!(
+        !options("efficient --virtual --stall-ms 25")
+            .limit_waivers()
+            .is_empty()
+    );
+    assert!(!options("partition").limit_waivers().is_empty());
 }
 
 /// The latency target and the highest latency that passes, in milliseconds.
@@ -213,4 +221,12 @@ fn hop_count_depends_on_the_number_of_leaves_and_hubs() {
     assert_eq!(network("efficient --node-count 2"), 100);
     assert_eq!(network("efficient"), 200);
     assert_eq!(network("efficient -- --hubs 5"), 400);
+}
+
+#[test]
+fn our_own_nodes_get_the_same_partitions_on_either_clock() {
+    for args in ["", "--bin star", "--bin star --virtual", "--bin flood"] {
+        assert!(!options(&format!("partition {args}")).has_jepsens_partitions());
+    }
+    assert!(options("partition --bin ./node").has_jepsens_partitions());
 }

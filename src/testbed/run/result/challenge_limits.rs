@@ -37,7 +37,7 @@ pub fn limits(options: &Options) -> &'static [Limits] {
         Job::Challenge("3d") => &[LIMITS_3D],
         Job::Challenge("3e") => &[LIMITS_3E],
         Job::Challenge(_) | Job::Workload => &[],
-        _ if !options.is_broadcast() || options.has_custom_network() => &[],
+        _ if !options.limit_waivers().is_empty() => &[],
         _ => &[LIMITS_3D, LIMITS_3E],
     }
 }

@@ -184,7 +184,8 @@ pub struct Counts {
     /// How many of the messages between nodes those stalls can have caused. Only counted if the
     /// run is over a message limit.
     pub messages_from_stalls: u64,
-    /// The periods when the testbed could not keep up with the nodes' output.
+    /// The periods when the testbed could not keep up with the nodes' output, although they left
+    /// it enough CPU time.
     pub backlogs: Vec<Range<Instant>>,
     /// `None` for nodes in memory, and where it cannot be measured.
     pub cpu: Option<CpuUsage>,

@@ -7,6 +7,7 @@ mod counts;
 mod findings;
 mod outcome;
 mod ranking;
+mod stall_effect;
 mod stalls;
 mod target;
 
@@ -19,7 +20,7 @@ pub use counts::{Counts, Fault, KindCounts, Timeout};
 pub use findings::{find_silence, find_unusable_replies};
 pub use outcome::{Check, Metric, Outcome};
 pub use ranking::{Finding, Ranked, Ranking, Source};
-pub use stalls::{Delays, StallEffect};
+pub use stalls::Delays;
 
 /// The quantiles in [`RunResult::stable_latency`].
 pub const QUANTILES: [(&str, f64); 5] = [
@@ -80,9 +81,6 @@ pub struct RunResult {
     pub messages_per_op: Option<f64>,
     /// The [`QUANTILES`] of the stable latency in milliseconds; `None` if no value became stable.
     pub stable_latency: Option<Quantiles>,
-    /// The possible impact of stalls; `None` if they could not have delayed any value, or if the
-    /// nodes caused a flood.
-    pub stall_effect: Option<StallEffect>,
     /// The fraction of operations that succeeded; `None` if there were no operations.
     pub availability: Option<f64>,
     /// The checker's findings. Maelstrom keeps its own.
@@ -110,13 +108,6 @@ impl RunResult {
             problems.push(Finding::new(FindingKind::Unchecked, text));
         }
 
-        // A *stall* is a time in which a node or the testbed got no CPU, and may excuse a high
-        // latency. But if the nodes flooded each other with messages, they caused the stalls.
-        let stall_effect = match counts.flood {
-            Some(_) => None,
-            None => StallEffect::new(options, &counts.stalls, &verdict),
-        };
-
         RunResult {
             options: options.clone(),
             validity,
@@ -124,7 +115,6 @@ impl RunResult {
             problems,
             messages_per_op: ratio(counts.server.total, counts.ops),
             stable_latency: quantiles(&verdict.stable_latencies()),
-            stall_effect,
             availability: measure_availability(&counts),
             verdict,
             counts,

@@ -62,12 +62,17 @@ pub struct Check {
 
 impl Check {
     /// Checks a measurement against its limit. `best_case` estimates its value without stalls.
-    pub(super) fn new(metric: Metric, measured: f64, best_case: f64, limit: f64) -> Check {
+    pub(super) fn new(
+        metric: Metric,
+        measured: f64,
+        best_case: impl FnOnce() -> f64,
+        limit: f64,
+    ) -> Check {
         let is_within = |value| value < limit || (metric.is_target() && value == limit);
 
         let outcome = if is_within(measured) {
             Outcome::Pass
-        } else if is_within(best_case) {
+        } else if is_within(best_case()) {
             Outcome::Inconclusive
         } else {
             Outcome::Fail
@@ -151,7 +156,7 @@ impl RunResult {
 
     /// Checks a whole-run measurement against its limit.
     pub(super) fn check(&self, metric: Metric, measured: f64, limit: f64) -> Check {
-        Check::new(metric, measured, self.best_case(metric, measured), limit)
+        Check::new(metric, measured, || self.best_case(metric, measured), limit)
     }
 }
 

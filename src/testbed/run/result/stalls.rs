@@ -1,12 +1,9 @@
 //! Decides which of a run's failures can be blamed on a busy machine rather than on the nodes.
 //!
-//! A *stall* is a time in which a node or the testbed got no CPU. It may have delayed any value
-//! that was spreading then, or within [`MIN_RECOVERY`] after it (or the latency target, if that is
-//! longer). Those values are *affected*.
+//! A [stall](crate::sim::nodes::stalls) excuses only as much as it can have caused:
 //!
-//! - **Latency.** Stalls explain a missed limit if the unaffected values are within it. If most
-//!   values are affected, too few are left to tell. Stalls then explain any maximum, and a median
-//!   that is over by less than [`MAX_MEDIAN_STALLS`] times the longest stall.
+//! - **Latency.** Stalls explain a missed limit if the values are within it
+//!   [without them](super::stall_effect).
 //! - **Messages.** They explain the retransmissions that they can have caused, and nothing else.
 //! - **Replies.** They explain a timeout if the request was held up for
 //!   [long enough](explains_timeout): the testbed or that node stalled, or the testbed was behind
@@ -22,21 +19,12 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::{Finding, Metric, Outcome, Quantiles, RunResult, Source, Timeout, quantiles};
-use crate::run::options::Options;
+use super::stall_effect::{MIN_RECOVERY, StallEffect};
+use super::{Finding, Metric, Outcome, RunResult, Source, Timeout};
 use crate::sim::nodes::stalls::{
     LONG_DELAY, Stall, explains_timeout, suspended_time, time_held_up,
 };
-use crate::workloads::{FindingKind, StableItem, Verdict};
-
-/// A stall is assumed to keep delaying values for at least this long after it ends.
-///
-/// A value that misses its batch goes out with the next one, up to one latency target later. A
-/// message presumed lost is retransmitted after a second.
-const MIN_RECOVERY: Duration = Duration::from_secs(1);
-
-/// How many stalls can delay the median value: it crosses two links and is read once.
-const MAX_MEDIAN_STALLS: f64 = 3.0;
+use crate::workloads::FindingKind;
 
 /// Up to this many messages per operation is normal for any cluster size. Waiting for peers or
 /// services can take dozens, and so can periodic full-state exchange among a few nodes.
@@ -87,51 +75,19 @@ impl Delays {
     }
 }
 
-/// How stalls may have affected a run's latencies.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct StallEffect {
-    pub longest: Duration,
-    /// The fraction of values that a stall may have delayed, in (0, 1].
-    pub share: f64,
-    /// Latency quantiles for the other values; `None` if there are too few to be representative.
-    pub unaffected: Option<Quantiles>,
-}
-
-impl StallEffect {
-    /// Returns `None` if no stall could have delayed a value.
-    pub fn new(options: &Options, stalls: &[Stall], verdict: &Verdict) -> Option<StallEffect> {
-        let mut unaffected: Vec<u64> = verdict
-            .stable
-            .iter()
-            .filter(|value| !is_affected(options, stalls, value))
-            .map(StableItem::latency_ms)
-            .collect();
-        unaffected.sort_unstable();
-        let all = verdict.stable.len();
-        let affected = all - unaffected.len();
-        let longest = stalls.iter().map(|stall| stall.time).max()?;
-        (affected > 0).then(|| StallEffect {
-            longest,
-            share: affected as f64 / all as f64,
-            unaffected: quantiles(&unaffected).filter(|_| affected * 2 <= all),
-        })
-    }
-
-    /// Estimates the best latency the nodes could have achieved on an idle machine, given the
-    /// `measured` one.
-    fn best_latency(&self, metric: Metric, measured: f64) -> f64 {
-        let longest = self.longest.as_millis() as f64;
-        match (metric, self.unaffected) {
-            (Metric::Median, Some(unaffected)) => unaffected.median as f64,
-            (Metric::Median, None) => measured - longest * MAX_MEDIAN_STALLS,
-            (_, Some(unaffected)) => unaffected.max as f64,
-            // Even a short stall can make one value miss its batch, or wait for a retransmission.
-            (_, None) => 0.0,
-        }
-    }
-}
-
 impl RunResult {
+    /// What the stalls can have done to the values. Nodes that flooded each other with messages
+    /// caused their stalls, which then excuse nothing.
+    pub fn stall_effect(&self) -> StallEffect {
+        let has_flood = self.counts.flood.is_some();
+        let stalls = if has_flood {
+            &[]
+        } else {
+            &self.counts.stalls[..]
+        };
+        StallEffect::new(&self.options, stalls)
+    }
+
     /// Returns three flags, which say whether the run's stalls excuse missing replies, missing
     /// replies to the final reads (those after the load), and data that the final reads lack.
     pub fn delays(&self) -> Delays {
@@ -199,15 +155,16 @@ impl RunResult {
 
     /// Whether the machine held up a request for long enough to explain its timeout.
     fn is_held_up(&self, Timeout { node, period, .. }: &Timeout) -> bool {
-        let stalled = time_held_up(&self.counts.stalls, &[*node], period);
-        explains_timeout(stalled.max(self.time_behind(period)), period)
+        explains_timeout(&self.counts.stalls, *node, period)
+            || explains_timeout(&self.backlogs_during(period), *node, period)
     }
 
     /// Whether the machine kept the nodes from converging before the final reads: the testbed was
     /// still behind then, or a node got less than half of the quiet period.
     fn is_end_held_up(&self) -> bool {
         let last_moments = self.period_before_final_reads(LONG_DELAY);
-        let was_still_behind = self.time_behind(&last_moments) >= LONG_DELAY;
+        let backlogs = self.backlogs_during(&last_moments);
+        let was_still_behind = backlogs.iter().any(|it| it.time >= LONG_DELAY);
 
         // Only the nodes' stalls count, as the testbed postpones the reads for its own long ones.
         let mut node_stalls = self.counts.stalls.clone();
@@ -227,16 +184,20 @@ impl RunResult {
         start..end
     }
 
-    /// For how much of `period` the testbed was behind in reading the nodes' output, unless they
-    /// caused that themselves by sending far too much.
-    fn time_behind(&self, period: &Range<Instant>) -> Duration {
+    /// The parts of `period` in which the testbed was behind in reading the nodes' output, as
+    /// stalls of the testbed. Empty if the nodes caused them by sending far too much.
+    fn backlogs_during(&self, period: &Range<Instant>) -> Vec<Stall> {
         if self.has_excess_messages() {
-            return Duration::ZERO;
+            return Vec::new();
         }
-        let backlogs = self.counts.backlogs.iter();
-        backlogs
-            .map(|it| it.end.min(period.end) - it.start.max(period.start))
-            .sum()
+
+        let clip = |backlog: &Range<Instant>| {
+            let end = backlog.end.min(period.end);
+            let time = end - backlog.start.max(period.start);
+            let node = None;
+            (!time.is_zero()).then_some(Stall { node, end, time })
+        };
+        self.counts.backlogs.iter().filter_map(clip).collect()
     }
 
     /// Estimates the best result the nodes could have achieved on an idle machine, given the
@@ -251,9 +212,9 @@ impl RunResult {
                 measured - self.counts.messages_from_stalls as f64 / operations.max(1.0)
             }
             _ if is_busy => 0.0,
-            _ => self
-                .stall_effect
-                .map_or(measured, |it| it.best_latency(metric, measured)),
+            _ if self.counts.stalls.is_empty() => measured,
+            Metric::Median => self.stall_effect().best_median(&self.verdict.stable) as f64,
+            _ => self.stall_effect().best_maximum(&self.verdict.stable) as f64,
         }
     }
 
@@ -286,23 +247,4 @@ impl RunResult {
         let nodes = self.options.nodes.count as f64;
         self.messages_per_op > Some(MAX_NORMAL_MESSAGES.max(nodes * (nodes - 1.0)))
     }
-
-    /// Whether stalls can explain this value's latency, however high.
-    pub(super) fn may_have_stalled(&self, value: &StableItem) -> bool {
-        self.stall_effect.is_some_and(|effect| {
-            effect.unaffected.is_none() || is_affected(&self.options, &self.counts.stalls, value)
-        })
-    }
-}
-
-/// Whether a stall may have delayed this value, by happening either while the value spread or so
-/// shortly before that the nodes had not yet recovered.
-fn is_affected(options: &Options, stalls: &[Stall], value: &StableItem) -> bool {
-    let &StableItem { known, latency, .. } = value;
-    let recovery_time = options
-        .latency_target()
-        .map_or(MIN_RECOVERY, |target| target.within.max(MIN_RECOVERY));
-    stalls
-        .iter()
-        .any(|stall| stall.start() <= known + latency && known <= stall.end + recovery_time)
 }

@@ -52,7 +52,7 @@ impl RunResult {
     fn check_values(&self, metric: Metric, values: &[&StableItem], limit: f64) -> Check {
         let values = values.iter().copied();
         let measured = slowest(values.clone());
-        let best_case = slowest(values.filter(|value| !self.may_have_stalled(value)));
+        let best_case = || self.stall_effect().best_maximum(values) as f64;
         Check::new(metric, measured, best_case, limit)
     }
 }

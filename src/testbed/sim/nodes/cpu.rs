@@ -37,7 +37,7 @@ pub struct CpuUsage {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeUsage {
     pub used: Duration,
-    /// How long it waited for a CPU while the nodes were busy, which is no stall.
+    /// How long it waited in total for a CPU while the nodes were busy, which is no stall.
     pub waited: Duration,
 }
 
@@ -63,9 +63,13 @@ impl CpuUsage {
             plural(self.processors, "CPU")
         );
 
-        let longest = self.nodes.iter().map(|it| it.waited).max();
-        if let Some(wait) = longest.filter(|wait| *wait >= LONG_WAIT && names.len() > 1) {
-            text += &format!(", and kept each other waiting for up to {}", seconds(wait));
+        let waits = self.nodes.iter().map(|it| it.waited).zip(names);
+        if let Some((wait, name)) = waits.max()
+            && wait >= LONG_WAIT
+            && names.len() > 1
+        {
+            let wait = seconds(wait);
+            text += &format!(", and kept {name} waiting for a total of {wait}");
         }
         text
     }
@@ -156,8 +160,8 @@ mod tests {
         );
         assert_eq!(
             usage(&[[9000, 500], [8000, 1500]]).describe(&names),
-            "the 2 nodes used 17.0 s of CPU time in 10.0 s, on 2 CPUs, and kept each other waiting \
-             for up to 1.5 s"
+            "the 2 nodes used 17.0 s of CPU time in 10.0 s, on 2 CPUs, and kept n1 waiting for a \
+             total of 1.5 s"
         );
     }
 

@@ -302,7 +302,9 @@ impl Host for Processes {
     }
 
     fn backlogs(&self) -> Vec<Range<Instant>> {
-        self.backlogs.clone()
+        let mut backlogs = self.backlogs.clone();
+        backlogs.retain(|period| !self.watch.were_nodes_busy(period));
+        backlogs
     }
 
     fn stopped_readers(&mut self) -> Vec<StoppedReader> {

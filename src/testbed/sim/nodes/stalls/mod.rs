@@ -10,7 +10,8 @@
 //!
 //! **Busy nodes.** A node could hide its slowness by keeping all CPUs busy, which causes stalls. So
 //! a stall counts only if the nodes' process groups used less than a quarter of the total CPU time.
-//! A sleeping node is not waiting for a CPU, so it does not stall.
+//! The same goes for a period in which the testbed is behind in reading their output. A sleeping
+//! node is not waiting for a CPU, so it does not stall.
 //!
 //! **Starting nodes.** Many runtimes that start at once keep each other waiting, which says nothing
 //! about the program. So until its `init_ok`, a node stalls whenever it wants a CPU and has none.
@@ -20,6 +21,7 @@
 
 mod sampler;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -42,6 +44,10 @@ pub const SUSPENSION: Duration = Duration::from_millis(500);
 /// A request must be held up for this long before the machine can be blamed for its timeout, unless
 /// that is [very short](explains_timeout).
 pub const LONG_DELAY: Duration = Duration::from_secs(1);
+
+/// How many stalls can add up in one value or request: a value crosses two links and is read once.
+/// Any others hit processes that did not have it just then, and that caught up afterwards.
+pub const MAX_STALLS_MET: u32 = 3;
 
 /// The time between samples, a few times the margin. It is short enough that many brief waits in
 /// one sample do not add up to a stall, and that a stall can be placed in time.
@@ -70,24 +76,36 @@ impl Stall {
     pub fn start(&self) -> Instant {
         Instant::ZERO + (self.end - Instant::ZERO).saturating_sub(self.time + SAMPLE_INTERVAL)
     }
+
+    /// Whether it may have held up any of these nodes during `period`.
+    fn concerns(&self, nodes: &[usize], period: &Range<Instant>) -> bool {
+        let is_on_the_way = self.node.is_none_or(|node| nodes.contains(&node));
+        is_on_the_way && period.start < self.end && self.start() < period.end
+    }
 }
 
 /// For how long the testbed or any of these nodes stalled, in the stalls that overlap `period`.
 pub fn time_held_up(stalls: &[Stall], nodes: &[usize], period: &Range<Instant>) -> Duration {
-    stalls
-        .iter()
-        .filter(|stall| stall.node.is_none_or(|node| nodes.contains(&node)))
-        .filter(|stall| period.start < stall.end && stall.start() < period.end)
-        .map(|stall| stall.time)
-        .sum()
+    let met = stalls.iter().filter(|it| it.concerns(nodes, period));
+    met.map(|stall| stall.time).sum()
 }
 
-/// Whether being held up for `delay` explains why a client waited in vain throughout `period`.
+/// Whether these stalls explain why a client waited in vain for `node` throughout `period`.
 ///
-/// `lin-kv` clients give up after a second, and even a starved node runs for some of that.
-pub fn explains_timeout(delay: Duration, period: &Range<Instant>) -> bool {
-    let wait = period.end - period.start;
-    delay >= (wait / 2).clamp(LONG_DELAY / 2, LONG_DELAY)
+/// Only the [longest few](MAX_STALLS_MET) count, because a deadlocked node meets many brief stalls
+/// too. All of the node's own count if it wanted a CPU for half of the period.
+pub fn explains_timeout(stalls: &[Stall], node: usize, period: &Range<Instant>) -> bool {
+    let mut met = Vec::from_iter(stalls.iter().filter(|it| it.concerns(&[node], period)));
+    met.sort_by_key(|stall| Reverse(stall.time));
+    let longest = met.iter().take(MAX_STALLS_MET as usize);
+    let delay: Duration = longest.map(|stall| stall.time).sum();
+
+    let own = met.iter().filter(|stall| stall.node.is_some());
+    let starved: Duration = own.map(|stall| stall.time).sum();
+
+    // `lin-kv` clients give up after a second, and even a starved node runs for some of that.
+    let half = ((period.end - period.start) / 2).max(LONG_DELAY / 2);
+    delay >= half.min(LONG_DELAY) || starved >= half
 }
 
 /// The total length of the [suspensions](SUSPENSION) among these stalls.
@@ -126,6 +144,8 @@ pub struct Watch {
 struct Shared {
     nodes: Mutex<Vec<Watched>>,
     stalls: Mutex<Vec<Stall>>,
+    /// The CPU time that all nodes together used in each sample, and when that sample ended.
+    used: Mutex<Vec<(Instant, Duration)>>,
     /// The time up to which `stalls` is complete.
     sampled_at: Mutex<Clock>,
     is_over: AtomicBool,
@@ -182,6 +202,7 @@ impl Watch {
         let shared = Arc::new(Shared {
             nodes: Mutex::default(),
             stalls: Mutex::default(),
+            used: Mutex::default(),
             sampled_at: Mutex::new(began),
             is_over: AtomicBool::default(),
         });
@@ -226,6 +247,17 @@ impl Watch {
         let runnable = cpu::find_runnable(&self.shared.groups());
         let is_busy = |node: &Watched| node.was_busy() || runnable.contains(&node.group);
         (0..nodes.len()).filter(|at| is_busy(&nodes[*at])).collect()
+    }
+
+    /// Whether the nodes themselves kept the CPUs busy during `period`.
+    pub fn were_nodes_busy(&self, period: &Range<Instant>) -> bool {
+        let samples = locked(&self.shared.used);
+        let first = samples.partition_point(|(end, _)| *end <= period.start);
+        let during = samples[first..]
+            .iter()
+            .take_while(|(end, _)| *end <= period.end);
+        let used = during.map(|(_, used)| *used).sum();
+        is_busy(used, period.end - period.start, count_processors())
     }
 
     /// All stalls so far, including a suspension that has only just ended.
@@ -299,11 +331,20 @@ impl Sample {
     }
 }
 
-/// Whether a wait is a stall: longer than the margin, while the nodes used less than a quarter of
-/// the total CPU time. `samples` is ordered newest first.
+/// Whether a wait is a stall: longer than the margin, while the nodes were not busy. `samples` is
+/// ordered newest first.
 fn is_stall(wait: Duration, samples: &VecDeque<Sample>, processors: u32) -> bool {
     let Sample { used, time, .. } = Sample::spanning(wait, samples);
-    wait > MARGIN && used < time.min(wait) * processors / 4
+    wait > MARGIN && !is_busy(used, time.min(wait), processors)
+}
+
+/// Whether nodes that `used` this much CPU time within `time` took a quarter of the machine or more.
+fn is_busy(used: Duration, time: Duration, processors: u32) -> bool {
+    used >= time * processors / 4
+}
+
+fn count_processors() -> u32 {
+    thread::available_parallelism().map_or(1, usize::from) as u32
 }
 
 /// Those of these process groups that the machine is not holding up: they sleep, or they get CPU
@@ -379,6 +420,32 @@ mod tests {
         let expected = "; the machine is busy: the node has been starved of CPU for 1.6 s so far";
         assert_eq!(describe_waits(&stalls, 0), expected);
         assert_eq!(describe_waits(&stalls, 1), "");
+    }
+
+    #[test]
+    fn brief_stalls_explain_a_timeout_only_if_they_starve_the_node() {
+        let period = Instant::ZERO..Instant::from_millis(5000);
+        let explains = |node, count, length| {
+            let stalls = (1..=count).map(|index| stall(node, index * length, length));
+            explains_timeout(&Vec::from_iter(stalls), 0, &period)
+        };
+
+        assert!(explains(None, 3, 334) && explains(Some(0), 1, 1000));
+        assert!(!explains(None, 100, 30) && !explains(Some(0), 80, 30));
+        assert!(explains(Some(0), 100, 30) && !explains(Some(1), 100, 30));
+    }
+
+    #[test]
+    fn only_the_cpu_time_within_a_period_makes_the_nodes_busy_in_it() {
+        let mut watch = Watch::start(Clock::now());
+        watch.shared.is_over.store(true, Ordering::Relaxed);
+        watch.thread.take().unwrap().join().unwrap();
+        let at = Instant::from_millis;
+        let quarter = ms(250) * count_processors();
+        *locked(&watch.shared.used) = vec![(at(1000), quarter), (at(2000), quarter - ms(1))];
+
+        assert!(watch.were_nodes_busy(&(at(0)..at(1000))));
+        assert!(!watch.were_nodes_busy(&(at(1000)..at(2000))));
     }
 
     fn sample(used: u64, wait: u64) -> Sample {

@@ -19,7 +19,7 @@ pub(super) fn sample_until_over(shared: &Shared, began: Clock) {
     let mut sampler = Sampler {
         shared,
         began,
-        processors: thread::available_parallelism().map_or(1, usize::from) as u32,
+        processors: super::count_processors(),
         threads: Threads::default(),
         groups: Vec::new(),
         searched_at: None,
@@ -57,10 +57,10 @@ impl Sampler<'_> {
         self.search_threads_if_due();
         let Usage { testbed, nodes } = self.threads.measure();
         let interval = sleep_start.elapsed();
-        self.add_total(&nodes, interval);
-
         let now = Clock::now();
         let end = Instant::ZERO + (now - self.began);
+        self.add_total(&nodes, interval, end);
+
         let stopped = self.measure_stopped_time(now);
         let mut stalls = self.find_node_stalls(&nodes, interval, end);
         // Waking up late counts as a wait too, and is the only sign of one without `/proc`.
@@ -86,10 +86,13 @@ impl Sampler<'_> {
         }
     }
 
-    /// Notes how much CPU time all nodes together used in the last `interval`.
-    fn add_total(&mut self, nodes: &BTreeMap<usize, Sample>, interval: Duration) {
+    /// Notes how much CPU time all nodes together used in the `interval` before `end`.
+    fn add_total(&mut self, nodes: &BTreeMap<usize, Sample>, interval: Duration, end: Instant) {
+        let used = nodes.values().map(|sample| sample.used).sum();
+        locked(&self.shared.used).push((end, used));
+
         self.totals.push_front(Sample {
-            used: nodes.values().map(|sample| sample.used).sum(),
+            used,
             wait: Duration::ZERO,
             time: interval,
         });
