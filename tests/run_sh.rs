@@ -342,7 +342,7 @@ fn a_missed_limit_of_an_optimised_node_is_not_repeated() {
 #[ignore = "slow: ./run.sh test-long"]
 fn a_missed_limit_is_shown_and_kept_before_it_is_repeated() {
     let dir = empty_dir("repeat");
-    let args = "efficient --rate 5 --time-limit 3 --quiet 5 --within-ms 0";
+    let args = "efficient --rate 5 --time-limit 3 --quiet 5 --node-count 5 --within-ms 5000";
     let stdout = output(testbed_with_profile(&dir, "first", args)).stdout;
     stdout.assert_contains("messages per operation");
     stdout.assert_contains("report: target/runs/efficient-attempt-1/report.html\n");

@@ -3,10 +3,12 @@
 //! | module | content |
 //! |---|---|
 //! | [`causes`] | what happened to an item and why, from any node's recording |
+//! | [`limits`] | where the time or the messages went, if a limit is missed |
 //! | [`logs`] | what the nodes' logs add to that |
 //! | [`transcript`] | a story run on hubcast's nodes, described event by event |
 
 pub mod causes;
+mod limits;
 mod logs;
 pub mod transcript;
 
@@ -35,10 +37,12 @@ pub struct ExplainedRun {
     /// The causes of item-level problems, most frequent first. Empty if the run is valid or no
     /// cause was found.
     pub causes: Vec<Cause>,
-    /// The command that traces the slowest value, if a latency is over its limit.
+    /// Where the messages and the time went, a paragraph each, if they are over their limits.
+    pub missed_limits: Vec<String>,
+    /// The command that traces the value which `missed_limits` follows.
     pub trace_command: Option<String>,
-    /// What the messages between nodes were for. Only set for a user's node, and only if values can
-    /// be recognised in its messages.
+    /// What the messages between nodes were for. Only set for a user's node or a missed limit, and
+    /// only if values can be recognised in the messages.
     pub breakdown: Option<MessageBreakdown>,
     /// The last message that a node got before an uncaught error, by the node's name.
     pub messages_before_crashes: BTreeMap<String, String>,
@@ -61,6 +65,7 @@ impl From<RunResult> for ExplainedRun {
         ExplainedRun {
             result,
             causes: Vec::new(),
+            missed_limits: Vec::new(),
             trace_command: None,
             breakdown: None,
             messages_before_crashes: BTreeMap::new(),
@@ -86,22 +91,21 @@ impl ExplainedRun {
         this.log_dir = Some(dir.into());
 
         let command = trace_command(dir);
-        let is_slow =
-            |check: &Check| check.metric != Metric::Messages && check.outcome == Outcome::Fail;
-        if this.checks().iter().any(is_slow) {
-            this.trace_command = Some(command.clone());
+        if let Some((late, _)) = this.find_late_value() {
+            this.trace_command = Some(format!("{command} {}", late.value));
         }
 
         this.analyse_recording(dir, &command);
         this
     }
 
-    /// Runs up to three analyses on the recording in `dir`, and stores their results in `self`:
+    /// Runs up to four analyses on the recording in `dir`, and stores their results in `self`:
     ///
     /// - It counts the retransmissions that *stalls* may have caused. A stall is a period in which
     ///   the machine gave a node no CPU time.
     /// - It finds out why things went wrong, such as which message was dropped.
     /// - It breaks down the messages between nodes by their purpose.
+    /// - It says why a limit was missed.
     ///
     /// Reading a recording can take seconds, so it is only read if an analysis is needed. A
     /// recording that is too large gets a note instead. `command` is the shell command that traces
@@ -109,7 +113,8 @@ impl ExplainedRun {
     fn analyse_recording(&mut self, dir: &Path, command: &str) {
         let needs_stall_count = self.may_stalls_explain_excess_messages();
         let needs_causes = self.has_something_to_explain();
-        let needs_breakdown = self.can_break_down_messages();
+        let misses_limit = !self.missed_metrics().is_empty();
+        let needs_breakdown = misses_limit || self.can_break_down_messages();
         if !(needs_stall_count || needs_causes || needs_breakdown) {
             return;
         }
@@ -132,6 +137,7 @@ impl ExplainedRun {
         if needs_breakdown {
             self.breakdown = MessageBreakdown::new(&run);
         }
+        self.missed_limits = self.explain_limits(&run);
     }
 
     /// Whether anything went wrong. A timeout is worth explaining even if the run is valid.
@@ -151,12 +157,17 @@ impl ExplainedRun {
     /// still get their cause, since the run's counts are enough to show it.
     fn note_oversized_recording(&mut self, size: u64, command: &str) {
         self.causes = Vec::from_iter(causes::unanalysed_flood(&self.counts, command));
-        self.result.verdict.notes.push(format!(
+        let note = format!(
             "the messages were not analysed, because the recording has {} MB and the limit is \
              {} MB; use a shorter --time-limit, or {command}",
             size / 1_000_000,
             MAX_EXPLAINED / 1_000_000,
-        ));
+        );
+        if self.ranking().has_only_limits() {
+            self.missed_limits.push(note);
+        } else {
+            self.result.verdict.notes.push(note);
+        }
     }
 
     /// Indexes the recording, and adds the options that the analyses need.

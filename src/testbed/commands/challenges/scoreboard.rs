@@ -209,7 +209,7 @@ struct Failures<'a> {
 impl<'a> Failures<'a> {
     fn new(results: Vec<&'a Finished>) -> Failures<'a> {
         // Feature the first run that needs its evidence most. An inconclusive run has none, and a
-        // missed limit speaks for itself.
+        // missed limit is explained among the reasons.
         let featured = results.iter().min_by_key(|result| {
             let is_inconclusive = result.summary.outcome != Outcome::Fail;
             (is_inconclusive, result.summary.missed_only_limits)
@@ -263,8 +263,8 @@ impl<'a> Failures<'a> {
             return rank;
         }
 
-        // A few failures all keep their main reason, even if the evidence has to make room.
-        let is_one_of_few = rank == Rank::Verdict && self.numbers.len() <= MAX_REASONS;
+        // A few failures all keep their main reasons, even if the evidence has to make room.
+        let is_one_of_few = rank <= Rank::Cause && self.numbers.len() <= MAX_REASONS;
         let is_featured_challenge = self.featured.is_some_and(|it| it.number() == run.number());
         if is_one_of_few || is_featured_challenge {
             rank.max(Rank::Cause)

@@ -36,7 +36,7 @@ mod operation;
 pub mod replay;
 mod set;
 pub use set::breakdown::MessageBreakdown;
-pub use set::{flights, retransmissions};
+pub use set::{flights, journey, retransmissions};
 #[cfg(test)]
 pub mod tests;
 mod text;

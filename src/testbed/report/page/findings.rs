@@ -11,6 +11,7 @@ pub fn members(result: &ExplainedRun, early_warning: Option<&str>) -> Vec<Member
     warnings.extend(result.describe_unchecked_replies());
 
     let mut remarks = result.notes();
+    remarks.extend(result.missed_limits.iter().cloned());
     if result.fails() {
         remarks.extend(result.describe_stuck_goroutines());
         remarks.extend(result.describe_logged_error());

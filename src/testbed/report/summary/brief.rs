@@ -54,10 +54,26 @@ impl Brief {
 impl ExplainedRun {
     /// The evidence, wrapped with `layout`, and the reasons, wrapped with `reason_layout`.
     pub fn brief(&self, layout: Layout, reason_layout: Layout) -> Brief {
+        // These go with the reasons, because only one run's evidence is shown.
+        let mut reasons = self.rank_reasons(reason_layout);
+        reasons.extend(self.rank_missed_limits(reason_layout));
         Brief {
             evidence: self.rank_evidence(layout),
-            reasons: self.rank_reasons(reason_layout),
+            reasons,
         }
+    }
+
+    /// Where the messages and the time went. That gives way to the evidence for a worse problem.
+    pub(super) fn rank_missed_limits(&self, layout: Layout) -> Vec<Part> {
+        let rank = if self.ranking().has_only_limits() {
+            Rank::Cause
+        } else {
+            Rank::Detail
+        };
+        let paragraphs = self.missed_limits.iter();
+        paragraphs
+            .map(|text| rank.of(layout.indented(text)))
+            .collect()
     }
 
     /// The verdict's line, followed by a `problem:` line for each other reason.

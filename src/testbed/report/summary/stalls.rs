@@ -1,7 +1,7 @@
 //! Reports stalls on the host machine.
 
 use crate::explain::ExplainedRun;
-use crate::run::result::{Finding, Limits, Metric, Outcome, Source, limits};
+use crate::run::result::{Finding, Limits, Metric, Outcome, limits};
 use crate::support::words::plural;
 
 const RERUN: &str = "may be why a limit was exceeded, so rerun when it is idle";
@@ -100,10 +100,10 @@ impl ExplainedRun {
 
 /// What to call a problem that stalls explain.
 fn name_problem(finding: &Finding) -> &'static str {
-    match finding.source {
-        Source::Limit(check) if check.metric == Metric::Messages => "the number of messages",
-        Source::Limit(check) if check.metric == Metric::Median => "the median latency",
-        Source::Limit(_) => "the maximum latency",
-        _ => "missing replies or data",
+    match finding.metric() {
+        Some(Metric::Messages) => "the number of messages",
+        Some(Metric::Median) => "the median latency",
+        Some(_) => "the maximum latency",
+        None => "missing replies or data",
     }
 }

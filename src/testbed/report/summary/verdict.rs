@@ -13,7 +13,6 @@ use crate::sim::world::nemesis::FaultType;
 use crate::support::screen::{Part, Rank};
 use crate::support::terminal::Style;
 use crate::support::words::{list, plural};
-use crate::workloads::FindingKind;
 
 impl Outcome {
     /// The style of the verdict's label.
@@ -56,11 +55,15 @@ impl ExplainedRun {
         let mut parts = Vec::from_iter(self.stall_warning().map(warn(Rank::Cause)));
         parts.extend(self.warnings().into_iter().map(warn(Rank::Detail)));
         parts.extend(self.rank_reasons(layout));
+        for part in self.rank_missed_limits(layout) {
+            parts.push(part.rank.of(format!("\n{}", part.text)));
+        }
 
         // Otherwise the causes appear among the warnings.
         if self.fails() {
             let paragraphs = self.paragraphs(layout);
-            let space = if paragraphs.is_empty() { "" } else { "\n" };
+            let has_paragraphs = !paragraphs.is_empty() || !self.missed_limits.is_empty();
+            let space = if has_paragraphs { "\n" } else { "" };
             parts.extend(paragraphs);
             parts.push(Rank::Aside.of(space));
 
@@ -130,7 +133,7 @@ impl ExplainedRun {
     }
 
     /// What follows the causes: the CPU time of busy nodes, histories that are not linearizable,
-    /// the message breakdown, and whether Maelstrom would disagree.
+    /// and whether Maelstrom would disagree.
     pub(super) fn closing_paragraphs(&self, layout: Layout) -> Vec<Part> {
         let mut paragraphs = Vec::new();
         if let Some(cpu_usage) = self.describe_cpu_usage() {
@@ -144,12 +147,6 @@ impl ExplainedRun {
                 .map(|line| format!("  {line}\n"))
                 .collect();
             paragraphs.push(Rank::Detail.of(text));
-        }
-
-        if let Some(breakdown) = &self.breakdown
-            && self.ranking().has(FindingKind::TooManyMessages)
-        {
-            paragraphs.push(Rank::Detail.of(layout.indented(&breakdown.to_string())));
         }
 
         paragraphs.extend(self.compare_with_maelstrom(layout));

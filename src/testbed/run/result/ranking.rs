@@ -13,7 +13,7 @@
 
 use hubcast::time::Instant;
 
-use super::{Check, Delays, Outcome};
+use super::{Check, Delays, Metric, Outcome};
 use crate::support::failure::{Failure, FailureKind};
 use crate::workloads::{CheckId, FindingKind};
 
@@ -99,7 +99,15 @@ impl Finding {
 
     /// Whether it is a miss of hubcast's own latency target, which is not a challenge's limit.
     fn is_missed_target(&self) -> bool {
-        matches!(self.source, Source::Limit(check) if check.metric.is_target())
+        self.metric().is_some_and(Metric::is_target)
+    }
+
+    /// The metric that is over its limit, if that is the finding.
+    pub fn metric(&self) -> Option<Metric> {
+        match self.source {
+            Source::Limit(check) => Some(check.metric),
+            _ => None,
+        }
     }
 }
 

@@ -13,6 +13,9 @@ use crate::support::words::join;
 /// The maximum number of message types to name.
 const MAX_KINDS: usize = 2;
 
+/// Messages count as batches from this many new values on average, which rounds to 1.1.
+const MIN_BATCH_SIZE: f64 = 1.05;
+
 /// What a run's inter-server messages were for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MessageBreakdown {
@@ -20,6 +23,8 @@ pub struct MessageBreakdown {
     values: usize,
     /// Messages that delivered a new value.
     useful: usize,
+    /// How many new values those messages delivered.
+    deliveries: usize,
     /// Messages whose values the receiver already had.
     redundant: usize,
     /// Dropped messages that carried values.
@@ -49,14 +54,16 @@ impl MessageBreakdown {
         }
 
         // A message is useful if it was the first to bring some value to its receiver.
-        let first_deliveries: BTreeSet<usize> = values
+        let deliveries: Vec<usize> = values
             .spreads()
             .flat_map(|spread| spread.arrivals.into_values())
             .filter_map(|arrival| arrival.message)
             .collect();
+        let first_deliveries = BTreeSet::from_iter(deliveries.iter().copied());
 
         let mut breakdown = MessageBreakdown {
             values: values.items.len(),
+            deliveries: deliveries.len(),
             flooding_waste: count_flooding_waste(&values),
             ..MessageBreakdown::default()
         };
@@ -89,12 +96,20 @@ impl MessageBreakdown {
             ""
         };
 
+        // A batch counts in part for each of its values.
+        let batch_size = self.deliveries as f64 / self.useful.max(1) as f64;
+        let batches = if batch_size >= MIN_BATCH_SIZE {
+            format!(" (its share of batches of {batch_size:.1} values)")
+        } else {
+            String::new()
+        };
+
         let mut others: Vec<(&String, &usize)> = self.others.iter().collect();
         others.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         let kinds = join(others.iter().take(MAX_KINDS).map(|(kind, _)| kind), " and ");
         let rest: usize = self.others.values().sum();
         [
-            (self.useful, "delivered it".into()),
+            (self.useful, format!("delivered it{batches}")),
             (self.redundant, format!("were redundant{cycles}")),
             (self.dropped, "were dropped".into()),
             (self.replies, "were replies".into()),
@@ -176,6 +191,20 @@ fn apportion_tenths<const N: usize>(counts: [usize; N], values: usize) -> [usize
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_batch_is_shared_between_its_values() {
+        let files = crate::explain::causes::tests::files(
+            r#"100 c0 n0 broadcast 5
+            110 c0 n0 broadcast 6
+            200 n0 n1 {"type":"copy","values":[5,6]}
+            900 c1 n1 read [[5,6]]"#,
+        );
+        assert_eq!(
+            MessageBreakdown::new(&files.parse()).unwrap().to_string(),
+            "each value costs 0.5 messages: 0.5 delivered it (its share of batches of 2.0 values)"
+        );
+    }
 
     #[test]
     fn rounded_shares_add_up_to_their_total() {

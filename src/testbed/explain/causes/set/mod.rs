@@ -10,6 +10,7 @@ pub mod breakdown;
 mod cause;
 mod counts;
 pub mod flights;
+pub mod journey;
 pub mod retransmissions;
 #[cfg(test)]
 mod tests;

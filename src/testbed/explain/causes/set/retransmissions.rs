@@ -1,4 +1,4 @@
-//! Counts the messages that stalls can have caused, in any node's protocol.
+//! Finds the retransmissions in any node's protocol, and counts those that stalls can have caused.
 //!
 //! A *stall* is a period in which a node or the testbed was waiting for a CPU. It delays a message
 //! or its ack, so the sender's timer fires. The sender then sends a *retransmission*, or copy: a
@@ -18,9 +18,14 @@ use hubcast::time::Instant;
 use super::Values;
 use crate::recording::reader::{Message, Recorded, content};
 use crate::sim::nodes::stalls::{Stall, time_held_up};
+use crate::support::words::duration;
+use crate::workloads::quantile;
 
 /// The longest that a node is assumed to wait for an ack. A later copy is not the stall's doing.
 const MAX_RETRY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Retransmissions are worth mentioning if they are this share of all messages.
+const MIN_NOTABLE_SHARE: f64 = 0.1;
 
 /// How many of a `broadcast` run's messages its stalls can have caused, on a network with this
 /// `round_trip`.
@@ -56,6 +61,36 @@ pub fn count_caused_by_stalls(
         }
     }
     count
+}
+
+/// Says how many messages were retransmissions, and how soon they came, without a final full stop.
+/// Returns `None` unless they are a sizeable part of the run's messages.
+pub fn describe(run: &Recorded<'_>, round_trip: Duration) -> Option<String> {
+    let mut copies = find_origins_of_values(run);
+    copies.retain(|index, origin| index != origin);
+    let between_nodes = run.messages.iter().filter(|it| it.link().is_some());
+    let share = copies.len() as f64 / between_nodes.count().max(1) as f64;
+    if share < MIN_NOTABLE_SHARE {
+        return None;
+    }
+
+    let sent = |index: usize| run.messages[index].sent.time;
+    let mut first_waits = BTreeMap::new();
+    for (copy, origin) in copies {
+        first_waits
+            .entry(origin)
+            .or_insert(sent(copy) - sent(origin));
+    }
+    let mut waits = Vec::from_iter(first_waits.into_values());
+    waits.sort_unstable();
+
+    Some(format!(
+        "{:.0}% of all messages only repeated values that their sender had already sent to the same \
+         node, typically {} after the first copy; a round trip takes {}",
+        share * 100.0,
+        duration(quantile(&waits, 0.5)?),
+        duration(round_trip)
+    ))
 }
 
 /// One of the copies of an earlier message.
@@ -210,5 +245,21 @@ mod tests {
         let on_a_timer = [100, 400, 700, 1000, 1300, 1600];
         assert_eq!(count(&on_a_timer, 15), 1);
         assert_eq!(count(&on_a_timer, 1400), 5);
+    }
+
+    #[test]
+    fn frequent_retransmissions_are_described_with_their_delay() {
+        let describe_run = |text: &str| describe(&files(text).parse(), ROUND_TRIP);
+        let once = r#"100 c0 n0 broadcast 5
+            100 n0 n1 {"type":"gossip","values":[5]}"#;
+        let read = "900 c1 n1 read [[5,5]]";
+        assert_eq!(describe_run(&format!("{once}\n{read}")), None);
+
+        let again = r#"150 n0 n1 {"type":"gossip","values":[5]}"#;
+        assert_eq!(
+            describe_run(&format!("{once}\n{again}\n{read}")).unwrap(),
+            "50% of all messages only repeated values that their sender had already sent to the \
+             same node, typically 50 ms after the first copy; a round trip takes 200 ms"
+        );
     }
 }

@@ -18,7 +18,8 @@ const showResults = () => {
   $('problems').append(...causes.map(causeNote), ...listProblems());
   $('problems').append(...data.warnings.map(warningNote), ...mistakes.map(mistakeNote));
   $('problems').append(...data.remarks.map(text => sentenceNote(capitalizeUnlessName(text))));
-  if (results.bill && !data.warnings.some(({text}) => text.includes(results.bill.text)))
+  const said = [...data.warnings.map(({text}) => text), ...data.remarks];
+  if (results.bill && !said.some(text => text.includes(results.bill.text)))
     appendNote('problems', `${capitalize(results.bill.text)}.`);
   listDisorders();
   showMetrics();
