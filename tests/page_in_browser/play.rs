@@ -128,7 +128,7 @@ fn check_protocol(page: &mut Page) {
     page.check(
         "play: the headline is a sentence, and a click shows the wire format",
         "const texts = [$('say').textContent, $('wire').textContent];
-         texts[0] === 'n1 sends the value 11 to n0' && JSON.parse(texts[1]).body.values[0] === 11 || texts",
+         texts[0] === 'n1 sends the value 11 to n0: offset 1, ack 4' && JSON.parse(texts[1]).body.values[0] === 11 || texts",
     );
     open_example(page, "The hub dies", "5500");
     page.check(

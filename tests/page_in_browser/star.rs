@@ -183,12 +183,19 @@ fn the_playground_knows_the_star() {
     check_status(9000, 0, "");
     page.eval("goTo(330)");
     page.save_viewport("star-play");
+    page.check(
+        "a delta in flight shows its offset and its ack",
+        "goTo(400); drawn().then(() => {
+           const notes = all('#messages .numbers').map(each => each.textContent);
+           return notes.includes('offset 0, ack 1') || notes;
+         })",
+    );
 
     page.check_none(
         "the sentences call the messages what they are",
         "const said = run.sentences.map(each => each.words).join('\\n');
-         ['n1 sends a delta with the value 11 to n0', 'n1 sends an ack to n0',
-          'n0 retransmits a delta with the values 11 and 13 to n2'].filter(words => !said.includes(words))",
+         ['n1 sends a delta with the value 11 to n0: offset 0, ack 0', 'n1 sends an ack to n0: ack 2',
+          'n0 retransmits a delta with the values 11 and 13 to n2: offset 0, ack 1'].filter(words => !said.includes(words))",
     );
     page.check(
         "the legend is the star's",
@@ -204,6 +211,15 @@ fn the_playground_knows_the_star() {
         r"goTo(run.messages.find(each => each.original).sent + 1);
           drawn().then(() => /^n0 retransmits a delta with .* \(still unacknowledged/.test($('say').textContent)
             && $('status-0').textContent === 'awaits ack: 11 12' || $('say').textContent)",
+    );
+
+    let node = quote(root().join("src/lesson/programs/03-clock.py"));
+    let story = quote(root().join("src/lesson/stories/lost-ack.story"));
+    page.open("fresh-ack", &format!("trace {story} --bin {node}"));
+    page.check(
+        "the ack of a duplicate is not called a retransmission",
+        "const types = run.messages.filter(each => each.original).map(each => each.body.type);
+         types.join() === 'values' || types",
     );
     page.finish();
 }

@@ -451,10 +451,10 @@ impl Picture {
                         .extend(&message.values);
                 }
                 Some((Fate::Dropped, at)) => self.draw_drop(message, at),
-                // A message that is in flight at the end gets halfway.
+                // A message that is in flight at the end stops short, like a dropped one.
                 None if message.queued.is_none() => {
-                    let halfway = ((start.0 + x) / 2, start.1 + LINE_HEIGHT);
-                    self.line(start, halfway, &pen.stroke());
+                    let end = ((start.0 * 7 + x * 3) / 10, start.1 + LINE_HEIGHT);
+                    self.line(start, end, &pen.stroke());
                 }
                 None => {}
             }

@@ -42,14 +42,15 @@ const trafficHub = findHub();
  */
 const isStarDelta = ({src, dest, body}) =>
   body.type === 'delta' &&
-  Object.keys(body).length === 4 &&
   [body.offset, body.ack].every(count => Number.isInteger(count) && count >= 0) &&
-  Array.isArray(body.values) &&
-  body.values.every(Number.isInteger) &&
+  Array.isArray(body.values ?? []) &&
+  (body.values ?? []).every(Number.isInteger) &&
   [src, dest].filter(name => name === data.names[trafficHub]).length === 1;
 
 const isHubcast = !data.foreign;
 /** Whether the nodes are the star, or a port of it: they have streams and batches, but no more. */
 const isStar = !isHubcast && data.has_integers && trafficHub >= 0 && traffic.every(isStarDelta);
+// A port may write an empty list as null, as Go does.
+if (isStar) for (const {body} of traffic) body.values ??= [];
 /** Whether the report knows nothing about the nodes' protocol. */
 const isForeign = !isHubcast && !isStar;

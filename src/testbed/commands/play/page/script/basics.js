@@ -50,9 +50,9 @@ const isHubcast = DATA.program === 'hubcast';
 /** Whether the page is a recording without a server, so that its story cannot change. */
 const isSaved = DATA.run !== undefined;
 
-/** @type {(body: any) => boolean} Whether a message has the wire format of `src/star.rs`. */
-const isStarDelta = body => body.type === 'delta' && Object.keys(body).length === 4
-  && Number.isInteger(body.offset) && Number.isInteger(body.ack) && Array.isArray(body.values);
+/** @type {(body: any) => boolean} Whether a message has the wire format of `src/star.rs`. Go writes no values as null. */
+const isStarDelta = body => !isHubcast && body.type === 'delta'
+  && Number.isInteger(body.offset) && Number.isInteger(body.ack) && Array.isArray(body.values ?? []);
 /** @type {(recording: Recording) => boolean} Whether the nodes only exchange such deltas with n0. */
 const isStarRecording = ({lines}) => {
   const traffic = lines.filter(line => line.event === 'send').map(line => line.message)

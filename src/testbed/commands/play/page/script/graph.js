@@ -2,10 +2,10 @@
 
 /** @type {Map<string, SVGElement>} A message keeps its element while it moves, so that it can be hovered and focused. */
 const pills = new Map();
-/** @typedef {{key: string, kind: string, text: string, x: number, y: number, opacity: number, message?: Message}} Pill */
+/** @typedef {{key: string, kind: string, text: string, note?: string, x: number, y: number, opacity: number, message?: Message}} Pill */
 
 /** @type {(pill: Pill) => void} */
-const drawPill = ({key, kind, text, x, y, opacity, message}) => {
+const drawPill = ({key, kind, text, note, x, y, opacity, message}) => {
   let pill = pills.get(key);
   if (!pill || pill.dataset.look !== kind + text) {
     const width = 14 + 8.2 * text.length;
@@ -13,6 +13,7 @@ const drawPill = ({key, kind, text, x, y, opacity, message}) => {
     pill = draw('g', {class: kind, id: `message-${key}`, 'data-id': key, 'data-look': kind + text},
       draw('rect', {class: 'hit', x: -width / 2 - 9, y: -21, width: width + 18, height: 42}),
       draw('rect', {class: 'pill', x: -width / 2, y: -11, width, height: 22, rx: 11}), draw('text', {y: 5}, text));
+    if (note) pill.append(draw('text', {class: 'numbers', y: 26}, note));
     if (message) makeButton(pill, describeSending(message), null);
     pills.set(key, pill);
     $('messages').append(pill);
@@ -23,6 +24,15 @@ const drawPill = ({key, kind, text, x, y, opacity, message}) => {
 
 /** @type {(message: Message) => string} The class that gives a message its colour. */
 const colourOf = ({original, payload}) => (original ? 'again' : payload.length ? 'value' : 'plain');
+
+/** In a larger cluster, offsets and acks under the pills would cover each other. */
+const MAX_NODES_WITH_NOTES = 9;
+
+/** @type {(message: Message) => {text: string, note: string}} The text in a message's pill, and under it. */
+const labelPill = ({label, numbers}) => {
+  if (label === 'ack') return {text: clip(numbers || label, 24), note: ''};
+  return {text: label, note: run.nodes <= MAX_NODES_WITH_NOTES ? clip(numbers, 24) : ''};
+};
 
 /** @type {(message: Message, others: Pill[]) => Pill | undefined} */
 const placeMessage = (message, others) => {
@@ -43,11 +53,14 @@ const placeMessage = (message, others) => {
   // Messages keep to the right of their link, side by side if they were sent together.
   const [sideX, sideY] = [(12 * (y1 - y2)) / length, (12 * (x2 - x1)) / length];
   let [x, y] = [along(x1, bendX, x2) + sideX, along(y1, bendY, y2) + sideY];
+  const {text, note} = labelPill(message);
+  /** @type {(pill: {text: string, note?: string}) => number} In characters. */
+  const widthOf = pill => Math.max(pill.text.length, pill.note?.length ?? 0);
   /** @type {(other: Pill) => boolean} */
-  const overlaps = other => Math.abs(y - other.y) < 16 && Math.abs(x - other.x) < 8 + 4 * (message.label.length + other.text.length);
+  const overlaps = other => Math.abs(y - other.y) < (note || other.note ? 36 : 16) && Math.abs(x - other.x) < 8 + 4 * (widthOf({text, note}) + widthOf(other));
   for (let tries = 0; tries < 6 && others.some(overlaps); tries++) [x, y] = [x + 2 * sideX, y + 2 * sideY];
   const kind = `message ${fall ? 'lost' : colourOf(message)}`;
-  return {key: String(message.id), kind, text: (fall ? '\u2715 ' : '') + message.label, x, y: y + 30 * fall, opacity: 1 - fall, message};
+  return {key: String(message.id), kind, text: (fall ? '\u2715 ' : '') + text, note, x, y: y + 30 * fall, opacity: 1 - fall, message};
 };
 
 const drawMessages = () => {

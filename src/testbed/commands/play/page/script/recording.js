@@ -9,6 +9,7 @@
  * @property {(string | number)[]} payload
  * @property {string} label
  * @property {string} phrase
+ * @property {string} numbers Its offset and ack, as in "offset 0, ack 1"; empty if it has neither.
  * @property {number} sent
  * @property {number} end When it arrived or was dropped; `Infinity` until then.
  * @property {string} fate Empty, `arrived`, or why it was dropped: `loss`, `partition` or `down`.
@@ -54,6 +55,8 @@ class Run {
   byId = new Map();
   /** @type {Map<string, Message>} The last message with each link and content, or the star's last delta on each link. */
   byContent = new Map();
+  /** @type {Map<string, Message>} The first message with each label, in either direction of each link. */
+  firstByLabel = new Map();
   /** @type {Message | undefined} The first retransmission that came before a reply could. */
   premature;
   /** @type {Snapshot[][]} What each node had, and since when. */
@@ -124,7 +127,7 @@ const tell = (at, words, message) => run.hasTranscript || run.sentences.push({at
 const idOf = id => id ?? undefined;
 
 /** @type {(delta: Message) => number} The offset after a delta's last value. */
-const streamEndOf = ({body}) => body.offset + body.values.length;
+const streamEndOf = ({body}) => body.offset + (body.values?.length ?? 0);
 
 /**
  * Remembers a message with a payload, and returns the one that it retransmits, if any.
@@ -140,13 +143,25 @@ const findOriginal = message => {
   return isInStream && last && streamEndOf(message) > streamEndOf(last) ? undefined : last;
 };
 
+/**
+ * Whether a message is a reply, or an ack that names what it acknowledges. Such an ack is not a
+ * retransmission even if it repeats an earlier one, because each duplicate gets its own.
+ * @type {(message: Message) => boolean}
+ */
+const isAnswer = ({from, to, body, label}) => {
+  if (idOf(body.in_reply_to) !== undefined) return true;
+  if (isHubcast) return false;
+  const first = run.firstByLabel.get(`${linkId(from, to)} ${label}`);
+  return first !== undefined && first.from === to && first.body.type !== body.type;
+};
+
 /** @type {(at: number, id: number, from: number, to: number, body: any) => void} */
 const addMessage = (at, id, from, to, body) => {
   const payload = payloadOf(body);
   const [label, phrase] = describeBody(body, payload);
   /** @type {Message} */
-  const message = {id, from, to, body, payload, label: clip(label, 24), phrase, sent: at, end: Infinity, fate: ''};
-  if (payload.length && Math.max(from, to) < SERVICE && idOf(body.in_reply_to) === undefined) {
+  const message = {id, from, to, body, payload, label: clip(label, 24), phrase, numbers: describeNumbers(body, payload), sent: at, end: Infinity, fate: ''};
+  if (payload.length && Math.max(from, to) < SERVICE && !isAnswer(message)) {
     message.original = findOriginal(message);
     if (isPremature(message)) run.premature ??= message;
   }
@@ -154,6 +169,7 @@ const addMessage = (at, id, from, to, body) => {
   run.byId.set(id, message);
   const link = linkId(from, to);
   if (!run.used.has(link)) run.used.set(link, at);
+  if (!run.firstByLabel.has(`${link} ${message.label}`)) run.firstByLabel.set(`${link} ${message.label}`, message);
   tell(at, describeSending(message), message);
 };
 

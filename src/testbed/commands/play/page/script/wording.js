@@ -68,7 +68,7 @@ const describeItems = (items, noun) => (items.length > 6 ? plural(items.length, 
  */
 const describeBody = (body, payload) => {
   const [short, type] = [asText(abbreviate(payload)), asText(body.type)];
-  if (isStarDelta(body)) return body.values.length ? [short || 'delta', `a delta with ${describeItems(payload.length ? payload : body.values.map(asText), 'value')}`] : ['ack', 'an ack'];
+  if (isStarDelta(body)) return body.values?.length ? [short || 'delta', `a delta with ${describeItems(payload.length ? payload : body.values.map(asText), 'value')}`] : ['ack', 'an ack'];
   const message = `${articleFor(type)} \u201c${type}\u201d message`;
   if (!isHubcast) return payload.length ? [short, `${short} in ${message}`] : [type, message];
   if (body.type === 'sync') return ['digest', 'a digest'];
@@ -81,15 +81,28 @@ const describeBody = (body, payload) => {
   return [short, describeItems(payload, isTxn() ? 'write' : 'value')];
 };
 
+/**
+ * The offset and the ack of a broadcast message, in any protocol that gives its fields these names.
+ * @type {(body: any, payload: unknown[]) => string}
+ */
+const describeNumbers = ({type, offset, ack}, payload) => {
+  if (run.workload !== 'broadcast' || (isHubcast && type === 'sync')) return '';
+  const acked = Array.isArray(ack) ? abbreviate(ack.map(asText)) : Number.isInteger(ack) ? String(ack) : '';
+  return [payload.length && Number.isInteger(offset) && `offset ${offset}`, acked && `ack ${acked}`].filter(Boolean).join(', ');
+};
+
+/** @type {(sentence: string, message: Message) => string} */
+const withNumbers = (sentence, {numbers}) => (numbers ? `${sentence}: ${numbers}` : sentence);
+
 /** @type {(message: Message) => string} */
 const describeSending = message => {
   const {from, to, phrase, original, sent} = message;
-  const sentence = `${nameOf(from)} ${original ? 'retransmits' : 'sends'} ${phrase} to ${nameOf(to)}`;
+  const sentence = withNumbers(`${nameOf(from)} ${original ? 'retransmits' : 'sends'} ${phrase} to ${nameOf(to)}`, message);
   if (!original || !isPremature(message)) return sentence;
-  return `${sentence} after ${Math.round(sent - original.sent)} ms, before a reply could arrive: a round trip takes ${2 * run.latency} ms here`;
+  return `${sentence}${message.numbers && ','} after ${Math.round(sent - original.sent)} ms, before a reply could arrive: a round trip takes ${2 * run.latency} ms here`;
 };
 /** @type {(message: Message) => string} */
-const describeArrival = ({from, to, phrase}) => `${nameOf(to)} receives ${phrase} from ${nameOf(from)}`;
+const describeArrival = message => withNumbers(`${nameOf(message.to)} receives ${message.phrase} from ${nameOf(message.from)}`, message);
 /** @type {(message: Message) => string} */
 const describeDropReason = ({to, fate}) => (fate === 'loss' ? 'the network dropped it' : fate === 'down' ? `${nameOf(to)} was down` : 'the link was cut');
 /** @type {(message: Message) => string} */
