@@ -10,7 +10,7 @@ use hubcast::time::Instant;
 
 use super::HUB;
 use crate::explain::transcript::warm_up;
-use crate::recording::reader::{Message, Operation, Party, Recorded};
+use crate::recording::reader::{Message, Operation, Recorded};
 use crate::sim::story::{Action, Story};
 use crate::sim::world::network::DropReason;
 use crate::workloads::Mark;
@@ -117,7 +117,12 @@ impl Delta {
 }
 
 impl<'a> Exchange<'a> {
-    fn new(run: &'a Recorded<'a>, node: usize, operation: &'a Operation<'a>) -> Exchange<'a> {
+    fn new(
+        story: &Story,
+        run: &'a Recorded<'a>,
+        node: usize,
+        operation: &'a Operation<'a>,
+    ) -> Exchange<'a> {
         let sent = operation.begun;
         let request = run.messages.binary_search_by_key(&sent, |each| each.sent);
         let reply = request
@@ -126,7 +131,7 @@ impl<'a> Exchange<'a> {
 
         // A full queue drops requests without a trace, so only a reply shows that one has waited.
         let received = if run.is_down_at(node, sent) {
-            reply.and_then(|_| find_comeback(run, node, sent))
+            reply.map(|reply| find_receipt(story, run, node, sent, reply.sent))
         } else {
             Some(sent)
         };
@@ -158,16 +163,21 @@ impl<'a> Exchange<'a> {
     }
 }
 
-/// The first message to or from `node` once it has restarted, given that it is down `at` this point.
-fn find_comeback(run: &Recorded<'_>, node: usize, at: Mark) -> Option<Mark> {
-    let restart = run.outages[node].iter().rfind(|it| it.start <= at)?.end?;
-    let activity = |message: &Message<'_>| match message.link() {
-        _ if message.src == Party::Node(node) => Some(message.sent),
-        Some((_, dest)) if dest == node => message.arrived,
+/// When `node` got a request that was `sent` while it was down, and that it answered in `reply`.
+/// That is before it sent anything, and before it got the deltas that were queued later.
+fn find_receipt(story: &Story, run: &Recorded<'_>, node: usize, sent: Mark, reply: Mark) -> Mark {
+    let later_event = |message: &Message<'_>| match message.link()? {
+        (src, _) if src == node => Some(message.sent),
+        (_, dest) if dest == node && message.sent.time + story.latency >= sent.time => {
+            message.arrived
+        }
         _ => None,
     };
-    let activities = run.messages.iter().filter_map(activity);
-    activities.filter(|at| *at > restart).min()
+    run.messages
+        .iter()
+        .filter_map(later_event)
+        .filter(|at| *at > sent && !run.is_down_at(node, *at))
+        .fold(reply, Mark::min)
 }
 
 /// The time of the run's last message, which is normally the reply to a final read.
@@ -226,7 +236,7 @@ fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'
     // A story can ask for a warm-up before its first step: one request to each node in turn.
     let warm_up_operations = operations.by_ref().take(warm_up(story).len());
     for (node, operation) in warm_up_operations.enumerate() {
-        events.extend(Exchange::new(run, node, operation).list_events());
+        events.extend(Exchange::new(story, run, node, operation).list_events());
     }
 
     let mut previous = run.began;
@@ -235,7 +245,7 @@ fn list_steps<'a>(story: &'a Story, run: &'a Recorded<'a>) -> Vec<(Mark, Event<'
         if let Some(node) = action.target_node()
             && let Some(operation) = operations.next()
         {
-            events.extend(Exchange::new(run, node, operation).list_events());
+            events.extend(Exchange::new(story, run, node, operation).list_events());
             previous = operation.begun;
             continue;
         }
