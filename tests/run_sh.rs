@@ -136,7 +136,7 @@ fn listing_commands_and_usage_errors_need_no_build() {
     error(&["lesson", "links"]).assert_contains("unexpected argument 'links'");
 }
 
-/// A copy of the script, with stand-ins for the sources and nothing built.
+/// A copy of the script, with stand-ins for the sources and nothing built but the star.
 struct Tree {
     name: &'static str,
     dir: PathBuf,
@@ -166,6 +166,7 @@ impl Tree {
             std::fs::copy(root().join(file), tree.dir.join(file)).unwrap();
             tree.touch(file, 0);
         }
+        tree.touch("target/release/star", 1);
         write_program(&tree.dir.join("run.sh"), include_str!("../run.sh"));
         tree
     }
@@ -269,7 +270,7 @@ fn an_optimised_build_is_preferred_while_it_is_up_to_date() {
     tree.touch("src/json/.DS_Store", 100_000);
     tree.check("release", &["efficient --virtual"]);
     tree.touch("src/json/mod.rs", 100_000);
-    tree.check("first", &["efficient"]);
+    tree.check("first", &["efficient --virtual"]);
 }
 
 /// The README's command for the star.
@@ -279,15 +280,20 @@ const STAR: &str = "rustc --edition 2024 -O src/star.rs";
 fn the_star_is_compiled_alone_and_only_when_it_has_changed() {
     let tree = Tree::new("star");
     let rustc = format!("{STAR} --out-dir target/release");
-    for bin in ["star", "target/release/star"] {
-        let calls = tree.calls(&format!("efficient --bin {bin}"));
-        calls[0].assert_contains("--profile first");
-        assert_eq!(calls[1], rustc);
-    }
-    tree.touch("target/release/star", 1);
-    tree.check("first", &["efficient --bin star"]);
+    tree.check("first", &["efficient --bin star", "efficient"]);
+
     tree.touch("src/stdio/mod.rs", 2);
-    assert_eq!(tree.calls("efficient --bin star")[1], rustc);
+    tree.check("first", &["efficient --virtual", "crash"]);
+    for line in [
+        "efficient",
+        "partition --seed 2",
+        "crash --bin star",
+        "efficient --bin target/release/star",
+    ] {
+        let calls = tree.calls(line);
+        calls[0].assert_contains("--profile first");
+        assert_eq!(calls[1], rustc, "for {line:?}");
+    }
 }
 
 #[test]

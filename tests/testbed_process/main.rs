@@ -6,6 +6,7 @@ mod test_size;
 mod text;
 
 mod blame;
+mod both_nodes;
 mod explanations;
 mod faulty_nodes;
 mod index;

@@ -241,15 +241,18 @@ fn a_passing_efficient_run_prints_a_short_summary() {
         "\
 broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 1)
 
-                           result      3d limit        3e limit
-messages per operation       1.66      30    ok        20    ok
-stable latency, median     277 ms     400 ms ok      1000 ms ok
-stable latency, maximum    392 ms     600 ms ok      2000 ms ok
+                          hubcast        star      3d limit        3e limit
+messages per operation       1.66        1.70      30    ok        20    ok
+stable latency, median     277 ms      303 ms     400 ms ok      1000 ms ok
+stable latency, maximum    392 ms      389 ms     600 ms ok      2000 ms ok
 
-976 broadcasts, 1031 reads, 3340 messages between nodes
+hubcast: 976 broadcasts, 1031 reads, 3340 messages between nodes
+star:    976 broadcasts, 1031 reads, 3412 messages between nodes
 
 PASS: meets 3d and 3e; no values lost
+      this holds for both nodes
 report: target/runs/efficient/report.html
+        target/runs/efficient-star/report.html
 "
     );
     let stdout = run(0, "short", "efficient --virtual --verbose").stdout;
@@ -262,9 +265,9 @@ report: target/runs/efficient/report.html
 fn partition_keeps_the_rows_that_scripts_read() {
     let stdout = run(0, "nothing-lost", "partition --virtual").stdout;
     for line in [
-        "messages per operation       2.51",
-        "stable latency, median     595 ms",
-        "stable latency, maximum   3164 ms",
+        "messages per operation       2.51        1.60",
+        "stable latency, median     595 ms      725 ms",
+        "stable latency, maximum   3164 ms     4620 ms",
         "PASS: no values lost; all 976 reached all 25 nodes despite 6 partitions",
     ] {
         assert!(

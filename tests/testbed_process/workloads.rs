@@ -6,7 +6,7 @@ use crate::*;
 fn a_workload_uses_its_own_directory_and_spreads_out_clients() {
     let args = "workload echo --node-count 3 --concurrency 2n --time-limit 1 --quiet 0";
     let stdout = run(0, "echo", args).stdout;
-    stdout.assert_starts_with("echo: 3 nodes, ");
+    stdout.assert_starts_with("echo: 3 nodes running hubcast, ");
     stdout.assert_contains_all(&["PASS: every echo matched its request\n", " echoes, "]);
     let read = |name: &str| read(&format!("echo/target/runs/workload-echo/{name}"));
     read("results.json").assert_contains(r#""workload":"echo""#);
@@ -82,7 +82,7 @@ fn test_count_repeats_the_run_with_new_seeds_until_one_fails() {
     let args = "--virtual --time-limit 2 --test-count 3";
     let stdout = run(0, "test-count", &format!("test -w echo {args}")).stdout;
     for seed in 1..=3 {
-        stdout.assert_contains(&format!("run {seed} of 3\necho: 5 nodes, "));
+        stdout.assert_contains(&format!("run {seed} of 3\necho: 5 nodes running hubcast, "));
         stdout.assert_contains(&format!(", seed {seed})\n"));
     }
     let passes = stdout.matches("\nPASS: ").count();

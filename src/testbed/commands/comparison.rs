@@ -78,8 +78,9 @@ fn needs_table(options: &Options) -> bool {
     options.job == Job::Efficient && options.output.verbose && has_default_settings
 }
 
+/// As in the table of metrics, hubcast's figure comes first.
 fn row(name: &str, star: &str, hubcast: &str) -> String {
-    format!("{name:<47}{star:>11}{hubcast:>11}\n")
+    format!("{name:<47}{hubcast:>11}{star:>11}\n")
 }
 
 /// The same run with the star in place of hubcast.
@@ -142,8 +143,8 @@ mod tests {
             let cells = row[47..].split_whitespace();
             let numbers: Vec<f64> = cells.filter_map(|cell| cell.parse().ok()).collect();
             assert!(
-                numbers[1] < numbers[0],
-                "hubcast's figure (the second) should be lower than the star's: {row}"
+                numbers[0] < numbers[1],
+                "hubcast's figure (the first) should be lower than the star's: {row}"
             );
         }
     }

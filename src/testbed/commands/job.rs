@@ -93,7 +93,9 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     };
     let result = match execute(options, &options.short_command(), &dir) {
         Ok(result) => result,
-        Err(failure) => return report_abort(options, failure, &dir.path, &journal_warning),
+        Err(failure) => {
+            return report_abort(options, "the run", failure, &dir.path, &journal_warning);
+        }
     };
     if needs_faster_build(&result) {
         // The repeat replaces this process, so the call returns only with a failure.
@@ -119,9 +121,7 @@ fn print_report(
     layout: Layout,
     has_next_run: bool,
 ) -> Result<(), Failure> {
-    if let Some(table) = comparison::table(result, &dir.join(cleanup::COMPARISON))? {
-        print(&format!("{table}\n"));
-    }
+    print_comparison(result, dir)?;
 
     let text = report(result, dir, layout);
     if has_next_run {
@@ -129,6 +129,14 @@ fn print_report(
         print(&text);
     } else {
         print(&shorten_paths(&text, dir));
+    }
+    Ok(())
+}
+
+/// Prints the [comparison] with the star, if the run in `dir` has one.
+pub fn print_comparison(result: &ExplainedRun, dir: &Path) -> Result<(), Failure> {
+    if let Some(table) = comparison::table(result, &dir.join(cleanup::COMPARISON))? {
+        print(&format!("{table}\n"));
     }
     Ok(())
 }
@@ -154,7 +162,7 @@ fn print_maelstrom_ending(
 }
 
 /// Whether the unoptimised build may be the only reason that a run did not pass.
-fn needs_faster_build(result: &ExplainedRun) -> bool {
+pub fn needs_faster_build(result: &ExplainedRun) -> bool {
     let options = &result.options;
     // A repeat would find this run's journals in the user's directory.
     let can_start_afresh = options.given_data_dir().is_none();
@@ -171,7 +179,7 @@ fn needs_faster_build(result: &ExplainedRun) -> bool {
 
 /// Reports a run and keeps its files, then replaces this process with the same command on the
 /// optimised build. Returns only if that fails.
-fn repeat_optimised(first: ExplainedRun, dir: RunDir, layout: Layout) -> Failure {
+pub fn repeat_optimised(first: ExplainedRun, dir: RunDir, layout: Layout) -> Failure {
     let kept = match keep_first_attempt(&dir.path) {
         Ok(kept) => kept,
         Err(failure) => return failure,
@@ -220,8 +228,9 @@ fn describe_old_journals(options: &Options) -> Option<String> {
 /// # Errors
 ///
 /// `failure` itself if no node is to blame, or if the testbed was interrupted.
-fn report_abort(
+pub fn report_abort(
     options: &Options,
+    run_name: &str,
     failure: Failure,
     dir: &Path,
     warning: &str,
@@ -234,7 +243,7 @@ fn report_abort(
     }
 
     let layout = Layout::for_stdout(options);
-    let summary = format!("{} aborted the run", options.node_ids()[node]);
+    let summary = format!("{} aborted {run_name}", options.node_ids()[node]);
     let outcome = Ranking::of_abort(&failure).outcome();
     let verdict = layout.labeled(outcome.style(), outcome.label(), &summary);
     let details = shorten_paths(&failure.text, dir);
@@ -525,12 +534,17 @@ pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
 
     let bin = options.nodes.bin.as_ref();
     match bin.filter(|bin| bin.is_built_in() && !bin.exists()) {
-        Some(bin) => {
-            let beside = own_program()?.with_file_name(bin.file_name().unwrap_or_default());
-            let star = caller::star_path().filter(|_| bin.kind == Kind::Star);
-            find_program(Some(&star.unwrap_or(beside)))
-        }
+        Some(bin) if bin.kind == Kind::Star => find_program(Some(&locate_star()?)),
+        Some(_) => find_program(Some(&own_program()?.with_file_name("flood"))),
         None => find_program(options.nodes.bin.as_deref()),
+    }
+}
+
+/// Where our own star should be: where `run.sh` has put it, or else next to hubcast.
+pub fn locate_star() -> Result<PathBuf, Failure> {
+    match caller::star_path() {
+        Some(path) => Ok(path),
+        None => Ok(own_program()?.with_file_name("star")),
     }
 }
 

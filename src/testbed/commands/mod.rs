@@ -1,8 +1,11 @@
-//! One module per command. `job`, `maelstrom` and `series` are shared helpers for executing runs.
+//! One module per command. The commands share `both_nodes`, `child`, `comparison`, `job`,
+//! `maelstrom` and `series`, which execute runs, and `stderr`, `stories` and `story_ending`.
 
 pub mod agreement;
 pub mod bench;
+pub mod both_nodes;
 pub mod challenges;
+mod child;
 mod comparison;
 pub mod examples;
 pub mod frontier;

@@ -50,6 +50,9 @@ pub const COMPARISON: &str = ".comparison";
 /// Comes between a run's name and a number, in the directory of an attempt that was repeated.
 const ATTEMPT: &str = "-attempt-";
 
+/// Follows a run's name, in the directory of the star's run beside it.
+pub const STAR_SUFFIX: &str = "-star";
+
 /// The extensions of the files in a hubcast node's data directory.
 const JOURNAL_FILES: [&str; 3] = ["journal", "journal.new", "lock"];
 
@@ -155,6 +158,12 @@ pub fn keep_attempt(directory: &Path, attempt: usize) -> io::Result<PathBuf> {
         }
     }
     Ok(kept)
+}
+
+/// The directory of the star's run beside hubcast's run in `directory`.
+pub fn star_directory(directory: &Path) -> PathBuf {
+    let name = directory.file_name().unwrap_or_default().display();
+    directory.with_file_name(format!("{name}{STAR_SUFFIX}"))
 }
 
 /// A directory's name without the suffix that [`keep_attempt`] adds.

@@ -113,9 +113,21 @@ fn mode(options: &Options) -> String {
 /// not in use are left out.
 ///
 /// ```text
-/// broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 3)
+/// broadcast: 5 nodes running hubcast, 100 ms latency, 10 ops/s for 20 s (seed 3)
 /// ```
 pub fn headline(options: &Options, layout: Layout) -> String {
+    let program = options.nodes.bin.as_ref().and_then(|bin| bin.file_name());
+    let program = program.unwrap_or("hubcast".as_ref()).display();
+    describe_run(options, &format!(" running {program}"), layout)
+}
+
+/// The same for a run of both hubcast and the star, which the table below it names.
+pub fn headline_for_both_nodes(options: &Options, layout: Layout) -> String {
+    describe_run(options, "", layout)
+}
+
+/// A headline in which `program` follows the number of nodes.
+fn describe_run(options: &Options, program: &str, layout: Layout) -> String {
     let Options {
         network,
         faults,
@@ -124,12 +136,7 @@ pub fn headline(options: &Options, layout: Layout) -> String {
     } = options;
 
     let size = plural(nodes.count, "node");
-    let mut cluster = format!("{}: {size}", options.workload.name());
-    if let Some(name) = nodes.bin.as_ref().and_then(|bin| bin.file_name()) {
-        cluster += &format!(" running {}", name.display());
-    }
-
-    let mut parts = vec![cluster];
+    let mut parts = vec![format!("{}: {size}{program}", options.workload.name())];
     if !network.latency.is_zero() {
         parts.push(match network.latency_dist {
             Distribution::Constant => format!("{} latency", millis(network.latency)),
@@ -191,12 +198,14 @@ mod tests {
     fn the_headline_omits_unused_settings() {
         assert_eq!(
             headline_of("--seed 3 --virtual"),
-            "broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 3)\n\n"
+            "broadcast: 25 nodes running hubcast, 100 ms latency,\n  \
+             100 ops/s for 20 s (simulated, seed 3)\n\n"
         );
         assert_eq!(
             headline_of("--seed 3 --loss 0.05 --service-ms 0.5 --nemesis kill,pause -- --hubs 2"),
-            "broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s, 5% loss,\n  \
-             0.5 ms service time, with kills and pauses, node options: --hubs 2 (seed 3)\n\n"
+            "broadcast: 25 nodes running hubcast, 100 ms latency, 100 ops/s for 20 s,\n  \
+             5% loss, 0.5 ms service time, with kills and pauses,\n  \
+             node options: --hubs 2 (seed 3)\n\n"
         );
     }
 }

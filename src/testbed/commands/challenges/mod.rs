@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::child::{Assignment, Summary};
 use super::{job, maelstrom, open_run_dir, print};
 use crate::run::options::DEFAULT_SEED;
 use crate::sim::nodes::program::Program;
@@ -14,13 +15,11 @@ use children::Children;
 use hubcast::config::UsageError;
 use list::{CHALLENGES, Challenge, numbers};
 use schedule::Capacity;
-use summary::Summary;
 
 mod children;
 mod list;
 mod schedule;
 mod scoreboard;
-mod summary;
 #[cfg(test)]
 pub mod tests;
 
@@ -268,7 +267,12 @@ impl Challenges {
 /// challenge, or if the testbed receives a signal.
 pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
     // Each run takes place in a child process, which has the same command line as its parent.
-    if children::run_if_child(challenges) {
+    if let Some(assignment) = Assignment::of_this_process()
+        && let Some(run) = CHALLENGES
+            .iter()
+            .find(|run| assignment.directory.ends_with(run.id))
+    {
+        assignment.execute(run.options(challenges).and_then(job::with_maelstrom));
         return Ok(true);
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use super::list::Challenge;
-use super::summary::Summary;
+use crate::commands::child::Summary;
 use crate::run::result::Outcome;
 use crate::support::failure::Failure;
 

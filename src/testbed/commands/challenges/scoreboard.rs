@@ -5,15 +5,15 @@ use std::path::{Path, PathBuf};
 use super::Challenges;
 use super::list::{CHALLENGES, Challenge, numbers};
 use super::schedule::{self, FirstAttempt, Runner};
-use super::summary::Summary;
 use crate::commands::bin_option;
+use crate::commands::child::Summary;
 use crate::report::summary::nonzero;
 use crate::run::options::DEFAULT_SEED;
 use crate::run::result::{Outcome, limits};
 use crate::support::args::caller;
 use crate::support::failure::Failure;
 use crate::support::screen::{self, Part, Rank};
-use crate::support::terminal::{self, Style, fill, paint};
+use crate::support::terminal::{fill, paint};
 
 /// The workloads that `torture` has stories for.
 const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
@@ -113,9 +113,7 @@ impl Finished {
 
     /// The run's warnings or reasons, each prefixed with its ID.
     fn notes(&self) -> impl Iterator<Item = Part> {
-        let Summary { outcome, brief, .. } = &self.summary;
-        let format = |part: &Part| part.rank.of(format_note(self.run.id, *outcome, &part.text));
-        brief.reasons.iter().map(format)
+        self.summary.notes(self.run.id)
     }
 }
 
@@ -384,27 +382,4 @@ fn first_attempt_rows(first: &FirstAttempt) -> String {
 
 fn row(verdict: &str, name: &str, [messages, median, max]: [&str; 3]) -> String {
     format!("{verdict:<14}{name:<28} {messages:>9} {median:>10} {max:>10}\n")
-}
-
-/// The wrap width for a run's notes, leaving room for the `id` prefix.
-pub fn notes_width(id: &str) -> usize {
-    terminal::width().saturating_sub(id.len() + 2)
-}
-
-/// Prefixes a run's wrapped note with its ID.
-fn format_note(id: &str, outcome: Outcome, note: &str) -> String {
-    let style = match outcome {
-        Outcome::Pass => Style::Warning,
-        other => other.style(),
-    };
-    note.lines()
-        .filter(|line| !line.is_empty())
-        .map(|line| {
-            if line.starts_with(' ') {
-                format!("{:indent$}{line}\n", "", indent = id.len() + 2)
-            } else {
-                format!("{}: {line}\n", paint(style, id))
-            }
-        })
-        .collect()
 }

@@ -3,6 +3,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 
 use super::*;
+use crate::commands::child::notes_width;
 use crate::explain::ExplainedRun;
 use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::{Counts, KindCounts, Quantiles, RunResult, Timeout, limits};
@@ -77,7 +78,7 @@ fn run_scoreboard(
     let challenges = parse(args);
     print_scoreboard(&challenges, None, &mut |run| {
         let result = execute(&run.options(&challenges).unwrap()).map(Into::into);
-        Summary::new(&result, scoreboard::notes_width(run.id))
+        Summary::new(&result, notes_width(run.id))
     })
 }
 
@@ -89,7 +90,7 @@ fn scoreboard(args: &str, execute: fn(&Options) -> Result<RunResult, Failure>) -
 pub fn show_as_challenge(number: &str, result: &Result<ExplainedRun, Failure>) -> String {
     let challenges = parse(&format!("{number} --jobs 1"));
     let report = Some("store/latest/3d/report.html");
-    let mut summarize = |run: &Challenge| Summary::new(result, scoreboard::notes_width(run.id));
+    let mut summarize = |run: &Challenge| Summary::new(result, notes_width(run.id));
     let (text, _) = print_scoreboard(&challenges, report, &mut summarize);
     assert!(
         screen::height(&text) < 24,

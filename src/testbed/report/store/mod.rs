@@ -7,6 +7,8 @@
 //! their place. The run then continues without the link, or moves the directory aside, with a
 //! warning.
 //!
+//! If the star runs beside hubcast, its directory has the same name followed by `-star`.
+//!
 //! In both places, a run's directory holds its [entry] for the [list of runs](index).
 //! `store/runs.js` records which runs are hubcast's, for eviction:
 //!
@@ -115,6 +117,17 @@ impl RunDir {
             warnings,
             _lock: None,
         })
+    }
+
+    /// The directory for the star's run beside this one. This run's lock covers both.
+    pub fn for_star(&self) -> RunDir {
+        RunDir {
+            path: cleanup::star_directory(&self.path),
+            opened: self.opened,
+            list: self.list.as_ref().and_then(|list| list.try_clone().ok()),
+            warnings: Vec::new(),
+            _lock: None,
+        }
     }
 
     /// Adds an "all runs" link to a report in the run's directory, or in its subdirectory `part`.

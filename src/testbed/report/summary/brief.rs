@@ -65,7 +65,8 @@ impl ExplainedRun {
 
     /// Where the messages and the time went. That gives way to the evidence for a worse problem.
     pub(super) fn rank_missed_limits(&self, layout: Layout) -> Vec<Part> {
-        let rank = if self.ranking().has_only_limits() {
+        let leading_kind = self.ranking().kinds().next();
+        let rank = if leading_kind.is_some_and(FindingKind::is_limit) {
             Rank::Cause
         } else {
             Rank::Detail

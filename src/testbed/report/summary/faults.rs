@@ -141,16 +141,17 @@ impl ExplainedRun {
     pub fn describe_interruptions(&self) -> Option<&'static str> {
         let faults = &self.counts.faults;
         let is_interrupted = |fault: &Fault| fault.was_interrupted && fault.recovery.is_none();
-        if !faults.iter().any(is_interrupted) {
-            return None;
-        }
+        let is_any_interrupted = faults.iter().any(is_interrupted);
+        is_any_interrupted.then(|| self.explain_interruptions())
+    }
 
+    pub(super) fn explain_interruptions(&self) -> &'static str {
         // Only faults of different types overlap.
-        Some(if self.options.faults.types.len() > 1 {
+        if self.options.faults.types.len() > 1 {
             "interrupted: the next fault came first, or an earlier one was still going on"
         } else {
             "interrupted: the next fault came first, so recovery could not be timed"
-        })
+        }
     }
 }
 

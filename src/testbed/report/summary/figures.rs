@@ -3,9 +3,16 @@
 use crate::run::result::{Fault, RunResult};
 use crate::support::words::percent;
 
+/// The recovery time of a fault that another one overlapped.
+pub const INTERRUPTED: &str = "interrupted";
+
+pub fn format_messages(per_op: f64) -> String {
+    format!("{per_op:.2}")
+}
+
 impl RunResult {
     pub fn format_messages_per_op(&self) -> Option<String> {
-        self.messages_per_op.map(|count| format!("{count:.2}"))
+        self.messages_per_op.map(format_messages)
     }
 
     pub fn format_availability(&self) -> Option<String> {
@@ -23,12 +30,15 @@ impl Fault {
     pub fn format_times(&self) -> [String; 3] {
         let [start, end] = [Some(self.start), self.end]
             .map(|time| time.map_or("-".into(), |time| format!("{:.1} s", time.as_secs_f64())));
-        let recovery = match self.recovery {
+        [start, end, self.format_recovery()]
+    }
+
+    pub fn format_recovery(&self) -> String {
+        match self.recovery {
             Some(time) => format!("{} ms", time.as_millis()),
-            None if self.was_interrupted => "interrupted".into(),
+            None if self.was_interrupted => INTERRUPTED.into(),
             None if self.is_unobservable => "not measured".into(),
             None => "not seen".into(),
-        };
-        [start, end, recovery]
+        }
     }
 }

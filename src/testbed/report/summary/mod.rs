@@ -9,6 +9,7 @@ mod layout;
 mod reasons;
 mod stalls;
 mod stderr;
+mod table;
 mod target;
 #[cfg(test)]
 mod tests;
@@ -18,4 +19,5 @@ mod warnings;
 
 pub use brief::Brief;
 pub use layout::Layout;
+pub use table::{Column, Metrics, NO_FIGURE};
 pub use text::nonzero;

@@ -87,16 +87,16 @@ fn a_run_fails_below_the_required_availability() {
     let expected =
         "FAIL: --availability 0.97 requires 97.00% of operations to succeed, but 95.00% did";
     text.assert_contains(expected);
-    let table = with_95_percent(0.97).metrics_table(BRIEF);
+    let table = with_95_percent(0.97).metrics_table(None, BRIEF);
     table.assert_ends_with("availability               95.00%\n");
 }
 
 #[test]
 fn the_table_shows_the_target_even_if_it_is_impossible() {
-    let text = result(390, &efficient("--within-ms 585")).metrics_table(Layout::FILE);
+    let text = result(390, &efficient("--within-ms 585")).metrics_table(None, Layout::FILE);
     text.assert_ends_with("\nlatency target             585 ms  met\n");
     let impossible = result(390, &efficient("--within-ms 150"));
-    let text = impossible.metrics_table(Layout::FILE);
+    let text = impossible.metrics_table(None, Layout::FILE);
     text.assert_ends_with("150 ms  impossible: the network takes 200 ms\n");
     assert!(
         impossible.passes(),
@@ -221,7 +221,7 @@ fn a_missed_target_is_excused_if_stalls_explain_it() {
         ),
     ] {
         let result = measured(&[], 2.0, 300, max);
-        let table = result.metrics_table(BRIEF);
+        let table = result.metrics_table(None, BRIEF);
         assert_eq!(result.outcome(), outcome);
         table.assert_contains(row);
         assert_eq!(table.contains("latency target"), max > 400);
@@ -240,7 +240,7 @@ fn with_late_value(latency: u64, late_at: u64, late_latency: u64) -> ExplainedRu
 
 #[test]
 fn only_the_first_round_trip_may_exceed_the_target() {
-    let table = with_late_value(190, 1380, 446).metrics_table(BRIEF);
+    let table = with_late_value(190, 1380, 446).metrics_table(None, BRIEF);
     let rows = "\nlatency target             400 ms  higher until the network is measured\
                 \n  first round trip         446 ms  within its limit of 446 ms\
                 \n  later values             390 ms  within its limit of 400 ms\n";
@@ -286,7 +286,7 @@ fn a_late_value_is_inconclusive_only_near_a_stall() {
     );
     let text = delayed.verdict_text(BRIEF);
     text.assert_starts_with("warning: the machine stalled");
-    let table = delayed.metrics_table(Layout::FILE);
+    let table = delayed.metrics_table(None, Layout::FILE);
     table.assert_contains("maximum    700 ms");
     let json = delayed.to_json().to_string();
     json.assert_contains_all(&[

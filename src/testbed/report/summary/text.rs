@@ -3,9 +3,8 @@
 use super::Layout;
 use crate::explain::ExplainedRun;
 use crate::run::options::Job;
-use crate::run::result::{KindCounts, Limits, Quantiles, limits};
+use crate::run::result::KindCounts;
 use crate::support::screen::{self, Rank};
-use crate::support::terminal::Style;
 use crate::support::words::plural;
 use crate::workloads::Role;
 
@@ -32,7 +31,7 @@ impl ExplainedRun {
         if has_counts && !self.counts.faults.is_empty() {
             sections.push(Rank::Aside.of(self.faults_table(layout)));
         }
-        sections.push(Rank::Verdict.of(self.metrics_table(layout)));
+        sections.push(Rank::Verdict.of(self.metrics_table(None, layout)));
         if has_counts {
             if layout.is_verbose {
                 let tables = [self.operations_table(), self.counters(layout)];
@@ -63,77 +62,9 @@ impl ExplainedRun {
         screen::fit(&sections, SURROUNDING_LINES + ending_lines)
     }
 
-    /// The metrics, next to the limits of the Gossip Glomers challenges that apply, such as 3d. A
-    /// value's *stable latency* is the time until every read returns it. Rows for hubcast's latency
-    /// target and for the share of successful operations may follow. Scripts look for the labels of
-    /// the first three rows, followed by the figure.
-    ///
-    /// ```text
-    ///                            result      3d limit        3e limit
-    /// messages per operation       0.38      30    ok        20    ok
-    /// stable latency, median     928 ms     400 ms over    1000 ms ok
-    /// stable latency, maximum   1693 ms     600 ms over    2000 ms ok
-    /// ```
-    pub fn metrics_table(&self, layout: Layout) -> String {
-        let challenges = limits(&self.options);
-        let row = |name: &str, value: &str, rest: &str| {
-            format!("{name:<23} {value:>9}{rest}").trim_end().to_owned() + "\n"
-        };
-        let limit_cells = |value: f64, limit_of: fn(&Limits) -> f64, unit: &str| -> String {
-            let limits = challenges.iter().map(limit_of);
-            limits
-                .map(|limit| limit_cell(value, limit, unit, layout))
-                .collect()
-        };
-
-        let mut text = String::new();
-        if !challenges.is_empty() {
-            let headings: String = challenges
-                .iter()
-                .map(|challenge| format!("{:>8} limit  ", challenge.name))
-                .collect();
-            text += &row("", "result", &headings);
-        }
-
-        if let Some((count, shown)) = self.messages_per_op.zip(self.format_messages_per_op()) {
-            let cells = limit_cells(count, |limits| limits.messages_per_op, "");
-            text += &row("messages per operation", &shown, &cells);
-        }
-        if let Some(Quantiles { median, max, .. }) = self.stable_latency {
-            let cells = limit_cells(median as f64, |limits| limits.median as f64, "ms");
-            text += &row("stable latency, median", &format!("{median} ms"), &cells);
-            let cells = limit_cells(max as f64, |limits| limits.maximum as f64, "ms");
-            text += &row("stable latency, maximum", &format!("{max} ms"), &cells);
-        }
-
-        let target_rows = if layout.is_verbose {
-            self.target_rows()
-        } else {
-            self.notable_target_rows()
-        };
-        for target in target_rows {
-            text += &row(target.name, &target.figure, &format!("  {}", target.remark));
-        }
-
-        if let Some(share) = self.format_availability()
-            && self.is_availability_notable()
-        {
-            text += &row("availability", &share, "");
-        }
-        text
-    }
-
-    /// Whether the availability is too low, or shows how the nodes coped with faults. Clients that
-    /// the testbed crashes on purpose lower the figure, so it then says little about the nodes.
-    fn is_availability_notable(&self) -> bool {
-        let has_faults = !self.options.faults.types.is_empty();
-        let is_meaningful = has_faults && !self.counts.has_crashes();
-        is_meaningful || !self.is_available()
-    }
-
     /// Counts the operations, the messages between nodes, and the items that went missing:
     /// "1011 adds, 1027 reads, 4185 messages between nodes, 405 dropped, 417 duplicated".
-    fn summary(&self, layout: Layout) -> String {
+    pub(super) fn summary(&self, layout: Layout) -> String {
         let kinds = self.counts.kinds.iter();
         let mut parts: Vec<String> = kinds.filter_map(describe_requests).collect();
 
@@ -167,16 +98,6 @@ impl ExplainedRun {
         notes.retain(|note| !self.is_ranked(note));
         notes
     }
-}
-
-/// A cell of the metrics table: a challenge's limit, and whether `value` is under it.
-fn limit_cell(value: f64, limit: f64, unit: &str, layout: Layout) -> String {
-    let mark = if value < limit {
-        layout.paint(Style::Pass, "ok") + "  "
-    } else {
-        layout.paint(Style::Fail, "over")
-    };
-    format!("{limit:>8} {unit:<2} {mark}")
 }
 
 /// Counts the requests of one kind, as in "40 reads (2 failed, 1 unknown)". Returns `None` if there

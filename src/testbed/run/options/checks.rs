@@ -39,6 +39,7 @@ impl Options {
         let mut naming = NodeNaming::default();
         let mut node_options = Vec::new();
         let (positional, after_dashes) = args::parse_with_words(&accepted(), args, |arg| {
+            self.output.has_settings |= !["--seed", "--virtual", "--verbose"].contains(&arg.name);
             let is_run_option = args::find_option(OPTIONS, arg.name).is_some();
             if is_run_option {
                 return self.set(arg, &mut naming);
@@ -48,6 +49,7 @@ impl Options {
         })?;
         naming.apply(&mut self)?;
         self.set_node_args(&positional, &node_options, after_dashes)?;
+        self.output.has_settings |= !self.nodes.args.is_empty();
 
         // Some workloads need their clients in groups of a fixed size. Unless `--concurrency` was
         // given, each node then gets one group.

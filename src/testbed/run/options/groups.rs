@@ -97,4 +97,6 @@ pub struct OutputOptions {
     pub without_effect: Vec<&'static str>,
     /// The options as the user typed them, without `--seed`, `--test-count` and `--verbose`.
     pub typed: Vec<String>,
+    /// Whether the user gave any argument but `--seed`, `--virtual` and `--verbose`.
+    pub has_settings: bool,
 }

@@ -56,7 +56,12 @@ impl Program {
 
     /// The lesson's `star`, regardless of what is in the current directory.
     pub fn built_in_star() -> Program {
-        let (path, kind) = ("star".into(), Kind::Star);
+        Program::star_at("star".into())
+    }
+
+    /// The build of the lesson's `star` at this path.
+    pub fn star_at(path: PathBuf) -> Program {
+        let kind = Kind::Star;
         Program { path, kind }
     }
 

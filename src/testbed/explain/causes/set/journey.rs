@@ -19,6 +19,9 @@ const MAX_NAMED_HOPS: usize = 4;
 /// A shorter wait is just the time that a node takes to handle a message.
 const MIN_WAIT: Duration = Duration::from_millis(20);
 
+/// A node that sends within this time of receiving a message may be reacting to it.
+const REACTION_TIME: Duration = Duration::from_millis(5);
+
 /// One step of a value's way.
 struct Hop<'a> {
     src: usize,
@@ -36,6 +39,12 @@ impl Hop<'_> {
 
     fn time_on_wire(&self) -> Duration {
         self.arrived.time - self.message.sent.time
+    }
+
+    /// Whether the sender sent this `other` message while it still held the value back.
+    fn was_overtaken_by(&self, other: &Message<'_>) -> bool {
+        let lead = self.message.sent.time - other.sent.time;
+        other.src == self.message.src && self.since < other.sent && lead >= MIN_WAIT
     }
 }
 
@@ -76,7 +85,9 @@ impl<'a> Spread<'a> {
         if longest.time_held() >= MIN_WAIT {
             let (holder, time) = (self.name(longest.src), duration(longest.time_held()));
             text += &format!(" ({holder} longest, {time})");
-            text.extend(self.describe_hold(longest));
+            text += &self.describe_other_values(longest);
+            text.extend(self.describe_other_peers(longest));
+            text.extend(self.describe_trigger(longest));
         }
         text.extend(self.describe_late_reads(hops.last()?.arrived, latency));
         Some(text)
@@ -104,38 +115,52 @@ impl<'a> Spread<'a> {
         self.find_path(last).windows(2).map(to_hop).collect()
     }
 
-    /// Says what a node did while it held the value. That tells a queue from a timer.
-    fn describe_hold(&self, hop: &Hop<'_>) -> Option<String> {
-        let (holder, receiver) = (self.name(hop.src), self.name(hop.dest));
-        let is_during_hold = |message: &Message<'_>| {
-            hop.since < message.sent && hop.message.sent.time - message.sent.time >= MIN_WAIT
+    /// Says whether the value waited behind others, which tells a queue from a timer.
+    fn describe_other_values(&self, hop: &Hop<'_>) -> String {
+        let is_ahead = |index: &usize| {
+            let message = &self.run.messages[*index];
+            message.dest == hop.message.dest && hop.was_overtaken_by(message)
         };
-
-        // It may serve its peers one after the other.
-        let first_deliveries = self.arrivals.values().filter_map(|arrival| arrival.message);
-        let served_before: Vec<&Message<'_>> = first_deliveries
-            .map(|index| &self.run.messages[index])
-            .filter(|message| message.src == hop.message.src && is_during_hold(message))
-            .collect();
-        if let Some(first) = served_before.iter().map(|message| message.sent).min() {
-            let others = plural(served_before.len(), "other node");
-            let time = duration(hop.message.sent.time - first.time);
-            return Some(format!(
-                ". {holder} sent it to {others} before {receiver}, spread over {time}"
-            ));
-        }
-
-        // Or the value may wait behind older ones.
         let carriers = self.values.carriers.by_item.messages();
-        let ahead = BTreeSet::from_iter(carriers.filter(|&index| {
-            let message = &self.run.messages[index];
-            message.link() == Some((hop.src, hop.dest)) && is_during_hold(message)
-        }));
-        let messages = match ahead.len() {
+        let messages = match BTreeSet::from_iter(carriers.filter(is_ahead)).len() {
             0 => "no values".into(),
             count => plural(count, "message") + " with other values",
         };
-        Some(format!(". Meanwhile, {holder} sent {receiver} {messages}"))
+
+        let (holder, receiver) = (self.name(hop.src), self.name(hop.dest));
+        format!(". Meanwhile, {holder} sent {receiver} {messages}")
+    }
+
+    /// Says whether the holder served its peers one after the other.
+    fn describe_other_peers(&self, hop: &Hop<'_>) -> Option<String> {
+        let first_deliveries = self.arrivals.values().filter_map(|arrival| arrival.message);
+        let earlier: Vec<Mark> = first_deliveries
+            .map(|index| &self.run.messages[index])
+            .filter(|message| hop.was_overtaken_by(message))
+            .map(|message| message.sent)
+            .collect();
+
+        let time = duration(hop.message.sent.time - earlier.iter().min()?.time);
+        let others = plural(earlier.len(), "other node");
+        Some(format!(
+            ", and sent this one to {others} first, over {time}"
+        ))
+    }
+
+    /// Says whether the value left just as a message from its receiver came in, such as an ack.
+    fn describe_trigger(&self, hop: &Hop<'_>) -> Option<String> {
+        let sent = hop.message.sent;
+        let is_trigger = |message: &&Message<'_>| {
+            let is_just_before = |at: Mark| at < sent && sent.time - at.time < REACTION_TIME;
+            message.link() == Some((hop.dest, hop.src))
+                && message.arrived.is_some_and(is_just_before)
+        };
+        let kind = self.run.messages.iter().find(is_trigger)?.kind();
+
+        let (holder, receiver) = (self.name(hop.src), self.name(hop.dest));
+        Some(format!(
+            ". It left {holder} just after {receiver}'s `{kind}` had arrived"
+        ))
     }
 
     /// Says for how long reads kept missing the value after it had `arrived` everywhere.
@@ -188,17 +213,19 @@ mod tests {
     fn a_node_may_serve_its_peers_in_turn() {
         let messages = r#"100 n0 n1 {"type":"copy","values":[5,6]}
             300 n0 n2 {"type":"copy","values":[5,6]}"#;
-        let ending = ". n0 sent it to 1 other node before n2, spread over 200 ms";
+        let ending = "n2 no values, and sent this one to 1 other node first, over 200 ms";
         describe_six(messages, 200).assert_ends_with(ending);
     }
 
     #[test]
-    fn a_value_may_wait_behind_others() {
+    fn a_value_may_wait_behind_others_and_for_an_ack() {
         let messages = r#"200 n0 n1 {"type":"copy","values":[5]}
             200 n0 n2 {"type":"copy","values":[5]}
+            379 n2 n0 {"type":"copy_ok"}
             400 n0 n1 {"type":"copy","values":[6]}
             400 n0 n2 {"type":"copy","values":[6]}"#;
-        let ending = ". Meanwhile, n0 sent n2 1 message with other values";
+        let ending = ". Meanwhile, n0 sent n2 1 message with other values. It left n0 just after \
+                      n2's `copy_ok` had arrived";
         describe_six(messages, 300).assert_ends_with(ending);
     }
 

@@ -1,28 +1,30 @@
-//! One run's scoreboard entry. A child process sends it to its parent as a line of JSON.
+//! What a parent prints about a run. A child process sends it to its parent as a line of JSON.
 
 use hubcast::json::Json;
 
 use crate::explain::ExplainedRun;
-use crate::report::summary::{Brief, Layout};
+use crate::report::summary::{Brief, Column, Layout, Metrics, NO_FIGURE};
 use crate::run::result::{Outcome, Ranking};
 use crate::support::failure::Failure;
 use crate::support::screen::{Part, Rank};
-
-/// The cell for a figure that was not measured.
-const NO_FIGURE: &str = "-";
+use crate::support::terminal::{self, Style, paint};
 
 /// The result of one run, ready to print.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub struct Summary {
     pub outcome: Outcome,
     /// Whether the run was valid, but exceeded a message or latency limit.
     pub missed_only_limits: bool,
     /// Whether slowness can explain everything that is wrong with the run.
     pub may_be_repeated: bool,
+    /// Whether the run by itself would exit with 0.
+    pub exits_successfully: bool,
     /// Messages per operation, and the median and maximum latency with their units.
     pub figures: [String; 3],
     /// Why the run did not pass. If it did, the reasons are its warnings.
     pub brief: Brief,
+    /// What the run adds to the report of another node's run.
+    pub column: Column,
 }
 
 /// A run's [`Summary::figures`]. Only `broadcast` shows how long values take to spread. The other
@@ -47,20 +49,15 @@ impl Summary {
     /// Summarizes a run, or the failure that ended it early. The evidence gets the terminal's full
     /// width. The reasons wrap at `width` columns, since the scoreboard prefixes them with an ID.
     pub fn new(run: &Result<ExplainedRun, Failure>, width: usize) -> Summary {
-        let wide = Layout {
-            is_colored: false,
-            ..Layout::for_terminal()
-        };
-        let narrow = Layout { width, ..wide };
-
         match run {
-            Ok(result) => Summary::completed(result, wide, narrow),
-            Err(failure) => Summary::aborted(failure, wide, narrow),
+            Ok(result) => Summary::completed(result, width),
+            Err(failure) => Summary::aborted(failure, width),
         }
     }
 
-    /// Summarizes a run that has a result. `wide` is for the evidence, `narrow` for the reasons.
-    fn completed(result: &ExplainedRun, wide: Layout, narrow: Layout) -> Summary {
+    /// Like [`Summary::new`], for a run that has a result.
+    pub fn completed(result: &ExplainedRun, width: usize) -> Summary {
+        let (wide, narrow) = create_layouts(width);
         let brief = if result.passes() {
             let warning = |text: &String| Rank::Aside.of(narrow.warning(text));
             Brief {
@@ -77,13 +74,18 @@ impl Summary {
             missed_only_limits: ranking.has_only_limits(),
             // In virtual time, a repeat would give the same result.
             may_be_repeated: ranking.may_be_repeated() && !result.options.virtual_time,
+            exits_successfully: ranking.exits_successfully(),
             figures: figures(result),
             brief,
+            column: result.column(Layout {
+                is_verbose: result.options.output.verbose,
+                ..wide
+            }),
         }
     }
 
-    /// Summarizes a run that ended early. `wide` is for the evidence, `narrow` for the reason.
-    fn aborted(failure: &Failure, wide: Layout, narrow: Layout) -> Summary {
+    fn aborted(failure: &Failure, width: usize) -> Summary {
+        let (wide, narrow) = create_layouts(width);
         let (reason, evidence) = Brief::split_abort(failure, wide);
         let reasons = vec![Rank::Verdict.of(narrow.sentence(reason))];
         let ranking = Ranking::of_abort(failure);
@@ -91,24 +93,43 @@ impl Summary {
             outcome: ranking.outcome(),
             missed_only_limits: false,
             may_be_repeated: ranking.may_be_repeated(),
+            exits_successfully: false,
             figures: [NO_FIGURE; 3].map(String::from),
             brief: Brief { evidence, reasons },
+            column: Column::default(),
         }
     }
 
-    /// The summary as one line of JSON, such as
-    /// `[false,false,"PASS","1.66","277 ms","392 ms",[],[]]`.
+    /// The run's warnings or reasons, each prefixed with `id`.
+    pub fn notes(&self, id: &str) -> impl Iterator<Item = Part> {
+        let format = move |part: &Part| part.rank.of(format_note(id, self.outcome, &part.text));
+        self.brief.reasons.iter().map(format)
+    }
+
+    /// The summary as one line of JSON.
     pub fn encode(&self) -> String {
-        let [messages, median, max] = &self.figures;
+        let column = &self.column;
+        let metrics = column.metrics;
+        let numbers = [
+            metrics.messages_per_op,
+            metrics.median,
+            metrics.maximum,
+            metrics.availability,
+        ];
+        let numbers = numbers.map(|number| number.map_or(String::new(), |it| it.to_string()));
         let fields = vec![
             Json::Bool(self.missed_only_limits),
             Json::Bool(self.may_be_repeated),
+            Json::Bool(self.exits_successfully),
             Json::String(self.outcome.label().into()),
-            Json::String(messages.into()),
-            Json::String(median.into()),
-            Json::String(max.into()),
+            encode_strings(&self.figures),
             encode_parts(&self.brief.reasons),
             encode_parts(&self.brief.evidence),
+            encode_strings(&numbers),
+            encode_strings(&column.recoveries),
+            Json::String(column.counts.as_str().into()),
+            Json::String(column.details.as_str().into()),
+            Json::String(column.verdict.as_str().into()),
         ];
         Json::Array(fields).to_string()
     }
@@ -119,28 +140,70 @@ impl Summary {
         let [
             Json::Bool(missed_only_limits),
             Json::Bool(may_be_repeated),
+            Json::Bool(exits_successfully),
             Json::String(label),
-            Json::String(messages),
-            Json::String(median),
-            Json::String(max),
+            figures,
             Json::Array(reasons),
             Json::Array(evidence),
+            numbers,
+            recoveries,
+            Json::String(counts),
+            Json::String(details),
+            Json::String(verdict),
         ] = json.as_array()?
         else {
             return None;
         };
 
+        let numbers: [String; 4] = decode_strings(numbers)?.try_into().ok()?;
+        let [messages_per_op, median, maximum, availability] = numbers.map(|it| it.parse().ok());
         Some(Summary {
             outcome: decode_outcome(label)?,
             missed_only_limits: *missed_only_limits,
             may_be_repeated: *may_be_repeated,
-            figures: [messages.to_string(), median.to_string(), max.to_string()],
+            exits_successfully: *exits_successfully,
+            figures: decode_strings(figures)?.try_into().ok()?,
             brief: Brief {
                 evidence: evidence.iter().map(decode_part).collect::<Option<_>>()?,
                 reasons: reasons.iter().map(decode_part).collect::<Option<_>>()?,
             },
+            column: Column {
+                metrics: Metrics {
+                    messages_per_op,
+                    median,
+                    maximum,
+                    availability,
+                },
+                recoveries: decode_strings(recoveries)?,
+                counts: counts.to_string(),
+                details: details.to_string(),
+                verdict: verdict.to_string(),
+            },
         })
     }
+}
+
+/// Plain layouts for the evidence, at the terminal's full width, and for the reasons, at `width`.
+fn create_layouts(width: usize) -> (Layout, Layout) {
+    let wide = Layout {
+        is_colored: false,
+        ..Layout::for_terminal()
+    };
+    (wide, Layout { width, ..wide })
+}
+
+fn encode_strings(strings: &[String]) -> Json<'_> {
+    Json::Array(
+        strings
+            .iter()
+            .map(|text| Json::String(text.into()))
+            .collect(),
+    )
+}
+
+fn decode_strings(json: &Json<'_>) -> Option<Vec<String>> {
+    let items = json.as_array()?.iter();
+    items.map(|item| Some(item.as_str()?.into())).collect()
 }
 
 /// Encodes each part as `[RANK, TEXT]`, where the rank is an index into [`Rank::ALL`].
@@ -165,4 +228,27 @@ fn decode_outcome(label: &str) -> Option<Outcome> {
     [Outcome::Pass, Outcome::Fail, Outcome::Inconclusive]
         .into_iter()
         .find(|outcome| outcome.label() == label)
+}
+
+/// The wrap width for a run's notes, leaving room for the `id` prefix.
+pub fn notes_width(id: &str) -> usize {
+    terminal::width().saturating_sub(id.len() + 2)
+}
+
+/// Prefixes a run's wrapped note with its ID.
+fn format_note(id: &str, outcome: Outcome, note: &str) -> String {
+    let style = match outcome {
+        Outcome::Pass => Style::Warning,
+        other => other.style(),
+    };
+    note.lines()
+        .filter(|line| !line.is_empty())
+        .map(|line| {
+            if line.starts_with(' ') {
+                format!("{:indent$}{line}\n", "", indent = id.len() + 2)
+            } else {
+                format!("{}: {line}\n", paint(style, id))
+            }
+        })
+        .collect()
 }

@@ -1,0 +1,284 @@
+//! Runs the star beside hubcast, for `efficient` and `partition` with their default settings.
+//!
+//! hubcast's run is an ordinary [job](super::job). The star's is a [child](super::child) with the
+//! same seed, and so the same load and the same partitions. Both must pass.
+
+use std::path::{Path, PathBuf};
+
+use super::child::{Assignment, Child, Summary, notes_width};
+use super::{check_for_signal, job, maelstrom, open_run_dir, print};
+use crate::explain::ExplainedRun;
+use crate::report::settings;
+use crate::report::summary::Layout;
+use crate::run::options::{Job, Options};
+use crate::run::result::Outcome;
+use crate::sim::nodes::program::Program;
+use crate::support::failure::Failure;
+use crate::support::screen::{self, Part, Rank};
+
+/// The options that reproduce the star's run. They hold it to the rules that hubcast has by default.
+const STAR_OPTIONS: [&str; 5] = ["--bin", "star", "--strict", "--accidents", "no"];
+
+/// The lines of the headline, with the blank one after it.
+const HEADLINE_LINES: usize = 2;
+
+/// Whether this command line measures both nodes.
+pub fn applies_to(options: &Options) -> bool {
+    matches!(options.job, Job::Efficient | Job::Partition)
+        && !options.output.has_settings
+        && !maelstrom::is_set()
+}
+
+/// Runs both nodes, and prints one report. Returns whether to exit with status 0.
+///
+/// # Errors
+///
+/// [`Failure`] if a node's program is missing, or hubcast's run ends without a report.
+pub fn main(options: &Options) -> Result<bool, Failure> {
+    if let Some(assignment) = Assignment::of_this_process() {
+        assignment.execute(options_for_star(options));
+        return Ok(true);
+    }
+
+    let layout = Layout::for_stdout(options);
+    print(&settings::headline_for_both_nodes(options, layout));
+    if !options.virtual_time {
+        job::find_node(options)?;
+        job::find_node(&options_for_star(options)?)?;
+    }
+
+    // If hubcast's run ends early, dropping the child stops the star's.
+    let dir = open_run_dir(&options.directory(), options.workload.name())?;
+    let star_dir = dir.for_star();
+    let child = Child::start(&Assignment {
+        width: notes_width("star"),
+        directory: star_dir.path.clone(),
+    });
+    let hubcast = match job::execute(options, &options.short_command(), &dir) {
+        Ok(result) => result,
+        Err(failure) => return job::report_abort(options, "hubcast's run", failure, &dir.path, ""),
+    };
+
+    // The parent records the verdict too, in case the child was killed before it could.
+    let star = child.finish();
+    star_dir.set_status(None, star.outcome.into())?;
+    star_dir.link_report(None)?;
+    check_for_signal()?;
+
+    // A repeat runs both nodes again, and must not erase the star's failure.
+    if job::needs_faster_build(&hubcast) && star.exits_successfully {
+        return Err(job::repeat_optimised(hubcast, dir, layout));
+    }
+
+    let is_success = hubcast.exits_successfully() && star.exits_successfully;
+    job::print_comparison(&hubcast, &dir.path)?;
+    let text = report(&hubcast, star, [&dir.path, &star_dir.path], layout);
+    print(&job::shorten_paths(&text, &dir.path));
+    Ok(is_success)
+}
+
+/// The same run with the star in place of hubcast.
+fn options_for_star(options: &Options) -> Result<Options, Failure> {
+    let mut options = options.clone();
+    options.rules.strict = true;
+    options.rules.quirks = Some(false);
+    options.output.typed.extend(STAR_OPTIONS.map(String::from));
+    options.output.has_settings = true;
+
+    // A file called `star` in the current directory must not take its place.
+    options.nodes.bin = Some(if options.virtual_time {
+        Program::built_in_star()
+    } else {
+        Program::star_at(job::locate_star()?)
+    });
+    Ok(options)
+}
+
+/// One node's run, as the report shows it.
+struct Node {
+    name: &'static str,
+    summary: Summary,
+    /// The path of its `report.html`, if it has one.
+    report: Option<PathBuf>,
+}
+
+impl Node {
+    fn new(name: &'static str, summary: Summary, dir: &Path) -> Node {
+        let report = Some(dir.join("report.html")).filter(|path| path.exists());
+        Node {
+            name,
+            summary,
+            report,
+        }
+    }
+
+    fn describe_outcome(&self) -> String {
+        let verb = match self.summary.outcome {
+            Outcome::Pass => "passed",
+            Outcome::Inconclusive => "was inconclusive",
+            Outcome::Fail => "failed",
+        };
+        format!("{} {verb}", self.name)
+    }
+}
+
+/// The table, each node's counts and evidence, the verdict, and where the files are. It fits one
+/// screen, unless the layout is verbose.
+fn report(hubcast: &ExplainedRun, star: Summary, dirs: [&Path; 2], layout: Layout) -> String {
+    let mut parts = vec![
+        Rank::Verdict.of(hubcast.metrics_table(Some(&star.column), layout)),
+        Rank::Detail.of(hubcast.recovery_rows(&star.column, layout)),
+        Rank::Verdict.of("\n"),
+    ];
+
+    let own = Summary::completed(hubcast, notes_width("hubcast"));
+    let nodes = [
+        Node::new("hubcast", own, dirs[0]),
+        Node::new("star", star, dirs[1]),
+    ];
+    parts.push(Rank::Aside.of(describe_counts(&nodes, layout)));
+
+    if nodes
+        .iter()
+        .all(|node| node.summary.outcome == Outcome::Pass)
+    {
+        parts.extend(describe_success(&nodes, layout));
+    } else {
+        parts.extend(describe_failure(&nodes, layout));
+    }
+
+    let reports = nodes.iter().flat_map(|node| &node.report);
+    for (label, path) in ["report:", ""].iter().zip(reports) {
+        parts.push(Rank::Verdict.of(format!("{label:7} {}\n", path.display())));
+    }
+
+    if layout.is_verbose {
+        screen::join_all(&parts)
+    } else {
+        screen::fit(&parts, HEADLINE_LINES)
+    }
+}
+
+/// A line for each node that counts its operations and messages, followed by any details.
+fn describe_counts(nodes: &[Node], layout: Layout) -> String {
+    let mut text = String::new();
+    for Node { name, summary, .. } in nodes {
+        let column = &summary.column;
+        if !column.counts.is_empty() {
+            text += &layout.sentence(&format!("{:8} {}", format!("{name}:"), column.counts));
+        }
+        if !column.details.is_empty() {
+            text += &format!("\n{}", column.details);
+        }
+    }
+
+    if layout.is_verbose { text } else { text + "\n" }
+}
+
+/// Any warnings, then the verdict. Its first line is that of a run of hubcast alone.
+fn describe_success(nodes: &[Node; 2], layout: Layout) -> Vec<Part> {
+    let [of_hubcast, of_star] = nodes.each_ref().map(|node| &node.summary.column.verdict);
+    let about_star = if of_hubcast == of_star {
+        "this holds for both nodes".into()
+    } else {
+        format!("star: {of_star}")
+    };
+
+    let (style, label) = (Outcome::Pass.style(), Outcome::Pass.label());
+    let verdict = layout.labeled(style, label, &format!("{of_hubcast}\n{about_star}"));
+
+    let warnings = nodes.iter().flat_map(|node| node.summary.notes(node.name));
+    let mut parts = Vec::from_iter(warnings.map(|part| Rank::Cause.of(part.text)));
+    parts.push(Rank::Verdict.of(verdict));
+    parts
+}
+
+/// The worse verdict, then each node's reasons and evidence.
+fn describe_failure(nodes: &[Node; 2], layout: Layout) -> Vec<Part> {
+    let worst = nodes[0].summary.outcome.max(nodes[1].summary.outcome);
+    let outcomes = nodes.each_ref().map(Node::describe_outcome).join(", ");
+
+    let mut parts = vec![Rank::Verdict.of(layout.labeled(worst.style(), worst.label(), &outcomes))];
+    for Node { name, summary, .. } in nodes {
+        parts.extend(summary.notes(name));
+        parts.extend(summary.brief.evidence.iter().cloned());
+    }
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::run_options;
+    use crate::run::result::{Counts, Quantiles, RunResult};
+    use crate::test_text::Text;
+    use crate::workloads::Verdict;
+
+    #[test]
+    fn any_option_but_three_selects_one_node() {
+        let has_settings = |line| run_options(line).output.has_settings;
+        assert!(
+            !has_settings("efficient") && !has_settings("partition --seed 2 --virtual --verbose")
+        );
+        for line in [
+            "efficient --bin star",
+            "efficient --rate 100",
+            "efficient --test-count 1",
+            "partition --hubs 2",
+            "partition -- --log warn",
+        ] {
+            assert!(has_settings(line), "for {line:?}");
+        }
+    }
+
+    #[test]
+    fn the_stars_report_has_a_command_that_reproduces_its_run() {
+        let star = options_for_star(&run_options("partition --virtual --seed 7")).unwrap();
+        let command = star.command_line();
+        let again = run_options(command.strip_prefix("./run.sh ").unwrap());
+        assert_eq!(format!("{again:?}"), format!("{star:?}"));
+    }
+
+    /// The report of an `efficient` run in which the nodes have these median latencies. A star
+    /// without one has crashed.
+    fn show(of_hubcast: u64, of_star: Option<u64>) -> String {
+        let options = run_options("efficient --virtual");
+        let run = |options: &Options, median| {
+            ExplainedRun::from(RunResult {
+                messages_per_op: Some(1.5),
+                stable_latency: Some(Quantiles::from_array([0, median, median, median, median])),
+                ..RunResult::new(options, Counts::default(), Verdict::default())
+            })
+        };
+        let star = of_star.map(|median| run(&options_for_star(&options).unwrap(), median));
+        let star = Summary::new(&star.ok_or(Failure::of(0, "n0 died")), notes_width("star"));
+        let star = Summary::decode(&star.encode()).unwrap();
+
+        let dirs = [Path::new("none"); 2];
+        report(
+            &run(&options, of_hubcast),
+            star,
+            dirs,
+            Layout::for_terminal(),
+        )
+    }
+
+    #[test]
+    fn both_nodes_must_pass() {
+        show(277, Some(303)).assert_contains_all(&[
+            "\nstable latency, median     277 ms      303 ms     400 ms ok      1000 ms ok\n",
+            "\nPASS: meets 3d and 3e; no values lost\n      this holds for both nodes\n",
+        ]);
+
+        let slow_star = show(277, Some(450));
+        slow_star.assert_lacks("PASS");
+        slow_star.assert_contains_all(&[
+            "277 ms      450 ms     400 ms over",
+            "\nFAIL: hubcast passed, star failed\nstar: FAIL: median latency of 450 ms",
+        ]);
+
+        show(450, Some(303))
+            .assert_contains("\nFAIL: hubcast failed, star passed\nhubcast: FAIL: ");
+        show(277, None).assert_contains_all(&["277 ms           -", "\nstar: n0 died\n"]);
+    }
+}

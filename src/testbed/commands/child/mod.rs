@@ -1,0 +1,152 @@
+//! Executes a run in a process of its own, so that runs do not compete for one process's open files.
+//!
+//! A child reruns the parent's command line, with [`ASSIGNMENT`] naming its run, and prints a
+//! [`Summary`] as its last line. It stops its nodes and exits as soon as its stdin closes, so it
+//! never outlives its parent, even if the parent is killed.
+
+mod summary;
+
+use std::ffi::{OsStr, OsString};
+use std::io::{self, Read};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::{self, Stdio};
+use std::thread::{self, JoinHandle};
+
+use super::{job, print};
+use crate::run::options::Options;
+use crate::sim::nodes::processes::error_hint;
+use crate::sim::nodes::signals;
+use crate::support::args::caller;
+use crate::support::failure::Failure;
+pub use summary::{Summary, notes_width};
+
+/// The environment variable that marks a process as a child. Its value is `WIDTH:DIRECTORY`.
+const ASSIGNMENT: &str = "HUBCAST_CHILD_RUN";
+
+/// What a parent tells its child. The run's options follow from this and the command line.
+pub struct Assignment {
+    /// The column at which to wrap the run's notes.
+    pub width: usize,
+    pub directory: PathBuf,
+}
+
+impl Assignment {
+    /// This process's assignment; `None` unless it is a child.
+    pub fn of_this_process() -> Option<Assignment> {
+        let assignment = std::env::var_os(ASSIGNMENT)?;
+        let mut parts = assignment.as_bytes().splitn(2, |byte| *byte == b':');
+        let width = str::from_utf8(parts.next()?).ok()?.parse().ok()?;
+        let directory = OsStr::from_bytes(parts.next()?).into();
+        Some(Assignment { width, directory })
+    }
+
+    /// Executes the run, and prints its summary for the parent.
+    pub fn execute(&self, options: Result<Options, Failure>) {
+        // The parent writes nothing to stdin, and closes it to stop this process.
+        let watcher = thread::Builder::new().spawn(|| {
+            let _ = io::copy(&mut io::stdin(), &mut io::sink());
+            signals::terminate_self();
+        });
+
+        let run =
+            |options: Options| job::execute_in(&options, &options.short_command(), &self.directory);
+        let result = watcher
+            .map_err(Failure::no_thread)
+            .and(options)
+            .and_then(run);
+        print(&format!(
+            "\n{}\n",
+            Summary::new(&result, self.width).encode()
+        ));
+    }
+
+    fn spawn(&self) -> io::Result<(Process, JoinHandle<String>)> {
+        let mut assignment = OsString::from(format!("{}:", self.width));
+        assignment.push(&self.directory);
+
+        // With its own process group, a child can still stop its nodes when the parent's group is
+        // killed.
+        let (mut reader, writer) = io::pipe()?;
+        let process = caller::own_command()?
+            .env(ASSIGNMENT, assignment)
+            .process_group(0)
+            .stdin(Stdio::piped())
+            .stdout(writer.try_clone()?)
+            .stderr(writer)
+            .spawn()
+            .map(Process)?;
+
+        let output = thread::Builder::new().spawn(move || {
+            let mut output = Vec::new();
+            let _ = reader.read_to_end(&mut output);
+            String::from_utf8_lossy(&output).into_owned()
+        })?;
+        Ok((process, output))
+    }
+}
+
+/// A child's process. Dropping it stops the run, and waits until its nodes are gone.
+struct Process(process::Child);
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // Waiting closes stdin first.
+        let _ = self.0.wait();
+    }
+}
+
+/// A run in progress. Dropping it stops the run.
+pub struct Child {
+    /// The process, and the thread that reads its output.
+    started: io::Result<(Process, JoinHandle<String>)>,
+    width: usize,
+}
+
+impl Child {
+    /// Starts a run. If that fails, [`Child::finish`] reports a failed run.
+    pub fn start(assignment: &Assignment) -> Child {
+        Child {
+            started: assignment.spawn(),
+            width: assignment.width,
+        }
+    }
+
+    pub fn has_ended(&self) -> bool {
+        match &self.started {
+            Ok((_, output)) => output.is_finished(),
+            Err(_) => true,
+        }
+    }
+
+    /// Tells the run to stop, without waiting for it.
+    pub fn interrupt(&mut self) {
+        if let Ok((Process(process), _)) = &mut self.started {
+            process.stdin = None;
+        }
+    }
+
+    /// Waits for the run to end, and returns its summary.
+    pub fn finish(self) -> Summary {
+        let failed = |reason| Summary::new(&Err(Failure::new(reason)), self.width);
+        let (mut process, output) = match self.started {
+            Ok(started) => started,
+            Err(error) => {
+                let hint = error_hint(&error);
+                return failed(format!("cannot start a testbed process: {error}{hint}"));
+            }
+        };
+
+        let output = output.join().unwrap_or_default();
+        if let Some(summary) = output.lines().last().and_then(Summary::decode) {
+            return summary;
+        }
+
+        let status = process.0.wait();
+        let status = status.map_or_else(|error| error.to_string(), |status| status.to_string());
+        failed(format!(
+            "the testbed ended without a result ({status})\n{output}"
+        ))
+    }
+}

@@ -1,0 +1,231 @@
+//! The table of a run's metrics, with a second column if the star has had the same run.
+
+use super::Layout;
+use super::figures::{self, INTERRUPTED};
+use crate::explain::ExplainedRun;
+use crate::run::result::{Fault, Limits, limits};
+use crate::support::terminal::Style;
+use crate::support::words::percent;
+
+/// The columns that a row's name and first figure share.
+const FIRST_WIDTH: usize = 33;
+
+/// The cell for a figure that was not measured.
+pub const NO_FIGURE: &str = "-";
+
+/// A run's main figures, each `None` if it was not measured.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Metrics {
+    pub messages_per_op: Option<f64>,
+    /// The median stable latency, in milliseconds.
+    pub median: Option<f64>,
+    /// The maximum stable latency, in milliseconds.
+    pub maximum: Option<f64>,
+    /// The fraction of operations that succeeded.
+    pub availability: Option<f64>,
+}
+
+/// What a report of two runs shows of each. It is empty for a run that ended early.
+#[derive(Clone, Debug, Default)]
+pub struct Column {
+    pub metrics: Metrics,
+    /// The time that each fault took to recover from.
+    pub recoveries: Vec<String>,
+    /// The numbers of operations and messages, as one unwrapped line.
+    pub counts: String,
+    /// The tables that `--verbose` adds, each followed by a blank line.
+    pub details: String,
+    /// The sentence after the verdict's label.
+    pub verdict: String,
+}
+
+/// A row of the table that the challenges have a limit for.
+struct LimitedRow {
+    /// Scripts look for this, followed by the figure.
+    name: &'static str,
+    measured: fn(&Metrics) -> Option<f64>,
+    format: fn(f64) -> String,
+    limit: fn(&Limits) -> f64,
+    unit: &'static str,
+}
+
+const LIMITED_ROWS: [LimitedRow; 3] = [
+    LimitedRow {
+        name: "messages per operation",
+        measured: |metrics| metrics.messages_per_op,
+        format: figures::format_messages,
+        limit: |limits| limits.messages_per_op,
+        unit: "",
+    },
+    LimitedRow {
+        name: "stable latency, median",
+        measured: |metrics| metrics.median,
+        format: |time| format!("{time} ms"),
+        limit: |limits| limits.median as f64,
+        unit: "ms",
+    },
+    LimitedRow {
+        name: "stable latency, maximum",
+        measured: |metrics| metrics.maximum,
+        format: |time| format!("{time} ms"),
+        limit: |limits| limits.maximum as f64,
+        unit: "ms",
+    },
+];
+
+impl ExplainedRun {
+    fn metrics(&self) -> Metrics {
+        Metrics {
+            messages_per_op: self.messages_per_op,
+            median: self.stable_latency.map(|latency| latency.median as f64),
+            maximum: self.stable_latency.map(|latency| latency.max as f64),
+            availability: self.availability,
+        }
+    }
+
+    /// This run's part of a report of two runs.
+    pub fn column(&self, layout: Layout) -> Column {
+        let mut tables = Vec::new();
+        if layout.is_verbose {
+            if !self.counts.faults.is_empty() {
+                tables.push(self.faults_table(layout));
+            }
+            tables.extend([self.operations_table(), self.counters(layout)]);
+        }
+        tables.retain(|table| !table.is_empty());
+
+        Column {
+            metrics: self.metrics(),
+            recoveries: self
+                .counts
+                .faults
+                .iter()
+                .map(Fault::format_recovery)
+                .collect(),
+            counts: self.summary(Layout::FILE),
+            details: tables.iter().map(|table| format!("{table}\n")).collect(),
+            verdict: self.reasons().0,
+        }
+    }
+
+    /// The metrics, next to the limits of the Gossip Glomers challenges that apply. A limit is `ok`
+    /// if both columns are under it. Rows for hubcast's latency target and for the share of
+    /// successful operations may follow.
+    ///
+    /// ```text
+    ///                           hubcast        star      3d limit        3e limit
+    /// messages per operation       1.66        1.70      30    ok        20    ok
+    /// stable latency, median     277 ms      303 ms     400 ms ok      1000 ms ok
+    /// stable latency, maximum    392 ms      389 ms     600 ms ok      2000 ms ok
+    /// ```
+    pub fn metrics_table(&self, star: Option<&Column>, layout: Layout) -> String {
+        let challenges = limits(&self.options);
+        let mut columns = vec![self.metrics()];
+        columns.extend(star.map(|star| star.metrics));
+
+        let heading = |challenge: &Limits| format!("{:>8} limit  ", challenge.name);
+        let headings: String = challenges.iter().map(heading).collect();
+        let mut text = match star {
+            Some(_) => format_row("", &["hubcast", "star"], &headings),
+            None if challenges.is_empty() => String::new(),
+            None => format_row("", &["result"], &headings),
+        };
+
+        for row in &LIMITED_ROWS {
+            let values = Vec::from_iter(columns.iter().map(row.measured));
+            let Some(worst) = values.iter().flatten().copied().reduce(f64::max) else {
+                continue;
+            };
+            let cell = |limits| format_limit(worst, (row.limit)(limits), row.unit, layout);
+            let cells: String = challenges.iter().map(cell).collect();
+            text += &format_row(row.name, &format_figures(&values, row.format), &cells);
+        }
+
+        let target_rows = if layout.is_verbose {
+            self.target_rows()
+        } else {
+            self.notable_target_rows()
+        };
+        for target in target_rows {
+            // Only hubcast has a target, so the remark takes the star's place.
+            text += &format_row(
+                target.name,
+                &[target.figure],
+                &format!("  {}", target.remark),
+            );
+        }
+
+        if self.availability.is_some() && self.is_availability_notable() {
+            let shares = Vec::from_iter(columns.iter().map(|it| it.availability));
+            text += &format_row("availability", &format_figures(&shares, percent), "");
+        }
+        text
+    }
+
+    /// Whether the availability is too low, or shows how the nodes coped with faults. Clients that
+    /// the testbed crashes on purpose lower the figure, so it then says little about the nodes.
+    fn is_availability_notable(&self) -> bool {
+        let has_faults = !self.options.faults.types.is_empty();
+        let is_meaningful = has_faults && !self.counts.has_crashes();
+        is_meaningful || !self.is_available()
+    }
+
+    /// Continues the [table](Self::metrics_table) with each partition's length, and how long hubcast
+    /// and the star took to recover from it. Empty if there were none.
+    ///
+    /// ```text
+    /// recovery from each partition                   cut off
+    /// one-way, 2.6 s             320 ms      270 ms  12 nodes from the rest, one way
+    /// hub, 2.8 s                 430 ms interrupted  n0 from the rest
+    /// ```
+    pub fn recovery_rows(&self, star: &Column, layout: Layout) -> String {
+        let faults = &self.counts.faults;
+        if faults.is_empty() {
+            return String::new();
+        }
+
+        let heading = format!("  {}", self.victims_heading());
+        let mut text = format_row("recovery from each partition", &["", ""], &heading);
+        let mut is_any_interrupted = false;
+        for (index, (fault, victims)) in faults.iter().zip(self.fault_victims()).enumerate() {
+            let length = fault.end.unwrap_or(fault.start) - fault.start;
+            let name = format!("{}, {:.1} s", fault.kind, length.as_secs_f64());
+            let of_star = star.recoveries.get(index).map_or(NO_FIGURE, String::as_str);
+            let times = [&fault.format_recovery(), of_star];
+
+            is_any_interrupted |= times.contains(&INTERRUPTED);
+            text += &format_row(&name, &times, &format!("  {victims}"));
+        }
+
+        if is_any_interrupted {
+            text += &layout.sentence(self.explain_interruptions());
+        }
+        text
+    }
+}
+
+/// One line of the table: a name, a figure for each run, and the `rest`.
+fn format_row(name: &str, figures: &[impl AsRef<str>], rest: &str) -> String {
+    let mut line = name.to_owned();
+    let mut width = FIRST_WIDTH.saturating_sub(name.len() + 1);
+    for figure in figures {
+        line += &format!(" {:>width$}", figure.as_ref());
+        width = INTERRUPTED.len();
+    }
+    (line + rest).trim_end().to_owned() + "\n"
+}
+
+fn format_figures(values: &[Option<f64>], format: fn(f64) -> String) -> Vec<String> {
+    let cell = |value: &Option<f64>| value.map_or(NO_FIGURE.into(), format);
+    values.iter().map(cell).collect()
+}
+
+/// A challenge's limit, and whether `value` is under it.
+fn format_limit(value: f64, limit: f64, unit: &str, layout: Layout) -> String {
+    let mark = if value < limit {
+        layout.paint(Style::Pass, "ok") + "  "
+    } else {
+        layout.paint(Style::Fail, "over")
+    };
+    format!("{limit:>8} {unit:<2} {mark}")
+}

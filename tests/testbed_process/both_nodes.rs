@@ -1,0 +1,75 @@
+//! `efficient` and `partition` with the star beside hubcast.
+
+use crate::*;
+
+/// The kinds of partition in a run's `results.json`, in order.
+fn list_partitions(results: &str) -> Vec<&str> {
+    let (_, partitions) = results.split_once(r#""partitions":"#).unwrap();
+    let kinds = partitions.split(r#""kind":""#).skip(1);
+    kinds.map(|rest| rest.split('"').next().unwrap()).collect()
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn the_star_gets_the_same_partitions_and_its_own_directory() {
+    let dir = empty_dir("both-stored");
+    let stdout = run_command(0, installed(&dir, "partition --virtual")).stdout;
+    assert!(stdout.lines().count() < 24, "too long:\n{stdout}");
+    stdout.assert_contains("\nreport: store/latest/report.html\n");
+
+    let run = dir.join("store/latest").canonicalize().unwrap();
+    let of_star = PathBuf::from(format!("{}-star", run.display()));
+    let results = [&run, &of_star].map(|dir| fs::read_to_string(dir.join("results.json")).unwrap());
+    results[0].assert_contains(r#""msgs_per_op":2.5"#);
+    results[1].assert_contains(r#""msgs_per_op":1."#);
+    assert_eq!(list_partitions(&results[0]), list_partitions(&results[1]));
+    assert!(list_partitions(&results[1]).contains(&"hub"));
+    read("both-stored/store/index.html").assert_contains("-star/report.html");
+
+    // A value is traced in hubcast's run, and the two runs are evicted together.
+    let trace = |args| run_command(0, installed(&dir, args)).stdout;
+    assert_eq!(trace("trace 6"), trace("trace store/latest 6"));
+    for _ in 0..10 {
+        trace("test -w broadcast --virtual --node-count 2 --time-limit 1");
+    }
+    assert!(!run.exists() && !of_star.exists());
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_star_that_crashes_fails_the_command() {
+    let mut command = testbed(&empty_dir("both-crash"), "partition");
+    command.env("RUN_SH_STAR", write_bin("both-crash", "exit 3"));
+    let stdout = run_command(1, command).stdout;
+    stdout.assert_contains_all(&[", star failed\n", "\nstar: n"]);
+    stdout.assert_lacks("PASS");
+}
+
+#[test]
+fn a_missing_star_is_reported_before_anything_runs() {
+    let dir = empty_dir("both-missing");
+    let mut command = testbed(&dir, "efficient");
+    command.env("RUN_SH_STAR", "/nowhere/star");
+    let stderr = run_command(2, command).stderr;
+    stderr.assert_contains("no node program at /nowhere/star");
+    assert!(!dir.join("target").exists());
+}
+
+#[test]
+fn an_interruption_stops_the_stars_nodes_too() {
+    let dir = empty_dir("both-interrupted");
+    let pids = dir.join("pids");
+    let star = format!("echo $$ >>{}; exec sleep 600", quote(&pids));
+    let mut command = testbed(&dir, "efficient");
+    command.env("RUN_SH_STAR", write_bin("both-interrupted", &star));
+
+    let child = spawn_with_pipes(command);
+    wait_until(|| fs::read_to_string(&pids).is_ok_and(|text| text.lines().count() == 25));
+    send_signal("-INT", child.id());
+
+    wait(child).printed().assert_lacks("FAIL");
+    fs::read_to_string(&pids)
+        .unwrap()
+        .lines()
+        .for_each(wait_for_exit);
+}
