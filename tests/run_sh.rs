@@ -152,6 +152,7 @@ impl Tree {
             "json/mod.rs",
             "message/mod.rs",
             "stdio/mod.rs",
+            "testbed/sim/nodes/lesson/stepper.rs",
         ] {
             tree.touch(&format!("src/{file}"), 0);
         }
@@ -167,6 +168,7 @@ impl Tree {
             tree.touch(file, 0);
         }
         tree.touch("target/release/star", 1);
+        tree.touch("target/stepper", 1);
         write_program(&tree.dir.join("run.sh"), include_str!("../run.sh"));
         tree
     }
@@ -284,6 +286,7 @@ fn the_star_is_compiled_alone_and_only_when_it_has_changed() {
 
     tree.touch("src/stdio/mod.rs", 2);
     tree.check("first", &["efficient --virtual", "crash"]);
+    tree.check("release", &["challenges --virtual --bin star"]);
     for line in [
         "efficient",
         "partition --seed 2",
@@ -294,6 +297,72 @@ fn the_star_is_compiled_alone_and_only_when_it_has_changed() {
         calls[0].assert_contains("--profile first");
         assert_eq!(calls[1], rustc, "for {line:?}");
     }
+}
+
+#[test]
+fn an_edit_of_only_the_star_needs_no_new_testbed() {
+    let tree = Tree::new("edited-star");
+    tree.touch("target/release/testbed", 0);
+    let testbed = tree.dir.join("target/release/testbed");
+    write_program(&testbed, "#!/bin/sh\necho \"testbed $*\"\n");
+    let future = 100_000;
+    tree.touch("src/star.rs", future);
+    tree.touch("src/star.rs~", future);
+
+    for (line, source) in [
+        ("trace --bin star", "stepper.rs"),
+        ("play --bin star", "stepper.rs"),
+        ("efficient --virtual --bin star", "stepper.rs"),
+        ("efficient --bin star", "src/star.rs"),
+    ] {
+        let calls = tree.calls(line);
+        calls[0].assert_contains_all(&["rustc ", source]);
+        assert_eq!(calls[1..], [format!("testbed {line}")]);
+    }
+
+    // These use the testbed's own copy of the star, or of one of its modules.
+    tree.check("first", &["efficient --virtual"]);
+    tree.check("release", &["challenges --virtual --bin star"]);
+    tree.touch("src/time.rs", future);
+    tree.calls("trace --bin star")[0].assert_starts_with("build ");
+}
+
+#[test]
+#[ignore = "compiles the star four times: ./run.sh test-long"]
+fn an_edited_star_is_traced_up_to_the_line_where_it_panics() {
+    let tree = Tree::new("stepper");
+    let copy = "cp -R \"$0/src\" . && rm target/stepper && mkdir target/first";
+    let mut copy = processes::shell(copy, env!("CARGO_MANIFEST_DIR"));
+    run_command(0, copy.current_dir(&tree.dir));
+    let testbed = quote(Path::new(env!("CARGO_BIN_EXE_testbed")));
+    let forward = format!("#!/bin/sh\nexec {testbed} \"$@\"\n");
+    write_program(&tree.dir.join("target/first/testbed"), &forward);
+
+    let source = include_str!("../src/star.rs");
+    let trace = |status, old: &str, new: &str| {
+        std::fs::write(tree.dir.join("src/star.rs"), source.replace(old, new)).unwrap();
+        let mut command = Command::new("./run.sh");
+        command.args(["trace", "--bin", "star"]);
+        let command = command.env_remove("RUN_SH_PROFILE").current_dir(&tree.dir);
+        run_command(status, command)
+    };
+
+    let built_in = run_command(0, processes::testbed(&tree.dir, "trace --bin star")).stdout;
+    assert_eq!(trace(0, "", "").stdout, built_in);
+    let edited = trace(0, "from_millis(190)", "from_millis(150)").stdout;
+    edited.assert_contains("flushes the batch after 150 ms");
+
+    // This panic is raised inside std.
+    let drain = "drain(..ack - link.acked)";
+    let line = 1 + source.lines().position(|it| it.contains(drain)).unwrap();
+    let failed = trace(1, drain, "drain(..ack + 9)");
+    failed.stdout.assert_contains("flushes the batch");
+    failed.stdout.assert_lacks("silence");
+    let place = format!("n1 died; it panicked at src/star.rs:{line}:");
+    failed.stderr.assert_contains_all(&[&place, "out of range"]);
+
+    let exited = trace(1, &format!("link.unacked.{drain}"), "std::process::exit(3)");
+    exited.stderr.assert_contains("ended with exit status: 3");
 }
 
 #[test]
